@@ -9,7 +9,7 @@
 
 namespace grapevine::apps {
 
-// Each in the file of its name.
+// Each command is defined in the file of the same name.
 Command up_command();
 Command spawn_command();
 Command stop_command();

@@ -36,7 +36,7 @@ using namespace std::chrono_literals;
 constexpr const char* kFolder = "scenarios";
 constexpr const char* kInstalledFolder = "../share/grapevine/scenarios";  // Seen from the program's folder.
 
-// The folder given, else the one here, else the installed one.
+// Returns --scenarios, else the folder in the working directory, else the installed one.
 std::string folder_of(const cli::Parsed& parsed) {
     if (parsed.has("--scenarios")) return parsed.text("--scenarios");
     std::error_code ignored;
@@ -88,7 +88,7 @@ int list(const sim::CommandOptions& options) {
                      : table_text(inspect_terminal(STDOUT_FILENO), {{"SCENARIO"}, {"TITLE"}}, std::move(rows)));
 }
 
-// A descriptor as the simulator's stream; each line is written as it ends.
+// A line-buffered streambuf over a file descriptor.
 class Lines : public std::streambuf {
 public:
     explicit Lines(int fd) : fd_(fd) {}
@@ -110,7 +110,7 @@ private:
     std::string line_;
 };
 
-// A name that is not there: perhaps another was meant.
+// The error for an unknown scenario, with a suggestion if a name is close.
 base::Error unknown_scenario(const sim::CommandOptions& options) {
     const std::vector<std::string> names = sim::list_scenarios(options.folder).value_or(std::vector<std::string>{});
     const std::vector<std::string_view> views(names.begin(), names.end());
@@ -185,7 +185,7 @@ base::Result<sim::WorkloadCommand> workload_of(const cli::Parsed& parsed, const 
     return workload;
 }
 
-// The streams of the simulator are those of the command.
+// Calls `run` with streams for stdout and stderr.
 template <typename Run>
 int with_streams(Run run) {
     Lines results(STDOUT_FILENO);
@@ -215,7 +215,7 @@ int run_chaos(const cli::Parsed& parsed, const sim::CommandOptions& options) {
 
 volatile std::sig_atomic_t interrupted = 0;  // NOLINT: signals have nothing else.
 
-// Ctrl-C is an end like that of --for: the totals are kept and printed.
+// Ctrl-C ends the run as --for does: the totals are saved and printed.
 void end_on_signals() {
     struct sigaction action = {};
     action.sa_handler = [](int) { interrupted = 1; };
@@ -255,7 +255,7 @@ int run_hunt(const cli::Parsed& parsed, const sim::CommandOptions& options) {
     return with_streams([&](std::ostream& out, std::ostream& err) { return sim::run_hunt(*hunt, out, err); });
 }
 
-// Flags that belong to some of the scenarios that are no files.
+// Flags that apply only to certain built-in scenarios.
 struct Owned {
     std::vector<std::string_view> flags;
     std::vector<std::string_view> scenarios;

@@ -36,10 +36,10 @@ struct Stream {
     friend bool operator==(const Stream&, const Stream&) = default;
 };
 
-/// What became of early data; see EndpointOptions::zero_rtt.
+/// The outcome of early data; see EndpointOptions::zero_rtt.
 enum class EarlyData : std::uint8_t { none, accepted, rejected };
 
-/// How far a connection is.
+/// The progress of a connection's handshake.
 struct ConnectionState {
     bool handshake_complete = false;
     EarlyData early_data = EarlyData::none;
@@ -52,7 +52,7 @@ struct Closing {
     std::string reason;      ///< The peer's text, untrusted, at most 256 bytes.
 };
 
-/// What an application does with the connections of one ALPN. Implement what you need; it outlives the endpoint.
+/// Callbacks for the connections of one ALPN. Override those you need. The object must outlive the endpoint.
 class Protocol {
 public:
     virtual ~Protocol() = default;
@@ -66,7 +66,7 @@ public:
     virtual void on_closed(Connection, const Closing&);  ///< Exactly once per connection.
 };
 
-/// What an application hears on a gossip topic.
+/// Callbacks for the events of a gossip topic.
 class TopicListener {
 public:
     virtual ~TopicListener() = default;
@@ -74,9 +74,9 @@ public:
     virtual void on_neighbor_up(std::string_view topic, std::string_view peer_id);
     virtual void on_neighbor_down(std::string_view topic, std::string_view peer_id);
     virtual void on_room(std::string_view topic);  ///< After broadcast() was refused as `exhausted`.
-    /// The neighbour takes so little that the others no longer wait for it: it may miss messages.
+    /// The neighbour reads so slowly that the topic no longer waits for it. It may miss messages.
     virtual void on_neighbor_behind(std::string_view topic, std::string_view peer_id);
-    /// A neighbour that was behind takes everything again, or is gone; so many messages did not reach it from here.
+    /// A slow neighbour has caught up or is gone. `messages` counts the messages it missed from this endpoint.
     virtual void on_neighbor_missed(std::string_view topic, std::string_view peer_id, std::uint64_t messages);
 };
 
@@ -84,8 +84,8 @@ struct EndpointOptions {
     std::vector<std::string> bind{};   ///< "IP:PORT", "[IP6]:PORT"; port 0 chooses. Empty: 0.0.0.0:0, [::]:0.
     std::filesystem::path key_file{};  ///< Read, or minted 0600 when absent. Empty: a fresh key in memory only.
     std::vector<std::string> alpns{};  ///< Served besides gossip, by preference: up to 7, each 1 to 31 bytes.
-    /// Relays ("https://relay.example/"), of which the nearest is kept connected: others reach this endpoint through it
-    /// where no direct path leads to it. Its ticket has one of them.
+    /// Relay URLs ("https://relay.example/"). The endpoint stays connected to the nearest, so that peers without a
+    /// direct path can reach it. Its ticket includes one of the relays.
     std::vector<std::string> relays{};
     /// PEM file with the authorities that may certify relays, in place of the system's.
     std::filesystem::path relay_ca{};
@@ -115,9 +115,9 @@ public:
     [[nodiscard]] std::optional<ConnectionState> state(Connection connection) const;  ///< Nothing when it is gone.
     Result<Stream> open_bidirectional(Connection connection);
     Result<Stream> open_unidirectional(Connection connection);
-    /// Takes what the send buffer has room for and returns how much; on_writable follows if that was less than given.
+    /// Writes as much as fits in the send buffer and returns the byte count. on_writable follows a short write.
     Result<std::size_t> write(Stream stream, std::span<const std::uint8_t> data, bool fin = false);
-    /// Stops the peer by flow control: what is in flight still comes, at most one window. resume() lets it go on.
+    /// Applies flow control to the peer until resume(). Up to one window of data may still arrive.
     void pause(Stream stream);
     void resume(Stream stream);
     void reset(Stream stream, std::uint64_t code);
@@ -127,9 +127,8 @@ public:
 
     /// Joins a topic (64 hex characters) through the given tickets, which are retried for ever.
     Status join(std::string_view topic, const std::vector<std::string>& tickets, TopicListener& listener);
-    /// To everybody on the topic, 0 to 4,057 bytes. Refused as `exhausted` while the neighbours have not taken enough
-    /// of what was broadcast before: send it again after on_room(). Also refused: what the topic had within 90 s
-    /// already.
+    /// Sends 0 to 4,057 bytes to all peers on the topic. Fails with `exhausted` while earlier broadcasts are backed up;
+    /// retry after on_room(). Also fails if the topic carried the same content within the last 90 s.
     Status broadcast(std::string_view topic, std::span<const std::uint8_t> content);
     void leave(std::string_view topic);
 

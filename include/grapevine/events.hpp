@@ -29,16 +29,16 @@ struct EventLogOptions {
     /// Makes the node a keeper: it copies the events of other nodes that match, and serves them. At most 16 patterns.
     /// It needs a data directory.
     std::vector<std::string> keep{};
-    /// For each tenant. Beyond this size, or age, the oldest events expire, a sixteenth at a time. Only the time for
-    /// which the node runs counts, and its own events do not age while a keeper waits for them. 0 bytes stand for 1 GiB
-    /// on disk and 64 MiB in memory.
+    /// Retention limits per tenant. Beyond this size or age, the oldest events expire, a sixteenth at a time. Age
+    /// counts only the node's running time, and the node's own events do not age while a keeper waits for them. A size
+    /// of 0 means 1 GiB on disk or 64 MiB in memory.
     std::uint64_t retention_bytes = 0;
     std::chrono::seconds retention_age = std::chrono::days(7);
-    /// Bytes by tenant, in place of `retention_bytes`: such a tenant's new events are refused while it has so much.
+    /// Byte quotas by tenant, overriding `retention_bytes`. New events are refused while a tenant is at its quota.
     std::map<std::string, std::uint64_t> quotas{};
 };
 
-/// A place in the log that one publisher has for one tenant. With these two it names one event for ever.
+/// A position in one publisher's log for one tenant. Publisher, tenant and position uniquely identify an event.
 struct Position {
     std::uint64_t epoch = 0;   ///< Increases with each start of the publisher.
     std::uint64_t offset = 0;  ///< Counts events, also across epochs; it goes back only if the log has lost its end.
@@ -53,7 +53,7 @@ using Headers = std::vector<std::pair<std::string, std::string>>;
 
 struct PublishOptions {
     Headers headers{};
-    std::uint32_t copies = 0;  ///< The event counts as stored only when so many keepers have synced it, too; 0 to 16.
+    std::uint32_t copies = 0;  ///< Keepers that must also sync the event before it counts as stored; 0 to 16.
 };
 
 /// Its views are valid until the next call of Subscription::next(), or the subscription's end.
@@ -75,22 +75,22 @@ struct Gap {
     };
     std::string publisher_id;
     std::string tenant;
-    Position from, to;  ///< Without `to`.
+    Position from, to;  ///< `to` is exclusive.
     Reason reason = Reason::expired;
 };
 /// "expired", "missing", "denied".
 [[nodiscard]] std::string_view to_text(Gap::Reason reason);
 
-/// All was delivered that the reachable holders had. It comes once, and again after a holder has appeared with more.
+/// All events of the reachable holders have been delivered. Reported once, and again after a holder appears with more.
 struct CaughtUp {
     /// Keepers that are away, and holders that do not answer. Subscription::waiting_for() names them.
     std::size_t unreachable = 0;
 };
 
-/// Something about one holder: a publisher or a keeper.
+/// A status message about one holder (a publisher or a keeper).
 struct HolderNote {
     std::string holder_id;  ///< Empty: the node is still looking for holders.
-    std::string text;       ///< For people.
+    std::string text;       ///< Human-readable.
 };
 
 /// A HolderNote says that a holder has refused the subscription, or has broken a rule. It is tried again later.
@@ -98,7 +98,7 @@ using Notification = std::variant<Event, Gap, CaughtUp, HolderNote>;
 
 struct SubscribeOptions {
     enum class From {
-        now,    ///< What reaches a holder from now on, and perhaps what did in the last round trip.
+        now,    ///< Events that reach a holder from now on, and possibly those of the last round trip.
         start,  ///< From the oldest event that is kept.
         time    ///< From the first event that was published at `time` or later, by its publisher's clock.
     };
@@ -107,23 +107,23 @@ struct SubscribeOptions {
     std::string cursor{};  ///< Of an earlier subscription to the same pattern, on any node. It replaces `from`.
 };
 
-/// For the thread of its node's loop. It ends when it is destroyed, and is empty once its node has gone.
+/// Use only on the thread of the node's loop. Destroying it unsubscribes. It is empty once the node is destroyed.
 class Subscription {
 public:
     ~Subscription();
     Subscription(const Subscription&) = delete;
     Subscription& operator=(const Subscription&) = delete;
 
-    /// Nothing: the callback of Node::subscribe() is called when there is more. Events that are not taken stay with
-    /// their holders, but for a few MiB.
+    /// Returns nullopt if nothing is ready; the callback of Node::subscribe() fires when there is more. Only a few MiB
+    /// of unread events are buffered. The rest stay with their holders.
     [[nodiscard]] std::optional<Notification> next();
-    /// A line of text that stands for all that next() has returned, of about 80 characters for each publisher. Whoever
-    /// stores it together with its results processes each event exactly once. Once the node has gone, it is the
-    /// one that was returned last.
+    /// Returns the position after everything next() has returned, as one line of about 80 characters per publisher.
+    /// Store it together with your results to process each event exactly once. After the node is destroyed, this
+    /// returns the same cursor as the last call.
     [[nodiscard]] std::string cursor() const;
     /// The holders that have not answered, or have events that are still to come.
     [[nodiscard]] std::vector<HolderNote> waiting_for() const;
-    /// Events that are known and not taken yet, of all topics of the tenants. It may be some seconds old.
+    /// The number of known but unread events, across all topics of the tenants. It may be a few seconds out of date.
     [[nodiscard]] std::uint64_t lag() const;
 
 private:

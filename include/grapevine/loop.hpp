@@ -49,8 +49,8 @@ public:
     void post(std::function<void()> work);
     /// Runs `work` once after `delay` on the loop's thread.
     void after(std::chrono::nanoseconds delay, std::function<void()> work);
-    /// Calls `handler` on the loop's thread for SIGINT and SIGTERM, instead of dying. If a callback keeps the loop for
-    /// 5 s after that signal, the process says so on stderr and dies of it all the same.
+    /// Calls `handler` on the loop's thread for SIGINT and SIGTERM, instead of terminating. If a callback blocks the
+    /// loop for 5 s after the signal, the process reports that on stderr and terminates anyway.
     void on_terminate(std::function<void(int signal)> handler);
 
     /// For the library itself.

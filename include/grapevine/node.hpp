@@ -43,18 +43,18 @@ struct NodeOptions {
     std::vector<std::string>
         fabric_seeds{};               ///< Gateways of any mesh of the fabric, as `seeds`; only gateways use them.
     std::vector<std::string> bind{};  ///< As EndpointOptions::bind.
-    /// What others are told of where this node is, in place of the addresses of this machine: "<ip:port>" or "<ip>",
-    /// which stands for the bound port. For a forwarded port, or a choice among many addresses.
+    /// Addresses to advertise instead of this machine's: "<ip:port>", or "<ip>" to use the bound port. Useful with port
+    /// forwarding, or to choose among many addresses.
     std::vector<std::string> advertise{};
-    /// Relays ("https://relay.example/"), of which the nearest is kept connected: others reach this node through it
-    /// where no direct path leads to it. None: one that the mesh uses, if there is any.
+    /// Relay URLs ("https://relay.example/"). The node stays connected to the nearest, so that peers without a direct
+    /// path can reach it. If empty, the node picks a relay that the mesh uses, if any.
     std::vector<std::string> relays{};
     std::filesystem::path relay_ca{};  ///< As EndpointOptions::relay_ca.
     /// Be a relay for others, over TCP at the same port; for a node that everybody reaches. Each client takes one file
     /// descriptor, and the library does not raise the limit of its process.
     bool serve_relay = false;
-    /// Identity, control socket, lock, and what finds the mesh again after a restart: ports and peers. Made 0700.
-    /// Empty: nothing is kept.
+    /// Holds the identity, control socket and lock, and the ports and peers needed to rejoin after a restart. Created
+    /// with mode 0700. If empty, nothing is persisted.
     std::filesystem::path data_dir{};
     /// Finds nodes of the mesh on the local network by multicast DNS, and lets them and iroh endpoints find this one
     /// (docs/reference/finding.md).
@@ -72,17 +72,17 @@ struct NodeOptions {
     std::string authority{};
     /// While the mesh changes its authority: the public id of the other one, whose tickets count as well.
     std::string second_authority{};
-    /// As `grapevine mesh admit` prints them: this node's own, which a closed mesh requires, and those for other meshes
-    /// that it visits.
+    /// Admission tickets, as printed by `grapevine mesh admit`: one for this node's mesh (required if it is closed),
+    /// and those for other meshes that it visits.
     std::vector<std::string> tickets{};
     std::chrono::milliseconds gossip_interval{2000};  ///< Least time between change-driven digests.
-    /// For how long a member is kept that is out of reach, and that nobody has accused, as behind a partition. A member
-    /// that stops answering is dropped sooner: see `probe_interval`.
+    /// How long to keep a member that is unreachable but not accused, e.g. behind a partition. A member that stops
+    /// answering is dropped sooner: see `probe_interval`.
     std::chrono::milliseconds staleness{30000};
     std::uint32_t cpu_budget_millicores = 0;  ///< Stated in the digest; 0 states none.
     std::uint32_t memory_budget_kib = 0;
-    /// For tests: this node's wall clock, as its telemetry and its digests show it, is so far ahead. Of what a node
-    /// does, the expiry of tickets alone depends on it.
+    /// For tests: an offset added to the wall clock, visible in telemetry and digests. The only behaviour it affects is
+    /// ticket expiry.
     std::chrono::milliseconds clock_offset{0};
     /// For tests: programs of the same user may inject faults into this node through its control socket, such as lost
     /// packets, a wrong clock or a full disk (docs/reference/control-socket.md).
@@ -102,11 +102,11 @@ struct NodeOptions {
     /// case). All other topics are for members; all other protocols for members, and for visitors that have sent a
     /// message within the last ten seconds.
     std::vector<std::string> open{};
-    /// For so long an open stream waits for a peer that does not answer, also if the mesh has declared it dead: 0 to 24
-    /// h. The shorter setting of its two ends counts.
+    /// How long an open stream waits for an unresponsive peer, even one declared dead: 0 to 24 h. The shorter setting
+    /// of the two ends applies.
     std::chrono::milliseconds stream_outage{60000};
-    /// What all open streams may hold of unread and unacknowledged data, in MiB; at least 1. Windows shrink as it fills
-    /// (docs/concepts/delivery.md).
+    /// Memory limit for unread and unacknowledged data across all streams, in MiB; at least 1. Windows shrink as it
+    /// fills (docs/concepts/delivery.md).
     std::uint32_t stream_memory_mib = 512;
     /// Speak the protocol of n0's dumbpipe, too, also in a closed mesh. Rules of `forwarding` may then allow
     /// "dumbpipe:ID", and forward to the ticket of a dumbpipe (docs/concepts/forwarding.md). It counts as one of
@@ -147,8 +147,8 @@ struct DirectoryEntry {
     std::uint32_t memory_budget_kib = 0;
     std::uint64_t messages_sent = 0;  ///< On its mesh's topic.
     std::uint64_t messages_received = 0;
-    std::string version;                ///< Of grapevine that it runs, "0.2.0".
-    std::vector<std::string> services;  ///< That it offers: "pg".
+    std::string version;                ///< Its grapevine version: "0.2.0".
+    std::vector<std::string> services;  ///< The services it offers: "pg".
 };
 
 struct NodeEvent {
@@ -167,11 +167,11 @@ struct NodeEvent {
     };
     Kind kind = Kind::joined;
     std::string id;
-    std::string name;    ///< Also of one that is gone; of a stranger the beginning of its id.
+    std::string name;    ///< Also set for a departed node. For an unknown node, a prefix of its id.
     std::string detail;  ///< Accusers by name, reason, delay: one line for people.
 };
 
-/// Something that is wrong with a node while it lasts; docs/reference/health.md has the codes, and what to do.
+/// An ongoing health problem of a node. docs/reference/health.md lists the codes and remedies.
 struct Issue {
     std::string code;       ///< "no_neighbor": for programs; never renamed.
     std::string subject;    ///< What it is about: an id, an address, a file. May be empty.
@@ -182,25 +182,25 @@ struct Issue {
 struct IssueEvent {
     enum class Kind { began, ended };
     Kind kind = Kind::began;
-    Issue issue;  ///< Of one that has ended, the age is how long it lasted.
+    Issue issue;  ///< If the issue has ended, its age is how long it lasted.
 };
 
-/// Who tells this node of a mesh that it watches: one gateway of that mesh at a time. What was told stays known while
-/// nobody tells, and its age grows.
+/// The source of updates for a watched mesh: one of its gateways at a time. Without a source, known entries are kept
+/// and their age grows.
 struct MeshSource {
     enum class State {
-        seeking,  ///< A gateway is looked for.
-        up,       ///< A gateway has told all that it knows, and tells what changes.
-        down      ///< No gateway that was found does; it is tried again, at most every 30 s.
+        seeking,  ///< Looking for a gateway.
+        up,       ///< A gateway has sent its full state and is sending updates.
+        down      ///< No gateway that was found serves the watch. Retried at most every 30 s.
     };
     std::string mesh;
     State state = State::seeking;
-    std::string gateway_id;              ///< Who tells, or told last; may be empty.
+    std::string gateway_id;              ///< The current or last source; may be empty.
     std::string text;                    ///< Why it is not up, for people.
     std::chrono::milliseconds since{0};  ///< How long it has been in this state.
 };
 
-/// What is heard of other meshes: of members of those that are watched, of who tells, and of which meshes there are.
+/// A change in a watched mesh's members, in the source of a watch, or in the list of meshes.
 struct WatchEvent {
     enum class Kind {
         joined,
@@ -211,8 +211,8 @@ struct WatchEvent {
         unlisted,  ///< Its gateway does not list it any more, and no signature says why.
         suspected,
         refuted,
-        withdrawn,      ///< Not suspected any more, since its answer would not be heard: who told is gone.
-        source,         ///< The state of the watch is another one.
+        withdrawn,      ///< Suspicion dropped: the source is gone, so a refutation could not arrive.
+        source,         ///< The state of the watch changed.
         gateway_lied,   ///< A gateway (id) broke a rule (detail), and is not listened to for 10 min.
         mesh_appeared,  ///< In the fabric.
         mesh_gone
@@ -221,13 +221,13 @@ struct WatchEvent {
     std::string mesh;
     std::string id;
     std::string name;
-    std::vector<std::string> accusers;  ///< Ids, of the dead and the suspected.
+    std::vector<std::string> accusers;  ///< Ids of the accusers, if the member is dead or suspected.
     std::string detail;                 ///< One line for people.
 };
 
 /// How a message is to be delivered.
 struct DeliveryOptions {
-    std::chrono::milliseconds deadline{10000};  ///< 1 ms to 60 s; it has ended by then, one way or the other.
+    std::chrono::milliseconds deadline{10000};  ///< 1 ms to 60 s. Delivery succeeds or fails within this time.
     enum class Repetition {
         unsafe,     ///< Never handled twice: where that cannot be known, it ends in doubt.
         idempotent  ///< May be handled again, and is tried at other instances until one answers.
@@ -242,7 +242,7 @@ struct DeliveryOptions {
     std::string traceparent{};
 };
 
-/// With its sender's id, it names a message for ever.
+/// Together with the sender's id, uniquely identifies a message.
 struct MessageId {
     std::uint64_t incarnation = 0;  ///< Identifies one run of the sender's process; random.
     std::uint64_t sequence = 0;     ///< Counts from 1 in each incarnation.
@@ -265,12 +265,12 @@ struct Delivery {
         in_doubt,
         cancelled
     };
-    /// Whether a handler saw it: what to reckon with before sending it again.
+    /// Whether a handler saw the message. Check this before resending.
     enum class Handled { no, maybe, yes };
     Ending ending = Ending::acknowledged;
     Handled handled = Handled::no;
-    std::string peer_id{};                ///< To whom it was written last; empty: to nobody.
-    std::uint32_t attempts = 0;           ///< How often it was written.
+    std::string peer_id{};                ///< The last peer it was sent to; empty if never sent.
+    std::uint32_t attempts = 0;           ///< The number of times it was sent.
     std::vector<std::uint8_t> payload{};  ///< The reply to a request, or the receiver's text.
     MessageId message{};
 };
@@ -288,22 +288,22 @@ struct Incoming {
     Caller caller{};
     std::string traceparent{};  ///< The W3C trace context that came with it; may be empty.
 };
-/// What a handler says of a message; `done` carries the reply to a request, the others a text for the sender.
+/// A handler's result. With `done` it carries the reply to a request; otherwise a text for the sender.
 struct Answer {
     enum class Disposition { done, failed, refused };
     Disposition verdict = Disposition::done;
     std::vector<std::uint8_t> payload{};
 };
-/// Answers an Incoming: once, at once or later, from any thread. What comes after the message's time, or after the node
-/// has gone, is dropped. Copies are as good as the original.
+/// Answers an Incoming. Call it once, now or later, from any thread. The answer is dropped if the message's deadline
+/// has passed or the node is gone. It may be copied.
 using Answerer = std::function<void(Answer)>;
 using Handler = std::function<void(const Incoming&, Answerer)>;
-/// What a node takes for one name. What comes beyond it is answered as busy, and tried at other instances; a payload
-/// over its limit ends `too_large` before it is sent.
+/// Limits for one served name. Excess messages are answered as busy and retried at other instances. An oversized
+/// payload fails as `too_large` before it is sent.
 struct ServiceOptions {
     std::size_t payload_max = std::size_t{16} << 20U;
     std::uint32_t concurrency = 64;  ///< Messages that the handler has not answered yet; at least 1.
-    std::uint32_t queue_max = 1024;  ///< Those that wait for it.
+    std::uint32_t queue_max = 1024;  ///< Messages waiting for the handler.
 };
 /// Answers a request with its own payload and acknowledges everything else: for trying things.
 Handler echo_handler();
@@ -312,15 +312,15 @@ class Node;
 class NodeGate;
 class NodeStart;
 
-/// A node for other threads: a cheap value that may be copied, used from any thread, and kept longer than the node.
+/// A thread-safe handle to a node. It is cheap to copy and may outlive the node.
 ///
-/// Each call hands something over to the loop and returns at once. Errors, of which nothing else comes: not_found (the
-/// node has gone) and exhausted (4096 calls wait for the loop already: try again later). `done` is called on the loop's
-/// thread, once, while the node lives; it is destroyed uncalled if the node or its loop goes first, so that a promise
-/// in it breaks instead of hanging.
+/// Each call posts work to the loop and returns immediately. Errors, after which no callback runs: not_found (the node
+/// is gone) and exhausted (4096 calls are already queued; retry later). `done` is called once, on the loop's thread. If
+/// the node or its loop is destroyed first, `done` is destroyed without being called, so a promise in it breaks instead
+/// of hanging.
 class NodeHandle {
 public:
-    /// As Node::send() and Node::request(); what they would refuse comes as the error.
+    /// Like Node::send() and Node::request(), but their errors are passed to `done`.
     Status send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
                 std::function<void(Result<Delivery>)> done) const;
     Status request(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
@@ -347,43 +347,42 @@ public:
 
     [[nodiscard]] std::string name() const;
     [[nodiscard]] std::vector<DirectoryEntry> directory() const;
-    /// A name of this mesh or 64 hex characters, to an id.
+    /// Resolves a name in this mesh, or 64 hex characters, to an id.
     [[nodiscard]] Result<std::string> resolve(std::string_view name) const;
-    /// Why messages to a name do not arrive, for people: its owner left or died, or what was tried to reach it, and
-    /// what would help. Empty: this node knows of nothing. It costs as much as directory().
+    /// Explains in readable text why messages to a name do not arrive: its owner left or died, or what was tried and
+    /// what would help. Empty if no reason is known. It costs as much as directory().
     [[nodiscard]] std::string why_not(std::string_view name) const;
     void on_event(std::function<void(const NodeEvent&)> listener);
-    /// What is wrong with this node now, in the order in which it began. Empty: it is healthy.
+    /// This node's current health issues, oldest first. Empty if it is healthy.
     [[nodiscard]] std::vector<Issue> issues() const;
     /// Called once when an issue begins and once when it has ended; the node logs both in any case.
     void on_issue(std::function<void(const IssueEvent&)> listener);
-    /// Watches the directory of another mesh of the fabric through one gateway of it (docs/concepts/delivery.md): it
-    /// tells what it knows, each member's digest as it was signed, so that it can withhold but not forge. Another
-    /// gateway follows when one ends, falls silent or breaks a rule. Of a closed mesh a ticket to visit it is needed.
-    /// Errors: invalid (no name of a mesh, or the own one) and exhausted (16 watched already). Watching twice is
-    /// watching.
+    /// Watches the directory of another mesh in the fabric through one of its gateways (docs/concepts/delivery.md). The
+    /// gateway forwards signed digests, so it can withhold them but not forge them. The node switches gateways if one
+    /// stops, goes silent or violates the protocol. A closed mesh requires a visitor ticket. Idempotent. Errors:
+    /// invalid (not a mesh name, or this node's mesh) and exhausted (already watching 16).
     Status watch_mesh(std::string_view mesh);
     void unwatch_mesh(std::string_view mesh);
-    /// Members of a watched mesh, by name; their age is what the gateway said, and the time since.
+    /// Members of a watched mesh, by name. Each age is the age the gateway reported plus the time since.
     [[nodiscard]] std::vector<DirectoryEntry> watched(std::string_view mesh) const;
-    /// Asks a gateway of the own mesh which meshes the fabric has, and goes on asking: only gateways hear it
-    /// themselves. Errors: exhausted.
+    /// Watches the fabric's list of meshes through a gateway of this mesh, since only gateways learn it directly.
+    /// Errors: exhausted.
     Status watch_meshes();
     void unwatch_meshes();
     /// Other meshes that are known.
     [[nodiscard]] std::vector<std::string> meshes() const;
-    /// Of each watched mesh; the own mesh stands for the list of meshes.
+    /// The source of each watched mesh. The entry for this node's mesh is the source of the list of meshes.
     [[nodiscard]] std::vector<MeshSource> mesh_sources() const;
     void on_watch(std::function<void(const WatchEvent&)> listener);
-    /// Gives this node another ticket while it runs: of its own mesh, or of one that it visits. With an authority the
-    /// own mesh is closed by that one alone, and whom it does not admit is put out. Errors leave everything as it was.
+    /// Installs a ticket at run time, for this node's mesh or one that it visits. If `authority` is given, it becomes
+    /// the only authority of this node's mesh, and members it has not admitted are expelled. On error nothing changes.
     Status admit(std::string_view ticket, std::string_view authority = {});
-    /// For a change of the mesh's authority (docs/concepts/closed-meshes.md): tickets of this one count as well, or not
-    /// any more.
+    /// Start or stop accepting tickets from this authority, to rotate the mesh's authority
+    /// (docs/concepts/closed-meshes.md).
     Status trust(std::string_view authority);
     Status distrust(std::string_view authority);
-    /// Tells the mesh a record that `grapevine mesh revoke` has printed. Its tickets are void at once. Errors: it is
-    /// malformed, or not of this mesh's authority.
+    /// Broadcasts a record printed by `grapevine mesh revoke`. The tickets it covers become invalid immediately. Fails
+    /// if the record is malformed or not from this mesh's authority.
     Status revoke(std::string_view record);
     /// Called when somebody asks the node to stop through its control socket. Without a handler the process gets
     /// SIGTERM.
@@ -391,9 +390,9 @@ public:
     /// One round trip to the mesh service of a node; `done` gets the time or the error, once.
     void ping(std::string_view name, std::function<void(Result<std::chrono::nanoseconds>)> done);
 
-    /// Delivers up to 16 MiB (over 60 KiB on a stream of its own) to a node ("mesh1.broker.239dc9"), to any of a type
-    /// ("mesh1.broker"), or to an id. `done` is called exactly once, with how it ended. Errors, of which nothing else
-    /// comes: exhausted (too much waits; try again when something has ended) and invalid (name, size, deadline).
+    /// Delivers up to 16 MiB (over 60 KiB on a separate stream) to a node ("mesh1.broker.239dc9"), any node of a type
+    /// ("mesh1.broker"), or an id. `done` is called exactly once with the outcome, unless an error is returned:
+    /// exhausted (too much is pending; retry after a message completes) or invalid (name, size, deadline).
     Result<MessageId> send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
                            std::function<void(const Delivery&)> done);
     /// The same with a reply of up to 60 KiB.
@@ -410,14 +409,15 @@ public:
     /// handler. Everybody who can send to this node can call it: check Incoming::caller.
     Status serve(std::string_view name, Handler handler, const ServiceOptions& options = {});
 
-    /// Appends an event of up to 16 MiB to this node's log of its tenant (events.hpp). The position says that it
-    /// is accepted, and subscribers may get it at once. `stored`, if given, is called once: when the event is synced to
-    /// this node's disk, if it has a data directory, and to those of `options.copies` keepers, however long that takes.
-    /// If it has an error, as on a full disk, the event may be delivered all the same.
+    /// Appends an event of up to 16 MiB to this node's log for the event's tenant (events.hpp). Once a position is
+    /// returned, the event is accepted and subscribers may receive it. `stored`, if given, is called once, when the
+    /// event is synced to this node's disk (if it has a data directory) and by `options.copies` keepers. There is no
+    /// timeout. If `stored` gets an error, e.g. a full disk, the event may still be delivered.
     ///
-    /// Errors, of which nothing else comes: invalid (topic, size, headers), denied (not granted by the admission
-    /// ticket), exhausted (quota, full disk), failed (other errors of the disk; the node is leaving), and busy (8 MiB
-    /// wait for the disk, or 65,536 events for it or keepers). After busy, on_publish_room() tells when to go on.
+    /// Errors, after which `stored` is not called: invalid (topic, size, headers), denied (not granted by the admission
+    /// ticket), exhausted (quota, full disk), failed (other disk errors, or the node is leaving), and busy (8 MiB are
+    /// waiting for the disk, or 65,536 events for the disk or keepers). After busy, on_publish_room() signals when to
+    /// retry.
     Result<Position> publish(std::string_view topic, std::span<const std::uint8_t> payload,
                              const PublishOptions& options = {}, std::function<void(const Status&)> stored = {});
     void on_publish_room(std::function<void()> listener);
@@ -436,20 +436,20 @@ public:
 
     /// The loop on which it was started.
     [[nodiscard]] Loop& loop() const { return loop_; }
-    /// What other threads use this node by.
+    /// Returns a handle for using this node from other threads.
     [[nodiscard]] NodeHandle handle() const;
 
-    /// Opens a stream of bytes to whoever the name means. `done` is called exactly once: with `acknowledged`, and then
-    /// the listener hears of the stream until it ends, or with how it failed, and then the listener is gone. The
-    /// deadline is that of opening; an open stream has no timeout but NodeOptions::stream_outage. At most 8,192
-    /// streams of one node, and 16,384 of all, are open at a node; further ones wait until their deadline.
+    /// Opens a byte stream to the named node. `done` is called exactly once. On `acknowledged`, the listener receives
+    /// the stream's events until it ends; on failure, the listener is destroyed. The deadline applies only to opening;
+    /// an open stream has no timeout but NodeOptions::stream_outage. A node allows 8,192 open streams per peer and
+    /// 16,384 in total; further ones wait until their deadline.
     Result<MessageId> open_stream(std::string_view name, std::chrono::milliseconds deadline,
                                   std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
-    /// Takes streams that are addressed by this very name; with the empty name, all others. "/pg" and an empty
-    /// handler are as for serve().
+    /// Accepts streams addressed to exactly this name. The empty name matches all other streams. "/pg" and an empty
+    /// handler work as in serve().
     Status serve_streams(std::string_view name, StreamHandler handler);
-    /// Replaces NodeOptions::forwarding. Open connections go on if the new rules permit them. After an invalid rule,
-    /// nothing has changed. After the error of an address that cannot be listened at, all other rules hold.
+    /// Replaces NodeOptions::forwarding. Open connections continue if the new rules permit them. If a rule is invalid,
+    /// nothing changes. If listening on an address fails, all other rules still take effect.
     Status set_forwarding(const ForwardingOptions& options);
 
 private:

@@ -21,17 +21,16 @@ class MeshPart;
 /// belongs to the loop's thread, as its node does (loop.hpp).
 class ByteStream {
 public:
-    /// Takes what the send buffer has room for (at first 80 KiB) and returns how much; on_room follows if that was less
-    /// than given. An error: the stream is over, was finished here, or its peer takes no more.
+    /// Writes as much as fits in the send buffer (initially 80 KiB) and returns the byte count. on_room follows a short
+    /// write. Fails if the stream is closed, finish() was called, or the peer accepts no more data.
     Result<std::size_t> write(std::span<const std::uint8_t> data);
     /// Nothing more will be written; the other direction goes on.
     Status finish();
-    /// Stops the peer by flow control: what is in flight still comes, at most one window (64 KiB, or up to 16 MiB on a
-    /// fast and long path). resume() lets it go on. A listener that cannot keep up with on_data pauses; nothing else
-    /// bounds what comes.
+    /// Applies flow control to the peer until resume(). Up to one window may still arrive (64 KiB, or up to 16 MiB on a
+    /// fast, long path). A listener that cannot keep up with on_data must pause; nothing else limits incoming data.
     void pause();
     void resume();
-    /// Gives both directions up; what was not delivered yet may be lost. The peer is told the code.
+    /// Aborts both directions and sends `code` to the peer. Undelivered data may be lost.
     void reset(std::uint32_t code);
 
     friend bool operator==(const ByteStream& a, const ByteStream& b) {
@@ -62,25 +61,25 @@ struct StreamEnd {
     std::uint32_t code = 0;
 };
 
-/// What an application does with one stream. Implement what you need. The node owns it until on_end has returned, or
-/// destroys it unopened.
+/// Callbacks for one stream. Override those you need. The node destroys the listener after on_end returns, or if the
+/// stream never opens.
 class StreamListener {
 public:
     virtual ~StreamListener() = default;
-    virtual void on_open(ByteStream);  ///< First of all.
+    virtual void on_open(ByteStream);  ///< Called first.
     /// Consumed when this returns, unless the stream is paused. `fin`: the peer has finished.
     virtual void on_data(ByteStream, std::span<const std::uint8_t> data, bool fin);
     virtual void on_room(ByteStream);                   ///< After write() took less than given.
-    virtual void on_end(ByteStream, const StreamEnd&);  ///< Last of all, once.
+    virtual void on_end(ByteStream, const StreamEnd&);  ///< Called last, once.
 };
 
-/// Who has sent a message or opened a stream. Its id, `from_id`, is always proven; this is only if `is_vouched`.
+/// The sender of a message or stream. `from_id` is always authenticated; these fields only if `is_vouched`.
 struct Caller {
     std::string name;  ///< "mesh1.app.239dc9"
     std::string mesh;  ///< This and the type are empty if the caller's connection has ended since.
     std::string type;
-    /// The receiver's mesh is closed, and its authority has admitted the caller as a member of this type. Otherwise,
-    /// also for a visitor from another mesh, these are only the caller's own words.
+    /// True if the receiver's mesh is closed and its authority admitted the caller as a member of this type. Otherwise,
+    /// including for visitors from other meshes, the fields above are unverified claims.
     bool is_vouched = false;
 };
 
@@ -93,7 +92,7 @@ struct IncomingStream {
 };
 /// Takes a stream by returning a listener; null refuses it, and an exception fails it.
 using StreamHandler = std::function<std::unique_ptr<StreamListener>(const IncomingStream&)>;
-/// Sends back what comes: for trying things.
+/// Returns a handler that echoes each stream, for testing.
 StreamHandler echo_streams();
 
 }  // namespace grapevine

@@ -45,7 +45,7 @@ constexpr Schedule message_schedule() {
 }
 constexpr Schedule kSchedule = message_schedule();
 
-// Left to itself, g++ calls these, and the state is in memory instead of registers.
+// Without always_inline, g++ emits calls and keeps the state in memory instead of registers.
 [[gnu::always_inline]] inline void mix(Block& v, std::size_t a, std::size_t b, std::size_t c, std::size_t d,
                                        std::uint32_t x, std::uint32_t y) {
     v[a] += v[b] + x;
@@ -120,7 +120,7 @@ std::uint32_t load_word(const std::uint8_t* bytes) {
            static_cast<std::uint32_t>(bytes[2]) << 16U | static_cast<std::uint32_t>(bytes[3]) << 24U;
 }
 
-// At most one block; what is missing is zero.
+// Loads at most one block, padded with zeros.
 Block load_block(ByteView bytes) {
     std::array<std::uint8_t, kBlockBytes> padded{};
     const std::uint8_t* from = bytes.data();
@@ -180,7 +180,7 @@ void store_words(const Block& words, std::span<std::uint8_t> out) {
         out[i] = static_cast<std::uint8_t>(words[i / 4] >> (8 * (i % 4)));
 }
 
-// Section 2.6: the root compression once more for every 64 bytes of output, counting.
+// Section 2.6: repeats the root compression with an increasing counter for every 64 bytes of output.
 void hash(const Mode& mode, ByteView input, std::span<std::uint8_t> out) {
     Node root = tree_node(mode, input, 0);
     root.flags |= kRoot;

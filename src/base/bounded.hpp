@@ -31,7 +31,7 @@ public:
         return Admitted::yes;
     }
 
-    // Takes the item; returns the oldest one if it had to go (the item itself where the limit is zero).
+    // Appends the item, and returns the oldest one if that was evicted (the item itself if the limit is zero).
     std::optional<T> push_drop_oldest(T item) {
         if (limit_ == 0) return item;
         std::optional<T> dropped;

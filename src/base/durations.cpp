@@ -23,7 +23,7 @@ constexpr std::array<Unit, 7> kUnits{{{"us", std::chrono::microseconds(1)},
                                       {"d", std::chrono::hours(24)},
                                       {"w", std::chrono::hours(24 * 7)}}};
 constexpr std::size_t kDecimalsMax = 3;
-constexpr std::int64_t kThousand = 1000;  // Of a unit: what kDecimalsMax digits can say.
+constexpr std::int64_t kThousand = 1000;  // 10 to the power of kDecimalsMax.
 
 std::optional<std::int64_t> whole_number(std::string_view digits) {
     std::int64_t value = 0;
@@ -56,7 +56,7 @@ std::optional<Duration> read(std::string_view text, const DurationRange& range) 
     const auto part =
         point == std::string_view::npos ? std::optional<std::int64_t>(0) : thousandths(number.substr(point + 1));
     if (!whole || !part || *whole > range.most / unit) return std::nullopt;
-    // A unit is at most a week, and so a thousand of them fit.
+    // A unit is at most a week, so multiplying it by a thousand cannot overflow.
     const Duration sum = unit * *whole + unit * *part / kThousand;
     return sum >= range.least && sum <= range.most ? std::optional(sum) : std::nullopt;
 }

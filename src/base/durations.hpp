@@ -13,7 +13,7 @@
 
 namespace grapevine::base {
 
-// What one flag, setting or key takes; both ends are allowed.
+// The inclusive range that a flag, setting or key accepts.
 struct DurationRange {
     Duration least;
     Duration most;
@@ -23,7 +23,7 @@ struct DurationRange {
 // Errors: invalid, naming `what`, the text, the form and the range.
 Result<Duration> parse_duration(std::string_view what, std::string_view text, const DurationRange& range);
 
-// In the largest unit that holds it whole, as parse_duration() reads it: "90s", "2h", "0s". Not for negative ones.
+// Formats a non-negative duration for parse_duration(), in the largest unit that divides it: "90s", "2h", "0s".
 std::string written(Duration duration);
 
 }  // namespace grapevine::base

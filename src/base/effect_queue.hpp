@@ -20,7 +20,7 @@ namespace grapevine::base {
 template <typename Note, typename... Kinds>
 class EffectQueue {
 public:
-    static constexpr std::size_t kKeptMax = 8;  // Effects for which an empty vector keeps room.
+    static constexpr std::size_t kKeptMax = 8;  // The largest capacity of a vector that is reused.
 
     template <typename Kind>
     [[nodiscard]] Kind& wanted() {
@@ -34,7 +34,7 @@ public:
         push(std::move(room.wanted), note);
         room.wanted = std::exchange(room.spare, {});
     }
-    // All kinds, in their order.
+    // Posts every kind, in the order of `Kinds`.
     void post_all(const Note& note = {}) { (post<Kinds>(note), ...); }
     template <typename Kind>
     void push(Kind&& step, const Note& note) {
@@ -43,7 +43,7 @@ public:
 
     [[nodiscard]] bool empty() const { return steps_.empty(); }
 
-    // Calls `carry_out(step, note)` for the first step, which has left the queue by then. Not of an empty queue.
+    // Dequeues the first step and calls `carry_out(step, note)`. The queue must not be empty.
     template <typename CarryOut>
     void run_first(CarryOut carry_out) {
         std::visit(

@@ -25,7 +25,7 @@ public:
     }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
-    // There is at least one. Takes linear time.
+    // Removes and returns the key to drop next. Requires at least one entry. Takes linear time.
     Key take_next_to_go() {
         const auto next = std::ranges::max_element(all_, {}, [this](const Holding& one) {
             return std::tuple(networks_.at(one.network), hosts_.at(one.host), one.bytes);

@@ -11,7 +11,7 @@ namespace grapevine::base {
 
 class LeakyBucket {
 public:
-    // What is above `capacity` spills.
+    // The level is capped at `capacity`.
     void add(Duration amount, Duration capacity, TimePoint now) {
         empty_at_ = now + std::min(level(now) + amount, capacity);
     }

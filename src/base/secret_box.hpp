@@ -17,7 +17,7 @@ using BoxKey = std::array<std::uint8_t, 32>;
 inline constexpr std::size_t kBoxOverhead = 24 + 16;
 
 Bytes seal_box(ByteView message, const BoxKey& key, Rng& rng);
-// Absent: the box is damaged, or of another key.
+// Returns nullopt if the box is damaged or was sealed with another key.
 std::optional<Bytes> open_box(ByteView box, const BoxKey& key);
 
 }  // namespace grapevine::base

@@ -1,6 +1,6 @@
 #pragma once
 
-// An IP address and UDP port as a value. No system header: io/ and quic/ convert to sockaddr.
+// An IP address and UDP port as a value. No system header: platform/ and quic/ convert to sockaddr.
 
 #include <array>
 #include <compare>
@@ -28,7 +28,7 @@ struct SocketAddr {
 
     [[nodiscard]] bool is_unspecified() const;
     [[nodiscard]] bool is_loopback() const;
-    // Of a group of hosts. Also what is reserved above 224.0.0.0/4, up to the broadcast address (RFC 5771, RFC 1112).
+    // Also true for the reserved range above 224.0.0.0/4, including the broadcast address (RFC 5771, RFC 1112).
     [[nodiscard]] bool is_multicast() const;
 
     // V4 before V6, then by address and port: the order of iroh's address sets.

@@ -25,36 +25,35 @@ namespace strangers {
 // Incoming connections are unproven until the peer is a neighbour, has greeted, or was given to the application.
 inline constexpr std::size_t kConnectionsMax = 256;
 inline constexpr Duration kProofWithin = std::chrono::seconds(10);
-inline constexpr std::uint64_t kWindowBytes = 32U * 1024U;  // That one may send and the node has not read.
-// Each connection costs its host a deposit, of which the proof returns all but one token. So a host may make 500
-// connections a second that prove themselves, and 25 that do not.
+inline constexpr std::uint64_t kWindowBytes = 32U * 1024U;  // Unread bytes that an unproven connection may send.
+// Each connection costs its host a deposit. All but one token is refunded when the connection is proven. So a host may
+// make 500 proven connections a second, or 25 unproven ones.
 inline constexpr std::uint32_t kDeposit = 20;
 inline constexpr RateLimit kDeposits{25 * kDeposit, 2 * kConnectionsMax* kDeposit};
-// Handshakes from addresses that may be forged, all together. One that is completed does not count.
+// A shared limit for handshakes from addresses that may be spoofed. Completed handshakes do not count.
 inline constexpr RateLimit kUnvalidatedHandshakes{200, kConnectionsMax};
 
-// Packets of dials to a host that has never answered, if a peer named it. One that is answered does not count.
+// Limits dial packets to a host that a peer named and that has never answered. Answered ones do not count.
 inline constexpr RateLimit kDialPackets{2, 24};
-inline constexpr std::size_t kUnverifiedPackets =
-    2;  // Of one dial to one network, if not even the peer itself named it.
+inline constexpr std::size_t kUnverifiedPackets = 2;  // Per dial and network, for addresses that a third party named.
 
-// Requests of a host for a place in a gossip topic, and random walks that neighbours there hand on.
+// Limits on a host's requests to join a gossip topic, and on the random walks that neighbours forward.
 inline constexpr RateLimit kJoins{5, 1024};
 inline constexpr RateLimit kWalks{100, 2048};
-// Broadcast messages of peers that are no neighbours, all together.
+// A shared limit for broadcast messages from peers that are not neighbours.
 inline constexpr RateLimit kStrayBroadcasts{200, 1000};
 
-// Half frames, and answers and gossip that were not read, of all peers together. What an application writes to streams
-// does not count, nor do its replies, which the inbox limits. Gossip counts half, so that five slow neighbours of a
-// topic at full speed stay below it.
+// Limits the memory for partial frames, and for unread answers and gossip, across all peers. It excludes the
+// application's stream data, and its replies, which the inbox limits. Gossip counts at half its size, so that five slow
+// neighbours on a topic at full speed stay below the limit.
 inline constexpr std::size_t kHeldBytesMax = 16U * 1024U * 1024U;
-// Data that came out of order, of all connections that hold more than kGapBytesUsual of it: more than the whole window
-// of one. For this limit and the one above, holdings.hpp says who gives way.
+// Limits the total out-of-order data of the connections that each hold more than kGapBytesUsual of it. It exceeds one
+// connection's window. For this limit and kHeldBytesMax, holdings.hpp chooses what to drop.
 inline constexpr std::size_t kGapBytesMax = 24U * 1024U * 1024U;
 inline constexpr std::size_t kGapBytesUsual = 128U * 1024U;
 
 inline constexpr std::uint32_t kHostsOfNetwork = 4;  // A network has the budget of so many hosts.
-inline constexpr std::size_t kSourcesMax = 4096;     // Hosts, and networks, that a table tells apart.
+inline constexpr std::size_t kSourcesMax = 4096;     // The most hosts, and networks, tracked individually.
 
 }  // namespace strangers
 
@@ -70,9 +69,9 @@ public:
 
     // Neither the host nor its network has used up its budget.
     [[nodiscard]] bool allows(const SocketAddr& source, TimePoint now) const;
-    // One token, if allows().
+    // Takes one token if allows() is true.
     bool take(const SocketAddr& source, TimePoint now);
-    // As those of TokenBucket.
+    // See TokenBucket::charge() and TokenBucket::refund().
     void charge(const SocketAddr& source, std::uint32_t tokens, TimePoint now);
     void refund(const SocketAddr& source, std::uint32_t tokens);
 
@@ -89,9 +88,9 @@ private:
     Buckets hosts_, networks_;
 };
 
-// Who holds the places of a table, and who makes room when it is full: of the network that holds the most, the host
-// that holds the most, and of its places the oldest. So whoever fills a table only pushes out its own entries. The
-// caller keeps the limit. Operations take linear time.
+// Tracks who holds the slots of a table, and chooses which to evict: the oldest slot of the largest host in the largest
+// network, by number of slots. So a source that fills the table evicts only its own entries. The caller enforces the
+// table's limit. Operations take linear time.
 template <typename Key>
 class FairShare {
 public:
@@ -117,11 +116,11 @@ public:
     [[nodiscard]] const std::vector<Place>& places() const { return places_; }
     [[nodiscard]] std::size_t size() const { return places_.size(); }
 
-    // The table is not empty.
+    // Returns the slot to evict next. The table must not be empty.
     [[nodiscard]] Place next_to_go() const {
         return *std::ranges::max_element(places_, {}, [this](const Place& place) { return share_of(place.source); });
     }
-    // The shares become more even if `holder` gives a place to `newcomer`.
+    // Whether moving a slot from `holder` to `newcomer` makes their shares more even.
     [[nodiscard]] bool owes_room(const SocketAddr& holder, const SocketAddr& newcomer) const {
         const auto has = share_of(holder), wants = share_of(newcomer);
         return network_of(holder) == network_of(newcomer) ? has.second > wants.second + 1 : has.first > wants.first + 1;

@@ -1,6 +1,6 @@
 #pragma once
 
-// Time as a value. Nothing below io/ reads a clock: every input method takes `now`.
+// Time as a value. Nothing below platform/ reads a clock: every input method takes `now`.
 
 #include <chrono>
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace grapevine::base {
 
-// A clock without now(): the tag of the monotonic time line that io/ or the simulator supplies.
+// A clock without now(): the tag of the monotonic time line that platform/ or the simulator supplies.
 struct MonotonicClock {
     using duration = std::chrono::nanoseconds;
     using rep = duration::rep;
@@ -22,7 +22,7 @@ using TimePoint = MonotonicClock::time_point;
 
 using namespace std::chrono_literals;  // NOLINT: literals only, so that 500ms reads as itself everywhere.
 
-// Milliseconds since the Unix epoch, for display and for digests only; nothing is ever decided by it.
+// Milliseconds since the Unix epoch. It dates digests, events and admission tickets; no timer depends on it.
 struct WallTime {
     std::uint64_t unix_ms = 0;
     friend bool operator==(const WallTime&, const WallTime&) = default;

@@ -22,8 +22,8 @@ struct Now : TimePoint {
     int multiplier;
 };
 
-// Expires after `multiplier` rounds of one period. A round begins when the end of the one before is noticed, so time in
-// which the process did not run uses up one round at most.
+// Expires after `multiplier` rounds of one period each. A round begins only when the previous one is seen to have
+// ended, so a pause of the process uses up at most one round.
 class Timeout {
 public:
     Timeout() = default;

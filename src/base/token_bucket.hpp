@@ -11,7 +11,7 @@
 
 namespace grapevine::base {
 
-// `burst` things at once, then `per_second`. Zero of either never allows anything.
+// Allows a burst of `burst` events, and then `per_second`. If either is zero, nothing is allowed.
 struct RateLimit {
     std::uint32_t per_second = 0;
     std::uint32_t burst = 0;
@@ -31,15 +31,15 @@ public:
         charge(limit, 1, now);
         return true;
     }
-    // Takes tokens even if they are not there: the bucket is then empty for longer. The rate is not zero.
+    // Takes tokens unconditionally, going into debt if necessary. The rate must not be zero.
     void charge(const RateLimit& limit, std::uint32_t tokens, TimePoint now) {
         full_at_ = std::max(full_at_, now) + interval_of(limit) * tokens;
     }
-    // Returns tokens that were taken. The rate is not zero.
+    // Gives back tokens that were taken. The rate must not be zero.
     void refund(const RateLimit& limit, std::uint32_t tokens) { full_at_ -= interval_of(limit) * tokens; }
     // True when a fresh bucket would be no different: this one can be forgotten.
     [[nodiscard]] bool full(TimePoint now) const { return full_at_ <= now; }
-    // To choose which one to forget.
+    // Used to choose which bucket to evict.
     [[nodiscard]] bool is_fuller_than(const TokenBucket& other) const { return full_at_ < other.full_at_; }
 
 private:

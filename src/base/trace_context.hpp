@@ -38,8 +38,8 @@ struct TraceContext {
     TraceId trace;
     SpanId span;
     bool sampled = false;  // Trace flags, bit 0.
-    // When it was sent, on the clock of the trace's root as well as the sender knows it; 0: unknown. Not part of W3C:
-    // it is what lets a receiver with a wrong clock keep causes before effects (telemetry/clock_offset.hpp).
+    // The send time, as the sender's estimate of the trace root's clock; 0 if unknown. It is not part of W3C Trace
+    // Context. It lets a receiver with a skewed clock order causes before effects (telemetry/clock_offset.hpp).
     std::uint64_t sent_unix_ns = 0;
 
     [[nodiscard]] bool is_valid() const { return trace.is_valid() && span.is_valid(); }

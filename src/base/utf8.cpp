@@ -33,7 +33,7 @@ std::size_t ascii_prefix(std::string_view text) {
 }
 
 struct Lead {
-    std::size_t length = 0;  // 0: no sequence begins so.
+    std::size_t length = 0;  // 0 for an invalid lead byte.
     std::uint8_t second_min = 0x80, second_max = 0xBF;
 };
 

@@ -17,7 +17,7 @@ namespace grapevine::base {
 // The longest start of the valid `text` of at most `bytes_max` bytes that ends between two code points.
 [[nodiscard]] std::string_view cut_utf8(std::string_view text, std::size_t bytes_max);
 
-// A text fit for such a string: `text` itself where it is valid, else repaired. The view lives as long as both.
+// A valid UTF-8 view of `text`, repaired if necessary. The view is valid while both `text` and this object live.
 class SafeText {
 public:
     explicit SafeText(std::string_view text) : view_(text) {

@@ -25,11 +25,11 @@ struct Arguments {
 
 struct Command {
     std::string name;       // "ls", or noun and verb: "key new".
-    Arguments arguments{};  // None, unless it says so.
+    Arguments arguments{};  // None by default.
     std::string summary{};  // One line of the list of commands.
-    std::string details{};  // More words for its own --help.
+    std::string details{};  // Extra text for the command's --help.
     std::string codes{};    // Its exit codes.
-    std::string closing{};  // Instead of the codes: paragraphs that end the help and tell them.
+    std::string closing{};  // Final help paragraphs that describe the exit codes; replaces `codes`.
     std::vector<cli::Flag> flags{};
     std::function<int(const cli::Parsed& parsed)> run{};  // Empty: grapevine-tools runs it.
 };
@@ -38,7 +38,7 @@ struct Command {
 std::vector<cli::Flag> joined_flags(std::vector<cli::Flag> own, const std::vector<cli::Flag>& shared);
 inline constexpr cli::Flag kJsonFlag{"--json", cli::Arity::none, "", "one JSON object"};
 
-// Each in the file of its name.
+// Each command is defined in the file of the same name.
 Command init_command();
 Command join_command();  // In init.cpp.
 Command invite_command();
@@ -99,7 +99,7 @@ cli::CommandLine program_line(const std::vector<Command>& commands);
 // The main function of both programs.
 int run_program(const std::vector<Command>& commands, int argc, char** argv);
 
-// On stdout. 0 if all was written, else 1; run_program() ends with 1 then, whatever the command does with this.
+// Writes to stdout. Returns 0, or 1 on failure. After a failure the program fails even if the command ignores it.
 int print(std::string_view text);
 
 }  // namespace grapevine::apps

@@ -25,7 +25,7 @@ constexpr std::string_view kClosing =
     "shows each with its origin. Results go to stdout, talk to stderr.\n\n"
     "Exit codes: 0 done, 1 failed, 2 usage, 3 not ready, 4 not found, 5 denied, 124 timed out";
 
-// By task, those of a newcomer first.
+// Commands grouped by task, introductory ones first.
 std::vector<cli::HelpSection> help_sections() {
     return {
         {"Start a mesh",
@@ -69,7 +69,7 @@ cli::CommandLine line_of(const Command& command, std::string name) {
     return line;
 }
 
-// The line of a noun, made when its first verb comes.
+// Finds or creates the parent command for `noun`, such as "key" in "key new".
 cli::CommandLine& noun_in(cli::CommandLine& root, const std::string& noun) {
     const auto found = std::find_if(root.commands.begin(), root.commands.end(),
                                     [&](const cli::CommandLine& line) { return line.name == noun; });

@@ -24,7 +24,7 @@ void end_step(telemetry::Steps* steps, telemetry::OpenSpan step) {
     if (steps != nullptr) steps->end(std::move(step));
 }
 
-// Relays that others name may be on loopback where the node itself is.
+// Relays learned from peers may be on loopback only if this node is bound to loopback alone.
 RelayTrust::Loopback relays_on_loopback(const std::vector<base::SocketAddr>& sockets) {
     const bool all =
         std::all_of(sockets.begin(), sockets.end(), [](const base::SocketAddr& addr) { return addr.is_loopback(); });
@@ -35,7 +35,7 @@ std::string flow_subject(const base::EndpointId& peer, const base::TopicId& topi
     return peer.hex() + '/' + topic.hex();
 }
 
-// A neighbour that misses messages is somebody's trouble: the list of issues and the log say so.
+// Reports a neighbour that misses messages as a health issue.
 void note_flow(Host& host, const stack::Event& event) {
     const auto* flow = std::get_if<stack::TopicFlow>(&event);
     if (flow == nullptr) return;
@@ -81,7 +81,7 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
         budget.memory_budget_kib = config.stack.mesh->memory_budget_kib;
         load_ = budget;
-        // A little less, or each other turn of an idle node would come too early.
+        // Slightly shorter than the interval, or an idle node would skip every other sample.
         load_interval_ = std::max(config.stack.mesh->gossip_interval, config.stack.mesh->probe_interval) * 9 / 10;
     }
 }
@@ -176,7 +176,7 @@ void Host::on_readable(UdpSocket& socket, SocketRole role) {
     socket.receive(
         runtime_.scratch(UdpSocket::kScratchBytes),
         [&](const quic::ReceivedDatagram& datagram) {
-            if (paths::is_relayed(datagram.remote)) {  // Nobody has such an address.
+            if (paths::is_relayed(datagram.remote)) {  // Such addresses are internal and never real sources.
                 ++relayed_sources_;
                 return;
             }
@@ -198,7 +198,7 @@ void Host::take(const quic::ReceivedDatagram& datagram) {
     stack_->on_datagram(datagram, now());
 }
 
-// What came in goes on at once; the rest of the turn waits until the loop is quiet.
+// Forwards received data immediately. The rest of the turn is deferred until the loop is idle.
 void Host::turn() {
     turn_task_.reset();
     ++turns_;
@@ -216,12 +216,12 @@ void Host::turn() {
 void Host::finish_turn() {
     finish_task_.reset();
     in_turn_ = true;
-    if (!timer_ || timer_when_ <= now())  // Else nothing is due, or arm() sees to it.
+    if (!timer_ || timer_when_ <= now())  // Otherwise nothing is due, or arm() handles it.
         if (const auto due = stack_->next_deadline(); due && *due <= now()) stack_->on_deadline(now());
     sample_load();
     judge_lag();
     leak_watch_.check();
-    if (load_) {  // Of a mesh node.
+    if (load_) {  // Mesh nodes only.
         mesh_health_.check(*stack_, health_, now());
         for (const Socket& socket : sockets_)
             send_health_.add(*socket.udp);
@@ -239,7 +239,7 @@ void Host::finish_turn() {
     arm();
 }
 
-// Whoever hears Left ends the process, so that waits until the router has taken its port back.
+// The listener may exit the process on Left, so that event is held until the port mapping has been deleted.
 std::optional<stack::Event> Host::next_event() {
     if (!early_events_.empty()) {
         stack::Event event = std::move(early_events_.front());
@@ -256,7 +256,7 @@ std::optional<stack::Event> Host::next_event() {
     return stack::Left{};
 }
 
-// A listener may cause another event by each that it hears, so a round is bounded, too.
+// Handling an event may produce another, so the number of events per round is limited.
 bool Host::report_events() {
     std::size_t reported = 0;
     bool has_directory_changed = false;
@@ -286,7 +286,7 @@ bool Host::report_health() {
     return any;
 }
 
-// Each packet moves the deadline a little further away: the timer may stay, as the kernel's does.
+// Each packet postpones the deadline slightly, so the timer is kept while it is within kRearmSlack.
 void Host::arm() {
     const auto next = stack_->next_deadline();
     if (timer_ && next && *next >= timer_when_ && *next - timer_when_ <= Runtime::kRearmSlack) return;

@@ -51,12 +51,12 @@ struct HostConfig {
     stack::Config stack;
     // Where to listen, at most kSocketsMax. Empty: 0.0.0.0:0, and [::]:0 where the machine has IPv6.
     std::vector<base::SocketAddr> bind;
-    // Where a former incarnation of this node listened: such a port is taken again where `bind` leaves the port open
-    // and nobody else has it meanwhile, so that tickets stay good.
+    // The addresses of this node's previous incarnation. If `bind` specifies no port and the old one is free, it is
+    // reused, so that tickets stay valid.
     std::vector<base::SocketAddr> former;
     // Announced in place of the addresses that this machine has (announced_addrs.hpp); port 0: the bound one.
     std::vector<base::SocketAddr> advertise;
-    // Relays of which the nearest becomes this node's home. None: one that its mesh uses, where it is behind a NAT.
+    // The nearest of these becomes the home relay. If empty, a node behind a NAT picks a relay that its mesh uses.
     std::vector<wire::RelayUrl> relays;
     RelayLinksConfig relay;
     bool serve_relay = false;          // For others.
@@ -64,7 +64,7 @@ struct HostConfig {
     std::filesystem::path events_dir;  // Of the event logs, if `stack.topics` has a disk.
     // Outlives the host; null: nothing is recorded.
     NodeTelemetry* telemetry = nullptr;
-    // The steps of the whole start, of which the host's become some; null: none. Used in start() only.
+    // The startup trace to which the host adds its steps, or null. Used only in start().
     telemetry::Steps* boot = nullptr;
 };
 
@@ -72,8 +72,8 @@ class HostListener {
 public:
     virtual ~HostListener() = default;
     // In a turn of the host. May call the stack, but must not destroy the host.
-    virtual void on_event(stack::Event& event) = 0;  // What is in it may be taken.
-    // An issue of the node began, lasts, or has ended; it is in the log already. As on_event().
+    virtual void on_event(stack::Event& event) = 0;  // May move data out of `event`.
+    // A health issue began, persists or ended. It has already been logged. The rules of on_event() apply.
     virtual void on_health(const telemetry::HealthNews& /*news*/) {}
     // Host::addrs() may have changed. As on_event().
     virtual void on_moved() {}
@@ -83,7 +83,7 @@ class Host {
 public:
     static constexpr std::size_t kSocketsMax = 8;
     static constexpr base::Duration kTimerSlack = base::Duration(std::chrono::milliseconds(2));
-    static constexpr int kRoundsMax = 16;  // Of writing and reporting in one turn; then others get their turn.
+    static constexpr int kRoundsMax = 16;                 // Rounds of writing and reporting per turn, for fairness.
     static constexpr std::size_t kRoundEventsMax = 1024;  // Reported in one round.
     static constexpr base::Duration kLagShown = base::Duration(std::chrono::minutes(1));
 
@@ -97,14 +97,14 @@ public:
     [[nodiscard]] stack::Stack& stack() { return *stack_; }
     [[nodiscard]] const stack::Stack& stack() const { return *stack_; }
     void touch();
-    // As stack().leave(), and no port is forwarded any more. Left follows.
+    // Calls stack().leave() and removes the port mapping. A Left event follows.
     void leave();
 
     [[nodiscard]] Runtime& runtime() { return runtime_; }
     [[nodiscard]] base::TimePoint now() const { return runtime_.now(); }
-    // What others are told (announced_addrs.hpp), best first.
+    // The announced addresses (announced_addrs.hpp), best first.
     [[nodiscard]] const std::vector<base::SocketAddr>& addrs() const { return announced_; }
-    // Of a mesh node: its budgets, and what it used when that was last measured. Its digest may say an older load.
+    // Mesh nodes only: the budgets and last measured usage. The digest may carry an older value.
     [[nodiscard]] const std::optional<wire::Load>& load() const { return load_; }
     // Where the sockets are bound: HostConfig::former of the next incarnation.
     [[nodiscard]] std::vector<base::SocketAddr> bound() const;
@@ -114,23 +114,23 @@ public:
     [[nodiscard]] std::vector<stack::NamedCounter> own_counters() const;
     [[nodiscard]] telemetry::Ledger& ledger() { return ledger_; }
     [[nodiscard]] const LeakWatch& leak_watch() const { return leak_watch_; }
-    // What is wrong with this node: raised and cleared by whoever at the edge can tell, at any time on the loop's
-    // thread. The host logs what begins and ends, and tells its listener.
+    // This node's health issues. I/O code may raise and clear them at any time on the loop's thread. The host logs the
+    // changes and notifies its listener.
     [[nodiscard]] telemetry::HealthBoard& health() { return health_; }
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
     // Only a node of a mesh may give it rules.
     [[nodiscard]] Forwarder& forwarder() { return *forwarder_; }
     [[nodiscard]] EventDesk& events() const { return *events_; }  // Likewise.
     [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
-    // Whether a router forwards a port to this node; asked for where peers see it behind a NAT.
+    // The router's port mapping, if any. One is requested when peers see this node behind a NAT.
     [[nodiscard]] const std::optional<PortMapped>& port_mapped() const;
     [[nodiscard]] std::string port_mapping_why_not() const;
-    // Faults on purpose (faults/node_faults.hpp), in faults/host_faults.cpp.
+    // Fault injection (faults/node_faults.hpp), implemented in faults/host_faults.cpp.
     void begin_fault(PacketFaults::Id id, const PacketRule& rule);
     void end_fault(PacketFaults::Id id);
     [[nodiscard]] const PacketFaultCounters& fault_counters() const { return fault_counters_; }
-    // All sockets get other ports, or none does. To connections that is a NAT that has made a new mapping; to others
-    // the new ports are announced.
+    // Moves all sockets to new ports, or none on failure. Existing connections see a NAT rebinding, and the new ports
+    // are announced.
     base::Status shift_ports();
     [[nodiscard]] bool serves_relay() const { return relays_->serves(); }
     void set_relay_fault(RelayFault fault) { relays_->set_fault(fault); }
@@ -150,7 +150,7 @@ private:
     void open_event_logs();
     base::Status open_sockets(const HostConfig& config);
     base::Status open_default_sockets(const HostConfig& config);
-    // At its former port, if it has one and `addr` leaves the port open.
+    // Reuses the previous port, if there is one and `addr` specifies none.
     base::Status open_socket(const base::SocketAddr& addr, const HostConfig& config);
     base::Status bind_socket(const base::SocketAddr& addr);
     enum class SocketRole : std::uint8_t { own, side };
@@ -183,7 +183,7 @@ private:
     base::Duration load_interval_{};
     telemetry::Ledger ledger_;
     LeakWatch leak_watch_;
-    telemetry::HealthBoard health_;  // Its news make a turn.
+    telemetry::HealthBoard health_;  // A change schedules a turn.
     stack::MeshHealth mesh_health_;
     SendHealth send_health_;
     base::Rng rng_;
@@ -198,10 +198,10 @@ private:
     std::unique_ptr<EventDesk> events_;
     std::deque<stack::Event> early_events_;  // From before the event logs were open.
     PacketFaultCounters fault_counters_;
-    std::unique_ptr<FaultyNetwork> faults_;  // Null but while somebody injects faults.
+    std::unique_ptr<FaultyNetwork> faults_;  // Null unless faults are being injected.
     std::unique_ptr<PortMapping> port_mapping_;
     bool is_leaving_ = false;
-    bool owes_left_ = false;  // The stack has said Left, and the listener has not heard it.
+    bool owes_left_ = false;  // The stack's Left event has not reached the listener yet.
     std::unique_ptr<InterfaceWatch> interfaces_;
     base::TimePoint load_due_{};
     std::optional<TaskId> turn_task_;
@@ -212,7 +212,7 @@ private:
     std::uint64_t turns_ = 0;
     std::uint64_t unroutable_ = 0;
     std::uint64_t relayed_sources_ = 0;      // Datagrams from an address that stands for a relayed peer here.
-    std::optional<base::TimePoint> lagged_;  // When the slow turn ended of which the health board tells.
+    std::optional<base::TimePoint> lagged_;  // End of the slow turn reported on the health board.
     bool is_overloaded_ = false;
 };
 

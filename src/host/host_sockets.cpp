@@ -49,7 +49,7 @@ base::Status Host::open_default_sockets(const HostConfig& config) {
     return {};
 }
 
-// A relay listens at the same port of TCP, which the kernel does not look at when it binds one of UDP.
+// A relay needs the same port number on TCP, which binding a UDP socket does not check.
 base::Status Host::open_socket(const base::SocketAddr& addr, const HostConfig& config) {
     for (const base::SocketAddr& former : config.former) {
         const bool same_place = former.family == addr.family && former.ip == addr.ip;
@@ -103,7 +103,7 @@ void Host::on_addrs_changed() {
     listener_.on_moved();
 }
 
-// The forwarded port first: it leads here from everywhere.
+// The mapped port comes first, because it is reachable from anywhere.
 void Host::announce() {
     std::vector<base::SocketAddr> all = announced_;
     if (port_mapped()) all.insert(all.begin(), port_mapped()->external);
@@ -111,7 +111,7 @@ void Host::announce() {
     touch();
 }
 
-// Where somebody says where this node is, nobody else is asked.
+// No mapping is requested if addresses are advertised explicitly.
 void Host::map_port() {
     if (port_mapping_ || is_leaving_ || !is_seen_behind_nat(*stack_) || !advertise_.empty()) return;
     for (const Socket& socket : sockets_) {

@@ -24,7 +24,7 @@ namespace grapevine::io {
 
 class ServiceManager {
 public:
-    // A watchdog that asks for more than this is obeyed only so far, with a warning.
+    // Minimum keep-alive interval. A shorter one is raised to this, with a warning.
     static constexpr base::Duration kSignEveryMin = base::Duration(std::chrono::milliseconds(100));
 
     using Environment = std::function<const char*(const char* name)>;
@@ -35,7 +35,8 @@ public:
     [[nodiscard]] bool is_present() const { return socket_.valid(); }
     // How often to send "WATCHDOG=1": half the time after which the manager would restart this process.
     [[nodiscard]] std::optional<base::Duration> sign_every() const { return sign_every_; }
-    // Assignments as in sd_notify(3), one a line: "READY=1\nSTATUS=5 neighbours". False where nobody took them.
+    // Sends sd_notify(3) assignments, one per line: "READY=1\nSTATUS=5 neighbours". Returns false if they were not
+    // sent.
     [[nodiscard]] bool tell(std::string_view assignments) const;
 
 private:

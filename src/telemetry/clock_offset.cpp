@@ -13,7 +13,7 @@ bool plausible(std::uint64_t unix_ns) {
     return unix_ns >= kYear2000 && unix_ns < kYear2200;
 }
 
-// Of plausible times: the difference fits.
+// Does not overflow for plausible timestamps.
 std::int64_t minus(std::uint64_t a, std::uint64_t b) {
     return static_cast<std::int64_t>(a) - static_cast<std::int64_t>(b);
 }
@@ -44,7 +44,7 @@ void ClockOffsets::on_message(const base::EndpointId& peer, std::uint64_t sent, 
         ++refused_;
         return;
     }
-    if (!rtt || rtt->count() < 0) return;  // A bound alone says how wrong a clock is at least, not how wrong.
+    if (!rtt || rtt->count() < 0) return;  // Without an RTT there is only a lower bound on the offset.
     const auto half = rtt->count() / 2;
     consider(peer, {minus(sent, received) + half, static_cast<std::uint64_t>(half) + 1}, now);
 }

@@ -25,7 +25,7 @@ namespace grapevine::telemetry {
 
 class ClockOffsets {
 public:
-    static constexpr std::size_t kPeersMax = 256;  // The one heard longest ago makes room.
+    static constexpr std::size_t kPeersMax = 256;  // The least recently heard peer is evicted.
     static constexpr std::uint64_t kDriftPpm = 50;
 
     // All in Unix nanoseconds; t1 and t4 on our clock, t2 and t3 on the peer's. `now` is monotonic.

@@ -31,7 +31,7 @@ tl::unexpected<base::Error> no_level(std::string_view word) {
     return base::invalid("'" + base::printable(word) + "': no level; there are " + listed(kLevelNames));
 }
 
-// The default first, because exceptions from it may come in any order.
+// Collected before being applied, because the default and its exceptions may come in any order.
 struct Words {
     std::optional<Level> all;
     std::array<std::optional<Level>, kTargets> exceptions{};

@@ -22,7 +22,7 @@ enum class Level : std::uint8_t { off, error, warn, info, debug, trace };
 std::string_view name(Level level);
 std::optional<Level> parse_level(std::string_view text);
 
-// The part of a node that speaks.
+// The component that a span or log line comes from.
 enum class Target : std::uint8_t {
     node,       // Start, stop.
     peer,       // Connections to peers.
@@ -49,7 +49,7 @@ public:
     static constexpr std::size_t kTextMax = 512;
 
     explicit Filter(Level all = Level::info) { limits_.fill(all); }
-    // Errors name the word that is no level or no target, or comes twice.
+    // Errors name the unknown or duplicate level or target.
     static base::Result<Filter> parse(std::string_view text);
 
     [[nodiscard]] bool wants(Target target, Level level) const {

@@ -13,7 +13,7 @@ constexpr base::Duration kRemindFirst = std::chrono::minutes(10);
 constexpr base::Duration kRemindSecond = std::chrono::hours(1);
 constexpr base::Duration kRemindDaily = std::chrono::hours(24);
 
-// The next time after `now` at which an issue of this age is told again.
+// The time of the next reminder for an issue that began at `since`.
 base::TimePoint next_reminder(base::TimePoint since, base::TimePoint now) {
     const base::Duration age = now - since;
     if (age < kRemindFirst) return since + kRemindFirst;
@@ -66,7 +66,7 @@ HealthBoard::Raised HealthBoard::raise(HealthCode code, std::string_view subject
         ++refused_;
         return Raised::refused_full;
     }
-    // Its end was not told: it never ended.
+    // If the issue's end has not been reported yet, treat it as never having ended.
     if (const auto ended = entry_of(ended_, code, subject); ended != ended_.end()) {
         ended->issue.text = std::move(text);
         entries_.push_back(std::move(*ended));

@@ -45,7 +45,7 @@ struct HealthNews {
     enum class Kind : std::uint8_t { began, lasts, ended };
     Kind kind = Kind::began;
     HealthIssue issue;
-    base::Duration lasted{};  // Until now, or until its end was told.
+    base::Duration lasted{};  // Until now, or until its end was reported.
     friend bool operator==(const HealthNews&, const HealthNews&) = default;
 };
 
@@ -53,37 +53,37 @@ struct HealthNews {
 class HealthBoard {
 public:
     static constexpr std::size_t kIssuesMax = 64;
-    // Beyond kIssuesMax, for critical issues alone: no number of warnings keeps one of them out.
+    // Extra slots beyond kIssuesMax for critical issues, so that warnings cannot crowd them out.
     static constexpr std::size_t kCriticalRoom = 16;
 
-    // `on_news` is called when poll_news() has something that it had not before; not for reminders.
+    // `on_news` is called when poll_news() has a new item, except for reminders.
     explicit HealthBoard(std::function<void()> on_news = {}) : on_news_(std::move(on_news)) {}
 
     enum class Raised : std::uint8_t { began, known, refused_full };
     Raised raise(HealthCode code, std::string_view subject, std::string text, base::TimePoint now);
-    // False where it did not hold.
+    // Returns false if the issue was not active.
     bool clear(HealthCode code, std::string_view subject = {});
 
     [[nodiscard]] std::vector<HealthIssue> issues() const;
     [[nodiscard]] const HealthIssue* find(HealthCode code, std::string_view subject = {}) const;
-    // Nothing where no issue holds.
+    // Returns nullopt if there are no issues.
     [[nodiscard]] std::optional<Severity> worst() const;
     // Issues that were not taken because the board was full.
     [[nodiscard]] std::uint64_t refused() const { return refused_; }
 
-    // To be asked until it has nothing, in turns that the node has anyway.
+    // Call until it returns nullopt, during the node's regular turns.
     std::optional<HealthNews> poll_news(base::TimePoint now);
 
 private:
     struct Entry {
         HealthIssue issue;
-        std::optional<base::TimePoint> remind_at;  // Absent: nobody was told yet.
+        std::optional<base::TimePoint> remind_at;  // Unset until the issue is first reported.
     };
     void tell_news() const;
 
     std::function<void()> on_news_;
     std::vector<Entry> entries_;
-    std::vector<Entry> ended_;  // Told as begun, not yet as ended.
+    std::vector<Entry> ended_;  // Cleared issues whose end has not been reported yet.
     std::uint64_t refused_ = 0;
 };
 

@@ -28,29 +28,29 @@ enum class HealthCode : std::uint8_t {
     duplicate_key,        // Another running node has this node's key.
     invariant_broken,     // Subject: the kind of the ledger.
     peer_behind,          // Subject: the neighbour's id, '/', and the topic's.
-    network_file,         // The node cannot write down its ports and the peers that it knows.
-    admission_file,       // The node cannot write down a ticket, a list or an authority that it was told.
+    network_file,         // The node cannot save its ports and known peers.
+    admission_file,       // The node cannot save a ticket, list or authority that it received.
     event_log,            // An event log cannot be written or read. Subject: the log, or the tenant.
     events_at_risk,       // Events have too few copies, or were lost. Subject: what, and of which tenant.
-    not_admitted,         // To its closed mesh: nobody takes it for a neighbour.
+    not_admitted,         // The node is not admitted to its closed mesh, so no peer accepts it.
     ticket_expires_soon,  // The node's own.
     ticket_expired,
     expelled,              // Its ticket is revoked.
-    no_issuer,             // Of its closed mesh: tickets are not renewed.
+    no_issuer,             // The closed mesh has no issuer, so tickets are not renewed.
     issuer_expires_soon,   // This node's certificate.
-    strangers,             // It turns many of them away.
-    upkeep_high,           // It spends far more on membership and paths than its mesh explains.
+    strangers,             // The node is rejecting many non-members.
+    upkeep_high,           // Membership and path upkeep costs far more than expected for this mesh.
     peer_demanding,        // Subject: the id of a peer that asks for help with hole punching without end.
     relay_unreachable,     // Subject: the relay's URL.
     certificate_expiring,  // Subject: the URL of the relay that shows it; none for a server's own.
     overloaded,            // Its probes go out late.
-    loop_lag,              // A callback kept the event loop.
+    loop_lag,              // A callback blocked the event loop.
     not_published,         // Commands on this machine may not find the node.
     fault_injected,        // On purpose, through the control socket.
     count_,
 };
 
-// As programs match it: "no_neighbor".
+// The machine-readable name, such as "no_neighbor".
 std::string_view name(HealthCode code);
 Severity severity(HealthCode code);
 

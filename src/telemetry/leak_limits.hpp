@@ -54,7 +54,7 @@ struct LimitExceeded {
 };
 struct LimitKept {
     Kind kind = Kind::count_;
-    base::Duration broken_for{};  // Since it was told.
+    base::Duration broken_for{};  // Since the breach was reported.
     friend bool operator==(const LimitKept&, const LimitKept&) = default;
 };
 using LimitChange = std::variant<LimitExceeded, LimitKept>;
@@ -76,11 +76,11 @@ public:
     // Nothing before the first check.
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
 
-    // A breach is there that was not told yet.
+    // Whether a breach has been seen but not yet reported.
     [[nodiscard]] bool is_waiting() const { return waiting_; }
     [[nodiscard]] bool is_broken(Kind kind) const { return states_[static_cast<std::size_t>(kind)].told.has_value(); }
     [[nodiscard]] std::size_t broken() const;                          // Now.
-    [[nodiscard]] std::uint64_t broken_ever() const { return ever_; }  // Times that an invariant was told broken.
+    [[nodiscard]] std::uint64_t broken_ever() const { return ever_; }  // Total breaches reported.
 
 private:
     struct State {

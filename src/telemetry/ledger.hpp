@@ -36,7 +36,7 @@ enum class Kind : std::uint8_t {
     suspicion,
     timer,
     control_client,
-    // What holds connections: each of them has one of these, or is in its handshake.
+    // Connection owners. Every connection has one, unless it is still in its handshake.
     gossip_link,
     mesh_session,
     app_connection,
@@ -60,7 +60,7 @@ enum class Kind : std::uint8_t {
 inline constexpr std::size_t kKinds = static_cast<std::size_t>(Kind::count_);
 
 std::string_view name(Kind kind);
-// What may live of it (leak_limits.hpp), in a few words, at most 26 characters.
+// Describes the kind's limit (leak_limits.hpp) in at most 26 characters.
 std::string_view invariant(Kind kind);
 
 struct Tally {
@@ -89,7 +89,7 @@ public:
     LedgerEntry(const LedgerEntry&) = delete;
     LedgerEntry& operator=(const LedgerEntry&) = delete;
     ~LedgerEntry() { end(); }
-    // False for one that counts nothing (yet, or since it was moved from).
+    // False for an empty or moved-from entry.
     explicit operator bool() const { return ledger_ != nullptr; }
 
 private:
@@ -118,7 +118,7 @@ public:
     [[nodiscard]] base::TimePoint now() const { return now_; }
 
     [[nodiscard]] const Tally& operator[](Kind kind) const { return at(kind).tally; }
-    // When the oldest of those alive was born; nothing where none lives.
+    // The creation time of the oldest live object, or nullopt if there is none.
     [[nodiscard]] std::optional<base::TimePoint> oldest(Kind kind) const {
         const LedgerEntry* oldest = at(kind).oldest;
         return oldest == nullptr ? std::nullopt : std::optional(oldest->born_);
@@ -135,14 +135,14 @@ private:
     [[nodiscard]] Book& at(Kind kind) { return books_[static_cast<std::size_t>(kind)]; }
     void enter(LedgerEntry& ledger_entry);
     void leave(LedgerEntry& ledger_entry) noexcept;
-    // Its neighbours in the list get to know where `ledger_entry` is now.
+    // Points the adjacent list entries at the new address of `ledger_entry`.
     void relink(LedgerEntry& ledger_entry) noexcept;
 
     std::array<Book, kKinds> books_{};
     base::TimePoint now_{};
 };
 
-// What several ledgers say together: their tallies added, the oldest of all.
+// An aggregate over several ledgers: the summed tallies and the oldest creation time.
 struct Count {
     Tally tally;
     std::optional<base::TimePoint> oldest;

@@ -18,7 +18,7 @@ struct Place {  // Where a counter belongs.
     double unit = 0;
 };
 
-// What the source says of the counter; nothing if it is of others.
+// The label value for `counter`, or nullopt if it does not match `source`.
 std::optional<std::string> value_of(const Source& source, std::string_view counter) {
     std::string_view prefix = source.counter;
     if (prefix.starts_with('*')) {
@@ -32,7 +32,7 @@ std::optional<std::string> value_of(const Source& source, std::string_view count
     return std::string(counter.substr(is_family ? prefix.size() : counter.find('.') + 1));
 }
 
-// The first source that fits counts, and drops come first.
+// The first matching source wins. Drops are checked first.
 std::optional<Place> find_place(std::string_view counter) {
     for (const Drop& drop : kDropped) {
         auto cause = value_of(drop.source, counter);
@@ -55,7 +55,7 @@ std::optional<Place> find_place(std::string_view counter) {
     return std::nullopt;
 }
 
-// What gossip counts has its topic as a label besides: "gossip.x" is of the mesh's, "topic.<hex>.x" of another one.
+// Gossip counters also get a topic label: "gossip.x" belongs to the mesh topic, "topic.<hex>.x" to another.
 std::optional<Place> place_of(std::string counter) {
     constexpr std::string_view kOther = "topic.";
     std::string topic = counter.starts_with("gossip.") ? "mesh" : "";

@@ -20,7 +20,7 @@ struct NamedCounter {
     std::uint64_t value = 0;
 };
 
-// Metrics that no counter gives.
+// Metrics that are not derived from counters.
 namespace metrics {
 
 inline constexpr MetricSpec kPeerRtt{"mesh.peer.rtt_ms", "ms", "Round trips of pings to mesh services.",

@@ -8,9 +8,9 @@
 
 namespace grapevine::telemetry::metric_table {
 
-// A counter of which a metric has a point. "quic.handshakes_*" stands for all that begin so, "*.timeouts" for those of
-// every part. The value of the metric's label is the one given, else what the last '*' stands for, else all behind the
-// counter's first word.
+// Selects the counters that become a metric's points. "quic.handshakes_*" matches by prefix, and "*.timeouts" matches
+// in every component. The label's value is the one given, else the text matched by the trailing '*', else everything
+// after the counter's first word.
 struct Source {
     std::string_view counter;
     std::string_view value = {};
@@ -19,7 +19,7 @@ struct Source {
 struct Row {
     MetricSpec spec;
     std::string_view label;  // The key of the label in which the points differ. Empty: none.
-    Source sources[15];      // An empty one: no more.
+    Source sources[15];      // An empty entry ends the list.
     double unit = 0;         // Of the counters; 0: integers, exported as they are.
 };
 

@@ -14,8 +14,8 @@ namespace grapevine::telemetry {
 
 namespace {
 
-// Each object by its bytes, text and lists after their count. One function a type writes as well as reads, with
-// `Writer` or `Reader`, so that the two cannot come apart.
+// Objects are stored as raw bytes, and strings and lists with a count prefix. One function per type serves both
+// `Writer` and `Reader`, so the two cannot diverge.
 class Writer {
 public:
     explicit Writer(base::Bytes& out) : out_(out) {}

@@ -56,8 +56,7 @@ void PackedQueue::add_chunk(std::size_t bytes) {
     chunks_.push_back({std::make_unique_for_overwrite<std::uint8_t[]>(capacity), capacity});
 }
 
-// The last chunk begins anew, so that a queue that is emptied often touches little memory; with nothing waiting, there
-// is no need of more.
+// Recycles the front chunk. An empty queue keeps one spare, so a queue that is often drained touches little memory.
 void PackedQueue::retire_front() {
     Chunk chunk = std::move(chunks_.front());
     chunks_.pop_front();

@@ -17,16 +17,16 @@
 
 namespace grapevine::telemetry {
 
-// A queue of byte strings. Beside them it holds the ends of chunks that the next entry did not fit, and the chunks of
-// its fullest time until it is empty again; then one.
+// A queue of byte strings, stored in chunks. An entry never spans chunks. The queue keeps its peak number of chunks
+// until it is empty, and then keeps one.
 class PackedQueue {
 public:
     static constexpr std::size_t kChunkBytes = std::size_t{32} * 1024;
-    static constexpr std::size_t kEntryBytes = sizeof(std::uint32_t);  // Of each entry, before its bytes.
+    static constexpr std::size_t kEntryBytes = sizeof(std::uint32_t);  // Size of each entry's length prefix.
 
     // An entry that no chunk could hold gets a chunk of its own.
     void push(base::ByteView entry);
-    // The oldest, until the next call. Not of an empty queue.
+    // The oldest entry, valid until the next call. The queue must not be empty.
     [[nodiscard]] base::ByteView front() const;
     void pop();
 
@@ -56,7 +56,7 @@ public:
     // At least one record is kept, however large it is.
     RecordRing(std::size_t count_max, std::size_t bytes_max) : count_max_(count_max), bytes_max_(bytes_max) {}
 
-    // How many of the oldest had to go.
+    // Returns the number of old records evicted.
     std::size_t push(const Record& record) {
         packed_.clear();
         pack(record, packed_);

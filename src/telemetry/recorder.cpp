@@ -17,14 +17,14 @@ std::uint64_t shifted(std::uint64_t unix_ns, std::int64_t by) {
     return unix_ns > back ? unix_ns - back : 0;
 }
 
-// Differences of clocks beyond 292 years are nobody's clock.
+// Saturates at about 292 years, which is beyond any real clock offset.
 std::int64_t difference(std::uint64_t a, std::uint64_t b) {
     constexpr auto kMax = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
     if (a >= b) return static_cast<std::int64_t>(std::min(a - b, kMax));
     return -static_cast<std::int64_t>(std::min(b - a, kMax));
 }
 
-// Within its error an offset may as well be none, and clocks that agree are better than any estimate of them.
+// An offset within its error bound is treated as zero: synchronised clocks are more accurate than the estimate.
 bool differs(const ClockOffset& offset) {
     const auto size = static_cast<std::uint64_t>(offset.offset_ns < 0 ? -offset.offset_ns : offset.offset_ns);
     return size > offset.error_ns;

@@ -53,15 +53,15 @@ struct RecorderConfig {
     Sampler sampler;
     std::size_t spans_max = 2048;  // OTEL_BSP_MAX_QUEUE_SIZE; finished spans that wait.
     std::size_t logs_max = 2048;   // OTEL_BLRP_MAX_QUEUE_SIZE
-    // What those may occupy, packed: a node whose receiver is away for hours keeps to its memory all the same. A queue
-    // size that was asked for brings its memory with it (host/telemetry/otel_environment.cpp). Some 850 spans of a mesh
-    // and 250 log records.
+    // Limits on the packed size of the queues, which bound memory while the receiver is down. They scale with a
+    // configured queue size (host/telemetry/otel_environment.cpp). The defaults hold about 850 spans and 250 log
+    // records.
     std::size_t spans_bytes_max = 256 * 1024;
     std::size_t logs_bytes_max = 64 * 1024;
     std::size_t attributes_max = 64;         // OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT (default there: 128)
     std::size_t attribute_bytes_max = 1024;  // OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT (default there: none)
     std::size_t links_max = 32;              // OTEL_SPAN_LINK_COUNT_LIMIT (default there: 128)
-    // False: nobody will ever take the records (no exporter): begin() gives nothing, log records are not kept.
+    // False if there is no exporter. begin() then returns empty spans, and log records are dropped.
     bool keep = true;
 };
 
@@ -137,7 +137,7 @@ public:
                                         std::optional<ClockOffset> offset, std::uint64_t start_unix_ns = 0) {
         return wants(spec) ? make_remote(spec, parent, offset, start_unix_ns) : OpenSpan();
     }
-    // Forgets it: what it was begun for turned out not to be worth a span. It is not counted as lost.
+    // Drops a span that turned out not to be needed. It is not counted as lost.
     void discard(OpenSpan span) { span.span_.reset(); }
     // Ends and keeps it. An empty span is fine.
     void end(OpenSpan span) {
@@ -146,15 +146,15 @@ public:
     void end_at(OpenSpan span, std::uint64_t end_unix_ns) {
         if (span) finish(std::move(span), end_unix_ns);
     }
-    // The context of `span` as it leaves now with a message: with the time of sending on the trace's clock. None where
-    // it does not travel.
+    // The context to attach to an outgoing message, with the send time on the trace's clock. Invalid if the context is
+    // not propagated.
     [[nodiscard]] base::TraceContext outgoing(const OpenSpan& span) const {
         return leaving(span.context(), span.shift_ns_);
     }
-    // The same of a span that is over, and was on this node's clock.
+    // The same for a finished span that used this node's clock.
     [[nodiscard]] base::TraceContext outgoing(const base::TraceContext& context) const { return leaving(context, 0); }
 
-    // Kept for export if wanted; printing is the log's own affair (platform/log/log.hpp).
+    // Queues the record for export if wanted. Printing is done by platform/log/log.hpp.
     void log(LogRecord record);
 
     [[nodiscard]] std::uint64_t unix_ns() const { return clock_.unix_ns(); }
@@ -166,10 +166,10 @@ public:
     [[nodiscard]] std::vector<LogRecord> take_logs(std::size_t count) { return logs_.take(count); }
     [[nodiscard]] std::size_t spans_waiting() const { return spans_.size(); }
     [[nodiscard]] std::size_t logs_waiting() const { return logs_.size(); }
-    // Of both.
+    // Spans and log records together.
     [[nodiscard]] std::size_t bytes_waiting() const { return spans_.bytes() + logs_.bytes(); }
     [[nodiscard]] const RecorderCounters& counters() const { return counters_; }
-    // Spans that are open; its time is unix_ns().
+    // Counts the open spans, using unix_ns() as its clock.
     [[nodiscard]] const Ledger& ledger() const { return ledger_; }
     [[nodiscard]] const RecorderConfig& config() const { return config_; }
 

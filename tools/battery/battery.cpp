@@ -35,14 +35,14 @@ constexpr std::array<TestSpec, 12> kBattery{{
     {"soak-5min", "the same for five minutes", "5 min", TestFaults::needed, soak_5min},
 }};
 
-// Each test has faults of its own, and the same ones whether it is done alone or with others.
+// Derives a per-test seed, so that a test gets the same faults whether it runs alone or with others.
 std::uint64_t seed_of_faults(const TestSpec& test, std::uint64_t seed) {
     for (const char letter : test.name)
         seed = seed * 31 + static_cast<std::uint8_t>(letter);
     return seed;
 }
 
-// The finding of a test that was done while faults were at work, and what became of the cluster afterwards.
+// Combines the result of a test run under faults with whether the cluster recovered.
 Finding combined(Finding during, const chaos::Meanwhile& after) {
     if (after.verdict == chaos::Verdict::skipped) return skipped(after.why);
     if (after.verdict == chaos::Verdict::passed) return during;

@@ -36,11 +36,11 @@ inline Finding skipped(std::string why) {
 // Passed, with `measured` and what had to be repeated; or why not.
 Finding finding(const base::Status& status, const Ground& ground, std::string measured);
 
-// What faults have to do with a test.
+// How a test uses fault injection.
 enum class TestFaults : std::uint8_t {
-    none,    // Done in a calm cluster.
-    also,    // Done again while the cluster is hurt, if that is asked for.
-    needed,  // It hurts the cluster itself.
+    none,    // Runs without faults.
+    also,    // Runs again under faults, if requested.
+    needed,  // Injects its own faults.
 };
 
 struct TestSpec {
@@ -60,13 +60,13 @@ inline constexpr std::size_t kFaultsMeanwhile = 3;
 
 struct TestResult {
     const TestSpec* test = nullptr;
-    bool is_hurt = false;               // While faults were at work,
-    std::vector<std::string> faults{};  // these.
+    bool is_hurt = false;               // The test ran under faults.
+    std::vector<std::string> faults{};  // The injected faults.
     Finding finding{};
     std::uint64_t started_unix_ms = 0;
     base::Duration took{};
 };
-// `state`: hurt does it while kFaultsMeanwhile random faults are at work, and then all must heal.
+// With State::hurt, runs the test under kFaultsMeanwhile random faults and then requires the cluster to recover.
 [[nodiscard]] TestResult run_test(const TestSpec& test, Ground& ground, Ground::State state);
 
 // frame_tests.cpp: what a node makes of frames.

@@ -25,7 +25,7 @@ constexpr std::size_t kJoining = 6, kRemoved = 3;
 constexpr base::Duration kSupervisorTime = 35s;  // It gives up after 30.
 constexpr base::Duration kJoinMax = 30s;
 
-// Nodes that are there for a test, and go with it.
+// Temporary nodes that last for one test.
 class Guests {
 public:
     explicit Guests(Respondent supervisor) : supervisor_(std::move(supervisor)) {
@@ -56,7 +56,7 @@ private:
     std::vector<std::string> names_;
 };
 
-// Gateways have more to do than others when they come.
+// Prefers a non-gateway, because gateways do extra work when they join.
 const Place& model_of(const Ground& ground) {
     const auto& places = ground.places();
     const auto usual =
@@ -71,7 +71,7 @@ std::string text_of(const chaos::StepResult& step) {
     return faults + ": " + std::string(chaos::name(step.result.verdict)) + ": " + step.result.why;
 }
 
-// Of those that need no relay where there is none.
+// Excludes relay faults if the cluster has no relay.
 chaos::PlanOptions plan_for(Ground& ground) {
     chaos::PlanOptions plan;
     plan.seed = ground.seed();

@@ -90,7 +90,7 @@ base::Status check_cuts(Ground& ground, const Place& place, std::size_t& cuts) {
     wire::Ping ping{ground.rng().next()};
     ping.context = some_trace(ground.rng());
     const base::Bytes frame = wire::encode(ping);
-    // This one is never gone on with, and must not hold up the others.
+    // This frame is never completed. It must not block the other streams.
     if (const auto half = (*visitor)->open(base::ByteView(frame).first(frame.size() / 2), node::Last::no); !half)
         return tl::unexpected(half.error());
     for (std::size_t size = 1; size < frame.size(); ++size, ++cuts)

@@ -23,7 +23,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// For one answer. Some of the nodes of a hurt cluster give none, and the test goes on with the next.
+// Timeouts for one answer. Under faults some nodes never answer, and the test moves on to the next.
 constexpr base::Duration kPatienceCalm = 10s, kPatienceHurt = 3s;
 constexpr std::uint64_t kVisitSeconds = 3600;  // How long a ticket holds.
 
@@ -107,7 +107,7 @@ base::Result<base::Bytes> Ground::ticket_for(const std::string& mesh, const base
     return std::move(made->envelope);
 }
 
-// Where the node is now: a NAT may have moved it since somebody last looked.
+// Rereads the node's address, since a NAT may have changed it.
 base::Result<std::unique_ptr<Visitor>> Ground::visit(const Place& place) const {
     const auto text = io::read_file("node file", std::filesystem::path(place.data_dir) / "node.json",
                                     io::kRecordBytesMax, io::Privacy::owner_only);

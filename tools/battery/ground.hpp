@@ -35,7 +35,7 @@ inline constexpr base::Duration kRepeatMax = std::chrono::seconds(60);
 struct Place {
     std::string name, mesh, type, data_dir;
     std::string state;         // As docs/reference/supervisor.md has it.
-    bool is_asked_to = false;  // Somebody wanted it to end.
+    bool is_asked_to = false;  // Its exit was requested.
     [[nodiscard]] bool has_ended() const { return state == "ended"; }
 };
 
@@ -46,7 +46,7 @@ public:
     Ground(cli::Parsed parsed, ProcessCluster& cluster, std::uint64_t seed)
         : parsed_(std::move(parsed)), cluster_(cluster), seed_(seed), rng_(seed) {}
 
-    // Learns who is there, and begins anew with the seed. What is learned in a calm cluster holds while it is hurt.
+    // Lists the nodes and reseeds the RNG. A list made without faults stays in use while faults are active.
     base::Status look();
     void set_state(State state) { state_ = state; }
 
@@ -56,15 +56,15 @@ public:
     [[nodiscard]] const std::vector<Place>& all_places() const { return all_places_; }
     [[nodiscard]] std::vector<std::string> meshes() const;
 
-    // Only those enter it whom its authority has admitted: of other meshes, under grapevine up, the gateways.
+    // True if the mesh requires admission. Under `grapevine up`, the only outsiders admitted are gateways.
     [[nodiscard]] bool is_closed(const std::string& mesh) const;
 
     using Operation = std::function<base::Status(const Place&)>;
-    // Begins one at each of the nodes. Errors name the node.
+    // Runs the operation on each node. Errors name the node.
     base::Status at_each(const Operation& operation);
-    // One, at a node that the seed chooses.
+    // Runs the operation on one node, chosen by the seed.
     base::Status at_one(const Operation& operation);
-    // How often something was done again.
+    // The number of retries.
     [[nodiscard]] std::size_t repeated() const { return repeated_; }
 
     base::Result<std::unique_ptr<Visitor>> visit(const Place& place) const;
@@ -72,7 +72,7 @@ public:
     [[nodiscard]] base::Result<boost::json::object> ask(const Place& place, const boost::json::object& request,
                                                         base::Duration takes = {}) const;
 
-    // Within `most`, both included.
+    // Returns between `least` and `most` bytes, inclusive.
     [[nodiscard]] base::Bytes random_bytes(std::size_t least, std::size_t most);
     [[nodiscard]] base::Rng& rng() { return rng_; }
     [[nodiscard]] std::uint64_t seed() const { return seed_; }

@@ -27,7 +27,7 @@ constexpr base::Duration kRequestMax = 5s;
 constexpr std::size_t kRequestBytesMax = 16U << 10U;
 constexpr const char* kNowhere = "no-such-mesh.broker";
 
-// A type of which nobody is left, though nobody wanted that.
+// Reports a node type that unexpectedly has no nodes left.
 std::string missing_type(const Ground& ground) {
     std::set<std::pair<std::string, std::string>> there;
     for (const Place& place : ground.places())
@@ -65,7 +65,7 @@ base::Status check_directories(const Ground& ground) {
     return {};
 }
 
-// How a request ended that `from` was asked to make. A node that has a process and runs must say it, whatever happens.
+// Has `from` send a request and returns the outcome. A running node must always report one.
 base::Result<object> request(Ground& ground, const Place& from, const std::string& to, const base::Bytes& payload) {
     auto ended = ground.ask(from,
                             {{"op", "request"},

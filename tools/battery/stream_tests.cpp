@@ -89,7 +89,7 @@ private:
         lane.since = now();
         lane.visitor->write(lane.stream, lane.sent, node::Last::no);
     }
-    // Each stream that has its answer begins anew. True: something is wrong.
+    // Starts another round on each stream that got its echo. Returns true on failure.
     bool go_on() {
         for (std::size_t i = 1; i < lanes_.size() && !wrong_; ++i) {
             Lane& lane = lanes_[i];

@@ -97,7 +97,7 @@ std::string line_of(const TestResult& result) {
     return line;
 }
 
-// Says what happens, in the way that was asked for.
+// Reports progress in the requested output format.
 class Reporter {
 public:
     Reporter(const cli::Parsed& parsed, std::uint64_t seed)
@@ -130,7 +130,7 @@ public:
         if (is_lost_ || interrupted != 0 || counts_.failed > 0) return cli::exit_code(cli::Exit::failed);
         return cli::exit_code(counts_.passed > 0 ? cli::Exit::done : cli::Exit::not_ready);
     }
-    // Nobody takes what is said.
+    // True if output could not be written.
     [[nodiscard]] bool is_lost() const { return is_lost_; }
 
 private:

@@ -32,7 +32,7 @@ quic::Config visitor_config() {
     return config;
 }
 
-// Where all of the node's addresses are on this machine, nothing leaves it.
+// Binds to loopback if all of the node's addresses are loopback.
 base::SocketAddr own_addr(const std::vector<base::SocketAddr>& node) {
     const bool is_local = std::all_of(node.begin(), node.end(), [](const auto& addr) { return addr.is_loopback(); });
     return is_local ? base::SocketAddr::v4(127, 0, 0, 1, 0) : base::SocketAddr::v4(0, 0, 0, 0, 0);
@@ -48,7 +48,7 @@ Visitor::Visitor(Host host, std::unique_ptr<io::UdpSocket> socket, base::Duratio
       rng_(io::seeded_rng()),
       endpoint_(visitor_config(), base::SecretKey::generate(), rng_, ledger_) {}
 
-// The node hears of the end at once.
+// Closes the connection explicitly, so that the node notices immediately.
 Visitor::~Visitor() {
     endpoint_.close(connection_, 0, "done", visitor_clock());
     endpoint_.flush(visitor_clock(), [this](const quic::Transmit& batch) { socket_->send(batch); });
@@ -239,7 +239,7 @@ void Visitor::receive() {
         [&](const base::SocketAddr& remote, quic::Unreachable) { endpoint_.on_unreachable(remote, now); });
 }
 
-// Does what is due and sends what there is; when it is to be called again at the latest.
+// Runs due timers, sends pending packets and returns the next deadline.
 base::TimePoint Visitor::flush() {
     const base::TimePoint now = visitor_clock();
     if (socket_->blocked()) socket_->on_writable();
@@ -248,7 +248,7 @@ base::TimePoint Visitor::flush() {
     return endpoint_.next_deadline().value_or(base::TimePoint::max());
 }
 
-// Whether there were any.
+// Returns true if any event was handled.
 bool Visitor::take_events() {
     bool is_any = false;
     while (auto event = endpoint_.poll_event()) {
@@ -274,7 +274,7 @@ void Visitor::take(quic::Event& event) {
     heard.has_finished = heard.has_finished || data->fin;
 }
 
-// A visitor breaks no rule that costs it the session.
+// A visitor never commits a fatal protocol violation, so a close that claims one is reported as invalid.
 void Visitor::take(const quic::CloseReason& reason) {
     const bool is_blamed =
         reason.cause == quic::CloseCause::application_remote && reason.code == transport::kCloseViolation;

@@ -51,18 +51,18 @@ public:
     base::Result<wire::MeshFrame> ask(const wire::MeshFrame& frame);
     // Whether the session lives: the node answers a ping on it.
     base::Status check();
-    // A message, and its outcome. Its sequence is given here.
+    // Assigns a sequence number, delivers the message and returns its outcome.
     base::Result<wire::Outcome> deliver(wire::Deliver message);
-    // The same of one that is too large for a frame.
+    // Like deliver(), for a message too large for one frame.
     base::Result<wire::Outcome> deliver_large(wire::Deliver message);
     // A stream of bytes by name, open.
     base::Result<quic::StreamRef> open_bytes(const std::string& name);
 
-    // What has come of a stream.
+    // The receive state of a stream.
     struct Heard {
-        base::Bytes bytes;                   // That nobody has taken.
-        bool has_finished = false;           // The node says no more,
-        std::optional<std::uint64_t> reset;  // or has given the stream up.
+        base::Bytes bytes;                   // Not yet consumed.
+        bool has_finished = false;           // The node sent FIN.
+        std::optional<std::uint64_t> reset;  // Set if the node reset the stream.
         [[nodiscard]] bool is_over() const { return has_finished || reset.has_value(); }
     };
     base::Result<quic::StreamRef> open(base::ByteView bytes, node::Last last);
@@ -91,7 +91,7 @@ private:
 
     Visitor(Host host, std::unique_ptr<io::UdpSocket> socket, base::Duration patience);
     base::Status say_hello(const IssueAdmissionTicket& ticket);
-    // The next one that comes whole.
+    // Waits for the next complete frame.
     template <typename Frame, typename Reader>
     base::Result<Frame> next_frame(quic::StreamRef stream, Reader& reader);
     base::Result<wire::Outcome> outcome(quic::StreamRef stream, wire::DeliveryFrameReader& reader,

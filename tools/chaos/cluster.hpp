@@ -28,7 +28,7 @@ struct Node {
     std::string name, mesh, type;
     bool is_running = false;  // And not stopped.
     bool accepts_faults = true;
-    std::uint64_t process = 0;  // Another one after each start, in a world where something restarts nodes unasked.
+    std::uint64_t process = 0;  // Changes with each start, in clusters that restart nodes automatically.
     friend bool operator==(const Node&, const Node&) = default;
 };
 
@@ -45,7 +45,7 @@ struct Neighbor {
     std::string address;  // Where its packets come from now.
 };
 
-// What a node says of its world.
+// A node's reported view of the cluster.
 struct View {
     std::vector<Member> members;  // Of its own mesh, with itself.
     std::vector<Neighbor> neighbors;

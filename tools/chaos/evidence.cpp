@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 constexpr base::Duration kRepeated = 20ms;
 constexpr std::uint32_t kRecentContacts = 0xff'ffff;  // 24 bits.
 constexpr int kRecentLate = 4;
-// What a link does again and again, or all the time.
+// Thresholds for treating a symptom as recurring or constant.
 constexpr std::size_t kLateMin = 3;
 constexpr std::size_t kInARow = 3;
 // A clock that is off by less cannot be told from the error of the measurement.
@@ -43,7 +43,7 @@ base::Duration threshold(const Fault& fault, Evidence evidence) {
     return std::max(kClockMin, (offset < base::Duration::zero() ? -offset : offset) / 2);
 }
 
-// Empty if it is none.
+// Returns an empty string if `name` is not a neighbour.
 std::string address_of_neighbor(const View& view, std::string_view name) {
     const auto it =
         std::find_if(view.neighbors.begin(), view.neighbors.end(), [&](const auto& one) { return one.name == name; });
@@ -165,8 +165,8 @@ bool Detector::is_evident(const Contact& contact) {
     }
 }
 
-// Its packets come from another address; or the directory has a new one, as where both are behind routers, of which the
-// observer's drops what comes from nobody that it knows.
+// True if the subject's packets come from a new address, or the directory lists one. The latter covers two nodes behind
+// NATs, where the observer's NAT drops packets from unknown addresses.
 bool Detector::has_moved(const View& view, const Member* member) const {
     const std::string address = address_of_neighbor(view, check_.subject);
     if (!address.empty() && address != address_before_) return true;
@@ -197,7 +197,7 @@ bool may_lose(const Fault& fault, const std::string& observer, const std::string
         case Evidence::gone:
         case Evidence::restarted:
         case Evidence::moved:  // Neighbours behind routers drop what comes from its new address.
-            // Those who were cut off together keep each other.
+            // Nodes on the same side of a partition must not lose each other.
             return spec(fault.primitive).observers == Observers::sides ? subject_hit != observer_hit
                                                                        : subject_hit || observer_hit;
         default: return false;

@@ -18,22 +18,22 @@ struct Check {
     std::string observer;
     std::string subject;  // A node, or a relay's URL.
     Evidence evidence = Evidence::gone;
-    // Of `slower`: so much longer. Of `unsteady`: so late are the late ones; 0 where a packet must be repeated. Of
-    // `clock`: so far off.
+    // The threshold: added latency for `slower`, lateness for `unsteady` (0 means a retransmission), offset for
+    // `clock`.
     base::Duration at_least{};
 };
 
 // The URL of the relay that a member serves itself; empty if it serves none.
 [[nodiscard]] std::string served_relay(const Member& member);
 
-// Who must find what, given who runs. Without targets: nothing.
+// The checks that the running nodes must pass for this fault. Empty if it has no targets.
 [[nodiscard]] std::vector<Check> checks_for(const Fault& fault, const std::vector<Node>& nodes,
                                             const std::vector<std::pair<std::string, View>>& views);
 
 // Whether it takes contacts to decide the check; else a view is enough.
 [[nodiscard]] bool needs_contact(Evidence evidence);
 
-inline constexpr std::size_t kContactsBefore = 10;  // How many measure what is usual.
+inline constexpr std::size_t kContactsBefore = 10;  // Contacts used to measure the baseline.
 
 // Collects what one observer says, and decides.
 class Detector {

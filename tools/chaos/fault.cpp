@@ -129,7 +129,7 @@ std::string to_text(const Fault& fault) {
         text += " " + target;
     for (const ParameterSpec& rule : rules.parameters) {
         if (rule.parameter == Parameter::count_) continue;
-        if (rule.parameter == Parameter::count && !fault.targets.empty()) continue;  // They say it themselves.
+        if (rule.parameter == Parameter::count && !fault.targets.empty()) continue;  // Implied by the targets.
         text += " " + std::string(name(rule.parameter)) + "=" + written(rule, fault.value(rule.parameter));
     }
     return text;

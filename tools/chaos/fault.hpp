@@ -30,7 +30,7 @@ struct Fault {
     friend bool operator==(const Fault&, const Fault&) = default;
 };
 
-// With the usual values, and nobody hit yet.
+// Returns a fault with default parameters and no targets.
 [[nodiscard]] Fault usual(Primitive primitive);
 
 // Errors: invalid, naming the word and the rule: an unknown primitive or parameter, a value out of range, a number of

@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr base::Duration kRightMax = 60s;  // How long a cluster may take to be right before it is hurt.
+constexpr base::Duration kRightMax = 60s;  // Time allowed to become consistent before faults are injected.
 constexpr std::size_t kStepsTried = 1000;  // Drawn, until one has so many faults.
 constexpr std::size_t kStepsRefused = 20;  // By the cluster.
 

@@ -34,7 +34,7 @@ Plan::Plan(PlanOptions options, std::vector<Node> nodes, std::vector<std::string
     std::sort(relays_.begin(), relays_.end());
 }
 
-// Of one mesh, which keeps at least two others: somebody must be there to notice.
+// Draws targets from one mesh, leaving at least two other nodes to detect the fault.
 std::vector<std::string> Plan::draw(const Fault& fault, const std::vector<std::string>& taken) {
     const std::size_t wanted = targets_wanted(fault);
     const auto is_taken = [&](const std::string& name) {

@@ -39,7 +39,7 @@ public:
     Plan(PlanOptions options, std::vector<Node> nodes, std::vector<std::string> relays);
 
     Step next();
-    // Draws targets for a fault; it stays without where no mesh has so many, and two others to notice.
+    // Draws targets for a fault. Leaves them empty if no mesh has enough nodes plus two observers.
     [[nodiscard]] Fault complete(Fault fault);
 
 private:

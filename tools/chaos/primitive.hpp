@@ -62,7 +62,7 @@ struct ParameterSpec {
 
 enum class TargetKind : std::uint8_t { node, relay };
 
-// What an observer must find, before and after compared.
+// The change that an observer must detect.
 enum class Evidence : std::uint8_t {
     gone,         // The target is not in its directory.
     restarted,    // The target is there with another start time.
@@ -77,10 +77,10 @@ enum class Evidence : std::uint8_t {
 
 enum class Observers : std::uint8_t {
     others,     // All other nodes of the target's mesh.
-    sides,      // All nodes of the mesh, each of everybody on the other side.
-    ends,       // Both targets, each of the other.
+    sides,      // All nodes of the mesh; each observes all nodes on the other side.
+    ends,       // Both targets; each observes the other.
     neighbors,  // Those that have the target as a neighbour.
-    target,     // The target, of itself.
+    target,     // The target observes itself.
     clients,    // All nodes that are reached by the relay.
 };
 

@@ -61,7 +61,7 @@ private:
     bool is_deserted_ = false;  // No node is left.
 };
 
-// Who takes whose place, of nodes and of relays. Who is still there keeps its own.
+// Maps the earlier run's nodes and relays to their replacements. Those still present keep their place.
 std::map<std::string, std::string> successors(const SoakReport& earlier, const SoakReport& now) {
     using Places = std::map<std::string, std::set<std::string>>;  // Names by mesh and type.
     const auto places_of = [](const SoakReport& report) {

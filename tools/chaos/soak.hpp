@@ -53,8 +53,8 @@ struct SoakOptions {
 [[nodiscard]] SoakReport run_soak(Cluster& cluster, const PlanOptions& plan, base::Duration length,
                                   const SoakOptions& options = {});
 
-// The same steps again, and a control as a control. If these are other nodes in the same places, as after a new start
-// of a demo, each takes the place of the one that had the same mesh and type, in the order of names.
+// Repeats the steps of `earlier`; a negative control stays one. If the nodes differ, e.g. after restarting a demo, they
+// are matched by mesh and type, in name order.
 [[nodiscard]] SoakReport replay(Cluster& cluster, const SoakReport& earlier, SoakOptions options = {});
 
 }  // namespace grapevine::chaos

@@ -15,7 +15,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr base::Duration kCalmMax = 60s;  // How long a cluster may take to be right before a trial.
+constexpr base::Duration kCalmMax = 60s;  // Time allowed to become consistent before a trial.
 constexpr std::size_t kNamesMax = 5;      // In one sentence.
 constexpr std::string_view kCancelled = "was interrupted";
 

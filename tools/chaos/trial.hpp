@@ -50,7 +50,7 @@ struct TrialResult {
     [[nodiscard]] std::optional<base::Duration> noticed_after() const;
 };
 
-// Hears what happens while it does, in the order of the methods.
+// Receives a trial's progress. The methods are called in declaration order.
 class TrialObserver {
 public:
     virtual ~TrialObserver() = default;
@@ -64,7 +64,7 @@ public:
 
 struct TrialOptions {
     Deed deed = Deed::apply;
-    base::Duration look_every = std::chrono::milliseconds(100);  // How exact the times are.
+    base::Duration look_every = std::chrono::milliseconds(100);  // The polling interval.
     TrialObserver* observer = nullptr;                           // Outlives the trial.
     std::function<bool()> is_cancelled{};                        // Asked each time before it looks.
 };

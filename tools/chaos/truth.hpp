@@ -19,14 +19,14 @@ namespace grapevine::chaos {
 // By name; nodes that do not answer are not in it.
 using Views = std::map<std::string, View>;
 
-// Of all that run.
+// Queries all running nodes.
 [[nodiscard]] Views ask_all(Cluster& cluster, const std::vector<Node>& nodes);
 
-// The first thing that is wrong, as a sentence without a full stop; empty where all is right. `nearby` are asked by
-// everybody of their mesh, and ask them as well.
+// Describes the first inconsistency, without a full stop; empty if there is none. Nodes in `nearby` are probed in both
+// directions with every member of their mesh.
 [[nodiscard]] std::string wrong_in(Cluster& cluster, const std::vector<std::string>& nearby);
 
-// The same, after waiting for all to be right for at most so long, or until it is cancelled.
+// Like wrong_in(), but first waits up to `most` for consistency, unless cancelled.
 [[nodiscard]] std::string wrong_after(Cluster& cluster, base::Duration most,
                                       base::Duration look_every = std::chrono::milliseconds(100),
                                       const std::function<bool()>& is_cancelled = {});

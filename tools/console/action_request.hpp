@@ -19,7 +19,7 @@ inline constexpr std::size_t kBootstrapMeshesMax = 64;
 inline constexpr std::size_t kBootstrapTypesMax = 16;
 inline constexpr std::size_t kExperimentBytesMax = 32 * 1024;  // Of the body: a fault with all of its targets.
 
-// An error, and which member is to blame; empty: the body as a whole.
+// An error and the JSON field that caused it. An empty field means the whole body.
 struct BadBody {
     std::string field;
     std::string message;
@@ -29,12 +29,12 @@ using Decoded = tl::expected<T, BadBody>;
 
 Decoded<SpawnSpec> decode_spawn(std::string_view body);
 Decoded<std::vector<MeshSpec>> decode_bootstrap(std::string_view body);
-// A fault, a soak or tests. Here only the form is checked, and that `kind` is there: all else is checked by the
-// supervisor, by the rules of those who do it; its error names the member.
+// Decodes a request for a fault, a soak or tests. Checks only the syntax and that `kind` is present; the supervisor
+// validates the rest.
 Decoded<boost::json::object> decode_experiment(std::string_view body);
 // The key of the alert that the user has seen.
 Decoded<std::string> decode_seen(std::string_view body);
-// Of an action on a node: an empty body, or an empty object.
+// Accepts only an empty body or an empty object, as node actions require.
 Decoded<std::string> decode_nothing(std::string_view body);
 
 }  // namespace grapevine::console

@@ -131,7 +131,7 @@ httpd::HttpResponse Actions::stop_experiment(const httpd::HttpRequest& request) 
                  [this](SupervisorClient::Done done) { supervisor_.stop_experiment(std::move(done)); });
 }
 
-// Needs no supervisor: it changes what this console says, and nothing else.
+// Marks an alert as seen. This is local to the console and needs no supervisor.
 httpd::HttpResponse Actions::see(const httpd::HttpRequest& request) {
     const auto alert = decode_seen(request.body);
     if (!alert) return refuse(alert.error());
@@ -141,7 +141,7 @@ httpd::HttpResponse Actions::see(const httpd::HttpRequest& request) {
     if (!known) return httpd::http_error(404, "alert: it is over, or never was", "alert");
     httpd::HttpResponse out;
     out.later = [this](httpd::HttpExchange exchange) {
-        reply_(exchange, httpd::json_response(json::object{{"seen", true}}));  // Which tells the browsers, too.
+        reply_(exchange, httpd::json_response(json::object{{"seen", true}}));  // This also notifies the browsers.
     };
     return out;
 }

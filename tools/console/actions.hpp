@@ -21,7 +21,7 @@ using Reply = std::function<void(httpd::HttpExchange exchange, httpd::HttpRespon
 
 class Actions {
 public:
-    // All of it outlives this, and this the routes.
+    // The referenced objects must outlive this object, which must outlive its routes.
     Actions(SupervisorClient& supervisor, WorldInput& world, io::AuditLog& audit, std::function<Moment()> moment,
             Reply reply)
         : supervisor_(supervisor), world_(world), audit_(audit), moment_(std::move(moment)), reply_(std::move(reply)) {}
@@ -44,7 +44,7 @@ private:
         std::string words;
         boost::json::object detail;
     };
-    // `start` hands over to the supervisor; what it answers is written down and sent with `status`.
+    // `start` sends the request to the supervisor. The answer is logged and returned with `status`.
     httpd::HttpResponse begin(const httpd::HttpRequest& request, Intent intent, unsigned status,
                               std::function<void(SupervisorClient::Done)> start);
 

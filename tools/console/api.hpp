@@ -17,7 +17,7 @@ namespace grapevine::console {
 
 class Api {
 public:
-    // All that it is given outlives it, and it the routes. `status` is the answer to /api/status.
+    // `queries` must outlive this object, which must outlive its routes. `status` answers /api/status.
     Api(Queries& queries, std::function<base::WallTime()> wall_now, std::function<boost::json::object()> status)
         : queries_(queries), wall_now_(std::move(wall_now)), status_(std::move(status)) {}
     Api(const Api&) = delete;

@@ -25,7 +25,7 @@
 namespace grapevine::console {
 namespace {
 
-constexpr Version kVersionsAMillisecond = 1000;  // More than a world changes in one.
+constexpr Version kVersionsAMillisecond = 1000;  // Exceeds the number of changes per millisecond.
 
 // A counter of the console itself; one with a cause is a sample of a family that has several.
 struct NamedCounter {
@@ -42,7 +42,7 @@ NamedCounter gauge(std::string_view name, std::string_view help, std::uint64_t v
     return {{name, OpenMetrics::Kind::gauge, help}, value};
 }
 
-// In the order of making: each uses those before it.
+// Members are declared in dependency order.
 class RunningConsole final : public Console {
 public:
     RunningConsole(io::Runtime& runtime, ConsoleConfig config, SupervisorClient& supervisor,
@@ -207,7 +207,7 @@ private:
                 jaeger_};
     }
 
-    // What an earlier incarnation kept.
+    // Restores the timeline that an earlier run stored.
     void recall() {
         constexpr auto kAgeMs = static_cast<std::uint64_t>(Timeline::kAge / std::chrono::milliseconds(1));
         const std::uint64_t now = runtime_.wall_now().unix_ms;
@@ -378,7 +378,7 @@ private:
         }
     }
 
-    // The history of alerts is part of the timeline: what ended, and how long it had stood.
+    // Records the end of an alert, with its duration, in the timeline.
     void remember(const AlertNotice& notice) {
         if (notice.event == AlertNotice::Event::ends) {
             const std::uint64_t since = notice.alert.since_unix_ms;
@@ -409,7 +409,7 @@ private:
     Live live_;
     NodeAsker asker_;
     base::EndpointId self_{};
-    std::set<std::string> here_;  // Meshes of which nodes run here.
+    std::set<std::string> here_;  // Meshes with local nodes.
     std::unique_ptr<WatchFeed> watch_feed_;
     std::unique_ptr<Feed> feed_;
     Actions actions_;

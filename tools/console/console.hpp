@@ -39,28 +39,28 @@ struct ConsoleConfig {
 class Console {
 public:
     static constexpr base::Duration kFlushAfter = std::chrono::milliseconds(200);
-    static constexpr base::Duration kFlushAgain = std::chrono::seconds(5);  // After the store refused.
+    static constexpr base::Duration kFlushAgain = std::chrono::seconds(5);  // Retry delay after a store error.
 
     // Opens the store and listens. `runtime` and `supervisor` outlive it. Errors: another address than loopback without
     // TLS or without a token; as Collector::start().
     static base::Result<std::unique_ptr<Console>> start(io::Runtime& runtime, ConsoleConfig config,
                                                         SupervisorClient& supervisor);
-    // Keeps what it knows and closes all.
+    // Saves pending state and shuts down.
     virtual ~Console() = default;
     Console(const Console&) = delete;
     Console& operator=(const Console&) = delete;
 
-    // Follows the nodes that run here, and tells of which meshes they are, also when they are others. Error: the
-    // registry cannot be watched.
+    // Follows the local nodes. `meshes` gets their set of meshes whenever it changes. Fails if the registry cannot be
+    // watched.
     using MeshesHere = std::function<void(const std::set<std::string>& meshes)>;
     virtual base::Status start_feed(MeshesHere meshes) = 0;
-    // The console has a node of its own, until lose_own(): meshes of which none runs here are watched by `watcher`.
-    // Without they are unknown. After start_feed().
+    // Attaches the console's own node until lose_own(). `watcher` then watches the meshes without local nodes, which
+    // are otherwise unknown. Call after start_feed().
     virtual void set_own(const base::EndpointId& self, MeshWatcher& watcher) = 0;
     virtual void lose_own() = 0;
-    // Calls `tell` for each alert that stands or will begin, and when it ends.
+    // Calls `tell` for each active or future alert, and again when it ends.
     virtual void on_alert(std::function<void(const AlertNotice& notice)> tell) = 0;
-    // Whoever puts something in calls changed() afterwards.
+    // Call changed() after feeding input.
     [[nodiscard]] virtual WorldInput& input() = 0;
     virtual void changed() = 0;
     [[nodiscard]] virtual Moment moment() const = 0;

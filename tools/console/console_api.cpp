@@ -57,7 +57,7 @@ httpd::HttpResponse ConsoleApi::world(const httpd::HttpRequest& request) {
     if (overlay == Overlay::told || !request.accepts_gzip) return fresh();
     if (!snapshot_ || snapshot_->made + kSnapshotKept < parts_.moment().now) {
         httpd::HttpResponse response = httpd::compressed(fresh());
-        snapshot_ = {parts_.moment().now, std::move(response)};  // It counts from when it is done.
+        snapshot_ = {parts_.moment().now, std::move(response)};  // The snapshot's age counts from its completion.
     }
     return snapshot_->response;
 }
@@ -155,7 +155,7 @@ httpd::HttpResponse ConsoleApi::node(const httpd::HttpRequest& request) {
     return request.rest.substr(slash) == "/log" ? node_log(*id, request) : httpd::http_error(404, "no such path");
 }
 
-// Who knows most of it and can be asked here: an accuser, a neighbour, anybody of its mesh, never itself.
+// Picks a local node to ask about `id`: an accuser, else a neighbour, else any other member of its mesh.
 std::optional<std::filesystem::path> ConsoleApi::witness_of(const base::EndpointId& id, const NodeRow& row) const {
     const auto answers = [&](const base::EndpointId& other) {
         const NodeRow* found = parts_.world.nodes().find(other);

@@ -24,11 +24,11 @@ public:
     static constexpr std::size_t kEventsMax = 1000;
     static constexpr std::size_t kLogLinesMax = 1000;
     static constexpr std::size_t kLinksMax = 16'384;  // Of one mesh or node; more are counted as left out.
-    // Browsers that ask for a world without its overlay within so long get the same one, and go on from its version.
-    // After a restart, all of them ask at once.
+    // How long a snapshot without the overlay is cached. Browsers continue from its version. This helps after a
+    // restart, when all of them ask at once.
     static constexpr base::Duration kSnapshotKept = std::chrono::milliseconds(500);
 
-    // What it asks; all of it outlives this, and this the routes.
+    // Dependencies. They must outlive this object, which must outlive its routes.
     struct Parts {
         const World& world;
         Store& store;
@@ -37,8 +37,8 @@ public:
         std::function<Moment()> moment;
         std::function<ConsoleFacts()> facts;
         std::function<std::optional<std::filesystem::path>(const base::EndpointId&)> data_dir;
-        std::function<void()> attend;          // Somebody looks.
-        std::function<void()> flush_timeline;  // So that the store has all of it.
+        std::function<void()> attend;          // Signals that a user is watching.
+        std::function<void()> flush_timeline;  // Writes pending events to the store.
         std::function<void(httpd::HttpExchange, std::optional<Version>, Overlay)> open_live;
         std::function<std::string()> metrics;        // OpenMetrics.
         std::function<std::string()> why_not_ready;  // Empty if it is.

@@ -13,7 +13,7 @@ namespace grapevine::console {
 
 class MemberApi {
 public:
-    // All of it outlives this, and this the routes.
+    // The referenced objects must outlive this object, which must outlive its routes.
     MemberApi(ConsoleApi::Parts parts, io::AuditLog& audit) : parts_(std::move(parts)), audit_(audit) {}
     MemberApi(const MemberApi&) = delete;
     MemberApi& operator=(const MemberApi&) = delete;

@@ -22,7 +22,7 @@ struct SpawnSpec {
     std::string mesh;
     std::string type;
     std::uint64_t count = 1;
-    std::uint64_t cpu_millicores = 0;  // 0: as the program has it.
+    std::uint64_t cpu_millicores = 0;  // 0: the program's default.
     std::uint64_t memory_kib = 0;
 };
 
@@ -47,8 +47,8 @@ public:
     virtual void act(NodeAction action, const std::string& node, Done done) = 0;
     virtual void bootstrap(const std::vector<MeshSpec>& meshes, Done done) = 0;
     virtual void log(const std::string& node, std::uint64_t lines, Done done) = 0;
-    // Faults, soaks and named tests: what can be done and was done; a new one, by the members of the supervisor's
-    // operation `experiment`; the end of the one that is at work.
+    // List, start and stop experiments (faults, soaks and named tests). `asked` has the fields of the supervisor's
+    // `experiment` operation.
     virtual void experiments(Done done) = 0;
     virtual void experiment(const boost::json::object& asked, Done done) = 0;
     virtual void stop_experiment(Done done) = 0;

@@ -152,7 +152,7 @@ void SupervisorSocket::on_readable() {
     told_.changed();
 }
 
-// The answers to `watch` and `list`, and events. False: it is lost.
+// Handles events and the answers to `watch` and `list`. Returns false if the connection is lost.
 bool SupervisorSocket::on_line(std::string_view line) {
     const auto object = io::parse_json_object("supervisor", line);
     if (!object) return true;

@@ -43,21 +43,21 @@ public:
     static constexpr base::Duration kAnswerWithin = std::chrono::seconds(35);
     static constexpr std::size_t kAsksMax = 32;
 
-    // Where the world is told, and who is called when it was.
+    // The world to update, and a callback that runs after each update.
     struct Told {
         WorldInput* input = nullptr;
         std::function<Moment()> moment;
         std::function<void()> changed;
     };
 
-    // `directory` empty: the only one.
+    // An empty `directory` selects the only running supervisor.
     SupervisorSocket(io::Runtime& runtime, std::filesystem::path directory)
         : runtime_(runtime), given_(std::move(directory)) {}
     ~SupervisorSocket() override;
     SupervisorSocket(const SupervisorSocket&) = delete;
     SupervisorSocket& operator=(const SupervisorSocket&) = delete;
 
-    // Begins to look for it.
+    // Starts looking for the supervisor.
     void start(Told told);
 
     [[nodiscard]] bool present() const override { return open_; }

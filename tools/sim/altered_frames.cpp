@@ -224,7 +224,7 @@ private:
     HostilePeer& peer_;
     HostileLink& link_;
     base::Rng& rng_;
-    base::ByteView edits_;  // Those that are not made yet.
+    base::ByteView edits_;  // Edits not yet applied.
     const std::string& mesh_;
 };
 

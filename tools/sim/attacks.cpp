@@ -39,7 +39,7 @@ void name_third_party(HostilePeer& peer, HostileLink& link) {
     peer.say(link, wire::MembershipMessage{wire::ForwardJoin{{nobody, wire::encode(info)}, wire::Ttl{0}}});
 }
 
-// Says that it waits behind a NAT there: to the node, or through it to another one.
+// Requests hole punching towards the third party, from the node itself or through it from another node.
 void punch_third_party(HostilePeer& peer, HostileLink& link) {
     Campaign& campaign = peer.campaign;
     if (link.is_gossip) return;
@@ -88,7 +88,7 @@ void announce(HostilePeer& peer, HostileLink& link) {
     peer.say(link, gossip_of(wire::sign(peer.key, digest).envelope));
 }
 
-// By gossip, which drops what it has seen lately, and in a directory exchange, which does not.
+// Replays a captured message by gossip, which drops recent duplicates, or by directory sync, which does not.
 void replay(HostilePeer& peer, HostileLink& link) {
     const auto& overheard = peer.campaign.overheard;
     if (overheard.empty()) return;

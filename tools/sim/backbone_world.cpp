@@ -17,7 +17,7 @@ constexpr base::Duration kStartNoticed = 300ms;
 constexpr base::Duration kDeathNoticed = 3s;
 constexpr base::Duration kToldWithin = 80ms;
 constexpr base::Duration kAloneFor = 2s;
-constexpr base::Duration kBootWithoutGossip = 5s;  // All gateways have had their turn to speak, and to greet.
+constexpr base::Duration kBootWithoutGossip = 5s;  // Enough for all gateways to announce and greet.
 constexpr std::size_t kSeeds = 3;
 
 void add(fabric::Counters& sum, const fabric::Counters& other) {
@@ -67,7 +67,7 @@ BackboneWorld::~BackboneWorld() = default;
 
 void BackboneWorld::boot() {
     for (std::size_t mesh = 0; mesh < shape_.meshes; ++mesh) {
-        // The seeds of the fabric are there first, as whoever sets up a fabric would have it.
+        // The fabric's seeds start first, as in a real deployment.
         const base::TimePoint when = network_.now() + (mesh < kSeeds ? base::Duration{} : up_to(shape_.boot_spread));
         for (std::size_t n = 0; n < shape_.gateways; ++n)
             network_.at(when + up_to(1s), [this, node = gateway(mesh, n)] { start(node); });

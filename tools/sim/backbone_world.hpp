@@ -40,11 +40,11 @@ struct FabricShape {
     base::Duration boot_spread = std::chrono::seconds(1);
     base::Duration member_life = std::chrono::hours(1);
     base::Duration member_gap = std::chrono::seconds(5);
-    base::Duration gateway_life{};  // Zero: they stay.
+    base::Duration gateway_life{};  // Zero: gateways never restart.
     base::Duration gateway_gap = std::chrono::seconds(5);
     std::size_t strangers = 0;
     TopicNetworkConfig network;
-    fabric::BackboneConfig backbone;  // But for what names the node and its mesh.
+    fabric::BackboneConfig backbone;  // The node and mesh identity fields are overridden.
     std::uint64_t seed = 1;
 };
 
@@ -57,15 +57,15 @@ public:
 
     // All meshes start now.
     void boot();
-    // The same, and runs until they are there; but what gateways say meanwhile comes to every other at once, and not
-    // through the topic. For worlds of so many meshes that the messages of a boot are more than can be waited for.
+    // Like boot(), but runs until boot completes and delivers gateway messages directly, bypassing gossip. For worlds
+    // so large that simulating the boot traffic would take too long.
     void boot_without_gossip();
     void run_for(base::Duration time) { network_.run_for(time); }
-    // From now on; zero: no more.
+    // Sets the gateways' lifetime from now on. Zero stops restarts.
     void set_gateway_life(base::Duration life);
     void stop(std::size_t node);
     void start(std::size_t node);
-    // A stranger's process runs from now on, and is in the topic.
+    // Starts a stranger's process and joins it to the topic.
     void admit_stranger(std::size_t node);
     // Any bytes, by a stranger, or by a gateway that lies. Nothing happens while the node is not in the topic.
     void broadcast(std::size_t node, base::Bytes content);
@@ -84,11 +84,11 @@ public:
     // Null while the process does not run.
     [[nodiscard]] const fabric::Backbone* backbone(std::size_t node) const { return gateways_[node].backbone.get(); }
     [[nodiscard]] const TopicNetwork& network() const { return network_; }
-    // Of all backbones that ever ran.
+    // Totals over all backbones, including stopped ones.
     [[nodiscard]] fabric::Counters counters() const;
     // Summaries, or what pretends to be one, that the topic delivered to backbones.
     [[nodiscard]] std::uint64_t delivered() const { return delivered_; }
-    // Pairs of a gateway and another mesh of which it knows nothing; one that does not run knows nothing.
+    // Counts (gateway, other mesh) pairs where the gateway does not know the mesh. A stopped gateway knows none.
     [[nodiscard]] std::size_t unknown() const;
     // Runs until nothing is unknown; nothing if that takes longer than `limit`.
     std::optional<base::Duration> time_until_all_known(base::Duration limit);
@@ -105,8 +105,8 @@ private:
         std::vector<base::Bytes> heard;  // By a stranger.
     };
     struct Mesh {
-        std::array<std::uint32_t, 3> members{};  // By type, those that are no gateways.
-        std::size_t restarted = 0;               // How many of its gateways were, in turn.
+        std::array<std::uint32_t, 3> members{};  // Non-gateway members, by type.
+        std::size_t restarted = 0;               // Gateway restarts so far, round robin.
     };
 
     void on_delivered(std::size_t node, const broadcast::Deliver& message) override;
@@ -136,7 +136,7 @@ private:
     fabric::Counters ended_;  // Of backbones that are gone.
     std::uint64_t delivered_ = 0;
     bool without_gossip_ = false;
-    std::uint64_t regime_ = 0;  // Restarts that were planned under another one do not come.
+    std::uint64_t regime_ = 0;  // A generation number; changing it cancels scheduled restarts.
     TopicNetwork network_;
 };
 

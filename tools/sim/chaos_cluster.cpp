@@ -117,7 +117,7 @@ void ChaosCluster::hear(std::size_t node, const stack::Event& event) {
     }
 }
 
-// What the traces of pings told of clocks since the last time.
+// Reads clock offsets from the ping spans recorded since the last call.
 void ChaosCluster::read_clocks(std::size_t node) {
     for (const telemetry::Span& span : world_.recorder(node)->take_spans(kSpansMax)) {
         if (span.spec != &telemetry::spans::kPing) continue;

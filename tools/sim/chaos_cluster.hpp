@@ -50,7 +50,7 @@ public:
     std::optional<chaos::View> ask(const std::string& node) override;
     std::vector<chaos::Contact> contact(std::span<const chaos::Pair> pairs) override;
 
-    // What the world found wrong by itself: spinning nodes, leaks, broken invariants.
+    // Problems that the simulator detected: spinning nodes, leaks, broken invariants.
     [[nodiscard]] const std::vector<std::string>& faults() const { return world_.faults(); }
     [[nodiscard]] StackWorld& world() { return world_; }
 

@@ -15,7 +15,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Each seed has a network of its own kind.
+// Derives the network's characteristics from the seed.
 NetworkConfig chaos_network(std::uint64_t seed) {
     base::Rng rng(seed ^ 0x6368616f73ULL);
     NetworkConfig config;
@@ -27,7 +27,7 @@ NetworkConfig chaos_network(std::uint64_t seed) {
 
 struct ChaosRow {
     std::size_t runs = 0, failed = 0, skipped = 0;
-    std::vector<base::Duration> noticed, healed;  // Of each observer; of each run.
+    std::vector<base::Duration> noticed, healed;  // Detection times per observer; recovery times per run.
     std::string why_skipped;
 
     void add(const ChaosRun& run) {
@@ -49,7 +49,7 @@ std::string in_seconds(base::Duration duration) {
     return text.str();
 }
 
-// The smallest time that so many of a hundred do not exceed.
+// The nearest-rank percentile.
 std::string percentile(std::vector<base::Duration>& times, std::size_t percent) {
     if (times.empty()) return "-";
     std::sort(times.begin(), times.end());

@@ -21,14 +21,13 @@ inline constexpr std::string_view kChaosName = "chaos";
 struct ChaosRun {
     chaos::Fault fault;  // With the targets that the seed chose.
     chaos::TrialResult result;
-    std::vector<std::string> faults;  // What the world found wrong by itself; then the run has failed, too.
+    std::vector<std::string> faults;  // Problems that the simulator detected; any of them fails the run.
     std::uint64_t trace_hash = 0;
 
     [[nodiscard]] bool failed() const;
 };
 
-// 18 nodes in two meshes; of relays there are two if the fault is about them, else none. Each seed has a network of its
-// own kind, and targets of its own.
+// 18 nodes in two meshes, plus two relays for relay faults. The seed determines the network and the targets.
 ChaosClusterConfig chaos_cluster_config(std::uint64_t seed, chaos::Primitive primitive);
 chaos::Fault choose_fault(chaos::Cluster& cluster, std::uint64_t seed, chaos::Primitive primitive);
 

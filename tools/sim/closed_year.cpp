@@ -125,7 +125,7 @@ void ClosedYear::replace(std::size_t node, std::size_t issuer) {
     issuers_stay_until_ = std::max(issuers_stay_until_, hour_ + 2);
 }
 
-// Of a hundred nodes, on a day ten restart, three fall asleep and one is replaced. Issuers go about every third day.
+// Per day and hundred nodes, ten restart, three sleep and one is replaced. Issuers go offline about every third day.
 void ClosedYear::disturb() {
     const double hourly = static_cast<double>(std::max<std::size_t>(config_.nodes, 100)) / 2400;
     const auto any_member = [&] {

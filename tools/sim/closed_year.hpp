@@ -23,16 +23,16 @@ struct ClosedYearConfig {
     std::uint64_t seed = 1;
     std::size_t nodes = 100;
     std::size_t days = 365;
-    bool has_grace = true;                           // Without one, a sleeper must be found to be shut out.
-    std::function<void(std::size_t days)> on_day{};  // Told after each whole day how many have passed.
+    bool has_grace = true;  // Without a grace period, the run must find a sleeping node locked out.
+    std::function<void(std::size_t days)> on_day{};  // Called after each day with the number of days passed.
 };
 
 struct ClosedYearReport {
-    std::vector<std::string> findings;  // The run ends after the hour of the first.
+    std::vector<std::string> findings;  // The run stops at the end of the first hour with a finding.
     std::uint64_t renewals = 0, joins = 0, removals = 0, restarts = 0, sleeps = 0;
     std::uint64_t returns_after_expiry = 0;
     std::uint64_t hours_without_issuer = 0;
-    std::size_t records_most = 0;  // That the first issuer kept at one time.
+    std::size_t records_most = 0;  // The peak number of records at the first issuer.
 };
 
 ClosedYearReport run_closed_year(const ClosedYearConfig& config);

@@ -36,7 +36,7 @@ struct CommandOptions {
     std::optional<std::string> trace;  // A file for the event log of the first seed.
 };
 
-// As a string of JSON.
+// Quotes `text` as a JSON string.
 std::string quote(std::string_view text);
 // Errors name the kind of file and its path.
 base::Result<std::string> read_file(std::string_view kind, const std::string& path);

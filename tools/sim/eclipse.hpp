@@ -21,11 +21,11 @@ struct EclipseOptions {
     std::size_t hostile = 0;
     std::size_t networks = 1;                              // Over which the hostile keys are spread. At least 1.
     base::Duration join_every = std::chrono::seconds(10);  // Of each hostile key.
-    std::vector<base::Duration> looks;                     // Ascending, since the attack began.
+    std::vector<base::Duration> looks;                     // Sampling times since the attack began, ascending.
     std::uint64_t seed = 1;
 };
 
-// At one look.
+// The measurements at one sampling time.
 struct EclipseFigures {
     double reached = 0;          // Share of the other honest nodes that a broadcast reaches; the mean of twenty.
     double hostile_places = 0;   // Share of the places in the active views of honest nodes.

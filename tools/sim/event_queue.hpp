@@ -34,7 +34,7 @@ public:
         heap_.push({at, next_sequence_++, slot});
     }
 
-    // Not for an empty queue.
+    // The queue must not be empty.
     Event pop() {
         GRAPEVINE_ASSERT(!heap_.empty(), "pop of an empty event queue");
         const Entry entry = heap_.top();
@@ -46,7 +46,7 @@ public:
 
     [[nodiscard]] bool empty() const { return heap_.empty(); }
     [[nodiscard]] std::size_t size() const { return heap_.size(); }
-    // Not for an empty queue.
+    // The queue must not be empty.
     [[nodiscard]] base::TimePoint next_at() const { return heap_.top().at; }
 
 private:

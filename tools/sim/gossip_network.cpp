@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kIndexBytes = 4;
 
-// Random, but for its last bytes, which are the index: a look-up by id then costs nothing.
+// A random id whose last bytes hold the index, so that lookup by id needs no table.
 base::EndpointId make_id(std::size_t index, base::Rng& rng) {
     base::EndpointId id;
     rng.fill(id.bytes);

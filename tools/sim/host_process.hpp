@@ -20,13 +20,13 @@
 
 namespace grapevine::sim {
 
-// Changes count from the next start.
+// Changes take effect at the next start.
 struct Installation {
     std::optional<Disk> disk;
     stack::AdmissionSettings admission;                   // Mesh and type are those of the NodeSpec.
     base::Bytes application;                              // Made from a token; shown while there is no ticket.
     std::vector<wire::EndpointAddr> seeds, fabric_seeds;  // Besides NodeSpec::seeds.
-    std::optional<std::vector<wire::RelayUrl>> relays;    // Absent: all that no node serves.
+    std::optional<std::vector<wire::RelayUrl>> relays;    // Absent: all standalone relays.
     bool serves_relay = false;
     std::vector<base::SocketAddr> advertise;
     services::topics::Config topics;

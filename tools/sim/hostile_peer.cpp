@@ -87,8 +87,7 @@ void HostilePeer::flush(base::TimePoint now, const quic::Endpoint::TransmitSink&
     endpoint.flush(now, sink);
 }
 
-// A node that dials for gossip wants a neighbour, and gets one that passes nothing on. One that dials for a session
-// waits for a hello that never comes.
+// Accepts incoming gossip connections as a neighbour that forwards nothing. Incoming sessions never get a hello.
 void HostilePeer::on_connected(const quic::Connected& made) {
     const bool is_gossip = made.alpn == wire::kGossipAlpn;
     if (made.origin == quic::Origin::incoming && !is_gossip) return;

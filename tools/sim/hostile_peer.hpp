@@ -38,7 +38,7 @@ struct HostileLink {
 enum class Speaks : std::uint8_t { gossip, mesh, both };
 enum class Aims : std::uint8_t { first_node, any_node };
 enum class Reads : std::uint8_t { all, gossip, retries_only, no_streams };  // gossip: it also keeps what it hears.
-// Whether honest nodes keep all their promises while it lasts, or only once it is over (docs/security.md).
+// Whether honest nodes keep their guarantees during the attack, or only after it (docs/security.md).
 enum class Endured : std::uint8_t { afterwards, meanwhile };
 struct Attack {
     std::string_view name;
@@ -58,8 +58,8 @@ struct Campaign {
     const Attack* attack = nullptr;
     std::string mesh;
     std::vector<wire::EndpointAddr> nodes;  // Of that mesh, each with an IP address. At least one.
-    base::SocketAddr third_party;           // At which traffic is to be reflected, with the next seven ports.
-    base::Duration unix_time_at_zero{};     // Of the monotonic time.
+    base::SocketAddr third_party;           // The victim of reflected traffic: this port and the next seven.
+    base::Duration unix_time_at_zero{};     // Unix time at monotonic time zero.
     // For members of a closed mesh. Empty: the keys have no tickets.
     std::function<base::Bytes(const base::EndpointId&)> ticket_of{};
     base::Rng rng{1};
@@ -77,18 +77,18 @@ public:
     // Dials a node if this key has no connection with it, and otherwise does what the attack is about.
     void act(base::TimePoint now);
     void on_datagram(const base::SocketAddr& from, base::ByteView payload, base::TimePoint now);
-    // After every input, also one to `endpoint`.
+    // Call after every input, including direct calls on `endpoint`.
     void flush(base::TimePoint now, const quic::Endpoint::TransmitSink& sink);
 
-    // --- For attacks. What a connection does not take is dropped.
-    // Null: it is dialled first.
+    // --- Helpers for attacks. Data that a connection does not accept is dropped. link_to() returns null while
+    // dialling.
     HostileLink* link_to(const wire::EndpointAddr& node, bool is_gossip, base::TimePoint now);
     void say(HostileLink& link, const base::TopicId& topic, base::ByteView body);
     void say(HostileLink& link, const wire::TopicMessage& message);  // On the topic of the mesh.
     // On a new stream of a session.
     std::optional<quic::StreamRef> ask(const HostileLink& link, base::ByteView bytes, bool fin = true);
     void deliver(HostileLink& link, base::ByteView frame);
-    // Frames of QUIC, as they are, in one packet.
+    // Sends raw QUIC frames in one packet.
     void inject(const HostileLink& link, base::Bytes frames);
     [[nodiscard]] wire::PeerData peer_data() const;
     [[nodiscard]] std::uint64_t unix_ms() const;
@@ -109,14 +109,14 @@ private:
     base::Bytes injected_;
 };
 
-// --- What attacks.cpp and altered_frames.cpp both say.
+// --- Messages shared by attacks.cpp and altered_frames.cpp.
 wire::TopicMessage gossip_of(const base::Bytes& content);
 base::Bytes digest_of(const HostilePeer& peer);
 // A hello on a session; a Join and a digest on a gossip link.
 void introduce(HostilePeer& peer, HostileLink& link);
 
-// Says a valid frame, or a signed message, that `choices` picks, after changing it by `edits`: three bytes each, for
-// how, where and to what. Lengths and signatures are made afterwards, so that the node reads on.
+// Sends a valid frame or signed message, picked by `choices` and mutated by `edits` (three bytes each: operation,
+// position, value). Lengths and signatures are computed after mutation, so that the node keeps parsing.
 void say_altered(HostilePeer& peer, HostileLink& link, std::uint8_t kind, base::Rng& choices, base::ByteView edits);
 
 }  // namespace grapevine::sim

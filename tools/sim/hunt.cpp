@@ -19,7 +19,7 @@ namespace {
 constexpr const char* kTotalsFile = "totals.toml";
 constexpr std::uint64_t kTotalMax = (std::uint64_t{1} << 62U);
 constexpr double kYearMs = 365.25 * 86'400'000;
-constexpr base::Duration kProgressEvery = std::chrono::minutes(1);  // Where it is not a terminal that shows it.
+constexpr base::Duration kProgressEvery = std::chrono::minutes(1);  // When the output is not a terminal.
 
 using Clock = std::chrono::steady_clock;  // style: allow clock, because a hunt has a real time; runs have their own.
 
@@ -37,7 +37,7 @@ public:
         own_.next_seed = first_;
         kept_at_ = shown_at_ = Clock::now();
         end_ = command_.time ? Clock::now() + *command_.time : Clock::time_point::max();
-        return keep_totals();  // A folder that cannot be written to is known now.
+        return keep_totals();  // Detects an unwritable folder early.
     }
 
     base::Status run() {
@@ -76,7 +76,7 @@ private:
         return text ? parse_totals(*text, totals_path()) : tl::unexpected(text.error());
     }
 
-    // Adds what was done since the last time: another hunt may have written there meanwhile.
+    // Rereads the totals before adding to them, because another hunt may share the file.
     base::Status keep_totals() {
         auto totals = read_totals();
         if (!totals) return tl::unexpected(totals.error());

@@ -25,8 +25,7 @@
 namespace grapevine::sim {
 
 inline constexpr std::string_view kHuntName = "hunt";
-inline constexpr std::size_t kHuntOperations =
-    500;  // Of a seed: most of what a run costs is the same for few and many.
+inline constexpr std::size_t kHuntOperations = 500;  // Per seed. Most of a run's cost is fixed overhead.
 inline constexpr std::size_t kHuntJobsMax = 1024;
 inline constexpr base::Duration kTotalsEvery = std::chrono::seconds(10);
 
@@ -38,7 +37,7 @@ struct HuntTotals {
     void add(const HuntTotals& more);
     friend bool operator==(const HuntTotals&, const HuntTotals&) = default;
 };
-// The file of them: TOML.
+// Encodes the totals as TOML.
 [[nodiscard]] std::string to_text(const HuntTotals& totals);
 base::Result<HuntTotals> parse_totals(std::string_view text, std::string_view source);
 
@@ -46,10 +45,10 @@ struct HuntCommand {
     std::optional<std::uint64_t> first_seed;
     std::size_t operations = kHuntOperations;
     std::size_t jobs = 1;
-    std::optional<base::Duration> time;  // No seed is begun later, but for the first of each job. Absent: no end.
+    std::optional<base::Duration> time;  // Time limit for starting seeds; each job runs at least one. Absent: none.
     std::string folder = "hunt";         // Made if it is not there.
     Output output = Output::text;
-    bool is_terminal = false;                // Then the line of progress is written over itself.
+    bool is_terminal = false;                // If set, the progress line is redrawn in place.
     std::function<bool()> is_interrupted{};  // Asked at least once a second.
     RunWorkload run = run_workload_apart;
 };

@@ -22,7 +22,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr char kEndOfCatch = '\x04';  // No line that is printed has it.
+constexpr char kEndOfCatch = '\x04';  // Never occurs in printed text.
 
 bool write_case(const std::string& path, const WorkloadCase& what) {
     std::ofstream file(path, std::ios::binary);
@@ -64,7 +64,7 @@ private:
     [[nodiscard]] std::string tell(const WorkloadOptions& options, const WorkloadReport& report) const {
         const std::string& finding = report.findings.front();
         const std::string path = command_.folder + "/seed-" + std::to_string(options.seed) + ".toml";
-        (void)write_case(path, make_case(options, finding));  // In case somebody ends this before it is small.
+        (void)write_case(path, make_case(options, finding));  // Save now, in case shrinking is interrupted.
         const WorkloadCase small = make_case(shrink_workload(options, finding, command_.run), finding);
         const bool is_written = write_case(path, small);
         const WorkloadReport again = run_workload_twice(small.options, command_.run);

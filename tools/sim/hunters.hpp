@@ -14,7 +14,7 @@
 
 namespace grapevine::sim {
 
-// What one seed came to.
+// The result of one seed.
 struct Catch {
     HuntTotals done;
     std::string text;  // For the user, in whole lines; empty: nothing was found.
@@ -25,11 +25,11 @@ public:
     // `end`: no seed is begun after it.
     // style: allow clock, because a hunt has a real time
     Hunters(const HuntCommand& command, std::uint64_t first_seed, std::chrono::steady_clock::time_point end);
-    ~Hunters();  // Ends those that are still at it.
+    ~Hunters();  // Kills workers that are still running.
     Hunters(const Hunters&) = delete;
     Hunters& operator=(const Hunters&) = delete;
 
-    // Hands over what came within a second. False: all have ended.
+    // Waits up to a second and passes results to `take`. Returns false once all workers have exited.
     bool wait(const std::function<void(const Catch&)>& take);
 
 private:

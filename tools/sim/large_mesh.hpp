@@ -14,7 +14,7 @@
 
 namespace grapevine::sim {
 
-// For each node and second.
+// Per node per second.
 struct IdleCost {
     double wakeups = 0;  // Deadlines and arrivals.
     double packets = 0;  // Sent.

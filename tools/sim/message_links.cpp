@@ -183,7 +183,7 @@ void MessageWorld::deliver_in_order(std::size_t node, std::size_t peer, LinkId i
     }
 }
 
-// A process that knows nothing of the link says so; one that closed it repeats that.
+// Answers a packet for an unknown link with a reset, unless this side closed or replaced the link.
 void MessageWorld::answer_stranger(std::size_t node, std::size_t peer, LinkId link) {
     if (processes_[node].closed.contains(link)) return;
     if (find_link(node, peer) != nullptr) return;  // Of a link that was superseded.
@@ -205,7 +205,7 @@ void MessageWorld::close_link(std::size_t from, std::size_t to) {
 void MessageWorld::on_close(std::size_t node, std::size_t peer, LinkId id_of_link, std::uint64_t sequence) {
     Link* link = find_link(node, peer, id_of_link);
     if (link == nullptr) return;
-    // Of a link that the peer closed before our dial reached it: nothing comes first.
+    // If the link is not up yet, no messages precede the close.
     link->closes_at = link->state == LinkState::up ? std::max(sequence, link->next_in) : link->next_in;
     deliver_in_order(node, peer, id_of_link);
 }

@@ -24,7 +24,7 @@ void MessageWorld::boot(std::size_t node) {
 }
 
 void MessageWorld::destroy(std::size_t node) {
-    // Nobody answers for a process that crashed: what its peers learn, they learn from silence.
+    // A crashed process sends nothing; its peers must detect the silence.
     processes_[node].node.reset();
     processes_[node] = Process{};
 }

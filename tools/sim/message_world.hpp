@@ -55,7 +55,7 @@ private:
         std::deque<GossipMessage> waiting;
         std::uint64_t next_out = 0;  // Sequence numbers of this direction.
         std::uint64_t next_in = 0;
-        std::map<std::uint64_t, GossipMessage> early;  // Came before their turn.
+        std::map<std::uint64_t, GossipMessage> early;  // Received out of order.
         std::optional<std::uint64_t> closes_at;        // The peer closes after this message.
     };
     struct Exchange {
@@ -73,7 +73,7 @@ private:
         std::map<ExchangeId, Exchange> exchanges;
         std::map<node::ExchangeId, ExchangeId> by_id;
         std::set<LinkId> closed;      // Links that this side closed.
-        std::set<ExchangeId> served;  // Exchanges that peers opened here, so that a copy opens none.
+        std::set<ExchangeId> served;  // Exchanges that peers opened here, to ignore duplicates.
         std::uint64_t next_theirs = 1;
     };
 
@@ -121,7 +121,7 @@ private:
 
     // message_exchanges.cpp
     void begin_exchange(std::size_t from, node::BeginExchange& begin);
-    // Without a frame: that is all.
+    // An absent frame ends this side of the exchange.
     void say(std::size_t from, node::ExchangeId id, std::optional<wire::MeshFrame> frame, node::Last last);
     void give_up(std::size_t from, const node::EndExchange& end);
     void on_turn(std::size_t node, std::size_t peer, ExchangeTurn& turn);

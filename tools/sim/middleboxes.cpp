@@ -8,7 +8,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr std::uint8_t kOneToOneByte = 8;  // The second one of such addresses.
+constexpr std::uint8_t kOneToOneByte = 8;  // The second byte of one-to-one NAT addresses.
 
 base::SocketAddr in_network(base::SocketAddr addr, const base::SocketAddr& network) {
     std::copy_n(network.ip.begin(), 3, addr.ip.begin());
@@ -22,7 +22,7 @@ base::SocketAddr without_port(base::SocketAddr addr) {
 
 }  // namespace
 
-// Public ones, or those that RFC 6598 has for the customers of a carrier's NAT.
+// Allocates a public address, or an RFC 6598 address behind a carrier-grade NAT.
 base::SocketAddr Middleboxes::new_outer(const std::optional<std::size_t>& carrier) {
     const std::uint32_t number = ++outers_;
     const auto high = static_cast<std::uint8_t>(number >> 8U);

@@ -40,16 +40,16 @@ enum class RouterAddress : std::uint8_t { same, other };
 
 class Middleboxes {
 public:
-    // Whose address it is, wherever the machine is.
+    // Finds the machine that owns an address, in any network.
     using FindMachine = std::function<std::optional<std::size_t>(const base::SocketAddr& addr)>;
     Middleboxes(std::uint64_t seed, FindMachine find_machine)
         : rng_(seed ^ 0x6d6964646c65ULL), find_machine_(std::move(find_machine)) {}
 
-    // The NAT's number. `carrier`: the one that it is behind.
+    // Returns the new NAT's number. `carrier` is its upstream NAT, if any.
     std::size_t add_nat(const paths::NatBehavior& behavior, std::optional<std::size_t> carrier = std::nullopt);
     // The machines behind it have addresses in the /24 of `inner`, and keep their last byte outside.
     std::size_t add_one_to_one(const base::SocketAddr& inner);
-    // From now on; before the machine's process sends anything.
+    // Call before the machine's process sends anything.
     void put_behind(std::size_t node, std::size_t nat);
     [[nodiscard]] std::optional<std::size_t> nat_of(std::size_t node) const;
     // Its mappings are lost.
@@ -72,9 +72,9 @@ public:
     [[nodiscard]] std::size_t restarts_between(std::size_t node, std::size_t other) const;
 
     struct Departure {
-        base::SocketAddr from;           // As it is seen where the datagram goes.
+        base::SocketAddr from;           // The source address as the receiver sees it.
         std::size_t to = 0;              // The likely receiver, whose latency counts.
-        std::optional<std::size_t> nat;  // Which decides at the arrival; absent: none does.
+        std::optional<std::size_t> nat;  // The NAT that handles it on arrival, if any.
     };
     // A datagram of a node to an address; absent: it leads nowhere.
     std::optional<Departure> depart(std::size_t node, const base::SocketAddr& own, const base::SocketAddr& to,
@@ -113,7 +113,7 @@ private:
     std::optional<Departure> depart_v6(std::size_t node, const base::SocketAddr& own, const base::SocketAddr& to,
                                        base::TimePoint now);
     base::SocketAddr new_outer(const std::optional<std::size_t>& carrier);
-    // The NAT that has the address in the network inside of `within`; absent: the public one.
+    // Finds the NAT with this address in the network behind `within`, or in the public network if `within` is absent.
     [[nodiscard]] std::optional<std::size_t> nat_at(const base::SocketAddr& addr,
                                                     const std::optional<std::size_t>& within) const;
 

@@ -105,7 +105,7 @@ const LinkFault* Network::hurt(std::size_t a, std::size_t b) const {
     return it == hurt_.end() ? nullptr : &it->second;
 }
 
-// No random number is drawn for a good link, so that other runs stay what they were.
+// Healthy links draw no random number, so runs without link faults are unaffected.
 bool Network::link_loses(std::size_t from, std::size_t to) {
     const LinkFault* link = hurt(from, to);
     return link != nullptr && link->loss > 0.0 && rng_.chance(link->loss);

@@ -91,7 +91,7 @@ public:
     // Nodes that are in no group share one. Replaces an earlier partition.
     void partition(const std::vector<std::vector<std::size_t>>& groups);
     void unite() { groups_.clear(); }
-    void heal();  // Partitions, blocks and hurt links.
+    void heal();  // Removes partitions, blocks and link faults.
     void block(std::size_t from, std::size_t to) { blocked_.insert({from, to}); }
     void unblock(std::size_t from, std::size_t to) { blocked_.erase({from, to}); }
     // rate_bytes 0: no limit. A delay and rate of zero end the slowness.

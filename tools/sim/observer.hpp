@@ -22,7 +22,7 @@ namespace grapevine::sim {
 
 inline constexpr base::Duration kSettled = std::chrono::seconds(10);
 
-// What a change is, whose knowledge is timed.
+// The kinds of change whose propagation is timed.
 enum class Change : std::uint8_t { boot, join, back, death, leave, reconciliation };
 
 struct RoundResult {

@@ -23,13 +23,13 @@ public:
     [[nodiscard]] wire::IssuerCertificate usual_limits(std::chrono::seconds ticket_life = std::chrono::days(1),
                                                        std::chrono::seconds grace = std::chrono::days(7)) const;
 
-    // These two prepare a machine that is off.
+    // These two prepare a powered-off machine.
     void install_first(std::size_t node, const base::SecretKey& authority, wire::IssuerCertificate limits);
     void install(std::size_t node, const wire::JoinToken& token);
     base::Result<wire::JoinToken> try_invite(std::size_t issuer, const admission::InvitationTerms& terms);
     base::Status try_delegate(std::size_t node, wire::IssuerCertificate limits);
 
-    // The same for those who know that it works. init() makes an authority and a machine, and starts it.
+    // Variants that assume success. init() creates an authority and a machine, and starts the machine.
     std::size_t init(const std::string& mesh, const std::string& type, const wire::IssuerCertificate& limits);
     wire::JoinToken invite(std::size_t issuer, const admission::InvitationTerms& terms);
     void delegate(std::size_t node, const wire::IssuerCertificate& limits);
@@ -46,7 +46,7 @@ public:
         return result;
     }
     void run_for(base::Duration time) { world_.run_until(world_.now() + time); }
-    // Looks ten times a second. False: it did not come true.
+    // Polls `condition` ten times a second. Returns false on timeout.
     bool run_until(const std::function<bool()>& condition, base::Duration limit);
 
     [[nodiscard]] StackWorld& world() { return world_; }

@@ -33,12 +33,12 @@ struct GossipMessage {
 struct ProbeMessage {};
 struct ProbeAnswer {};
 struct CloseMessage {
-    std::uint64_t sequence = 0;  // Of the messages that come first.
+    std::uint64_t sequence = 0;  // The close takes effect after this many messages.
 };
 struct ResetMessage {};
 struct ExchangeTurn {
     ExchangeId exchange = 0;
-    std::optional<wire::MeshFrame> frame;  // Absent: that was all.
+    std::optional<wire::MeshFrame> frame;  // Absent: no more frames follow.
     std::uint32_t number = 0;              // In its direction.
     node::Last last = node::Last::no;
 };
@@ -59,7 +59,7 @@ struct DatagramBody {
     base::SocketAddr to;
     quic::Ecn ecn = quic::Ecn::not_ect;
     base::Bytes payload;
-    std::optional<std::size_t> nat;    // Which decides at the arrival who gets it.
+    std::optional<std::size_t> nat;    // The NAT that picks the receiver on arrival.
     std::optional<std::size_t> relay;  // The host by which it comes; then there are no addresses.
 };
 
@@ -98,12 +98,12 @@ struct NobodyThere {
     LinkId link = 0;
     base::SocketAddr addr;
 };
-// What a StackWorld does later for a process.
+// A task that StackWorld schedules for a process.
 using HostTask = std::function<void()>;
 struct OwnEvent {
     std::size_t node = 0;  // Whose event it is.
     std::size_t peer = 0;
-    std::uint32_t incarnation = 0;  // Of the node: an event for an earlier process is void.
+    std::uint32_t incarnation = 0;  // Events for an earlier incarnation of the node are ignored.
     std::variant<DialRetry, ProbeRetry, MessageRetry, IdleCheck, ExchangeTimeout, LinkFailed, NobodyThere, HostTask>
         what;
 };

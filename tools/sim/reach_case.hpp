@@ -29,12 +29,12 @@ enum class RelayPlace : std::uint8_t { none, gateway, first_gateway, apart };
 // ticket: as the seed prints it at its start. address: its id and its public address. advertised: a ticket of a seed
 // that was told its public address.
 enum class SeedForm : std::uint8_t { ticket, address, advertised };
-enum class Mtu : std::uint8_t { ethernet, tunnel, narrow };  // Of a's site: UDP up to 1,472, 1,232 or 1,152 bytes.
+enum class Mtu : std::uint8_t { ethernet, tunnel, narrow };  // Site a's largest UDP payload: 1,472, 1,232, 1,152.
 enum class Uplink : std::uint8_t { fast, thin, far };        // Of a's site. thin: 64 kbit/s, 64 KB queue. far: 200 ms.
 enum class Midway : std::uint8_t {
     none,
     b_forgets,     // The router of b loses its mappings.
-    a_renumbered,  // That of a gets another address.
+    a_renumbered,  // The router of a gets a new address.
     b_blocks_udp,
     mtu_shrinks,  // To that of a tunnel.
     mtu_narrows,
@@ -65,7 +65,7 @@ ReachCase random_case(std::uint64_t seed);
 std::vector<std::uint64_t> seeds_for_all_pairs();
 
 enum Role : std::uint8_t { kWorkerA, kWorkerB, kGatewayA, kGatewayB, kRoles };
-enum class Phase : std::uint8_t { before, after };  // The change.
+enum class Phase : std::uint8_t { before, after };  // Relative to the network change.
 
 struct SiteSpec {
     Router router = Router::none;
@@ -85,10 +85,10 @@ bool names_relay(const ReachCase& reach, Role role);
 
 // What follows from the network alone.
 struct Expectation {
-    bool a_reaches_b = false, b_reaches_a = false;  // Must; otherwise may.
+    bool a_reaches_b = false, b_reaches_a = false;  // True: required. False: allowed but not required.
     std::set<std::string_view> causes;              // Those of kCauses that are true.
 };
-// Words by which a node names a cause. The first is so general that it is never a false claim.
+// Phrases that identify a cause in a node's diagnosis. The first is too general ever to count as wrong.
 inline constexpr std::array<std::string_view, 3> kCauses{"firewall", "IP version", "1,200 bytes"};
 Expectation expectation_of(const ReachCase& reach, Phase phase);
 

@@ -113,7 +113,7 @@ void ReachSites::install(Role role) {
     if (reach_.seed == SeedForm::advertised && role >= kGatewayA &&
         spec_of(reach_, site_of(reach_, role), Phase::before).lets_in()) {
         own.advertise = outer_addrs(role);
-        // For the worker beside it, which no router would lead to the public address.
+        // Also advertise the private address for the worker in the same site, since routers do not hairpin.
         const base::SocketAddr inner = world_.sockets(role).front();
         if (reach_.gateway == GatewayPlace::inside && inner != own.advertise.front()) own.advertise.push_back(inner);
     }

@@ -19,13 +19,13 @@ constexpr base::Duration kRelayAway = 30s;
 constexpr base::Duration kTick = 100ms;
 constexpr std::size_t kLargeRequestBytes = 60'000, kStreamBytes = 20'000;
 constexpr base::Duration kRestAfter = 60s;
-// Invariant 4: the most in so long a time. Searches for a direct path go on, and begin anew with each connection. Where
-// one probe causes the next, there are thousands.
+// Invariant 4: limits on counters at rest. Direct path searches continue and restart with each connection, but a
+// feedback loop between probes would produce thousands.
 constexpr std::array<std::pair<std::string_view, std::uint64_t>, 2> kAtRest{
     {{"paths.challenges_sent", 600}, {"directory.emitted_urgent", 4}}};
 constexpr std::array<std::string_view, kRoles> kRoleNames{"a", "b", "a's gateway", "b's gateway"};
 
-// What one worker sends to the other, one after the other, each until it succeeds.
+// The sequence of transfers from one worker to the other. Each is retried until it succeeds.
 struct Errand {
     enum Step : std::uint8_t { small_request, large_request, stream, done };
     Step step = small_request;

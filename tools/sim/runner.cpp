@@ -50,7 +50,7 @@ RunFigures Runner::run() {
     const base::TimePoint end = base::TimePoint{} + scenario_.duration;
     while (true) {
         const base::TimePoint next = timeline_.empty() ? end : std::min(end, timeline_.begin()->first);
-        // What an application hears may lead to an earlier deed.
+        // An application event may schedule an earlier action.
         (void)world_->run_until(next, [&] { return !timeline_.empty() && timeline_.begin()->first < next; });
         if (timeline_.empty() || timeline_.begin()->first > end) break;
         Deed deed = std::move(timeline_.begin()->second);
@@ -141,7 +141,7 @@ std::vector<std::size_t> Runner::running() const {
 
 std::vector<std::size_t> Runner::choose(const Targets& targets, std::size_t repetition) {
     if (targets.choice == Choice::named) {
-        auto named = targets.named;  // One that is to join later is not there yet.
+        auto named = targets.named;  // A named node may not have joined yet.
         std::erase_if(named, [&](std::size_t node) { return node >= world_->size(); });
         return named;
     }

@@ -30,7 +30,7 @@ private:
     // An application waits for the outcome of a request.
     struct Asked {
         std::size_t to = 0;
-        std::uint32_t from_start = 0, to_start = 0;  // Whoever starts again has forgotten it.
+        std::uint32_t from_start = 0, to_start = 0;  // A restart of either node loses the request.
         bool acknowledged = false;
     };
     using AskedKey = std::pair<std::size_t, delivery::MessageSequence>;
@@ -90,7 +90,7 @@ private:
 
     const Scenario& scenario_;
     std::unique_ptr<World> world_;
-    StackWorld* stacks_ = nullptr;  // The same, with Mode::stack.
+    StackWorld* stacks_ = nullptr;  // Points to world_ in Mode::stack.
     Observer observer_;
     std::multimap<base::TimePoint, Deed> timeline_;
     std::vector<base::TopicId> topics_;  // By mesh.

@@ -14,7 +14,7 @@ namespace {
 
 constexpr double kRateMax = 1e12;
 
-// Whether `times` events, each so long after the one before, all happen within the time that a scenario may have.
+// Whether `times` events, spaced by `every` from `first`, all fit within kScenarioTimeMax.
 bool in_time(base::Duration first, base::Duration every, std::size_t times) {
     return every == base::Duration::zero() ||
            static_cast<std::int64_t>(times) <= (kScenarioTimeMax - first).count() / every.count();
@@ -176,7 +176,7 @@ Step read_step(TomlReader reader, const Scenario& scenario) {
     return step;
 }
 
-// The nodes that can ever be: those of the beginning, and those that join.
+// The total number of nodes: initial ones plus those that join later.
 std::size_t nodes_of(const Scenario& scenario) {
     std::size_t nodes = scenario.nodes;
     for (const Step& step : scenario.steps)

@@ -47,8 +47,8 @@ enum class JoinPattern : std::uint8_t { at_once, one_by_one };
 enum class Choice : std::uint8_t {
     named,
     each,      // The n-th repetition hits node n.
-    count,     // So many at random.
-    fraction,  // Such a part at random.
+    count,     // A number of random nodes.
+    fraction,  // A fraction of the nodes, at random.
 };
 struct Targets {
     Choice choice = Choice::count;
@@ -129,9 +129,9 @@ struct Step {
     Action action;
 };
 
-// Absent: not judged. Times are those of the slowest.
+// Absent fields are not checked. Time limits apply to the slowest node.
 struct Expectations {
-    std::optional<base::Duration> converged_within;   // From the last start of the beginning to all directories right.
+    std::optional<base::Duration> converged_within;   // From the last initial start until all directories are correct.
     std::optional<base::Duration> dead_known_within;  // From a crash to the last survivor that knows it.
     std::optional<base::Duration> left_known_within;
     std::optional<base::Duration> back_within;  // From a restart to all directories right about it.
@@ -152,7 +152,7 @@ struct Expectations {
 struct NatGroup {
     paths::NatBehavior behavior;
     std::vector<std::size_t> nodes;
-    std::size_t together = 1;                   // So many share a NAT.
+    std::size_t together = 1;                   // Nodes per NAT.
     std::optional<paths::NatBehavior> carrier;  // All NATs of the group are behind one of this kind.
 };
 
@@ -163,9 +163,9 @@ struct Scenario {
     Part part = Part::mesh;
     std::size_t nodes = 18;
     std::size_t meshes = 1;
-    std::size_t mesh_seeds = 1;  // So many first nodes of a mesh are the seeds of all its others, and of each other.
+    std::size_t mesh_seeds = 1;  // The first N nodes of a mesh seed the others and each other.
     base::Duration duration = std::chrono::seconds(30);
-    std::optional<base::Duration> measure_from;  // Absent: five seconds after the last start of the beginning.
+    std::optional<base::Duration> measure_from;  // Absent: five seconds after the last initial node starts.
     std::size_t seeds = 3;                       // How many seeds the tests run.
     JoinPattern join = JoinPattern::at_once;
     base::Duration join_every{};

@@ -21,7 +21,7 @@ std::vector<std::size_t> shrink(std::vector<std::size_t> steps, std::size_t trie
                 at = end;
             }
         }
-        // A step that was needed may not be any more once a later one is gone.
+        // Removing a later step may make an earlier one unnecessary.
         if (!shorter || piece > 1) piece = piece == 1 ? 0 : (piece + 1) / 2;
         if (steps.empty()) return steps;
     }

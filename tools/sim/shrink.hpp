@@ -9,8 +9,7 @@
 
 namespace grapevine::sim {
 
-// `fails` is asked at most `tries_max` times; `steps` as a whole is known to fail. The result is a part of it, in
-// order.
+// Returns a failing subsequence of `steps`, which must itself fail. Calls `fails` at most `tries_max` times.
 std::vector<std::size_t> shrink(std::vector<std::size_t> steps, std::size_t tries_max,
                                 const std::function<bool(const std::vector<std::size_t>&)>& fails);
 

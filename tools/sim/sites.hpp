@@ -29,7 +29,7 @@ inline base::SocketAddr public_addr(std::size_t node) {
     return base::SocketAddr::v4(82, static_cast<std::uint8_t>(node >> 8U), static_cast<std::uint8_t>(node), 1, 4433);
 }
 
-// As many as a host of a site usually has: of its network, of the site's router, and a global one.
+// A typical host's addresses: its LAN address, its router's, and a global one.
 inline std::vector<base::SocketAddr> addrs_of(std::size_t mesh, std::size_t node) {
     const auto byte = [](std::size_t number, unsigned shift) { return static_cast<std::uint8_t>(number >> shift); };
     const auto port = static_cast<std::uint16_t>(20'000 + node % 40'000);

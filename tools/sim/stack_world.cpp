@@ -164,7 +164,7 @@ bool StackWorld::let_in(Packet& packet) {
     if (body.nat) {
         const auto arrival = middleboxes_.arrive(*body.nat, body.to, body.from, now());
         if (!arrival) return false;
-        // The path to another machine behind it was not yet judged by the network.
+        // The NAT chose a different machine, and the path to that one has not been checked yet.
         if (arrival->node != packet.to && !network().is_open(packet.from, arrival->node)) return false;
         packet.to = arrival->node;
         body.to = arrival->at;
@@ -178,7 +178,7 @@ void StackWorld::later(base::Duration delay, std::size_t node, HostTask task) {
 
 void StackWorld::nobody_there(const Packet& packet) {
     const auto& body = std::get<DatagramBody>(packet.body);
-    if (body.nat || body.relay) return;  // Such answers do not come through.
+    if (body.nat || body.relay) return;  // ICMP errors do not pass through NATs or relays.
     if (!network().is_open(packet.to, packet.from) || power(packet.from) == Power::off) return;
     schedule(now() + network().latency(packet.from, packet.to), {packet.from, packet.to, 0, NobodyThere{0, body.to}});
 }

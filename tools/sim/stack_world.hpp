@@ -29,8 +29,8 @@ struct Effort {
     std::size_t events = 0;     // Reported to its application.
     std::size_t datagrams = 0;  // Sent.
 };
-// More than this is a fault of the run: some input feeds itself. The most that 20,000 workloads did was a tenth of it.
-// A node that was paused also takes a turn for each packet in its socket buffer.
+// Exceeding this indicates a feedback loop and fails the run. The maximum seen in 20,000 workloads was a tenth of it. A
+// resumed node also takes one turn per packet in its socket buffer.
 inline constexpr Effort kEffortMax{{}, 2000 + kSocketBufferMax, 20'000, 20'000};
 
 inline constexpr base::Duration kRelayClosedNotice = std::chrono::milliseconds(100);
@@ -62,10 +62,10 @@ public:
     void on_event(std::function<void(std::size_t node, const stack::Event&)> listener) {
         listen_ = std::move(listener);
     }
-    // Makes and starts a machine that runs a HostilePeer instead of a node, and gives its number. The campaign outlives
-    // the process. From then on a ledger's alarm about uninvited connections is true, and no fault.
+    // Creates and starts a machine that runs a HostilePeer, and returns its number. `campaign` must outlive the
+    // process. From then on, ledger alarms about uninvited connections are expected and do not fail the run.
     std::size_t add_hostile(Campaign& campaign, const base::SocketAddr& address);
-    // Null: the machine is honest, or off. After calls on it, turn() is due.
+    // Null if the machine is honest or off. Call turn() after using the peer.
     [[nodiscard]] HostilePeer* hostile(std::size_t node);
     [[nodiscard]] bool is_hostile(const base::EndpointId& id) const;
     // Bytes that a machine has sent to the third party of any campaign.
@@ -86,13 +86,13 @@ protected:
     void take_own(OwnEvent& event) override;
 
 private:
-    // After each batch of inputs: what is to be sent, then what is to be reported.
+    // Sends pending packets, then reports events. Runs after each batch of inputs.
     void settle(std::size_t node);
     void send_batch(std::size_t node, const quic::Transmit& batch);
     void lose(std::size_t node, std::size_t bytes);
-    // Whose machine it is, and has that port open (stack::Stack::side_ports).
+    // The machine that has this address with the port open (stack::Stack::side_ports).
     [[nodiscard]] std::optional<std::size_t> listener_at(const base::SocketAddr& addr) const;
-    // Unless the process has ended by then. A turn follows.
+    // Runs `task` after `delay`, followed by a turn, unless the process has ended.
     void later(base::Duration delay, std::size_t node, HostTask task);
     void weigh(std::size_t node, std::size_t events, std::size_t datagrams);
 

@@ -47,7 +47,7 @@ void StackWorld::follow_relay_plan(std::size_t node) {
     process.plan.refresh(now());
     for (const auto& [url, connection] : process.relays)
         check_relay(node, url);
-    // The home stays while it works.
+    // Keep the home relay as long as it works.
     std::vector<wire::RelayUrl> candidates = process.plan.candidate_links(), reached_at;
     std::ranges::stable_sort(candidates, {},
                              [&](const auto& url) { return std::ranges::find(process.reached_at, url); });

@@ -12,7 +12,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr std::size_t kDescriptionMax = 160;  // Of the parser's text, which quote the file as it is.
+constexpr std::size_t kDescriptionMax = 160;  // Limits the parser's error text, which quotes the file verbatim.
 
 }  // namespace
 

@@ -170,7 +170,7 @@ void TopicNetwork::wake(std::size_t index, base::TimePoint when) {
     reschedule(index);
 }
 
-// A wake that comes too early finds nothing to do, and is cheaper than one for each deadline that moved.
+// Never postpones a wake-up: a spurious one is cheaper than rescheduling whenever a deadline moves.
 void TopicNetwork::reschedule(std::size_t index) {
     Node& node = nodes_[index];
     if (!node.runs) return;
@@ -194,7 +194,7 @@ void TopicNetwork::apply(std::size_t index, node::TopicEffects& effects) {
     reschedule(index);
 }
 
-// The owner may act on the network when it is told, which makes more to tell.
+// The owner's callbacks may act on the network and queue further notices.
 void TopicNetwork::notify() {
     while (!notices_.empty()) {
         const Notice notice = std::move(notices_.front());

@@ -88,15 +88,15 @@ public:
     // Enters the topic if need be, and joins through the peers.
     void join(std::size_t node, const std::vector<base::EndpointId>& peers);
     void leave(std::size_t node);
-    // Not for a node that is not in the topic.
+    // The node must be in the topic.
     base::Result<broadcast::Receipt> broadcast(std::size_t node, base::Bytes content);
     // For the owner of a node that runs and is not in the topic.
     void send(std::size_t from, const base::EndpointId& peer, const wire::TopicMessage& message);
-    // The owner's deadline may be another one.
+    // Call when the owner's deadline may have changed.
     void reschedule(std::size_t node);
 
     void at(base::TimePoint when, std::function<void()> action);
-    // If the node lives the same incarnation then.
+    // Schedules `action`. It runs only if the node is still in the same incarnation.
     void at(std::size_t node, base::TimePoint when, std::function<void()> action);
     void run_until(base::TimePoint end);
     void run_for(base::Duration time) { run_until(now_ + time); }
@@ -132,14 +132,14 @@ private:
     struct Direction {
         bool has_stream = false;
         base::TimePoint sent_at;
-        std::size_t room = 0;  // Of the datagram of that instant.
+        std::size_t room = 0;  // Bytes left in the current datagram.
     };
     struct Link {
         bool open = false;
         std::uint64_t generation = 0;
         base::TimePoint ready_at;
-        base::TimePoint broken_at;    // When a process was stopped,
-        base::TimePoint believed_to;  // and how long the survivor does not know.
+        base::TimePoint broken_at;    // When one end's process stopped.
+        base::TimePoint believed_to;  // When the survivor notices.
         std::array<Direction, 2> directions;
     };
     struct Wake {};
@@ -150,7 +150,7 @@ private:
     };
     struct Arrival {
         std::size_t from = 0;
-        std::uint64_t life = 0;  // Of the receiver.
+        std::uint64_t life = 0;  // The receiver's incarnation.
         wire::TopicMessage message;
     };
     using Action = std::function<void()>;
@@ -163,7 +163,7 @@ private:
     void take(std::size_t node, Lost& lost);
     void take(std::size_t node, Arrival& arrival);
     void wake(std::size_t node, base::TimePoint when);
-    // Carries out what the topic asked for, and keeps for notify() what it said.
+    // Executes the topic's effects and queues its events for notify().
     void apply(std::size_t node, node::TopicEffects& effects);
     void notify();
     void charge(std::size_t from, std::size_t to, Link& link, const wire::TopicMessage& message);

@@ -22,7 +22,7 @@ public:
     void add(std::size_t mesh);
     // The node came up: nobody knows this incarnation of it, and it knows nobody.
     void started(std::size_t node);
-    // It crashed, or says goodbye.
+    // The node crashed or is leaving.
     void gone(std::size_t node);
     void set_groups(const std::vector<std::size_t>& groups);
     void set_known(std::size_t observer, std::size_t subject) { set(observer, subject, true); }
@@ -30,7 +30,7 @@ public:
 
     [[nodiscard]] bool knows(std::size_t observer, std::size_t subject) const { return known_[observer][subject]; }
     [[nodiscard]] const Member& member(std::size_t node) const { return members_[node]; }
-    // Pairs in which the observer is wrong; of all, of one observer, about one subject.
+    // Counts of incorrect (observer, subject) pairs: in total, per observer and per subject.
     [[nodiscard]] std::size_t wrong() const { return wrong_; }
     [[nodiscard]] std::size_t wrong_of(std::size_t observer) const { return wrong_of_[observer]; }
     [[nodiscard]] std::size_t wrong_about(std::size_t subject) const { return wrong_about_[subject]; }

@@ -85,7 +85,7 @@ void World::start(std::size_t node) {
     m.ledger = std::make_unique<telemetry::Ledger>();
     m.rng = std::make_unique<base::Rng>(rng_.fork());
     m.spins = 0;
-    // Its Rng is its own: what is recorded never changes what happens.
+    // The recorder has its own Rng, so recording never changes the run.
     if (recording_ && !m.recorder)
         m.recorder = std::make_unique<telemetry::Recorder>(*recording_, base::Rng(node + 1), *m.clock);
     boot(node);
@@ -180,7 +180,7 @@ void World::wait_for_core(std::size_t node) {
     if (std::ranges::find(queue.nodes, node) == queue.nodes.end()) queue.nodes.push_back(node);
 }
 
-// A node takes all that waits for it. What it sends leaves at once; its work delays the next turn on this core.
+// The node processes all pending input. Its packets leave immediately; its CPU cost delays the core's next turn.
 void World::on_core_free(std::size_t core) {
     const std::size_t node = cores_[core].nodes.front();
     Machine& m = machines_[node];

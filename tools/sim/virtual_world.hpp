@@ -87,7 +87,7 @@ public:
     void leave(std::size_t node);
     void pause(std::size_t node);
     void resume(std::size_t node);
-    // Makes a core, and gives its number. Any number of nodes can be put on it; absent: the node needs none again.
+    // add_core() returns a new core's number. Any number of nodes can share a core; nullopt takes a node off its core.
     std::size_t add_core(CoreShare share);
     void set_core(std::size_t node, std::optional<std::size_t> core);
     // Ends all processes that still run.
@@ -132,7 +132,7 @@ public:
     // The true time, and what a node's clock says.
     [[nodiscard]] base::WallTime wall() const;
     [[nodiscard]] base::WallTime wall(std::size_t node) const;
-    // Months pass in a run by these: the true time jumps forward, or runs so many times as fast as virtual time.
+    // To simulate months, skip() jumps wall time forward and set_pace() runs it at a multiple of virtual time.
     void skip(std::chrono::milliseconds time) { skipped_ += time; }
     void set_pace(int pace) { pace_ = pace; }
     // Every process started from now on records spans, on its own wall clock; null config: none does.
@@ -175,16 +175,16 @@ protected:
         std::optional<std::size_t> core{};
     };
 
-    // The process, made and destroyed.
+    // Create and destroy the node's process.
     virtual void boot(std::size_t node) = 0;
     virtual void destroy(std::size_t node) = 0;
-    // Begins the goodbye.
+    // Starts a graceful shutdown.
     virtual void say_goodbye(std::size_t node) = 0;
     virtual void tell_address(std::size_t node) = 0;
     virtual void take(std::size_t node, Packet& packet) = 0;
     virtual void take_deadline(std::size_t node) = 0;
     [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t node) const = 0;
-    // What stands between machines may send an arriving packet to another one, or drop it: false.
+    // Lets middleboxes redirect an arriving packet. Returns false to drop it.
     virtual bool let_in(Packet& /*packet*/) { return true; }
     // A packet came to a machine where nobody listens, and its kernel says so.
     virtual void nobody_there(const Packet& packet) = 0;
@@ -193,7 +193,7 @@ protected:
 
     // Sends what the network lets through. True unless the network lost it.
     bool transmit(Packet packet, std::size_t bytes);
-    // The same where the fate is known.
+    // Like the above, with a precomputed fate.
     bool transmit(Packet packet, std::size_t bytes, const Fate& fate);
     void schedule(base::TimePoint at, OwnEvent event);
     // To be called after every input to a node: arms its one timer.

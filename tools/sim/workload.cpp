@@ -19,7 +19,7 @@ constexpr std::uint64_t kTicketLifeS = 365 * 86'400;  // Of those signed by hand
 constexpr std::size_t kEarlyReaders = 4;              // Most subscribers run long before anything happens.
 constexpr std::size_t kMobileNodes = 14;              // So that most are not neighbours.
 
-// Each seed has a network of its own kind, from a good one to a bad one.
+// Derives the network's quality from the seed.
 NetworkConfig network_of(std::uint64_t seed) {
     base::Rng rng(seed ^ 0x6c696e6b73ULL);
     NetworkConfig config;
@@ -33,12 +33,12 @@ NetworkConfig network_of(std::uint64_t seed) {
 
 struct Seat {
     std::size_t mesh = 1;
-    std::size_t place = 0;  // In its mesh. The others look for the first one.
+    std::size_t place = 0;  // The index in its mesh. The first node is the seed.
     bool is_gateway = false;
 };
 
-// Meshes of a gateway and a few more; the second one is closed. Most are small, so that runs are fast. Where they are
-// large, more depends on the order of tables: half of those run twice (workload_search.hpp).
+// Lays out meshes of one gateway and a few other nodes; the second mesh is closed. Most are small, for speed. Large
+// ones depend more on table order, so half of them run twice (workload_search.hpp).
 std::vector<Seat> seats_of(const WorkloadOptions& options) {
     const std::uint64_t seed = options.seed;
     const bool is_mobile = features_of(options).contains(Feature::mobile);
@@ -55,7 +55,7 @@ std::vector<Seat> seats_of(const WorkloadOptions& options) {
     return seats;
 }
 
-// The choices of a step that Workload::perform() gives to `node`.
+// Finds a `choices` value for which Workload::perform() picks `node`.
 std::uint64_t choices_for(std::size_t node, std::size_t nodes, base::Rng& rng) {
     for (;;)
         if (const std::uint64_t choices = rng.next() >> 1U; base::Rng(choices).index(nodes) == node) return choices;

@@ -31,7 +31,7 @@ namespace grapevine::sim {
 
 inline constexpr std::size_t kWorkloadOperations = 60;
 inline constexpr std::size_t kWorkloadOperationsMax = 10'000;
-// Of so many seeds one has large meshes, which costs as much as ten others.
+// One seed in this many has large meshes, and costs as much as ten others.
 inline constexpr std::uint64_t kLargeEvery = 50;
 inline constexpr base::Duration kHealMax = std::chrono::seconds(45);
 
@@ -55,7 +55,7 @@ struct WorkloadStep {
 struct WorkloadOptions {
     std::uint64_t seed = 1;
     std::size_t operations = kWorkloadOperations;
-    std::vector<std::size_t> only{};                   // The numbers of those that are done; empty: all.
+    std::vector<std::size_t> only{};                   // The numbers of the steps to run; empty: all.
     std::vector<std::size_t> absent{};                 // Nodes that never start; some of spare_nodes().
     std::optional<std::vector<WorkloadStep>> steps{};  // Instead of those that the seed gives.
     std::optional<Features> features{};                // Likewise.
@@ -64,13 +64,13 @@ struct WorkloadOptions {
 
 // What a run with these options does.
 std::vector<WorkloadStep> plan_workload(const WorkloadOptions& options);
-// All but the first node of each mesh, for which the others look.
+// All nodes except the first of each mesh, which is its seed.
 std::vector<std::size_t> spare_nodes(const WorkloadOptions& options);
 Features features_of(const WorkloadOptions& options);
 
 struct WorkloadReport {
-    std::size_t operations = 0;  // Done: some find nobody to do them.
-    std::size_t faults = 0;      // Of these, those that made things hard.
+    std::size_t operations = 0;  // Operations performed; some steps find no suitable node.
+    std::size_t faults = 0;      // How many of these were faults.
     std::size_t nodes = 0;       // That were there.
     std::uint64_t trace_hash = 0;
     base::Duration simulated{};
@@ -82,8 +82,7 @@ struct WorkloadReport {
 
 struct WorkloadHooks {
     std::function<void(const std::string&)> trace{};  // One line an event.
-    // Called after each event of the simulation, with the number of the operation done last: whoever measures real time
-    // sees a node that does not return.
+    // A watchdog heartbeat, called after each simulation event with the number of the last operation.
     std::function<void(std::size_t operation)> beat{};
 };
 

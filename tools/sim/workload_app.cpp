@@ -17,7 +17,7 @@ using base::Overloaded;
 using delivery::Disposition;
 
 constexpr std::size_t kReplyMax = 1000;
-constexpr base::Duration kConversationMax = 8s;  // Then whoever dialled closes the connection.
+constexpr base::Duration kConversationMax = 8s;  // After this, the dialler closes the connection.
 
 std::size_t size_of(std::uint64_t number) {
     const std::uint64_t roll = mix(number, 5);
@@ -142,7 +142,7 @@ void Workload::say(std::size_t node, const stack::ByteStreamRef& stream) {
     Pipe& pipe = found->second;
     const base::Bytes rest = pattern_bytes(pipe.says, pipe.say_size - pipe.said, pipe.said);
     const auto taken = stack(node).services()->streams.write(stream, rest, node::Last::yes, now());
-    if (!taken) return;  // It is over, and its end not told yet.
+    if (!taken) return;  // The stream is closed, but that has not been reported yet.
     pipe.said += *taken;
     pipe.finished_saying = pipe.said == pipe.say_size;
 }
@@ -195,7 +195,7 @@ void Workload::hear(std::size_t node, const node::TopicReceived& received) {
     if (!joined->second.insert(number).second) judge_.find(who + " was told twice");
 }
 
-// --- Connections of the application's own: the one that dialled says something on a stream, and is answered.
+// --- Application connections: the dialler sends on a stream and gets a reply.
 
 void Workload::greet(std::size_t node, const quic::Connected& connected) {
     const quic::ConnectionRef connection = connected.connection;

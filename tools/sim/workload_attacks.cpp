@@ -61,7 +61,7 @@ void Workload::end_short_attacks() {
         if (!besiegers_.contains(machine)) world_.crash(machine, Host::silent);
 }
 
-// Meanwhile no honest node may be taken for dead (Workload::hear).
+// No honest node may be declared dead during the attack (see Workload::hear).
 void Workload::check_siege() {
     if (besiegers_.empty()) return;
     is_siege_watched_ = true;
@@ -69,7 +69,7 @@ void Workload::check_siege() {
     is_siege_watched_ = false;
 }
 
-// A third party gets from a node three times what the attackers sent, and what its budget for dials allows.
+// A node may send a third party at most three times the attackers' bytes, plus its dial budget.
 void Workload::check_reflection() {
     std::uint64_t sent = 0;
     for (std::size_t machine = size(); machine < world_.size(); ++machine)

@@ -15,13 +15,13 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kServiceMax = 15s;  // For a request in a healed mesh.
-// Where a gateway was is answered from caches for 30 s (services/fabric/core/query.hpp), and then it is dialled.
+// A gateway's old address stays cached for 30 s (services/fabric/core/query.hpp); dialling takes further time.
 constexpr base::Duration kWatchMax = 45s;
-// A false gateway that was heard first keeps the name of a mesh until its summary is stale; then comes a refresh.
+// An impostor gateway that was heard first holds the mesh's name until its summary goes stale and a refresh follows.
 constexpr base::Duration kWatchAfterLiesMax = 5min;
 constexpr base::Duration kSilence = 8s;           // Ends a session.
 constexpr base::Duration kLostMax = 40s;          // For a message of which nothing is heard so long.
-constexpr base::Duration kPromisesMax = 62s;      // No promise with a time is longer.
+constexpr base::Duration kPromisesMax = 62s;      // Covers the longest deadline of any operation.
 constexpr base::Duration kConversationsMax = 9s;  // Of the application's own connections.
 
 std::string text_of(const std::set<std::size_t>& nodes) {
@@ -114,7 +114,7 @@ void Workload::end_faults() {
             judge_.find(to_text(life(node)) + " does not start: " + error);
     }
     if (judge_.findings().empty()) finish_joins();
-    // Who has moved learns of it.
+    // Tell each node its current addresses, in case it has moved.
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_member(node)) continue;
         std::vector<base::SocketAddr> addrs;
@@ -149,7 +149,7 @@ void Workload::calm() {
         if (judge_.findings().empty()) (this->*check)();
 }
 
-// The number of the request; 0: it was not taken, which is found.
+// Returns the request's number. If it is rejected, records a finding and returns 0.
 std::uint64_t Workload::request(std::size_t node, const std::string& name, base::Duration deadline) {
     Letter letter;
     letter.name = name;
@@ -180,8 +180,8 @@ void Workload::wait_for(const std::vector<std::pair<NodeRun, std::uint64_t>>& as
         limit);
 }
 
-// In each mesh, one node hears nothing of another one, which handles its message, until their session has ended. Then
-// the outcome must be told again, unless the receiver was taken for dead.
+// In each mesh, drops a receiver's packets to the sender until their session ends. The receiver must then resend the
+// message's outcome, unless it was declared dead.
 void Workload::check_lost_acknowledgements() {
     std::vector<std::pair<std::size_t, std::size_t>> pairs;
     for (std::size_t node = 0; node + 1 < size(); ++node)
@@ -239,7 +239,7 @@ void Workload::check_service() {
         judge_.expect_acknowledged(who, sequence);
 }
 
-// Whoever watches the open mesh from the closed one sees it as it is.
+// Checks that a watcher in a closed mesh gets a correct view of the open mesh.
 void Workload::check_watch() {
     std::size_t watcher = size() - 1;
     while (!is_member(watcher))
@@ -264,7 +264,7 @@ void Workload::check_watch() {
                          : stack(watcher).services()->watch.sources().front().text));
 }
 
-// Half of them leave, once everything that was promised has had its time; the others are ended.
+// Waits for pending operations, then has half of the nodes leave gracefully and stops the rest.
 void Workload::end_all() {
     run_to(now() + kConversationsMax);
     (void)run_until(

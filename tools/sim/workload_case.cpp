@@ -10,7 +10,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr std::uint64_t kChoicesMax = (std::uint64_t{1} << 63U) - 1;  // As TOML's numbers are.
+constexpr std::uint64_t kChoicesMax = (std::uint64_t{1} << 63U) - 1;  // TOML integers are signed 64-bit.
 constexpr std::uint64_t kStepTimeMax = 86'400'000'000'000;            // A day, in nanoseconds.
 constexpr std::uint64_t kAbsentMax = 1000;
 

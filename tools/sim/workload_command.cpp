@@ -141,7 +141,7 @@ int run_workload_command(const WorkloadCommand& command, std::ostream& out) {
         options.seed = seed;
         const WorkloadReport report = try_workload(options);
         tally.add(report);
-        // Who asks for one seed wants to see its failure.
+        // With a single seed, show even an expected failure.
         const ExpectedFailure* expected =
             command.seeds.first == command.seeds.last ? nullptr : expected_failure(report);
         if (expected != nullptr) {

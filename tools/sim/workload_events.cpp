@@ -71,27 +71,28 @@ void Workload::take_events(std::size_t node) {
     store_cursor(node);
 }
 
-// As its text keeps it.
+// Stores the cursor after a round trip through its text form.
 void Workload::store_cursor(std::size_t node) {
     const wire::Cursor cursor = owner_.services(node).topics.engine().cursor(*app(node).subscription);
     members_[node].reader->cursor = *wire::parse_cursor(wire::cursor_text(cursor), cursor.pattern);
 }
 
 void Workload::take_event(std::size_t node, const topics::Event& event) {
-    if (members_[node].lies) return;  // It believes its own files.
+    if (members_[node].lies) return;  // A lying node trusts its own forged files.
     EventReader& reader = *members_[node].reader;
     const base::EndpointId& publisher = event.log->publisher;
     const std::string who = to_text(life(node)) + ": event " + std::to_string(event.position.offset);
     const auto known = published_.find({publisher, event.position});
     if (known == published_.end()) return judge_.find(who + " was published by nobody");
-    // An event may come late only if it had no copy at hand, which takes a loss at its publisher or a gap.
+    // An event may arrive out of order only if no copy was available, which requires data loss at its publisher or a
+    // gap.
     const Member& author = members_[known->second.node];
     const bool has_forked = author.has_lost_data || author.was_cloned;
     if (!reader.got.insert(known->first).second && !has_forked) judge_.find(who + " comes twice");
     const wire::Position last = std::exchange(reader.last[publisher], event.position);
     const bool skips = last.epoch == event.position.epoch && event.position.offset != last.offset + 1;
-    // Positions do not tell: a log that has lost an unacknowledged end may go on in a lower epoch, and a keeper may
-    // have that end.
+    // Positions cannot establish the order: a log that lost its unacknowledged tail may continue in a lower epoch,
+    // while a keeper still has that tail.
     const auto before = published_.find({publisher, last});
     const bool is_late =
         before != published_.end() && known->second.is_acknowledged && known->second.content <= before->second.content;
@@ -116,7 +117,7 @@ std::set<EventId> Workload::events_held(const std::string& mesh) {
     return held;
 }
 
-// Empty: nothing.
+// Describes what the node's reader has missed; empty if nothing.
 std::string Workload::missed_by(std::size_t node, const std::set<EventId>& held) {
     const EventReader& reader = *members_[node].reader;
     if (!reader.refusal.empty()) return to_text(life(node)) + " cannot go on from its cursor: " + reader.refusal;
@@ -142,7 +143,7 @@ void Workload::await_readers(const std::vector<std::size_t>& nodes, const std::s
     }
 }
 
-// No retention ends within a run.
+// Runs are too short for any event to expire.
 void Workload::check_nothing_deleted() {
     std::set<EventId> held;
     for (std::size_t node = 0; node < size(); ++node)
@@ -179,7 +180,7 @@ bool Workload::can_hand_over(std::size_t node) {
     return false;
 }
 
-// A keeper that is granted is believed when it confirms, so this holds only while none lies or loses data.
+// An authorized keeper's confirmations are trusted, so this check applies only if no node lies or loses data.
 void Workload::check_handed_over(std::size_t node) {
     const topics::Engine& engine = owner_.services(node).topics.engine();
     const auto is_unsound = [](const Member& one) { return one.lies || one.has_lost_data || one.was_cloned; };
@@ -196,7 +197,7 @@ void Workload::check_handed_over(std::size_t node) {
                                std::to_string(id.second.offset));
 }
 
-// Whatever restarts and full disks came between.
+// Checks that republished events are deduplicated, even across restarts and full disks.
 void Workload::check_retries() {
     for (const auto& [id, event] : published_) {
         const Member& author = members_[event.node];
@@ -253,7 +254,7 @@ std::string operation::publish(Workload& w, std::size_t node, base::Rng& rng) {
     const std::uint32_t copies = w.has(Feature::keepers) && rng.chance(0.3) ? 1 : 0;
     if (const auto position = w.publish(node, size, copies); !position)
         return "is refused: " + position.error().message;
-    // A sensor goes on.
+    // Sometimes keep publishing periodically, like a sensor.
     const int more = rng.chance(0.3) ? 10 : 0;
     for (int i = 1; i <= more; ++i)
         w.later(i * 3s, [&w, node] {

@@ -47,7 +47,7 @@ void Workload::resume(std::size_t node) {
     world_.resume(node);
 }
 
-// Its time is that of stack.hpp.
+// The deadline is the one documented in stack.hpp.
 void Workload::leave(std::size_t node) {
     judge_.begin(Promise::goodbye, life(node), 0, now() + services::topics::kHandOverMax + 1500ms, "leaves");
     world_.leave(node);
@@ -126,7 +126,7 @@ std::string move(Workload& w, std::size_t node, base::Rng& rng) {
 
 namespace {
 
-// Of the whole range where that is short, else up to three times the usual value.
+// Draws each parameter from its range, capped at three times its default.
 void choose_values(chaos::Fault& fault, base::Rng& rng) {
     for (const chaos::ParameterSpec& one : spec(fault.primitive).parameters)
         if (one.parameter != chaos::Parameter::count_)
@@ -134,8 +134,8 @@ void choose_values(chaos::Fault& fault, base::Rng& rng) {
                                                      std::min(one.most, one.usual * 3) - one.least + 1))));
 }
 
-// The node first, and as many others that run as the fault takes, of any mesh. A fault that takes any number gets at
-// most half of all, so that somebody is left.
+// Picks `node` and as many other running nodes, from any mesh, as the fault needs. A fault with a variable count gets
+// at most half of the nodes.
 std::vector<std::size_t> choose_targets(Workload& w, const chaos::Fault& fault, std::size_t node, base::Rng& rng) {
     if (spec(fault.primitive).target == chaos::TargetKind::relay) {
         const std::size_t relays = w.world().middleboxes().relays();
@@ -157,7 +157,7 @@ std::vector<std::size_t> choose_targets(Workload& w, const chaos::Fault& fault, 
 
 }  // namespace
 
-// One of the ways of tools/chaos, for a while; now and then for longer than a silent node stays in a directory.
+// Applies a random tools/chaos fault for a while, occasionally long enough for a silent node to be dropped.
 std::string hurt(Workload& w, std::size_t node, base::Rng& rng) {
     chaos::Fault fault = chaos::usual(static_cast<chaos::Primitive>(rng.index(chaos::kPrimitives)));
     // Nodes behind NATs cannot find a seed that moved while they were apart, nor can it reach them (docs/limits.md).

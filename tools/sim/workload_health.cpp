@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kLastinglyWrong = 25s;
 constexpr base::Duration kComesToRest = 70s;  // Longer than any message waits.
-// Of a node in a minute, in the mean: the idle level of a mesh that still looks for a dead seed (idle_mesh_test.cpp).
+// Mean limits per node and minute: the idle level of a mesh that still retries a dead seed (idle_mesh_test.cpp).
 constexpr std::uint64_t kRestHandshakesMax = 15;
 constexpr std::uint64_t kRestBytesMax = 240'000;
 
@@ -40,7 +40,7 @@ void Workload::watch_health() {
     if (!is_calm_) later(1s, [this] { watch_health(); });
 }
 
-// Watching has a price of its own, so it ends here. Subscriptions stay.
+// Stops watches first, since they generate traffic. Subscriptions stay.
 void Workload::check_rest() {
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_running(node)) continue;
@@ -71,7 +71,7 @@ void Workload::check_rest() {
                     " handshakes and " + std::to_string(minute.bytes() / nodes / 1000) + " kB in a minute");
 }
 
-// Once the faults have ended.
+// Whether the issue is justified after all faults have ended.
 bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) {
     using enum telemetry::HealthCode;
     switch (issue.code) {

@@ -28,10 +28,10 @@ namespace grapevine::sim {
 
 inline constexpr std::string_view kWorkloadAlpn = "workload/1";
 inline constexpr const char* kWorkloadService = "/db";
-// As `init` has them. A run lets less time pass than both together, so no member needs a new token.
+// The defaults of `init`. A run is shorter than ticket life plus grace, so no member needs a new token.
 inline constexpr std::chrono::days kWorkloadTicketLife{30}, kWorkloadGrace{90}, kWorkloadDaysMax{100};
 
-// One end of a stream of bytes: what it has to say and what it must hear, both patterns.
+// One end of a byte stream, with the patterns that it sends and expects.
 struct Pipe {
     std::uint64_t says = 0, hears = 0;
     std::size_t say_size = 0, hear_size = 0;
@@ -46,7 +46,7 @@ struct App {
     std::map<stack::ByteStreamRef, Pipe> streams;
     std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, Pipe> flows;
     std::map<quic::ConnectionRef, base::EndpointId> connections;
-    std::map<base::TopicId, std::set<std::uint64_t>> topics;  // And what was heard there.
+    std::map<base::TopicId, std::set<std::uint64_t>> topics;  // With the messages received on each.
     std::optional<services::topics::SubscriptionId> subscription;
     std::map<std::uint64_t, EventId> unacknowledged;  // By token.
     std::vector<delivery::MessageSequence> messages;
@@ -61,7 +61,7 @@ struct EventReader {
     std::set<EventId> got{};
     std::map<base::EndpointId, wire::Position> last{};    // By publisher.
     std::map<base::EndpointId, std::string_view> gaps{};  // The reason of the last one, by publisher.
-    std::string refusal{};                                // Of the last attempt to subscribe.
+    std::string refusal{};                                // The error of the last attempt to subscribe.
 };
 
 struct PublishedEvent {
@@ -77,7 +77,7 @@ enum class Standing : std::uint8_t { member, uninvited, removed, retired };  // 
 struct Member {
     std::string mesh;
     std::string type;
-    bool is_fixed = false;  // Keeps its address: where the others begin to look.
+    bool is_fixed = false;  // Keeps its address, because it is a seed.
     std::uint32_t lives = 0;
     std::uint64_t serial = 0;  // Orders its tickets.
     Standing standing = Standing::member;
@@ -89,7 +89,7 @@ struct Member {
     bool was_cloned = false;
     std::optional<EventReader> reader;
     std::optional<std::vector<std::string>> allowed;  // Callers of its service, if it exposes one.
-    base::TimePoint seemed_well_at;                   // Nothing was wrong with it, or its health said so.
+    base::TimePoint seemed_well_at;                   // When it last had no problem, or reported the one it had.
     bool paused = false;
     bool lacks_udp = false;  // Its network lets nothing through but to relays.
     App app;
@@ -113,7 +113,7 @@ public:
     StackWorld& world() { return world_; }
     Operator& owner() { return owner_; }
     [[nodiscard]] bool has(Feature feature) const { return features_.contains(feature); }
-    // The calm does not begin within this time.
+    // Delays the fault-free phase until at least `time` from now.
     void hold_faults(base::Duration time) { calm_at_ = std::max(calm_at_, now() + time); }
     // It runs, and belongs to its mesh.
     [[nodiscard]] bool is_member(std::size_t node) const {
@@ -133,7 +133,7 @@ public:
     [[nodiscard]] bool is_active(std::size_t node) const {
         return is_running(node) && !judge_.awaits(Promise::goodbye, life(node), 0);
     }
-    // Of a node's own process, unless that has ended by then; without a node, of the world.
+    // Schedules a task. A task tied to a node is dropped if that node's process ends first.
     void later(base::Duration delay, std::size_t node, std::function<void()> task);
     void later(base::Duration delay, std::function<void()> task);
 
@@ -142,7 +142,7 @@ public:
     void leave(std::size_t node);
     // `targets`: as WorldFaults has them.
     void hurt(const chaos::Fault& fault, std::vector<std::size_t> targets, base::Duration length);
-    // On the mesh of `node`. False: one that lasts until the end is under way, and so would this one.
+    // Attacks the mesh of `node`. Returns false if this attack and an active one would both last until the end.
     bool assault(std::size_t node, const Assault& how, base::Rng& rng);
     void renew_ticket(std::size_t node);
     // workload_members.cpp. Gives the node a token of this issuer, and starts it anew.
@@ -157,7 +157,7 @@ public:
     [[nodiscard]] base::Bytes revocation(std::size_t node, std::uint64_t serial) const;
     [[nodiscard]] const base::EndpointId& authority() const { return authority_.id(); }
 
-    // A name that somebody has, or nobody.
+    // A random destination name, which may not exist.
     std::string random_name(std::size_t asker, base::Rng& rng);
     base::TopicId random_topic(base::Rng& rng) const;
     // A number that no other content has.
@@ -218,7 +218,7 @@ private:
     void run_to(base::TimePoint end);
     [[nodiscard]] bool run_until(const std::function<bool()>& condition, base::Duration limit);
 
-    // workload_app.cpp: what the applications do about what they hear.
+    // workload_app.cpp: the applications' event handlers.
     void hear(std::size_t node, const stack::Event& event);
     void hear(std::size_t node, const stack::DeliveryReport& report);
     void hear(std::size_t node, const stack::ByteStreamEvent& event);
@@ -275,7 +275,7 @@ private:
     base::TimePoint calm_at_;
     bool is_calm_ = false;
     std::set<std::size_t> besiegers_;  // Machines that attack until the end.
-    bool is_siege_watched_ = false;    // Nothing but they is at work.
+    bool is_siege_watched_ = false;    // The besiegers are the only active fault.
     WorkloadReport report_;
 };
 

@@ -157,7 +157,7 @@ void WorkloadJudge::answered(const NodeRun& by, const delivery::Handle& handle, 
         found->second.done_at = now;
     }
     if (verdict == delivery::Disposition::failed) found->second.failed = true;
-    // It did not handle it: another may.
+    // A refusal does not count as handling, so another node may handle the message.
     if (verdict == delivery::Disposition::refused) found->second.handled_by.erase(by);
 }
 

@@ -54,7 +54,7 @@ struct Letter {
     std::size_t size = 0;
 };
 
-// Bytes that depend on the number and on each position, and the check that `data` is their piece at `offset`.
+// Generate a byte pattern from `number`, and check that `data` matches it at `offset`.
 base::Bytes pattern_bytes(std::uint64_t number, std::size_t size, std::size_t offset = 0);
 bool is_pattern(std::uint64_t number, base::ByteView data, std::size_t offset = 0);
 
@@ -67,7 +67,7 @@ public:
 
     void on_crashed(const NodeRun& life);
     void on_left(const NodeRun& life, base::TimePoint now);
-    // The process is stopped until then: nothing can end meanwhile.
+    // The process is paused until `until`, so none of its operations can complete.
     void on_paused(const NodeRun& life, base::TimePoint until);
 
     void submitted(const NodeRun& from, const base::EndpointId& id, const delivery::MessageId& message, Letter letter,
@@ -77,15 +77,15 @@ public:
                   base::TimePoint now);
     void finished(const NodeRun& from, const delivery::Finished& end, base::TimePoint now);
 
-    // No fault is at work any more, and all have found each other again.
+    // All faults have ended and the nodes have reconverged.
     void on_well(base::TimePoint now) { well_since_ = now; }
     void expect_acknowledged(const NodeRun& from, std::uint64_t sequence);
     [[nodiscard]] bool was_handled(const NodeRun& from, std::uint64_t sequence) const {
         return !sent_.at(by_sequence_.at({from, sequence})).handled_by.empty();
     }
-    // Something that is due before `until`.
+    // Whether any operation is due before `until`.
     [[nodiscard]] bool awaits_anything(base::TimePoint until) const;
-    // Whatever is overdue by now.
+    // Records a finding for overdue operations.
     void check_overdue(base::TimePoint now);
     void find(std::string finding);
     [[nodiscard]] const std::vector<std::string>& findings() const { return findings_; }

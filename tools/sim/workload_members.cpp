@@ -40,7 +40,7 @@ base::Status Workload::admit(std::size_t node, std::size_t issuer) {
     return {};
 }
 
-// Whose `join` has not succeeded knows that, and asks for another token.
+// Gives a new token to each node whose `join` has not succeeded.
 void Workload::finish_joins() {
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_member(node) || world_.installed(node).application.empty()) continue;
@@ -65,7 +65,7 @@ namespace operation {
 
 namespace {
 
-// One that runs, in the mesh of `node`.
+// Picks a running issuer in the mesh of `node`.
 std::optional<std::size_t> issuer_for(Workload& w, std::size_t node, base::Rng& rng) {
     std::vector<std::size_t> issuers;
     for (std::size_t other = 0; other < w.size(); ++other)

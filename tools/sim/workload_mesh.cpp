@@ -38,7 +38,7 @@ std::string ping(Workload& w, std::size_t node, base::Rng& rng) {
     return "node " + std::to_string(other);
 }
 
-// Everything that only tells something, and what must hold of it at any time.
+// Calls the read-only APIs and checks their invariants.
 std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     stack::Stack& stack = w.stack(node);
     const base::TimePoint now = w.now();
@@ -85,7 +85,7 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     (void)stack.services()->lookup.cache(now);
     (void)stack.services()->watch.sources();
     expect(!stack.named_counters().empty() && !stack.metrics(now).empty(), "it has no figures");
-    // Attackers make true alarms about their connections; the world judges all others.
+    // Attacks cause legitimate alarms about connections; the world checks all other alarms.
     expect(was_attacked || stack.leak_limits().broken() == 0, "an invariant of its ledger is broken");
     expect(w.world().counter(node, "delivery.handed_over") == w.app(node).handed,
            "its counters say that its handlers were given something else than they were");
@@ -124,7 +124,7 @@ std::string renew_ticket(Workload& w, std::size_t node, base::Rng&) {
     return "serial " + std::to_string(w.member(node).serial);
 }
 
-// A ticket that is not used any more: nobody may be put out by it.
+// Revokes a superseded ticket, which must not expel anyone.
 std::string revoke(Workload& w, std::size_t node, base::Rng&) {
     if (!takes_tickets_by_hand(w, node)) return "";
     const std::uint64_t old = w.member(node).serial;
@@ -136,7 +136,7 @@ std::string revoke(Workload& w, std::size_t node, base::Rng&) {
     return "serial " + std::to_string(old);
 }
 
-// A second authority counts for a while, as when a mesh changes it. It signed nothing: nobody may be put out.
+// Temporarily trusts a second authority, as during rotation. It has signed nothing, so no node may be expelled.
 std::string trust(Workload& w, std::size_t node, base::Rng& rng) {
     if (!takes_tickets_by_hand(w, node)) return "";
     const base::EndpointId second = base::SecretKey::from_seed(base::Bytes(32, 201))->id();

@@ -27,7 +27,7 @@ paths::NatBehavior any_of_kinds(const std::array<paths::NatBehavior, Count>& kin
 
 }  // namespace
 
-// In half of the seeds without hubs there is nothing of it.
+// Half of the seeds without hubs get no middleboxes.
 void Workload::place_middleboxes() {
     base::Rng rng(options_.seed ^ 0x6e617473ULL);
     if (rng.chance(0.5) && !has(Feature::hubs)) return;

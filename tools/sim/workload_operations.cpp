@@ -120,7 +120,7 @@ std::span<const Covered> covered_otherwise() {
     return kOtherwise;
 }
 
-// Of the own mesh or another one, of somebody or any of a type, the asker included; now and then of nobody.
+// Picks a name of a node or type in any mesh, possibly the asker's own. Occasionally the name does not exist.
 std::string Workload::random_name(std::size_t asker, base::Rng& rng) {
     const std::size_t other = rng.chance(0.2) ? asker : rng.index(size());
     const Member& meant = members_[other];

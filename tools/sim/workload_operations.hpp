@@ -15,15 +15,15 @@ namespace grapevine::sim {
 
 class Workload;
 
-// What was done, in a few words; empty: nobody could do it now.
+// Returns a short description of what was done, or an empty string if the operation was not possible.
 using Perform = std::string (*)(Workload& workload, std::size_t node, base::Rng& rng);
 
-// What an operation is for: to use a node, to make things hard for it for some seconds, or as only months do.
+// use: normal use of a node. harm: a fault lasting seconds. wear: the effects of months of operation.
 enum class Purpose : std::uint8_t { use, harm, wear };
 
 struct Operation {
     std::string_view name;
-    unsigned weight = 1;  // How often, beside the others.
+    unsigned weight = 1;  // Relative frequency.
     Perform perform = nullptr;
     // The public operations that it exercises, by class and name; of an overload, with the first parameter's type.
     std::string_view covers;
@@ -33,7 +33,7 @@ std::span<const Operation> operations();
 // Null: there is none of that name.
 const Operation* find_operation(std::string_view name);
 
-// Public members that only tell something, or that the world itself calls, and what looks at them.
+// Public members that are read-only or called by the world itself, and what exercises them.
 struct Covered {
     std::string_view members;
     std::string_view by;

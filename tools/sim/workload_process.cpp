@@ -19,7 +19,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr std::size_t kWordsMax = 2000;  // Of a process that did not end as it should.
+constexpr std::size_t kWordsMax = 2000;  // Limits the output kept from a failed process.
 
 // Shared with the signal handler, in the child only.
 volatile std::sig_atomic_t beats = 0;
@@ -28,7 +28,7 @@ volatile std::sig_atomic_t silent_ticks = 0;
 volatile std::sig_atomic_t beats_seen = 0;
 int report_to = -1;
 
-// Each second of processor time. Only calls that a signal handler may make.
+// Runs once per second of CPU time. Must be async-signal-safe.
 void on_tick(int) {
     silent_ticks = beats == beats_seen ? silent_ticks + 1 : 0;
     beats_seen = beats;
@@ -73,7 +73,7 @@ void jumble_memory() {
     base::id_hash_salt = 0x9e3779b97f4a7c15ULL;
     constexpr std::size_t kBlocks = 40'000;
     constexpr std::size_t kBlockBytesMax = 640;
-    static std::vector<std::unique_ptr<char[]>> blocks;  // Ends with the process, which has nothing else to do.
+    static std::vector<std::unique_ptr<char[]>> blocks;  // Kept until the process exits.
     base::Rng rng(7);
     for (std::size_t i = 0; i < kBlocks; ++i)
         blocks.push_back(std::make_unique<char[]>(16 + rng.index(kBlockBytesMax)));
@@ -86,7 +86,7 @@ void jumble_memory() {
 }
 
 [[noreturn]] void be_child(const WorkloadOptions& options, Memory memory, int pipe) {
-    (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);  // Nobody would hear the result.
+    (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);  // Die with the parent.
     if (memory == Memory::jumbled) jumble_memory();
     report_to = pipe;
     (void)::dup2(pipe, STDERR_FILENO);

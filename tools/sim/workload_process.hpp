@@ -7,12 +7,11 @@
 
 namespace grapevine::sim {
 
-// Time of the processor for one event of the simulation: most take microseconds. More is a node that does not return.
+// The CPU time after which one simulation event counts as a hang. Most take microseconds.
 inline constexpr int kStuckSeconds = 2;
 
-// What the process said before it ended by itself is among the findings. For a caller without threads.
-// jumbled: new objects have other addresses, in another order, and hash tables of ids have another order than in a run
-// without. What a node does may not depend on that.
+// If the child dies, its output is added to the findings. The caller must be single-threaded. Memory::jumbled perturbs
+// allocation addresses and the order of id hash tables, neither of which may affect a node's behaviour.
 enum class Memory : std::uint8_t { plain, jumbled };
 WorkloadReport run_workload_apart(const WorkloadOptions& options, Memory memory = Memory::plain);
 

@@ -11,7 +11,7 @@ namespace {
 
 constexpr const char* kAnotherRun = "the same seed gave another run";
 
-// Those of `all` that are not in `some`; both are in order.
+// `all` minus `some`. Both must be sorted.
 std::vector<std::size_t> others(const std::vector<std::size_t>& all, const std::vector<std::size_t>& some) {
     std::vector<std::size_t> rest;
     std::set_difference(all.begin(), all.end(), some.begin(), some.end(), std::back_inserter(rest));
@@ -20,7 +20,7 @@ std::vector<std::size_t> others(const std::vector<std::size_t>& all, const std::
 
 }  // namespace
 
-// Without the words that have digits, which are numbers, names and ids, and without the lives of nodes.
+// Strips incarnation markers and words with digits (numbers, names, ids).
 std::string kind_of(const std::string& finding) {
     std::istringstream words(finding);
     std::string kind;

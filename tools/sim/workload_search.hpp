@@ -12,18 +12,18 @@ namespace grapevine::sim {
 inline constexpr std::size_t kShrinkTriesMax = 300;
 inline constexpr std::uint64_t kTwiceEvery = 2 * kLargeEvery;
 
-// Tests of the search have others.
+// Replaceable for tests of the search.
 using RunWorkload = std::function<WorkloadReport(const WorkloadOptions& options, Memory memory)>;
 
 // One run in a process of its own. Every kTwiceEvery-th seed runs twice, with memory at other addresses, and must be
 // the same run.
 WorkloadReport try_workload(const WorkloadOptions& options, const RunWorkload& run = run_workload_apart);
 WorkloadReport run_workload_twice(const WorkloadOptions& options, const RunWorkload& run = run_workload_apart);
-// The same for two findings that differ in numbers only.
+// Normalizes a finding, so that findings that differ only in numbers compare equal.
 std::string kind_of(const std::string& finding);
 
-// The fewest operations, then the fewest nodes, with which the same kind is found. The first node
-// of each mesh stays, since the others look for it. At most kShrinkTriesMax runs.
+// Minimizes the operations, then the nodes, while the same kind of finding occurs. Keeps the first node of each mesh,
+// which is its seed. Uses at most kShrinkTriesMax runs.
 WorkloadOptions shrink_workload(const WorkloadOptions& options, const std::string& finding,
                                 const RunWorkload& run = run_workload_apart);
 

@@ -35,7 +35,7 @@ void WorldFaults::begin(Applied& applied) {
         case Primitive::nat_shift:
             if (const auto nat = world_.middleboxes().nat_of(first))
                 return world_.middleboxes().restart_router(*nat, RouterAddress::other);
-            return world_.change_address(first, World::Notice::yes);  // The machine sees that for itself.
+            return world_.change_address(first, World::Notice::yes);  // The machine notices the change.
         case Primitive::relay_killed: return world_.set_relay(first, RelayState::closed);
         case Primitive::relay_drops: return world_.set_relay(first, RelayState::silent);
         case Primitive::partition_pair:
@@ -111,7 +111,7 @@ void WorldFaults::end(const Applied& applied) {
         case Primitive::flap_link:
         case Primitive::slow_link:
         case Primitive::lossy_link: return world_.network().heal_link(applied.targets.front(), applied.targets.back());
-        default: return;  // What was restarted or has moved stays so.
+        default: return;  // Restarts and moves are not reverted.
     }
 }
 

@@ -18,7 +18,7 @@
 
 namespace grapevine::sim {
 
-// Whoever runs the applications of the nodes begins and ends their processes.
+// Callbacks through which the owner of the nodes' applications controls their processes.
 struct Processes {
     std::function<void(std::size_t node)> start, crash, pause, resume;
 };
@@ -27,7 +27,7 @@ class WorldFaults {
 public:
     WorldFaults(StackWorld& world, Processes processes) : world_(world), processes_(std::move(processes)) {}
 
-    // Which fault it is, to take it back.
+    // Identifies an applied fault for revert().
     using Number = std::size_t;
     // `targets`: the numbers of nodes that run, or of relays, as many as the primitive takes. Their names in the fault
     // are not read.
@@ -35,7 +35,7 @@ public:
     void revert(Number number);
     void revert_all();
 
-    // When a link that flaps turns next; then on_deadline() wants to be called.
+    // When a flapping link next toggles. Call on_deadline() then.
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     void on_deadline();
 

@@ -14,14 +14,14 @@ namespace grapevine::apps {
 class ChildLog {
 public:
     static constexpr std::uint64_t kBytesMax = 1024 * 1024;  // Of each of the two files.
-    static constexpr const char* kOlder = ".1";              // Ends the name of the older one.
+    static constexpr const char* kOlder = ".1";              // The suffix of the rotated file.
 
     ChildLog() = default;
     // Appends to what is there.
     static base::Result<ChildLog> open(std::filesystem::path path);
-    // Bytes that a full disk refuses are dropped: a log must not stop what it watches.
+    // Drops bytes if the disk is full, so that logging never stops the child.
     void append(std::string_view text);
-    // Gives the descriptor back; the next text opens the file again.
+    // Closes the file. The next append() reopens it.
     void close() { file_.reset(); }
 
 private:

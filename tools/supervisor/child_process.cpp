@@ -104,7 +104,7 @@ void ChildProcess::on_errors() {
 
 void ChildProcess::keep_log(std::string_view text) {
     log_.append(text);
-    if (!running()) log_.close();  // A child is kept after its end, and a descriptor for each would be too many.
+    if (!running()) log_.close();  // Exited children are retained, and must not each hold a descriptor.
     if (handlers_.on_log && !text.empty()) handlers_.on_log(text);
 }
 
@@ -139,7 +139,7 @@ std::optional<bool> ChildProcess::stop_since() const {
 void ChildProcess::terminate(base::Duration grace) {
     if (!running() || kill_task_) return;
     signal(SIGTERM);
-    signal(SIGCONT);  // A stopped process could not hear the first.
+    signal(SIGCONT);  // A stopped process cannot handle SIGTERM.
     kill_task_ = runtime_.at(runtime_.now() + grace, base::Duration::zero(), [this] { signal(SIGKILL); });
 }
 

@@ -55,11 +55,11 @@ public:
     [[nodiscard]] pid_t pid() const { return process_.pid; }  // 0 once it has been waited for.
     [[nodiscard]] base::TimePoint started() const { return started_; }
     void signal(int number) const;
-    // Whether it was stopped (true) or goes on (false) since this was asked last; nothing: neither.
+    // Returns true if the child was stopped since the last call, false if it was continued, and nullopt if neither.
     [[nodiscard]] std::optional<bool> stop_since() const;
     // SIGTERM, and SIGKILL after `grace`. Once; more calls do nothing.
     void terminate(base::Duration grace = kStopGrace);
-    // A line of our own among what the child says.
+    // Adds a line from the supervisor to the child's log.
     void note(const std::string& text) { keep_log("grapevine up: " + text + "\n"); }
 
 private:
@@ -84,14 +84,14 @@ private:
     std::optional<io::TaskId> kill_task_;
 };
 
-// Notice that a child of this process was stopped, goes on or has ended: SIGCHLD, as a descriptor. A process that is
-// stopped from outside (SIGSTOP, a debugger) says nothing of it itself, and a pidfd tells only of the end.
+// Receives SIGCHLD through a descriptor. This detects children that are stopped or continued externally (SIGSTOP, a
+// debugger); a pidfd reports only exits.
 //
-// The signal is blocked in the thread that makes this, and so in all threads made later, until this is gone;
-// spawn_process unblocks it in children.
+// While this object exists, SIGCHLD is blocked in the creating thread, and so in threads it starts later. spawn_process
+// unblocks it in children.
 class ChildSignals {
 public:
-    // `changed` is called in a turn, once for several. Without descriptors it is never called.
+    // `changed` runs on the loop; several signals may be coalesced. It never runs if no descriptor is available.
     ChildSignals(io::Runtime& runtime, std::function<void()> changed);
     ~ChildSignals();
     ChildSignals(const ChildSignals&) = delete;

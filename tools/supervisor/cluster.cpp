@@ -66,7 +66,7 @@ void Cluster::on_child(const Child& child, Supervisor::Event event) {
 
 void Cluster::changed() {
     last_change_ = runtime_.now();
-    // Agreement is judged anew from here: that of the set before says nothing of this one.
+    // The set of nodes has changed, so convergence must be established again.
     if (converged_at_) {
         converged_at_.reset();
         listener_(Event::diverged, nullptr);

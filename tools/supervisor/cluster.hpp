@@ -49,7 +49,7 @@ struct ClusterSpec {
 
 // One node as the table and the JSON object show it.
 struct ClusterRow {
-    std::string name;  // "mesh1.broker-2" until it has said its own.
+    std::string name;  // "mesh1.broker-2" until the node reports its name.
     std::string mesh;
     std::string type;
     std::string id;
@@ -70,11 +70,11 @@ public:
     static constexpr std::size_t kMeshesMax = 16;
     static constexpr std::size_t kSeedsMax = 3;    // Tickets a node gets of its mesh, and of the fabric.
     static constexpr std::size_t kVisitsMax = 16;  // Other meshes that a gateway of a closed one may visit.
-    // Twice as long each time, if the incarnation before was shorter than kRespawnMax.
+    // The delay doubles each time the previous incarnation ran for less than kRespawnMax.
     static constexpr base::Duration kRespawnDelay = std::chrono::seconds(1);
     static constexpr base::Duration kRespawnMax = std::chrono::minutes(1);
 
-    // Of a node: started to ended. The others come without one.
+    // Events from `started` to `ended` concern one node. The others concern the cluster.
     enum class Event : std::uint8_t {
         started,
         ready,
@@ -88,7 +88,7 @@ public:
     };
     using Listener = std::function<void(Event, const Child*)>;
 
-    // Of the boot: 0 is "mesh1".
+    // The name of an initial mesh: 0 is "mesh1".
     static std::string mesh_name(std::size_t mesh);
 
     Cluster(io::Runtime& runtime, ClusterSpec spec, Listener listener);
@@ -150,12 +150,12 @@ private:
     ClusterSpec spec_;
     Listener listener_;
     std::map<ChildId, Member> members_;
-    std::map<ChildId, base::Duration> respawns_;  // How long each waited last.
-    std::set<std::string> booting_;               // Meshes of the boot of which no node was ready yet.
+    std::map<ChildId, base::Duration> respawns_;  // Each child's last respawn delay.
+    std::set<std::string> booting_;               // Initial meshes that have not had a ready node yet.
     base::TimePoint last_change_{};
     std::optional<base::TimePoint> converged_at_;
     bool stopping_ = false;
-    std::unique_ptr<Supervisor> supervisor_;  // Last: it may call back until it is gone.
+    std::unique_ptr<Supervisor> supervisor_;  // Declared last: its callbacks use the members above.
 };
 
 }  // namespace grapevine::apps

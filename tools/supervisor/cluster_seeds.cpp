@@ -17,8 +17,8 @@ bool is_gateway(const Child& child) {
     return child.spec.type == node::kGatewayType;
 }
 
-// Of those that `child` may be seeded by: the tickets of the ready ones and of those that are wedged, and whether it
-// should wait for one that comes. A seed is tried for ever, so that a wedged one is better than none.
+// Seed candidates for a child: tickets of ready and wedged nodes, and whether to wait for one that is starting. Seeds
+// are retried forever, so a wedged seed is better than none.
 struct Candidates {
     std::vector<std::string> ready, wedged;
     bool one_comes = false;
@@ -55,7 +55,7 @@ std::vector<std::string> relays_in(const std::vector<std::string>& tickets) {
 
 }  // namespace
 
-// Numbers count from 1 among the children that are known, so that a directory that is kept is used again.
+// Picks the lowest number that no known child uses, so that existing directories are reused.
 std::filesystem::path Cluster::free_data_dir(const std::string& mesh, const std::string& type) const {
     std::set<std::string> taken;
     for (const Child* child : supervisor_->children())
@@ -128,7 +128,7 @@ base::Status Cluster::admit(const Child& child) {
     return {};
 }
 
-// To the other meshes of this moment: gateways speak for theirs with the others.
+// Issues a gateway visitor tickets for the other meshes that currently exist.
 base::Status Cluster::admit_visits(const Child& child, std::vector<std::filesystem::path>& tickets) {
     std::set<std::string> meshes;
     for (const Child* other : supervisor_->children())

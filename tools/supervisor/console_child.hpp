@@ -35,24 +35,24 @@ public:
 
     using Say = std::function<void(const std::string& line)>;
 
-    // Into closed meshes.
+    // Credentials for closed meshes.
     struct Entry {
         std::string authority;  // Of its own mesh.
         std::vector<std::filesystem::path> tickets;
     };
 
     struct Config {
-        std::filesystem::path programs;     // Has the grapevine command.
+        std::filesystem::path programs;     // The directory of the grapevine command.
         std::filesystem::path directory;    // Of the store.
         std::filesystem::path run_dir;      // Of the supervisor that it asks; empty: there is none.
-        std::string mesh;                   // Of which it is a node; empty: of none.
+        std::string mesh;                   // The mesh that the console joins; empty for none.
         Entry entry;                        // Empty: its mesh is open.
         std::optional<std::string> listen;  // An address and port.
-        std::vector<std::string> more{};    // Further words of its command line.
+        std::vector<std::string> more{};    // Extra command-line arguments.
     };
 
-    // The entry of a console with this directory into the first `meshes` of a closed run: a member of the first, a
-    // visitor of the others.
+    // Admits the console to the first `meshes` meshes of a closed run: as a member of the first and a visitor of the
+    // rest.
     static base::Result<Entry> admit(const std::filesystem::path& run_dir, std::size_t meshes,
                                      const std::filesystem::path& directory);
 
@@ -66,7 +66,7 @@ public:
     ConsoleChild(const ConsoleChild&) = delete;
     ConsoleChild& operator=(const ConsoleChild&) = delete;
 
-    // `decided` is called once, later: when it is ready, or when it will not be.
+    // Calls `decided` once, asynchronously, when the console is ready or has failed to start.
     void start(std::function<void()> decided);
     // SIGTERM, and SIGKILL after ChildProcess::kStopGrace; `done` follows when it has been waited for.
     void stop(std::function<void()> done);
@@ -78,7 +78,7 @@ public:
 
 private:
     enum class State : std::uint8_t { absent, starting, ready, stopping };
-    // Where it listens was said by the user or found out once, or is kUsual for a try.
+    // made: the listen address is settled. usual: kUsual is being tried.
     enum class Choice : std::uint8_t { made, usual };
 
     void begin();
@@ -107,7 +107,7 @@ private:
 
 // Whether the user's environment already says where telemetry goes, or that there is none.
 bool environment_decides_export();
-// Points the children that follow at `url`.
+// Makes children started from now on export telemetry to `url`.
 void export_to(const std::string& url);
 
 }  // namespace grapevine::apps

@@ -21,7 +21,7 @@ EventFlow::EventFlow(io::Runtime& runtime, EventsShown names, std::filesystem::p
     tick();
 }
 
-// Events that are due while the publisher cannot take them are not made.
+// Skips events that fall due while the publisher is not ready.
 void EventFlow::tick() {
     timer_ = runtime_.at(runtime_.now() + kTick, {}, [this] { tick(); });
     constexpr std::uint64_t kTicksPerSecond = std::chrono::seconds(1) / kTick;

@@ -26,7 +26,7 @@ using boost::json::object;
 
 enum class EventsForm : std::uint8_t { words, json };
 
-// A node as the supervisor told of it last.
+// A node's state as last reported by the supervisor.
 struct Known {
     std::string mesh;
     std::string name;
@@ -34,7 +34,7 @@ struct Known {
     bool ready = false;
 };
 
-// Follows the supervisor, and of each mesh one node that is ready: another one as soon as that is not any more.
+// Follows the supervisor and one ready node per mesh, switching nodes when that one is no longer ready.
 class Events {
 public:
     static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
@@ -114,11 +114,11 @@ private:
     void take_from_node(const std::string& source, object event) {
         const std::string id = text_in(event, "id");
         if (text_in(event, "name").empty() && !id.empty())
-            event["name"] = name_of(id);  // A node does not name any more who is gone.
+            event["name"] = name_of(id);  // Events do not include the names of departed nodes.
         show(source, event, node_event_text(event, [this](const std::string& of) { return name_of(of); }));
     }
 
-    // From here on this source is heard.
+    // Announces that this source is now being followed.
     void show_watching(const std::string& source, const std::string& what) {
         show(source, {{"event", "watching"}, {"unix_ms", runtime_.wall_now().unix_ms}}, "tells of " + what);
     }

@@ -27,8 +27,8 @@ std::string_view name(ExperimentKind kind);
 struct ExperimentRequest {
     static constexpr std::string_view kOp = "experiment";
     ExperimentKind kind = ExperimentKind::chaos_run;
-    std::vector<std::string> words{};  // Of the command line: what follows "grapevine", without --events and --up.
-    bool needs_faults = false;         // Of the nodes: their permission.
+    std::vector<std::string> words{};  // The arguments after "grapevine", without --events and --up.
+    bool needs_faults = false;         // The nodes must allow faults.
 };
 // An event of a command that somebody else has started. Nothing of it is executed.
 struct ExperimentEventRequest {

@@ -25,7 +25,7 @@ using boost::json::object;
 constexpr std::size_t kEventNameMax = 32;
 constexpr std::size_t kLogKept = 4096;  // Bytes.
 
-// By the exit codes of all commands.
+// Maps the common exit codes to error codes.
 base::ErrorCode error_code_of(int wait_status) {
     if (!WIFEXITED(wait_status)) return base::ErrorCode::failed;
     const auto is = [&](cli::Exit code) { return WEXITSTATUS(wait_status) == cli::exit_code(code); };
@@ -178,7 +178,7 @@ void Experiments::bound_events() {
     }
 }
 
-// What it complained of last; our own notes in its log are none of it.
+// The child's last line on stderr, ignoring the supervisor's own notes.
 std::string Experiments::last_words() const {
     std::string last;
     for (std::size_t begin = 0; begin < log_.size();) {
@@ -202,7 +202,7 @@ void Experiments::judge(ExperimentRun& run, int wait_status) const {
     } else if (was_stopped) {
         run.outcome = "stopped";
     } else if (wait_status != 0 && number_in(*summary_, "passed") > 0) {
-        run.outcome = "failed";  // Not by a step: messages were lost meanwhile.
+        run.outcome = "failed";  // No step failed, but messages were lost.
         run.why = last_words();
     } else {
         run.outcome = number_in(*summary_, "passed") > 0 ? "passed" : "skipped";

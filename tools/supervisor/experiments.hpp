@@ -46,10 +46,10 @@ struct ExperimentRun {
     std::string outcome;  // Once it has ended: "passed", "failed", "skipped", "stopped", or "broken": without its end.
     std::string why;
     std::deque<std::string> events;  // As JSON, oldest first.
-    std::uint64_t left_out = 0;      // Older ones.
+    std::uint64_t left_out = 0;      // The number of older events dropped.
 };
 
-// One line of a command's events as this keeps it: an object with "event" and "at", again as JSON. Nothing: it is none.
+// Parses one event line: a JSON object with "event" and "at". Returns nullopt if it is invalid.
 std::optional<boost::json::object> decode_experiment_event(std::string_view line);
 
 class Experiments {
@@ -61,7 +61,7 @@ public:
     static constexpr base::Duration kStopGrace = std::chrono::seconds(20);
 
     struct Config {
-        std::filesystem::path programs;  // Has the grapevine command.
+        std::filesystem::path programs;  // The directory of the grapevine command.
         std::filesystem::path run_dir;
         bool allow_faults = false;  // Of the nodes.
     };
@@ -75,7 +75,7 @@ public:
     Experiments(const Experiments&) = delete;
     Experiments& operator=(const Experiments&) = delete;
 
-    // Each is answered now or later, unless it is an error.
+    // These answer the client, now or later, unless they return an error.
     base::Status start(io::ClientId client, const ExperimentRequest& wanted);
     base::Status stop(io::ClientId client);
     void list(io::ClientId client);
@@ -109,7 +109,7 @@ private:
     std::uint64_t last_id_ = 0;
     std::unique_ptr<ChildProcess> process_;
     std::optional<LineSplitter> lines_;
-    std::string log_;                             // The end of what it says on stderr.
+    std::string log_;                             // The tail of the child's stderr.
     std::optional<boost::json::object> summary_;  // Its last event.
     std::optional<io::ClientId> starter_;
     std::optional<io::ClientId> reporter_;

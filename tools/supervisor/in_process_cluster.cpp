@@ -56,7 +56,7 @@ private:
 
     void run() {
         const io::ProcessLedgerEntry ledger_entry(telemetry::Kind::thread);
-        // Unless the user asks for more: each node would tell of each other one.
+        // Log only errors by default; otherwise every node would log about every other.
         if (std::getenv("MESH_LOG") == nullptr)
             loop_.runtime().log().set_filter(telemetry::Filter(telemetry::Level::error));
         loop_.post([this] { boot(); });
@@ -165,7 +165,7 @@ private:
     std::vector<Places> waiting_;
     std::vector<Member> members_;
     std::vector<std::size_t> joining_;   // Indexes of members.
-    std::set<base::EndpointId> guests_;  // Nodes of other processes that a member lists, but for consoles.
+    std::set<base::EndpointId> guests_;  // Listed nodes of other processes, except consoles.
     base::TimePoint stepped_at_ = loop_.runtime().now();
     base::TimePoint calm_at_;  // No node starts before.
     std::string error_;

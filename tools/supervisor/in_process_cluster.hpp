@@ -53,7 +53,7 @@ private:
     const InProcessPlan plan_;
     const std::filesystem::path root_;
     const std::chrono::seconds probe_interval_;
-    mutable std::mutex mutex_;                       // For the four below.
+    mutable std::mutex mutex_;                       // Guards the four members below.
     std::vector<std::vector<std::string>> tickets_;  // By mesh: of nodes that have joined.
     std::vector<std::string> gateways_;              // The first of each mesh.
     std::set<std::string> ids_;                      // Of all nodes.

@@ -27,7 +27,7 @@ std::optional<std::uint64_t> number_after(const std::string& path, std::string_v
     return file >> number ? std::optional(number) : std::nullopt;
 }
 
-// The least that any control group above this process has left.
+// The smallest remaining memory allowance of this process's cgroup and its ancestors.
 std::optional<std::uint64_t> left_in_control_group() {
     std::ifstream groups("/proc/self/cgroup");
     std::string line;
@@ -83,7 +83,7 @@ MachineRoom machine_room() {
 base::Status check_room(const InProcessPlan& plan, const MachineRoom& room) {
     const std::string asked = "--in-process: " + std::to_string(plan.nodes) + " nodes need ";
     const std::uint64_t by_descriptors = room.descriptors - std::min(room.descriptors, kDescriptorsBeside);
-    // The count of meshes stays, so that fewer nodes always take less.
+    // Hold the number of meshes fixed, so that memory use is monotonic in the number of nodes.
     const auto counts = std::views::iota(std::size_t{1}, plan.nodes + 1);
     const auto fits = [&](std::size_t nodes) {
         return !room.memory_bytes || InProcessPlan{nodes, plan.meshes()}.memory_bytes() <= *room.memory_bytes;

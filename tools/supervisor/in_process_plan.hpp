@@ -14,7 +14,7 @@ namespace grapevine::apps {
 struct InProcessPlan {
     static constexpr std::size_t kNodesMax = 1'000'000;
     static constexpr std::size_t kMeshesMax = 256;
-    // Each node holds the directory of its mesh, so that one mesh takes memory and time by the square of its size.
+    // Each node holds its mesh's directory, so a mesh's memory and time are quadratic in its size.
     static constexpr std::size_t kOneMeshUpTo = 1000;
     static constexpr std::size_t kMeshSizeBeyond = 100;
 

@@ -28,18 +28,18 @@ struct LogTail {
 // there is empty.
 LogTail read_log_tail(const std::filesystem::path& log, std::size_t lines);
 
-// At most one log a client, which bounds their number by the server's.
+// Each client follows at most one log, so the server's client limit bounds the followers.
 class LogFollowers {
 public:
-    static constexpr std::size_t kLineMax = 16 * 1024;  // A longer one is left out, and that is said.
+    static constexpr std::size_t kLineMax = 16 * 1024;  // Longer lines are dropped and reported.
 
-    // Nothing instead of a line: it was too long.
+    // `line` is nullopt if it was too long.
     using Tell = std::function<void(io::ClientId, const std::optional<std::string>& line)>;
 
-    // `begun`: what is there of the first line.
+    // `begun` is the partial line already in the log.
     void add(io::ClientId client, ChildId child, std::string_view begun);
     void remove(io::ClientId client) { followers_.erase(client); }
-    // What a child wrote; each whole line is told to each of its followers. `tell` may remove.
+    // Passes each complete line of a child's output to its followers. `tell` may call remove().
     void on_log(ChildId child, std::string_view text, const Tell& tell);
 
 private:

@@ -12,7 +12,7 @@
 namespace grapevine::apps {
 namespace {
 
-// A node's own lines are plain; what a program beside it wrote need not be, and goes to a terminal.
+// Escapes the line for the terminal, since programs other than the node may have written it.
 std::string shown(std::string_view line) {
     return base::printable(line, line.size() * 4 + 1) + "\n";
 }

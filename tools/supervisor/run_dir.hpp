@@ -25,7 +25,7 @@ public:
     ~RunDir();
 
     [[nodiscard]] const std::filesystem::path& path() const { return lock_->path(); }
-    // A fresh directory stays for whoever wants to read in it, until the next run.
+    // Keeps a temporary directory for inspection until the next run.
     void leave() { fresh_ = false; }
 
 private:

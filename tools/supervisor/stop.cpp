@@ -26,7 +26,7 @@ std::string done_line(Action action, const boost::json::object& node) {
     return {};
 }
 
-// One after the other, all of them; the exit code is that of the first that failed.
+// Acts on every node in turn. Returns the exit code of the first failure.
 int run_stop(const cli::Parsed& parsed, Action action) {
     auto supervisor = connect_supervisor(parsed);
     if (!supervisor) return fail_query(explain_unsupervised(supervisor.error(), parsed.positionals[0]));

@@ -76,7 +76,7 @@ base::Result<const Child*> find_child(const std::vector<const Child*>& children,
 
 struct Supervisor::Entry {
     Child child;
-    std::unique_ptr<ChildProcess> process;  // Kept after its end, for what was asked of it then does no harm.
+    std::unique_ptr<ChildProcess> process;  // Kept after exit, so that late calls on it are harmless.
 };
 
 Supervisor::Supervisor(io::Runtime& runtime, std::filesystem::path programs, Listener listener)
@@ -165,7 +165,7 @@ void Supervisor::start(ChildId id, const Seeds& seeds) {
     listener_(found->child, Event::started);
 }
 
-// The handlers hold the id: a child that is forgotten by then is not found.
+// The handlers capture the id, so they are safe if the child has been removed.
 base::Status Supervisor::launch(Entry& entry, const Seeds& seeds) {
     const NodeSpec& spec = entry.child.spec;
     if (auto made = io::make_private_dir("data directory", spec.data_dir); !made) return made;
@@ -185,7 +185,7 @@ base::Status Supervisor::launch(Entry& entry, const Seeds& seeds) {
     return {};
 }
 
-// The event comes in a turn of its own, so that who asked for the start or the stop is done with it first.
+// Defers the event, so that the caller that requested the start or stop finishes first.
 void Supervisor::end_without_process(Entry& entry, std::string trouble) {
     entry.child.state = ChildState::ended;
     entry.child.ended = runtime_.now();
@@ -301,7 +301,7 @@ base::Status Supervisor::resume(ChildId id) {
     return {};
 }
 
-// What wedge() and resume() did is known already.
+// Detects external stops and continues. Those by wedge() and resume() are already recorded.
 void Supervisor::look_for_stopped() {
     std::vector<std::pair<ChildId, bool>> changed;
     for (const auto& [id, entry] : entries_) {
@@ -330,7 +330,7 @@ void Supervisor::finish_if_all_ended() {
     if (room() == kChildrenMax && all_ended_) runtime_.post(std::exchange(all_ended_, {}));
 }
 
-// The one that ended first goes first.
+// Drops the oldest ended children beyond kEndedMax.
 void Supervisor::forget_old() {
     std::vector<std::pair<base::TimePoint, ChildId>> ended;
     for (const auto& [id, entry] : entries_)

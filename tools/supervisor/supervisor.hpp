@@ -49,15 +49,14 @@ struct NodeSpec {
     Budgets budgets{};
     std::string bind = "127.0.0.1:0";
     std::filesystem::path data_dir;
-    std::string authority{};                       // Of a closed mesh: the public id,
-    std::vector<std::filesystem::path> tickets{};  // and the node's own ticket, and those for visits.
+    std::string authority{};                       // The public id of a closed mesh's authority.
+    std::vector<std::filesystem::path> tickets{};  // The node's member ticket and its visitor tickets.
     bool allow_faults = false;                     // As the setting of a node.
     bool serves_relay = false;
     std::string keep{};  // A pattern of events.
 };
 
-// Tickets by which a node enters its mesh and, a gateway, the fabric. They change from one incarnation to the next: a
-// port is of one incarnation only.
+// Tickets through which a node joins its mesh, and a gateway the fabric. Ports, and so tickets, change on restart.
 struct Seeds {
     std::vector<std::string> mesh;
     std::vector<std::string> fabric;
@@ -67,7 +66,7 @@ struct Seeds {
 // waiting: has no process yet. wedged: its process is stopped (SIGSTOP) and shows no sign of life.
 enum class ChildState : std::uint8_t { waiting, starting, ready, wedged, stopping, ended };
 
-// What was asked of it last and holds until it comes again.
+// The last action requested for a child. It holds until the child restarts.
 enum class Intent : std::uint8_t { none, stop, kill, restart };
 
 struct Child {
@@ -76,32 +75,33 @@ struct Child {
     ChildState state = ChildState::waiting;
     Intent intent = Intent::none;
     pid_t pid = 0;            // Of its present or last process.
-    base::TimePoint started;  // Of that.
-    base::TimePoint ended;    // Once it has.
+    base::TimePoint started;  // When that process started.
+    base::TimePoint ended;    // Valid once it has ended.
     std::uint32_t restarts = 0;
     std::string name;  // These three from the ready line; kept after the end.
     std::string endpoint_id;
     std::string ticket;
     int wait_status = 0;  // waitpid's, once ended.
-    std::string trouble;  // Instead of that: why it has no process.
+    std::string trouble;  // Why it ended without a process; replaces wait_status.
 
     [[nodiscard]] bool alive() const { return state != ChildState::ended; }
     [[nodiscard]] bool asked_to_end() const { return intent == Intent::stop || intent == Intent::kill; }
 };
 
-// "starting" also of one that waits.
+// A waiting child is also reported as "starting".
 std::string_view name(ChildState state);
 std::string_view name(Intent intent);
-// Its name, or "mesh1.broker-2" until it has said its own.
+// The child's name, or "mesh1.broker-2" until it reports one.
 std::string label(const Child& child);
 // How a child ended: "killed on request, signal 9 (Killed)".
 std::string describe_end(const Child& child);
 
-// Which child is meant by a name, an id, its label, or MESH.TYPE where exactly one fits.
-// any: of several that fit, those that have not ended count alone.
+// The scope of find_child(), which matches a name, id, label or unique MESH.TYPE. With `any`, live children take
+// precedence over ended ones.
 enum class Among : std::uint8_t { alive, any };
 
-// Errors: invalid when several fit, naming them; not_found when none does, or (alive) when it has ended: when and how.
+// Errors: invalid if several match (listing them); not_found if none does, or with Among::alive if the child has ended
+// (saying when and how).
 base::Result<const Child*> find_child(const std::vector<const Child*>& children, std::string_view name, Among among,
                                       base::TimePoint now);
 
@@ -110,7 +110,7 @@ public:
     static constexpr std::size_t kChildrenMax = 256;
     static constexpr std::size_t kEndedMax = 256;
 
-    // waits: a child was added or is to come again; it starts with start().
+    // waits: a child was added or is due to restart, and needs start().
     enum class Event : std::uint8_t { waits, started, ready, stopping, wedged, resumed, ended };
     using Listener = std::function<void(const Child&, Event)>;
     using LogListener = std::function<void(const Child&, std::string_view text)>;
@@ -124,8 +124,8 @@ public:
 
     // Error: exhausted.
     base::Result<ChildId> add(NodeSpec spec);
-    // Starts a waiting one. One that cannot be started ends, in a turn of its own: no such program, data directory
-    // cannot be made, no process to be had.
+    // Starts a waiting child. If the program is missing, or the data directory or process cannot be created, the child
+    // is reported as ended asynchronously.
     void start(ChildId id, const Seeds& seeds);
     // Admits a waiting one to its closed mesh.
     void admit(ChildId id, std::string authority, std::vector<std::filesystem::path> tickets);
@@ -137,12 +137,12 @@ public:
     void kill(ChildId id);
     // Ends it as stop() does, if it runs; then it waits to be started again in its data directory and so with its key.
     void restart(ChildId id);
-    // As after an end that was asked for by restart(): of an ended one.
+    // Makes an ended child wait to be started again, as after restart().
     void come_again(ChildId id);
     // SIGSTOP and SIGCONT. Error: it is in a state where that makes no sense (invalid; busy while it starts).
     base::Status wedge(ChildId id);
     base::Status resume(ChildId id);
-    // The same errors, and nothing done.
+    // Return the errors of wedge() and resume() without acting.
     [[nodiscard]] static base::Status can_wedge(const Child& child);
     [[nodiscard]] static base::Status can_resume(const Child& child);
     // Stops all; `done` follows when the last has been waited for.

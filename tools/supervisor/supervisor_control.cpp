@@ -15,7 +15,7 @@
 namespace grapevine::apps {
 namespace {
 
-// Names in the run directory that are no mesh's.
+// Reserved names in the run directory, which meshes cannot use.
 constexpr std::array<std::string_view, 2> kTakenNames{"collector", "lock"};
 
 }  // namespace
@@ -56,7 +56,7 @@ base::Status SupervisorControl::begin() {
     return {};
 }
 
-// One that cannot be found is still reached by its directory.
+// If registration fails, the supervisor is still reachable through its directory.
 void SupervisorControl::enter_registry() {
     const auto registry = io::SupervisorRegistry::open();
     base::Status added = registry ? base::Status() : base::Status(tl::unexpected(registry.error()));
@@ -145,7 +145,7 @@ base::Status SupervisorControl::carry_out(io::ClientId client, const SpawnReques
     return ok ? start(client, {JobKind::spawn, {}, {}}, {wanted}) : ok;
 }
 
-// What is on its way out is missing already, unless it comes again.
+// A stopping node counts as missing, unless it is restarting.
 base::Status SupervisorControl::carry_out(io::ClientId client, const BootstrapRequest& wanted) {
     Job job{JobKind::bootstrap, {}, {}};
     std::vector<SpawnRequest> missing;
@@ -190,7 +190,7 @@ base::Result<std::vector<const Child*>> SupervisorControl::find_all(const Action
     return all;
 }
 
-// All of them or none. Signals to several go out one right after the other.
+// Acts on all of the nodes or on none. Signals are sent back to back.
 base::Status SupervisorControl::carry_out(io::ClientId client, const ActionRequest& wanted) {
     const auto children = find_all(wanted);
     if (!children) return tl::unexpected(children.error());
@@ -203,7 +203,7 @@ base::Status SupervisorControl::carry_out(io::ClientId client, const ActionReque
     if (wanted.lasts == Lasts::while_connected) server_->begin_lease(client);
     for (const Child* child : *children) {
         const ChildId id = child->id;
-        // One that waits to be started is in the incarnation that is meant already.
+        // A waiting child is already in the target incarnation.
         const bool is_next_incarnation = wanted.action == Action::restart && child->state != ChildState::waiting;
         job.nodes.push_back({id, child->restarts + (is_next_incarnation ? 1U : 0U)});
         if (wanted.lasts == Lasts::while_connected) leases_.add(client, *child, wanted.action);

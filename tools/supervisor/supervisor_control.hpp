@@ -53,9 +53,9 @@ private:
     base::Status carry_out(io::ClientId client, const ExperimentEventRequest& wanted);
     base::Status carry_out(io::ClientId client, const StopExperimentRequest& wanted);
     base::Status carry_out(io::ClientId client, const ExperimentsRequest& wanted);
-    // All of them, or none where there is no room.
+    // Starts all requested nodes, or none if they do not fit.
     base::Status start(io::ClientId client, Job job, const std::vector<SpawnRequest>& wanted);
-    // Each once, and in a state in which the action makes sense.
+    // Resolves the targets, each once, and checks that their states allow the action.
     base::Result<std::vector<const Child*>> find_all(const ActionRequest& wanted) const;
     void freeze(io::ClientId client, const std::vector<const Child*>& children, const ActionRequest& wanted);
     [[nodiscard]] base::Status check_place(const std::string& mesh, const std::string& type) const;

@@ -58,7 +58,7 @@ base::Error SupervisorJobs::failure(const JobNode& node) const {
     if (child == nullptr) return {base::ErrorCode::failed, "node: ended before it was ready, and is forgotten"};
     std::string message = label(*child) + ": ended before it was ready, " + describe_end(*child);
     const std::vector<std::string> words = child->pid != 0 ? last_words(*child) : std::vector<std::string>{};
-    // The last line is our own, that it ended; the one before says why.
+    // The last line is the supervisor's exit note; the one before gives the cause.
     if (words.size() > 1) message += "; its log ends: " + words[words.size() - 2];
     return {base::ErrorCode::failed, message};
 }
@@ -78,7 +78,7 @@ void SupervisorJobs::settle(io::ClientId client) {
     finish(client, error);
 }
 
-// What has not even started is given up: nobody would expect it to come later.
+// Cancels nodes that have not started yet, so that they do not appear after the timeout.
 void SupervisorJobs::on_deadline(io::ClientId client) {
     const auto found = jobs_.find(client);
     if (found == jobs_.end()) return;

@@ -19,7 +19,7 @@ namespace grapevine::apps {
 
 enum class JobKind : std::uint8_t { spawn, bootstrap, restart, end };
 
-// A node in the incarnation that is meant, counted by its restarts.
+// A specific incarnation of a node, identified by its restart count.
 struct JobNode {
     ChildId id;
     std::uint32_t restarts = 0;
@@ -28,8 +28,8 @@ struct JobNode {
 struct Job {
     JobKind kind = JobKind::spawn;
     std::vector<JobNode> nodes;
-    std::vector<ChildId> present;  // Of bootstrap: what was there.
-    bool is_list = false;          // Of the others: the answer is a list also where it is one node.
+    std::vector<ChildId> present;  // For bootstrap: the nodes that already existed.
+    bool is_list = false;          // For other kinds: answer with a list even for one node.
 };
 
 class SupervisorJobs {
@@ -47,7 +47,7 @@ public:
     // Answers at once if all is settled already.
     void add(io::ClientId client, Job job);
     void forget(io::ClientId client);
-    // Something became of this child.
+    // Call when a child's state changes.
     void on_child(ChildId id);
     [[nodiscard]] std::size_t size() const { return jobs_.size(); }
 

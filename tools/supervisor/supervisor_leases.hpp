@@ -21,13 +21,13 @@ public:
 
     // The child has just been killed or wedged (`action`) for the client.
     void add(io::ClientId client, const Child& child, Action action);
-    // The nodes that come back, in the lives in which they will be ready.
+    // Releases the client's leases. Returns the nodes that come back, with the incarnations to wait for.
     std::vector<JobNode> end(io::ClientId client);
 
 private:
     struct Lease {
         Action action = Action::kill;
-        std::uint32_t restarts = 0;  // The incarnation in which it was.
+        std::uint32_t restarts = 0;  // The incarnation that the lease applies to.
     };
 
     Supervisor& nodes_;

@@ -48,7 +48,7 @@ std::string_view name(Action action);
 
 enum class Lasts : std::uint8_t {
     until_undone,
-    while_connected,  // Of kill and wedge: until the client ends it, or is gone.
+    while_connected,  // For kill and wedge: until the client releases it or disconnects.
 };
 struct ActionRequest {
     Action action = Action::stop;

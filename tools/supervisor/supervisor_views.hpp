@@ -34,7 +34,7 @@ std::string encode_bootstrap(const std::vector<const Child*>& started, const std
 std::string encode_logs(const Child& child, const LogTail& tail, base::TimePoint now);
 // {"event":"line","name":...,"text":...}; "text" is null for one that was too long.
 std::string encode_log_line(const Child& child, const std::optional<std::string>& line);
-// Nothing for an event that is none of a node.
+// Returns nullopt for events that are not about a node.
 std::optional<std::string> encode_event(Cluster::Event event, const Child* child, base::WallTime wall);
 
 // The last lines that a child wrote, few of them.

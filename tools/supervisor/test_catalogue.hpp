@@ -35,10 +35,10 @@ public:
     // Calls `ready` now or later, once.
     void ask(Ready ready);
     [[nodiscard]] const std::vector<Test>& tests() const { return tests_; }
-    // Empty if there are some.
+    // Why there are no tests; empty if there are some.
     [[nodiscard]] const std::string& why_none() const { return why_none_; }
 
-    // One object a line; what is none, or has no name of a test, is left out.
+    // Parses one JSON object per line, skipping invalid lines and those without a valid test name.
     static std::vector<Test> decode(std::string_view text);
 
 private:

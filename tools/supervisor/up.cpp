@@ -33,9 +33,9 @@ namespace {
 constexpr base::Duration kProgressPeriod = std::chrono::milliseconds(100);
 constexpr base::Duration kTablePeriod = std::chrono::seconds(1);
 constexpr base::Duration kTableSlack = std::chrono::milliseconds(50);
-constexpr int kPssEvery = 5;  // Tables; PSS is the dear part of a sample.
+constexpr int kPssEvery = 5;  // Sample PSS, which is expensive, only every this many tables.
 
-// What a node that was never ready said last.
+// The last log line of a node that never became ready.
 std::string why_never(const Child& child) {
     const std::vector<std::string> words =
         child.name.empty() && !child.asked_to_end() ? last_words(child) : std::vector<std::string>();
@@ -74,7 +74,7 @@ public:
         return exit_code_;
     }
 
-    // The error that said so names a log.
+    // If true, the reported error refers to a log file.
     [[nodiscard]] bool boot_failed() const { return boot_failed_; }
 
 private:
@@ -187,7 +187,7 @@ private:
         return cluster_json(cluster_, cluster_.sample(Detail::with_pss), console_view(), load_shown(), events_shown());
     }
 
-    // Nobody here waits for the reader of these lines: one that is slow gets the newest state when it reads again.
+    // Never blocks. A slow reader skips to the newest state.
     void print_state() {
         outdated_ = states_->pending() > 0;
         if (!outdated_) states_->write(state());
@@ -235,14 +235,14 @@ private:
         stop(in_vain ? cli::exit_code(cli::Exit::not_ready) : 0);
     }
 
-    // Children that do not leave within the grace are killed, so this ends. The nodes go first: what they say last is
-    // still collected.
+    // Always finishes, because children are killed after the grace period. Nodes stop before the console, so that their
+    // final telemetry is collected.
     void stop(int exit_code) {
         if (std::exchange(stopping_, true)) return;
         exit_code_ = exit_code;
         load_.reset();
         events_.reset();
-        // In a turn of its own: what stops this may be a request that it is just carrying out.
+        // Deferred, because control_ may be handling the request that caused this stop.
         runtime_.post([this] { control_.reset(); });
         cluster_.stop([this] {
             if (console_)
@@ -267,7 +267,7 @@ private:
     std::optional<LoadFollower> load_;
     LoadShown shown_;
     std::optional<EventFlow> events_;
-    Cluster cluster_;  // It calls the members above until it is gone.
+    Cluster cluster_;  // Its callbacks use the members above.
     std::unique_ptr<SupervisorControl> control_;
 };
 

@@ -48,7 +48,7 @@ bool has_type(const ClusterSpec& cluster, std::string_view type) {
                        [&](const TypeCount& count) { return count.type == type; });
 }
 
-// They are the console's; here they are only checked.
+// Validates the alert flags and passes them on to the console.
 base::Status read_alerts(const cli::Parsed& parsed, UpOptions& options) {
     if (const auto alerts = alert_options(parsed); !alerts) return tl::unexpected(alerts.error());
     for (const cli::Flag& flag : alert_flags()) {

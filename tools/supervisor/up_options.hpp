@@ -27,7 +27,7 @@ struct UpOptions {
     bool collect = true;                             // The nodes' telemetry goes to the console.
     std::optional<base::SocketAddr> console_listen;  // Empty: ConsoleChild's choice.
     std::vector<std::string> console_more;           // Words for the console's command line: its alert hooks.
-    std::uint64_t events = 0;                        // A second; 0: none.
+    std::uint64_t events = 0;                        // Events per second; 0: none.
     std::uint64_t produce = 0;                       // Messages a second; 0: none.
 };
 

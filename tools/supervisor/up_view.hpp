@@ -26,7 +26,7 @@ struct ConsoleView {
 
 // The load of --produce.
 struct LoadShown {
-    std::string from;  // The node that sends, and the name to which.
+    std::string from;  // The sending node and the destination name.
     std::string name;
     std::uint64_t rate = 0;
     LoadView view;
@@ -35,7 +35,7 @@ struct LoadShown {
 
 std::string progress_line(const Cluster& cluster, base::Duration elapsed);
 
-// Which rows are shown where there is room for `room`, in their order: what is not well first, then what is.
+// Picks up to `room` rows, preferring unhealthy nodes, and returns them in order.
 std::vector<std::size_t> visible_rows(const std::vector<bool>& well, std::size_t room);
 
 // Title, table, one summary line a mesh and a footer, at most `terminal.rows - 1` lines on a live terminal; what is

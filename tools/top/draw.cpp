@@ -14,7 +14,7 @@ using console::counted;
 using Room = TopPart::Room;
 
 constexpr std::size_t kReportEvents = 20;
-constexpr std::size_t kEventsTitled = 3;  // Lines from which on they have a title.
+constexpr std::size_t kEventsTitled = 3;  // The events section gets a title at this height or more.
 constexpr std::size_t kFixedLines = 4;    // Title, the line above the table, its header, keys.
 
 std::string verdict_words(const TopPicture& picture) {
@@ -43,7 +43,7 @@ int rank_of(const console::MeshRow& mesh) {
     return mesh.split ? 0 : mesh.over ? 4 : !mesh.known ? 1 : mesh.suspected > 0 ? 2 : 3;
 }
 
-// Of more lines than there is room for, the first, and how many are left out.
+// Appends the lines that fit in `room`, and a count of those omitted.
 void append_some(std::vector<TopLine>& out, std::vector<TopLine> lines, std::size_t room, const char* hint,
                  std::size_t columns) {
     const std::size_t shown = lines.size() <= room ? lines.size() : room > 1 ? room - 1 : room;
@@ -176,7 +176,7 @@ std::vector<TopLine> mesh_lines(const TopPicture& picture, std::size_t columns) 
               look},
              {row.known || row.over ? counted(row.members, "member", "members") : "members not known", Look::plain},
              {row.suspected == 0 ? "" : std::to_string(row.suspected) + " suspected", Look::warn},
-             // Of a whole mesh, only the time is known at which this began to look.
+             // No time is shown for a healthy mesh, since only the start of observation is known.
              {row.known && !row.split ? "" : since_of(row.since_unix_ms, picture.at()), Look::dim, 1},
              {row.known && !row.split ? "" : lasting_of(row.since_unix_ms, picture.at()), Look::dim, 2}},
             columns));
@@ -184,7 +184,7 @@ std::vector<TopLine> mesh_lines(const TopPicture& picture, std::size_t columns) 
     return out;
 }
 
-// Of those that are down.
+// One line for each source that is down.
 std::vector<TopLine> source_lines(const TopPicture& picture, std::size_t columns) {
     std::vector<TopLine> out;
     for (const auto& [source, row] : picture.sources()) {
@@ -199,7 +199,7 @@ std::vector<TopLine> source_lines(const TopPicture& picture, std::size_t columns
     return out;
 }
 
-// But for sources.
+// All alerts except those about sources.
 std::vector<TopLine> alert_lines(const TopPicture& picture, std::size_t columns) {
     std::vector<TopLine> out;
     for (const TopAlert& alert : picture.alerts()) {

@@ -16,10 +16,10 @@ struct TopSize {
     friend bool operator==(const TopSize&, const TopSize&) = default;
 };
 
-// As many lines as there are rows, none wider than the columns. The model learns how much of its page can be seen.
+// Renders exactly one screen of `size`, and tells the model how much of its page is visible.
 std::vector<TopLine> screen_of(TopModel& model, const TopSize& size);
 
-// All of it below one another, as long as it is: meshes, sources that are down, alerts, nodes, events.
+// Renders everything without a height limit: meshes, sources that are down, alerts, nodes, events.
 std::vector<TopLine> report_of(const TopModel& model, std::size_t columns);
 
 TopLine event_line(const console::TimelineEvent& event, const console::Moment& at, std::size_t columns);

@@ -11,7 +11,7 @@ constexpr std::array kTroubles{Trouble::dead,        Trouble::suspected, Trouble
                                Trouble::over_budget, Trouble::unknown,   Trouble::ended,
                                Trouble::changing,    Trouble::well,      Trouble::left};
 
-// ASCII alone: what else names hold is compared as it is.
+// Lowercases ASCII only.
 std::string lower(std::string_view text) {
     std::string out(text);
     std::transform(out.begin(), out.end(), out.begin(),

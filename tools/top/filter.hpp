@@ -18,11 +18,11 @@ public:
     static constexpr std::size_t kBytesMax = 200;
 
     TopFilter() = default;
-    // Errors: a state that there is not, naming those that there are; longer than kBytesMax.
+    // Errors: an unknown state (the message lists the valid ones), or text longer than kBytesMax.
     static base::Result<TopFilter> parse(std::string_view text);
 
     [[nodiscard]] bool passes(const TopNode& node) const;
-    // Of an event its mesh, and the words in its text; the other terms say nothing of events.
+    // Matches an event by mesh and by words in its text. Other terms are ignored.
     [[nodiscard]] bool passes(const console::TimelineEvent& event) const;
     [[nodiscard]] bool empty() const { return text_.empty(); }
     [[nodiscard]] const std::string& text() const { return text_; }

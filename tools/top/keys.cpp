@@ -39,7 +39,7 @@ std::optional<Kind> control_of(char c) {
     }
 }
 
-// Of the sequence behind ESC: parameter and intermediate bytes up to the final one. 0: it is cut.
+// The length of the sequence after ESC, including its final byte. 0 if it is incomplete.
 std::size_t sequence_length(std::string_view text) {
     if (text[0] == 'O') return text.size() < 2 ? 0 : 2;
     for (std::size_t i = 1; i < text.size(); ++i) {
@@ -50,7 +50,7 @@ std::size_t sequence_length(std::string_view text) {
     return 0;
 }
 
-// Of the character at the front as RFC 3629 has it; 1 for what is none.
+// The length of the first UTF-8 character (RFC 3629), or 1 if it is invalid.
 std::size_t character_length(std::string_view bytes) {
     const auto lead = static_cast<unsigned char>(bytes[0]);
     const std::size_t length = lead < 0xC2 ? 1 : lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : lead < 0xF5 ? 4 : 1;

@@ -23,7 +23,7 @@ public:
     void feed(std::string_view bytes, std::vector<TopKey>& out);
 
 private:
-    // How many bytes at the front are one thing; 0: it is cut.
+    // Decodes one key or sequence. Returns the bytes consumed, or 0 if it is incomplete.
     std::size_t take(std::string_view bytes, std::vector<TopKey>& out);
     std::string rest_;
 };

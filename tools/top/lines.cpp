@@ -20,7 +20,7 @@ std::size_t width_of_parts(const std::vector<TopPart>& parts) {
     return width > kCellGap ? width - kCellGap : 0;
 }
 
-// Cuts the flexible part as far as it may be.
+// Shortens the flexible part to fit, down to its minimum width.
 void bend(std::vector<TopPart>& parts, std::size_t columns) {
     const std::size_t width = width_of_parts(parts);
     const auto part = std::find_if(parts.begin(), parts.end(),
@@ -32,7 +32,7 @@ void bend(std::vector<TopPart>& parts, std::size_t columns) {
     if (own >= least + over) part->text = cut_to(part->text, own - over);
 }
 
-// Whether one went, of those that may go at least so early.
+// Removes the part with the highest `drop`, if that is at least `least`. Returns whether it did.
 bool drop_one(std::vector<TopPart>& parts, std::size_t least) {
     const auto victim = std::max_element(parts.begin(), parts.end(),
                                          [](const TopPart& a, const TopPart& b) { return a.drop < b.drop; });

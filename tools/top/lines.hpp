@@ -12,11 +12,11 @@
 
 namespace grapevine::apps {
 
-// What a text is; a terminal without colours shows it all the same, since no look says what the words beside it do not.
+// A text style. Styles never carry information alone, so a terminal without colours loses nothing.
 enum class Look : std::uint8_t { plain, dim, bold, good, warn, bad, unknown, title, chosen, loud };
 
 struct TopSpan {
-    std::string text;  // Harmless.
+    std::string text;  // Sanitized.
     Look look = Look::plain;
     friend bool operator==(const TopSpan&, const TopSpan&) = default;
 };
@@ -25,17 +25,17 @@ using TopLine = std::vector<TopSpan>;
 std::string plain_text(const TopLine& line);
 std::size_t width_of(const TopLine& line);
 
-// A part of a line. Those with the highest `drop` go first where there is no room; 0 never goes. One that is flexible
-// is cut, as long as half of it is left or twelve columns, before those of drop 1 go, and after all others.
+// A part of a line. When space is short, parts with the highest `drop` are removed first; 0 is never removed. Just
+// before parts with drop 1 are removed, a flexible part is shortened, keeping at least half and twelve columns.
 struct TopPart {
-    std::string text;  // Anything.
+    std::string text;  // Need not be sanitized.
     Look look = Look::plain;
     std::size_t drop = 0;
     enum class Room : std::uint8_t { fixed, flexible } room = Room::fixed;
 };
 // Two spaces apart, at most `columns` wide.
 TopLine line_of_parts(std::vector<TopPart> parts, std::size_t columns);
-// One look from the first column to the last.
+// A full-width line in a single style.
 TopLine bar_of_parts(std::vector<TopPart> parts, std::size_t columns, Look look);
 
 // What does not fit is left out in the middle: names differ at both ends.

@@ -66,7 +66,7 @@ void TopModel::arrange() {
     std::sort(rows_.begin(), rows_.end(), [this](const TopNode* a, const TopNode* b) { return is_before(*a, *b); });
     const auto still = std::find_if(rows_.begin(), rows_.end(),
                                     [this](const TopNode* node) { return chosen_ && node->id == *chosen_; });
-    // Until one was chosen, it is whoever is first.
+    // The first row is selected until the user chooses one.
     choose(still != rows_.end() ? static_cast<std::size_t>(still - rows_.begin()) : chosen_ ? chosen_index_ : 0);
 }
 
@@ -173,7 +173,7 @@ void TopModel::open_or_close(TopPage page) {
 
 void TopModel::back() {
     if (page_ == TopPage::nodes) {
-        set_filter("");  // Nothing to go back from but a narrower view.
+        set_filter("");  // There is no page to go back to, so clear the filter.
         only_mesh_.clear();
         arrange();
         return;

@@ -39,14 +39,14 @@ enum class TopCommand : std::uint8_t { none, quit };
 class TopModel {
 public:
     explicit TopModel(std::string fabric) : picture_(std::move(fabric)) {}
-    TopModel(const TopModel&) = delete;  // Its rows are those of its own picture.
+    TopModel(const TopModel&) = delete;  // rows_ points into picture_.
     TopModel& operator=(const TopModel&) = delete;
 
-    // What there is now; kept from view while it is paused.
+    // Updates the model from the world. While paused, changes are not shown.
     void observe(const console::World& world, const console::Moment& at);
-    // `at` is when, and is shown of a pause.
+    // `at` is the time of the key press, displayed if it pauses the view.
     TopCommand on_key(const TopKey& key, const console::Moment& at);
-    // How many lines of the page can be seen: its scrolling follows. `lines` are all there are, of a page that is text.
+    // Adjusts scrolling to `room` visible lines. `lines` is the total length of a text page.
     void fit(std::size_t room, std::size_t lines);
 
     [[nodiscard]] const TopPicture& picture() const { return picture_; }
@@ -69,7 +69,7 @@ public:
     [[nodiscard]] const std::optional<std::string>& typed() const { return typed_; }
     [[nodiscard]] const std::string& trouble_of_filter() const { return filter_trouble_; }
     [[nodiscard]] const std::optional<console::Moment>& paused() const { return paused_; }
-    // Changes that a pause keeps from view.
+    // Whether the world has changed during the pause.
     [[nodiscard]] bool is_stale() const { return stale_; }
 
 private:
@@ -94,7 +94,7 @@ private:
     std::string only_mesh_;
     TopFilter filter_;
     std::optional<std::string> typed_;
-    std::string filter_before_;  // Of a filter that is being typed, for Escape.
+    std::string filter_before_;  // The filter that Escape restores.
     std::string filter_trouble_;
     std::optional<base::EndpointId> chosen_;
     base::EndpointId shown_{};

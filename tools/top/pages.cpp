@@ -15,7 +15,7 @@ using PageRoom = TopPart::Room;
 constexpr std::size_t kLabel = 12;
 constexpr std::size_t kEventsOfNode = 20;
 
-// A label, and what it labels below one another.
+// A two-column list of labels and values.
 class Sheet {
 public:
     explicit Sheet(std::size_t columns) : columns_(columns) {}
@@ -24,7 +24,7 @@ public:
         out_.push_back(
             line_of_parts({{std::move(head), Look::dim}, {std::move(text), look, 0, PageRoom::flexible}}, columns_));
     }
-    // Each with the label or its space before it.
+    // Adds one line per text, labelling only the first.
     void add_all(const std::string& label, const std::vector<std::string>& texts) {
         for (std::size_t i = 0; i < texts.size(); ++i)
             add(i == 0 ? label : std::string(), texts[i]);

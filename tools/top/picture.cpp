@@ -7,7 +7,7 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr base::Duration kRateKnownFor = std::chrono::seconds(30);  // A node that nobody observes says only changes.
+constexpr base::Duration kRateKnownFor = std::chrono::seconds(30);  // An unobserved node reports only changes.
 
 using console::AlertRow;
 using console::NodeRow;
@@ -20,14 +20,14 @@ bool is_worse(const TopAlert& a, const TopAlert& b) {
     return std::pair(b.row.since_unix_ms, a.id) < std::pair(a.row.since_unix_ms, b.id);
 }
 
-// Changes of one table of the world into a copy of it.
+// Applies a table's changes to `copy`.
 template <typename Key, typename Row, typename Copy>
 void follow(const console::ChangeTable<Key, Row>& table, console::Version since, Copy& copy) {
     table.gone_since(since, [&](const Key& key) { copy.erase(key); });
     table.changed_since(since, [&](const Key& key, const Row& row) { copy[key] = row; });
 }
 
-// Per second between two values of a counter; nothing if it began anew, or the digests came at one time.
+// A counter's rate per second, or nullopt if it was reset or no time has passed.
 std::optional<double> per_second(std::uint64_t before, std::uint64_t after, base::Duration between) {
     const double seconds = std::chrono::duration<double>(between).count();
     if (after < before || seconds <= 0) return std::nullopt;

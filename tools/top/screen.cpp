@@ -20,7 +20,7 @@
 namespace grapevine::apps {
 namespace {
 
-// Another screen, no cursor, no wrapping at the last column; and back.
+// kEnter switches to the alternate screen, hides the cursor and disables wrapping. kLeave undoes that.
 constexpr std::string_view kEnter = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[0m\x1b[2J";
 constexpr std::string_view kLeave = "\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l";
 constexpr std::array kCrashes{SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGQUIT};
@@ -28,7 +28,7 @@ constexpr int kLeaveWithinMs = 200;
 constexpr std::size_t kReadBytes = 4096;
 constexpr std::size_t kColumnsMax = 1000, kRowsMax = 1000;
 
-// What a handler of a crash needs: it can be called at any instruction, so these are plain values set before.
+// State for the crash handler. It can run at any instruction, so these are plain values set in advance.
 struct CrashTerminal {
     int fd = -1;
     termios before{};
@@ -68,7 +68,7 @@ std::string_view code_of(Look look, bool color) {
     return "";
 }
 
-// Keys as they are pressed, unseen; Ctrl-C and Ctrl-Z stay signals, Ctrl-S and Ctrl-Q are keys.
+// Unbuffered input without echo. Ctrl-C and Ctrl-Z remain signals; Ctrl-S and Ctrl-Q become keys.
 termios raw_of(termios mode) {
     mode.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO | IEXTEN);
     mode.c_iflag &= ~static_cast<tcflag_t>(IXON | IXOFF | ICRNL | INLCR);
@@ -120,7 +120,7 @@ void TopScreen::enter() {
     write(std::string(kEnter));
 }
 
-// In order: what it did not take yet, then all back. It gets a moment for that, and no more.
+// Flushes pending output and restores the terminal, waiting only briefly for it.
 void TopScreen::leave() {
     pending_ += kLeave;
     pollfd ready{fd_.get(), POLLOUT, 0};

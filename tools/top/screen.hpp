@@ -29,7 +29,7 @@ class TopScreen {
 public:
     struct Handlers {
         std::function<void(const std::vector<TopKey>&)> keys;
-        std::function<void()> ready;  // It can take a frame again that it could not.
+        std::function<void()> ready;  // The terminal is writable again after a skipped frame.
         std::function<void()> gone;   // The terminal was hung up.
     };
 
@@ -45,7 +45,7 @@ public:
     void forget();
     // Gives the terminal back, stops the process until somebody continues it, and takes the terminal again.
     void suspend();
-    // After a stop that nobody announced.
+    // Sets the terminal up again after an external stop.
     void resume();
 
 private:
@@ -66,7 +66,7 @@ private:
     std::vector<std::string> shown_;
     TopSize shown_size_{0, 0};
     std::string pending_;
-    bool missed_ = false;  // A frame while something was pending.
+    bool missed_ = false;  // A frame was skipped because output was pending.
     bool color_ = true;
     bool utf8_ = true;
 };

@@ -10,9 +10,9 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr std::size_t kMark = 2;           // Before each row: whether it is chosen.
-constexpr std::size_t kNameMin = 12;       // No column stays for a name that would be shorter than this,
-constexpr std::size_t kNameWanted = 24;    // and none that could go for one that is, up to this.
+constexpr std::size_t kMark = 2;           // The width of the selection marker.
+constexpr std::size_t kNameMin = 12;       // The minimum width of the name column.
+constexpr std::size_t kNameWanted = 24;    // Optional columns are dropped to give names up to this width.
 constexpr std::size_t kWordMax = 16;       // Of names of meshes and types.
 constexpr std::size_t kWideColumns = 130;  // Two spaces between columns from here on.
 
@@ -82,9 +82,9 @@ bool has(const Shape& shape, Cells cells) {
                        [&](const TableColumn& column) { return column.cells == cells; });
 }
 
-// Of two words, the directory's and the supervisor's, both; where only one has room, what is wrong.
+// Shows the directory state if the process state has its own column; otherwise the node's overall status.
 TopSpan state_cell(const TopNode& node, const Shape& shape) {
-    // Of a node that was killed before this began to look, only its supervisor tells.
+    // A node that was killed before `top` started is known only to its supervisor.
     const bool is_unheard = node.row.state == console::NodeState::unknown && console::is_down(node.row);
     const console::NodeState state = is_unheard ? console::NodeState::dead : node.row.state;
     const std::string_view word = has(shape, Cells::process) ? name(state) : name(node.trouble);
@@ -106,7 +106,7 @@ TopSpan process_cell(const TopNode& node) {
 
 TopSpan cell_of(Cells cells, const TopNode& node, const Shape& shape, const console::Moment& at) {
     const console::Digest& digest = node.row.digest;
-    const bool said = digest.sequence != 0;  // Otherwise it never told of itself here.
+    const bool said = digest.sequence != 0;  // Otherwise no digest was ever received.
     const TopSpan unsaid{"-", Look::dim};
     switch (cells) {
         case Cells::name:

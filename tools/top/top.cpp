@@ -26,8 +26,8 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr base::Duration kDrawEvery = std::chrono::milliseconds(200);   // What changed is drawn so often at most,
-constexpr base::Duration kAnswerEvery = std::chrono::milliseconds(40);  // and keys are answered so often.
+constexpr base::Duration kDrawEvery = std::chrono::milliseconds(200);   // Minimum redraw interval on changes.
+constexpr base::Duration kAnswerEvery = std::chrono::milliseconds(40);  // The same after a key press.
 constexpr base::Duration kClock = std::chrono::seconds(1);
 constexpr base::Duration kOnceWithin = std::chrono::seconds(3);
 constexpr std::size_t kReportColumnsMin = 40;
@@ -41,7 +41,7 @@ struct TopOptions {
     std::string filter;
 };
 
-// The world of this process, filled by what runs here, and whoever looks at it.
+// Owns the world, the feeds that fill it from local nodes, and the user interface.
 class Top {
 public:
     explicit Top(const TopOptions& options)
@@ -114,7 +114,7 @@ private:
             report();
     }
 
-    // What runs here now.
+    // Records which local nodes and supervisor to wait for.
     void expect() {
         if (const auto directory = io::registry_dir()) {
             for (const io::NodeRecord& node : io::NodeRegistry(*directory).list())
@@ -123,7 +123,7 @@ private:
         supervised_ = !options_.supervisor.empty() || io::only_supervisor();
     }
 
-    // Whether all of it told of itself, or others did, and nobody is still to answer.
+    // Whether all expected sources are accounted for and no answer is pending.
     [[nodiscard]] bool is_heard() const {
         return world_.unheard() == 0 && (!supervised_ || supervisor_.present()) &&
                std::all_of(expected_.begin(), expected_.end(),
@@ -210,7 +210,7 @@ private:
         screen_->show(screen_of(model_, screen_->size()));
     }
 
-    // The clock and the ages go on.
+    // Redraws periodically to update the clock and the ages.
     void tick() {
         feed_.attend();
         draw_within(kDrawEvery);

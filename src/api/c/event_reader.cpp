@@ -85,7 +85,7 @@ bool EventReader::pack_into(Item& item, const Event& event) {
     return true;
 }
 
-// A gap ends its read, so that a part of a read never has one.
+// A gap ends the read, so a partially consumed read never includes one.
 void EventReader::complete_read() {
     if (!read_) return;
     std::vector<Run> runs;

@@ -13,12 +13,12 @@
 
 namespace grapevine::capi {
 
-// Where the events of a log begin that the application has not taken. Without a position, it is a gap.
+// The first event of a log that the application has not consumed. Without a position, it denotes a gap.
 struct Untaken {
     wire::LogId log;
     std::optional<wire::Position> first;
 };
-// The cursor `after` without these, and without what it has read behind them since the earlier cursor `before`.
+// Returns `after` minus the `untaken` events and any later ones read since the cursor `before`.
 [[nodiscard]] wire::Cursor rewind(wire::Cursor after, const wire::Cursor& before, const std::vector<Untaken>& untaken);
 
 struct ReadOptions : SubscribeOptions {
@@ -27,7 +27,7 @@ struct ReadOptions : SubscribeOptions {
 
 class EventReader {
 public:
-    // Throws what Node::subscribe() refuses.
+    // Throws if Node::subscribe() fails.
     EventReader(Node& node, Reporter& reporter, std::string pattern, const ReadOptions& options);
 
     void read(OperationPtr operation);
@@ -46,7 +46,7 @@ private:
 
     void complete_read();
     static void note(std::vector<Run>& runs, const Item& item);
-    // False: it needs an item of its own.
+    // Returns false if the event needs a separate item.
     [[nodiscard]] static bool pack_into(Item& item, const Event& event);
 
     Reporter& reporter_;
@@ -54,7 +54,7 @@ private:
     bool is_packed_;
     std::unique_ptr<Subscription> subscription_;
     OperationPtr read_;
-    std::string cursor_before_, cursor_after_;  // The last read.
+    std::string cursor_before_, cursor_after_;  // The cursors before and after the last read.
     std::uint64_t count_before_ = 0, count_after_ = 0;
     std::vector<Run> runs_;
 };

@@ -10,7 +10,7 @@ namespace {
 
 constexpr grapevine_error kNoMemory{GRAPEVINE_EXHAUSTED, "out of memory"};
 
-// Copies texts one behind the other, each with a NUL.
+// Copies strings back to back, each NUL-terminated.
 class TextArea {
 public:
     explicit TextArea(void* begin) : next_(static_cast<char*>(begin)) {}
@@ -46,13 +46,13 @@ Failure current_failure() {
     } catch (Failure& failure) {
         return std::move(failure);
     } catch (const std::bad_alloc&) {
-        return {GRAPEVINE_EXHAUSTED, kNoMemory.message};  // It is short enough to need no memory.
+        return {GRAPEVINE_EXHAUSTED, kNoMemory.message};  // Short enough to need no allocation.
     } catch (const std::exception& error) {
         return {GRAPEVINE_FAILED, error.what()};
     }
 }
 
-// The batch, the items, their fields, and then all texts.
+// Layout: the batch, the items, their fields, then all strings.
 grapevine_batch* pack(const std::vector<Item>& items) {
     std::size_t field_count = 0;
     std::size_t size = sizeof(grapevine_batch);

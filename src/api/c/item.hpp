@@ -23,7 +23,7 @@ struct Failure {
     std::string message;
 };
 [[nodiscard]] Failure failure_of(const Error& error);
-// In a catch block.
+// Converts the current exception. Call only in a catch block.
 [[nodiscard]] Failure current_failure();
 
 template <typename T>
@@ -59,11 +59,11 @@ T value_of(Outcome<T>&& outcome) {
 // Each has its own limit in the queue (mailbox.cpp), so that none can crowd out another.
 enum class Lane : std::uint8_t { none, messages, events, reads, writes, accepted, changes, log, count_ };
 
-// What an item counts for until it is received.
+// What an item counts against its lane's limit until it is received.
 struct Charge {
     Lane lane = Lane::none;
     std::size_t bytes = 0;
-    Handle handle = 0;  // That is read, written or watched.
+    Handle handle = 0;  // The handle being read, written or watched.
 };
 
 // grapevine_item with owned members.
@@ -81,13 +81,13 @@ struct Item {
     Answerer answerer{};  // Of a message.
 };
 
-// These return what release() takes. An error is returned even without memory; the others throw std::bad_alloc.
+// Free the results with release(). Packing an error succeeds even when out of memory; the others throw bad_alloc.
 [[nodiscard]] grapevine_batch* pack(const std::vector<Item>& items);
 [[nodiscard]] char* pack(std::string_view text);
 [[nodiscard]] grapevine_error* pack(grapevine_code code, std::string_view message) noexcept;
 void release(const void* memory);
 
-// No two nodes or handles of a process have the same.
+// Returns a value unique among all nodes and handles of the process.
 [[nodiscard]] Handle fresh_handle();
 
 }  // namespace grapevine::capi

@@ -17,12 +17,12 @@ struct LaneLimit {
     std::size_t bytes = SIZE_MAX;
 };
 
-// In the order of Lane. Messages stay within what the outbox takes for one name, events are as many as a log lets
-// wait, and streams as many as a node can have.
+// Indexed by Lane. The limits match the outbox's capacity per name (messages), a log's pending acknowledgements
+// (events) and a node's maximum number of streams.
 constexpr std::array<LaneLimit, static_cast<std::size_t>(Lane::count_)> kLaneLimits{
     {{SIZE_MAX}, {4096, 32U << 20U}, {65536, 64U << 20U}, {65536}, {65536}, {16384}, {4096}, {4096}}};
 
-// Of messages, and again of all other items. A larger batch would save little.
+// These apply separately to messages and to all other items. A larger batch would save little.
 constexpr std::size_t kBatchItemsMax = 512;
 constexpr std::size_t kBatchBytesMax = 512U << 10U;
 

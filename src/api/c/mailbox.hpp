@@ -48,7 +48,7 @@ public:
     void submit(Command command, const Charge& charge = {}, const HandleUse& use = {});
     // No command is accepted after this one.
     void submit_last(Command command);
-    // Closes a message. Empty: it is not open.
+    // Closes a message and returns its answerer, which is empty if the message was not open.
     [[nodiscard]] Answerer take_answerer(Handle message);
     [[nodiscard]] std::vector<Item> receive();
 
@@ -59,7 +59,7 @@ public:
     void put(std::vector<Item>& items);
     // `end` has GRAPEVINE_OK if all events were handed over.
     void note_stopped(Failure end = {GRAPEVINE_OK, ""});
-    // For any thread again.
+    // Callable from any thread.
     [[nodiscard]] Failure end();
 
 private:

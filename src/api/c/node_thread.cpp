@@ -62,14 +62,14 @@ private:
         io::after_fork_in_parent();
         get().mutex.unlock();
     }
-    // The threads of the parent's nodes do not exist here, so these can be neither used nor destroyed.
+    // The parent's node threads do not exist in the child, so those nodes can be neither used nor destroyed.
     static void after_fork_in_child() {
         io::after_fork_in_child();
         get().of_parent_.merge(get().nodes);
         get().stopping = 0;
         get().mutex.unlock();
     }
-    // Else they would run on while the libraries that they use are torn down.
+    // Stops all nodes at exit, so that they do not run while their libraries are torn down.
     static void stop_all() {
         std::unique_lock lock(get().mutex);
         const Nodes open = std::exchange(get().nodes, {});
@@ -79,7 +79,7 @@ private:
         for (const auto& [handle, node] : open) {
             node->stop();
             if (const Failure end = node->mailbox().end(); end.code != GRAPEVINE_OK)
-                std::fprintf(stderr, "grapevine: %s\n", end.message.c_str());  // Nobody else is left to be told.
+                std::fprintf(stderr, "grapevine: %s\n", end.message.c_str());  // There is no caller to report to.
         }
         while (const unsigned others = get().stopping)
             get().stopping.wait(others);
@@ -113,7 +113,7 @@ void NodeThread::run(const NodeSettings& settings, std::promise<Outcome<void>> s
     if (!worker) return;
     try {
         loop_.run();
-    } catch (const std::exception& error) {  // Out of memory. The node ends, and the process lives.
+    } catch (const std::exception& error) {  // Out of memory. Stop the node, but not the process.
         loop_.runtime().log().write(io::LogLevel::error, "app.exception", "the node ends: %s", error.what());
         worker->abandon();
         mailbox_.submit_last([](Worker&) {});

@@ -34,7 +34,7 @@ public:
         mailbox_.submit(std::move(command), charge, use);
     }
 
-    // Waits for what `work` returns or throws.
+    // Runs `work` on the node's thread, waits, and returns its result or throws its failure.
     template <typename Work>
     auto call(Work work, const HandleUse& use = {}) {
         // Owned by the copies of the command.
@@ -62,7 +62,7 @@ private:
 // The nodes of the process, by their handles. find_node() and stop_node() throw CLOSED; stop_node() also throws
 // the failure of the hand-over, after it has done its work.
 [[nodiscard]] grapevine_node start_node(const NodeSettings& settings);
-// Owned by the table of nodes and by each call under way, which another thread's stop_node() may overtake.
+// Owned by the node table and by each call in progress, since another thread may call stop_node() meanwhile.
 [[nodiscard]] std::shared_ptr<NodeThread> find_node(grapevine_node node);
 void stop_node(grapevine_node node);
 

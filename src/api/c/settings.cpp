@@ -42,7 +42,7 @@ void add(cli::Parsed& flags, const std::string& key, const std::string& value) {
     flags.values[std::string(setting->name)].push_back(value);
 }
 
-// The table's errors begin with a flag, and the caller wrote a key.
+// Replaces the flag name at the start of an error with the key, which is what the caller wrote.
 template <typename T>
 T in_terms_of_keys(base::Result<T>&& result) {
     if (result) return std::move(*result);
@@ -53,7 +53,7 @@ T in_terms_of_keys(base::Result<T>&& result) {
     throw failure;
 }
 
-// As for a node in C++, the environment says how to log, and nothing else.
+// As in the C++ API, only logging is configured from the environment.
 const char* log_variable(const char* name) {
     return std::string_view(name).starts_with("MESH_LOG") ? std::getenv(name) : nullptr;
 }
@@ -76,7 +76,7 @@ NodeSettings read_settings(const char* const* settings) {
         in_terms_of_keys(cli::Settings::load(flags, log_variable, {}, cli::Settings::Home::none));
     read.options = in_terms_of_keys(loaded.node_options());
     read.options.token = in_terms_of_keys(loaded.token());
-    // The table's default is that of a disk.
+    // The table's default is meant for logs on disk.
     if (!flags.has("--retention-size")) read.options.events.retention_bytes = 0;
     read.configure = [loaded](io::Log& log) { configure_log(log, loaded); };
     return read;

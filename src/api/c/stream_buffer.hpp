@@ -40,7 +40,7 @@ private:
     ByteStream stream_;
     OperationPtr read_, write_;
     std::string unread_, unwritten_;
-    std::size_t written_ = 0;  // Of unwritten_.
+    std::size_t written_ = 0;  // Bytes of unwritten_ already written.
     bool peer_has_finished_ = false, is_finishing_ = false, is_closed_ = false;
     std::optional<Failure> end_;
     std::shared_ptr<void> keep_;  // Owned as close() says.

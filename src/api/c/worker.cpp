@@ -102,7 +102,8 @@ std::function<void(const Status&)> Worker::on_stored(const Publication& events) 
     };
 }
 
-// The last event is stored after all before it. That does not hold if it is a duplicate, so each id has a callback.
+// Events are stored in order, so a callback on the last one suffices. Duplicates break that order, so each event with
+// an id gets its own callback.
 bool Worker::try_publish(Publication& events) {
     const std::size_t count = std::max<std::size_t>(events.sizes.size(), 1);
     Headers& headers = events.options.headers;

@@ -23,11 +23,11 @@ struct Publication {
     OperationPtr operation;
     std::string topic, data;
     PublishOptions options;
-    std::vector<std::uint32_t> sizes{};  // Of many.
+    std::vector<std::uint32_t> sizes{};  // Payload sizes, if there are several events.
     std::size_t accepted = 0, accepted_bytes = 0;
     std::shared_ptr<void> keep{};  // Owned as Worker::linger_ says.
     struct Progress {
-        std::size_t awaited = 1;  // Callbacks. The last event's counts from the beginning.
+        std::size_t awaited = 1;  // Pending callbacks. The last event's is counted from the start.
         Position last{};
     };
     std::shared_ptr<Progress> progress = std::make_shared<Progress>();  // Owned here and by the callbacks.
@@ -40,7 +40,7 @@ public:
     Worker(Loop& loop, Mailbox& mailbox, const NodeSettings& settings);
 
     [[nodiscard]] Reporter& reporter() { return reporter_; }
-    // Throws once it has stopped.
+    // Throws if the node has stopped.
     [[nodiscard]] Node& node();
     void leave();
     // Leaves, and then stops the loop.
@@ -88,7 +88,8 @@ private:
     Loop& loop_;
     Reporter reporter_;
     bool is_leaving_ = false, has_said_goodbye_ = false, is_quitting_ = false;
-    // Owned here until the node begins to leave, and by all that it then waits for. The last owner lets it go on.
+    // Owned here until the node begins to leave, and by everything it then waits for. Leaving resumes when the last
+    // owner releases it.
     std::shared_ptr<void> linger_;
     std::weak_ptr<void> lingering_;
     std::map<Handle, StreamBuffer::Ptr> streams_;
@@ -97,12 +98,12 @@ private:
     std::map<Handle, Watch> watches_;
     std::set<std::string> served_, listened_;
     std::multimap<std::uint64_t, MessageId> sent_;  // By tag, until they end.
-    // By tenant, while its log takes no more. The others need not wait.
+    // Publications waiting for a busy log, queued per tenant so that other tenants are not blocked.
     std::map<std::string, std::deque<Publication>, std::less<>> unpublished_;
     struct {
         std::string name, text;
         Clock::time_point until;
-    } why_not_;  // It is costly, and messages to one name fail together.
+    } why_not_;  // Cached: it is costly to compute, and messages to one name fail together.
     std::unique_ptr<Node> node_;
 };
 

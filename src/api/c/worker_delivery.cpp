@@ -64,7 +64,7 @@ void Worker::send(const OperationPtr& operation, Sending sending, const std::str
                   const DeliveryOptions& options) {
     Node& sender = node();
     const auto entry = sent_.emplace(operation->tag(), MessageId{});
-    // Owned by both callbacks of a stream. The first learns who has taken it, and the second reports that.
+    // Owned by both callbacks of a stream. The first stores the accepting peer, and the second reports it.
     const auto peer = sending == Sending::connect ? std::make_shared<std::string>() : nullptr;
     const auto done = [this, operation, entry, peer, name](const Delivery& delivery) {
         sent_.erase(entry);

@@ -1,4 +1,4 @@
-// Who is in the mesh, and what is wrong with the node.
+// Mesh membership and node health.
 
 #include <array>
 
@@ -8,7 +8,7 @@ namespace grapevine::capi {
 
 namespace {
 
-// In the order of NodeEvent::Kind. The empty ones are no change of a member.
+// Indexed by NodeEvent::Kind. Empty entries are not membership changes.
 constexpr std::array<std::string_view, 11> kChanges{"joined",  "updated", "left", "died", "stale",   "suspected",
                                                     "refuted", "",        "",     "",     "expelled"};
 static_assert(kChanges.size() == static_cast<std::size_t>(NodeEvent::Kind::expelled) + 1);

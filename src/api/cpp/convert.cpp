@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t kTicketShown = 24;  // Characters of a ticket in an error.
 constexpr std::size_t kHostBytesMax = 253;
 
-// "<64 hex>@<ip:port>": for people who type, and for configuration without tickets.
+// Parses "<64 hex>@<ip:port>", the form for typing by hand and for configuration without tickets.
 base::Result<wire::EndpointAddr> parse_id_at_addr(std::string_view text, std::size_t at) {
     const auto id = base::EndpointId::parse(text.substr(0, at));
     const auto addr = base::SocketAddr::parse(text.substr(at + 1));
@@ -36,7 +36,7 @@ bool is_host_name(std::string_view text) {
            std::all_of(text.begin(), text.end(), [&](char c) { return is_letter(c) || is_other(c); });
 }
 
-// "<host>:<port>"; nothing unless it is that.
+// Splits "<host>:<port>". Returns nullopt for any other form.
 std::optional<std::pair<std::string_view, std::uint16_t>> split_host(std::string_view text) {
     const std::size_t colon = text.rfind(':');
     if (colon == std::string_view::npos || !is_host_name(text.substr(0, colon))) return std::nullopt;

@@ -35,7 +35,7 @@ Result<T> lift(base::Result<T>&& result) {
 
 // A ticket ("endpoint..."), or "<64 hex>@<ip:port>", with at least one direct address.
 base::Result<wire::EndpointAddr> parse_peer(std::string_view text);
-// A seed of a node: as parse_peer, or "<64 hex>@<host:port>", or an id alone, which somebody has to find.
+// A seed: any form that parse_peer accepts, "<64 hex>@<host:port>", or a bare id that discovery must resolve.
 struct SeedText {
     wire::EndpointAddr addr;
     std::string host{};  // Empty unless it was given by name.
@@ -50,10 +50,10 @@ base::Result<wire::EndpointAddr> parse_dialable_ticket(std::string_view text);
 base::Result<base::SocketAddr> parse_bind(std::string_view text);
 // NodeOptions::advertise: port 0 stands for the bound port. Errors: no address, or one at which nobody can be reached.
 base::Result<base::SocketAddr> parse_advertised(std::string_view text);
-// What the options of nodes and endpoints say of relays. Errors name the URL or the file.
+// Applies the relay options of a node or endpoint. Errors name the URL or the file.
 base::Status set_relays(io::HostConfig& config, const std::vector<std::string>& urls, const std::string& ca_file);
 
-// Each by `parse`; the first error.
+// Parses each text with `parse`, stopping at the first error.
 template <typename Value>
 base::Result<std::vector<Value>> parse_all(const std::vector<std::string>& texts,
                                            base::Result<Value> (*parse)(std::string_view)) {

@@ -13,7 +13,7 @@ namespace grapevine {
 
 namespace {
 
-// What QUIC cannot serve, with the protocols that the stack adds.
+// Validates the QUIC configuration, including the ALPNs that the stack adds.
 base::Status check(const stack::Config& config) {
     quic::Config all = config.quic;
     if (config.mesh) all.alpns.insert(all.alpns.begin(), std::string(wire::kMeshAlpn));
@@ -21,7 +21,7 @@ base::Status check(const stack::Config& config) {
     return quic::check(all);
 }
 
-// Refuses what QUIC cannot serve before anything is bound.
+// Rejects an invalid QUIC configuration before any socket is bound.
 base::Status register_alpns(const io::HostConfig& config) {
     if (config.boot == nullptr) return check(config.stack);
     telemetry::OpenSpan span = config.boot->begin(telemetry::spans::kAlpnRegistered);
@@ -248,7 +248,7 @@ void Endpoint::Impl::shutdown(std::function<void()> done) {
     host_->leave();
 }
 
-// Goodbye was said, or takes too long: the last telemetry, then the callbacks.
+// Runs when the leave finishes or times out. Flushes telemetry, then runs the shutdown callbacks.
 void Endpoint::Impl::finish_leaving() {
     if (shutdown_done_.empty() || std::exchange(left_, true)) return;
     if (shutdown_task_) runtime_.cancel(*std::exchange(shutdown_task_, std::nullopt));

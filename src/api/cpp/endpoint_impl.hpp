@@ -40,8 +40,8 @@ public:
 
 class Endpoint::Impl final : public io::HostListener {
 public:
-    // Of the leave without a hand-over, and of sending the last telemetry after it: together within the 2 s that
-    // shutdown() promises.
+    // Timeouts for leaving (excluding a hand-over) and for the final telemetry export. Together they fit in the 2 s
+    // that shutdown() promises.
     static constexpr base::Duration kLeaveLimit = base::Duration(std::chrono::milliseconds(1450));
     static constexpr base::Duration kExportLimit = base::Duration(std::chrono::milliseconds(500));
 
@@ -57,7 +57,7 @@ public:
     stack::Stack& stack() { return host_->stack(); }
     io::Runtime& runtime() const { return runtime_; }
     base::TimePoint now() const { return runtime_.now(); }
-    // The result of a call that may have given the stack something to do, which the host then looks after.
+    // Returns a call's result, and has the host process any work that the call gave the stack.
     template <typename T>
     Result<T> touched(base::Result<T>&& done) {
         host_->touch();
@@ -68,7 +68,7 @@ public:
     void set_self(Endpoint* self) { self_ = self; }
     void set_tap(std::unique_ptr<EventTap> tap) { tap_ = std::move(tap); }
     EventTap* tap() { return tap_.get(); }
-    // The same that the host was started with.
+    // Must be the telemetry that the host was started with.
     void set_telemetry(std::unique_ptr<io::NodeTelemetry> telemetry) { telemetry_ = std::move(telemetry); }
 
     Status serve(std::string_view alpn, Protocol& protocol);

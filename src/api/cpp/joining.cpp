@@ -32,7 +32,7 @@ std::vector<fs::path> entries_of(const fs::path& directory) {
     return {fs::directory_iterator(directory, ignored), fs::directory_iterator()};
 }
 
-// The directory may be one in which others write, too.
+// Other programs may write to the same directory.
 bool is_made_by_node(const fs::path& entry) {
     const std::string name = entry.filename().string();
     return std::ranges::count(services::kStores, name) > 0 || name.starts_with("events.state") ||
@@ -58,7 +58,7 @@ tl::unexpected<JoinError> token_is_refused(const wire::TicketAnswer& answer, con
     }
 }
 
-// Asks the issuer, until it answers or the time is over.
+// Requests a ticket from the issuer until it answers or the timeout expires.
 class Applicant final : private io::HostListener {
 public:
     tl::expected<wire::SignedTicket, JoinError> run(const NodeOptions& options, const wire::JoinToken& token,
@@ -105,7 +105,7 @@ private:
 
     stack::Services& services() { return *host_->stack().services(); }
 
-    // It leaves in order, so that the issuer need not wait for its connections to time out.
+    // Leaves gracefully, so that the issuer need not wait for the connections to time out.
     void on_event(stack::Event& event) override {
         if (std::holds_alternative<stack::Left>(event)) return runtime_.stop();
         if (host_ && (!services().admission.own_ticket().empty() || services().renewal.refusal())) host_->leave();
@@ -124,7 +124,7 @@ private:
     std::unique_ptr<io::Host> host_;
 };
 
-// Whether only a new token gets this node into its mesh again.
+// Whether this node needs a new token to rejoin its mesh.
 bool is_shut_out(const fs::path& data_dir, const wire::SignedTicket& ticket) {
     const base::WallTime now{
         static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1))};

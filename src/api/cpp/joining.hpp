@@ -29,7 +29,7 @@ struct JoinError {
 struct Joined {
     enum class When : std::uint8_t { now, with_this_token, with_another_token };
     When when = When::now;
-    NodeOptions options;  // With all that the token says in its place; without a data directory, also with the ticket.
+    NodeOptions options;  // With the token's settings applied. Includes the ticket if there is no data directory.
     base::SecretKey key;
 };
 
@@ -43,7 +43,7 @@ tl::expected<Joined, JoinError> join_mesh(const NodeOptions& options);
 [[nodiscard]] bool is_inhabited(const std::filesystem::path& data_dir);
 base::Error lives_there(const std::filesystem::path& data_dir);
 
-// Takes back the making of a node's data directory: unless keep() is called, whatever was not there before is removed.
+// Rolls back the creation of a data directory: unless keep() is called, removes everything that was not there before.
 class DataDirDraft {
 public:
     explicit DataDirDraft(std::filesystem::path path);

@@ -1,4 +1,4 @@
-// Settings: those that `grapevine init` and `join` keep, and the token.
+// The settings that `grapevine init` and `join` save, and the token.
 
 #include <unistd.h>
 
@@ -41,7 +41,7 @@ std::filesystem::path default_node_dir(const Environment& environment) {
 base::Status Settings::add_kept(const std::filesystem::path& data_dir) {
     const std::filesystem::path path = data_dir / kKeptSettingsFile;
     if (std::error_code ignored; data_dir.empty() || !std::filesystem::exists(path, ignored)) return {};
-    if (const auto known = io::check_data_format(data_dir); !known) return known;  // Or a new key would be blamed.
+    if (const auto known = io::check_data_format(data_dir); !known) return known;  // Before a new key is rejected.
     std::vector<std::string_view> keys;
     for (const Setting& setting : settings_table())
         if (!is_never_kept(setting.id)) keys.push_back(setting.key);

@@ -14,9 +14,9 @@ class Latencies {
 public:
     static constexpr std::chrono::nanoseconds kMax{(std::int64_t{1} << 37) - 1};  // 137 s; longer ones count as this.
 
-    // A negative one counts as none at all.
+    // A negative latency is recorded as zero.
     void record(std::chrono::nanoseconds latency);
-    // The smallest bound that a fraction `p` of the samples does not pass; 0 of none.
+    // The smallest bound that covers a fraction `p` of the samples, or 0 if there are none.
     [[nodiscard]] std::chrono::nanoseconds percentile(double p) const;
     [[nodiscard]] std::chrono::nanoseconds max() const { return max_; }
     [[nodiscard]] std::uint64_t count() const { return count_; }

@@ -1,4 +1,4 @@
-// Delivery as the application sees it: messages submitted and their endings, handlers and their answers.
+// The public delivery API: sending messages, reporting their outcomes, and running handlers.
 
 #include <utility>
 
@@ -141,7 +141,7 @@ void MeshPart::handle(delivery::Handle& message) {
     incoming.time_left = message.time_left;
     incoming.message = {message.message.incarnation.value, message.message.sequence.value};
     if (message.context.is_valid()) incoming.traceparent = message.context.traceparent();
-    const Handler chosen = handler->second;  // It may serve another one meanwhile.
+    const Handler chosen = handler->second;  // Copied, because the handler may replace itself.
     if (const auto thrown = run_user_code(host_.runtime(), "a handler", [&] { chosen(incoming, answer); }))
         answer(failure_of(*thrown));
 }

@@ -40,7 +40,7 @@ struct Subscription::Impl {
     topics::SubscriptionId id;
     base::EndpointId publisher;  // Of the last event.
     std::string publisher_id;
-    std::string last_cursor;  // When the node went.
+    std::string last_cursor;  // Saved when the node is destroyed.
 
     // Null: the node has gone.
     [[nodiscard]] io::EventDesk* desk(const std::source_location& where = std::source_location::current()) const {

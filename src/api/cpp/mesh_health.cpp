@@ -1,4 +1,4 @@
-// What is wrong with a node, as its application sees it.
+// The public health API.
 
 #include <chrono>
 #include <string>

@@ -1,4 +1,4 @@
-// Loads that clients of the control socket ask for, and what is said of them there (docs/reference/control-socket.md).
+// Load tests requested over the control socket, and their reports (docs/reference/control-socket.md).
 
 #include <cmath>
 
@@ -13,7 +13,7 @@ namespace {
 
 namespace json = boost::json;
 
-// A tenth is more than the buckets tell.
+// Rounds to one decimal place; the histogram is no more precise.
 double rounded(double value) {
     return std::round(value * 10.0) / 10.0;
 }

@@ -70,7 +70,7 @@ base::Status MeshPart::start_control() {
     return {};
 }
 
-// What is still there is left as it is, unless it is of a node that crashed: what this process did not write yet.
+// Writes missing records. Existing ones are kept, unless a crashed node left them rather than this process.
 base::Status MeshPart::write_records() {
     if (!data_dir_->has_record()) {
         if (auto written = data_dir_->write_record(record_); !written) return written;

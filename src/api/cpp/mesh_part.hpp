@@ -35,13 +35,13 @@ public:
     MeshPart(io::Host& host, const NodeOptions& options, std::optional<io::DataDir> data_dir);
     ~MeshPart() override;
 
-    // Publishes the node on this machine, and sees to it that this lasts: files for it may be removed by others. What
-    // fails, as on a full disk, is said on the health board ("not_published") and tried again; a node runs without it.
-    // Without a data directory there is nothing to publish.
+    // Registers the node on this machine, and recreates its files if they are removed. Failures, such as a full disk,
+    // are reported to health ("not_published") and retried while the node keeps running. Does nothing without a data
+    // directory.
     void publish();
     void on_event(stack::Event& event) override;
     void on_leaving() override;
-    // Finds other nodes from now on, as far as the options want it.
+    // Starts the discovery mechanisms enabled in `config`.
     void start_discovery(const base::SecretKey& key, const io::DiscoveryConfig& config) {
         discovery_.emplace(host_, key, config);
     }
@@ -52,7 +52,7 @@ public:
     void on_health(const telemetry::HealthNews& news) override;
     void on_moved() override;
 
-    // What the application wants to hear of; empty ones are not called.
+    // The application's callbacks. Empty ones are skipped.
     struct Listeners {
         std::function<void(const NodeEvent&)> on_event;
         std::function<void(const IssueEvent&)> on_issue;
@@ -74,7 +74,7 @@ public:
 
     // mesh_delivery.cpp
     using DeliveryDone = std::function<void(const Delivery&)>;
-    // `listener` is of a stream: it hears of it once the message is acknowledged.
+    // `listener` is for opening a stream, and is notified once the message is acknowledged.
     Result<MessageId> submit(delivery::Submission submission, DeliveryDone done,
                              std::unique_ptr<StreamListener> listener = {});
     void cancel(const MessageId& message);
@@ -114,14 +114,14 @@ private:
     void stop_serving_if_unused(const std::string& name);
     delivery::Answered answer(delivery::HandleId handle, Answer given);
     [[nodiscard]] Caller caller_of(const base::EndpointId& peer);
-    // What a message's sender is told of an exception.
+    // The answer sent when a handler throws.
     static Answer failure_of(const std::string& thrown);
     void open(const stack::ByteStreamRef& ref, std::unique_ptr<StreamListener> listener);
     void take_stream(const delivery::Handle& handle);
     void on_stream_event(const stack::ByteStreamEvent& event);
     struct OpenStream {
         std::unique_ptr<StreamListener> listener;
-        std::optional<std::size_t> paused;  // Bytes received since, not yet credited to the peer.
+        std::optional<std::size_t> paused;  // Bytes received while paused, not yet credited to the peer.
     };
     OpenStream* find(const ByteStream& stream);
     [[nodiscard]] ByteStream value_of(const stack::ByteStreamRef& ref) const;
@@ -142,7 +142,7 @@ private:
     std::optional<io::TaskId> saving_;
     std::optional<stack::StateWriter> state_;
     std::optional<io::Discovery> discovery_;
-    std::optional<io::DirectoryFiles> files_;  // There with the data directory.
+    std::optional<io::DirectoryFiles> files_;  // Set if there is a data directory.
     stack::AdmissionHealth admission_health_;
     io::NodeRecord record_;
     std::vector<base::SocketAddr> published_at_;  // The record's addresses.
@@ -159,7 +159,7 @@ private:
         std::unique_ptr<StreamListener> listener;  // Of a stream.
     };
     std::map<delivery::MessageSequence, Submitted> deliveries_;  // As many as the outbox holds.
-    delivery::Incarnation incarnation_;  // Of this incarnation; known from the first message on.
+    delivery::Incarnation incarnation_;                          // Known once the first message is submitted.
     std::map<std::string, Handler, std::less<>> handlers_;
     std::map<std::string, StreamHandler, std::less<>> stream_handlers_;
     std::map<stack::ByteStreamRef, OpenStream> streams_;  // As many as the stack allows.
@@ -167,7 +167,7 @@ private:
     std::shared_ptr<MeshPart*> self_;  // Owned here and, weakly, by answerers and streams, which may outlive the node.
 };
 
-// Of an endpoint that is a node.
+// The endpoint must be a node.
 inline MeshPart& mesh_of(Endpoint::Impl& impl) {
     return static_cast<MeshPart&>(*impl.tap());
 }

@@ -1,4 +1,4 @@
-// Streams by name as the application sees them: who listens to which, and what is paused.
+// The public API for streams by name: listeners and pausing.
 
 #include <optional>
 #include <source_location>
@@ -31,7 +31,7 @@ Error gone() {
     return {Error::Code::not_found, "stream: its node is gone"};
 }
 
-// Writes back what it is given, and takes no more than that.
+// Echoes its input, reading no faster than it can write.
 class EchoListener final : public StreamListener {
 public:
     void on_data(ByteStream stream, std::span<const std::uint8_t> data, bool fin) override {
@@ -137,7 +137,7 @@ Status MeshPart::serve_streams(const std::string& name, StreamHandler handler) {
         if (stream_handlers_.erase(name) > 0) stop_serving_if_unused(name);
         return {};
     }
-    if (!handlers_.contains(name)) {  // Else its messages' bounds are the name's.
+    if (!handlers_.contains(name)) {  // Otherwise the message handler's limits apply to the name.
         if (auto status = serve(name, delivery::Service{}); !status) return status;
     }
     stream_handlers_[name] = std::move(handler);

@@ -1,4 +1,4 @@
-// Other meshes as the application sees them: which there are, who is in those that are watched, and who tells.
+// The public API for listing other meshes and watching their members.
 
 #include <utility>
 

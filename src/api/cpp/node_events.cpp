@@ -99,7 +99,7 @@ void log_admission(io::Log& log, const stack::AdmissionNews& news) {
             log.write(io::LogLevel::info, "node.admission", "%s, by %s: %s", news.action.c_str(),
                       news.peer.short_hex().c_str(), text.c_str());
             break;
-        // The health board tells of what lasts, and rarely.
+        // The health board reports lasting conditions, at a limited rate.
         case stack::AdmissionEvent::no_issuer:
         case stack::AdmissionEvent::issuer_back:
         case stack::AdmissionEvent::certificate_ends:

@@ -13,7 +13,7 @@
 
 namespace grapevine {
 
-// The name of a peer, also of one that is gone; of a stranger the beginning of its id.
+// Returns the name of a current or former peer, or the id prefix of an unknown one.
 using NameOf = std::function<std::string(const base::EndpointId&)>;
 
 // Nothing for events that are not about the mesh.

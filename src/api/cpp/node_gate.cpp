@@ -77,7 +77,7 @@ Status NodeHandle::request(std::string_view name, std::span<const std::uint8_t> 
     return post(submission(&Node::request, name, payload, options, std::move(done)));
 }
 
-// The position is known only after the callback has been given away, and before it is called.
+// publish() returns the position after taking the callback but before calling it, so the two share a variable.
 Status NodeHandle::publish(std::string_view topic, std::span<const std::uint8_t> payload, const PublishOptions& options,
                            std::function<void(Result<Position>)> done) const {
     return post([topic = std::string(topic), payload = base::Bytes(payload.begin(), payload.end()), options,

@@ -27,13 +27,14 @@ public:
     // Runs `work` with the node in a turn of its own. Safe from any thread. Errors: not_found (the node has gone),
     // exhausted. If the node goes before its turn comes, `work` is destroyed without being run.
     Status post(std::function<void(Node&)> work);
-    // The same, but at once where the loop's thread calls, and without a limit: for what a bound holds already.
+    // Like post(), but runs immediately if called on the loop's thread, and has no limit. Use it for work that is
+    // already bounded.
     void run(std::function<void()> work);
 
 private:
     void take(const std::function<void(Node&)>& work);
 
-    std::mutex mutex_;      // Of these two.
+    std::mutex mutex_;      // Guards the next two members.
     io::Runtime* runtime_;  // Null: the node has gone.
     std::size_t waiting_ = 0;
     Node* node_ = nullptr;  // For the loop's thread only.

@@ -72,7 +72,7 @@ std::string line_of(std::string_view event, const Node& node) {
     return cli::json_line(line);
 }
 
-// From where a ticket leads to its node. open: from outside, if the router lets everybody in.
+// From where a ticket's addresses are reachable. `open`: from outside, if the router allows inbound traffic.
 enum class Reach : std::uint8_t { machine, network, open, anywhere };
 
 Reach reach_of(const std::string& ticket) {
@@ -114,7 +114,7 @@ bool has_terminal() {
 // Runs one node from `ready` to the end of its leave.
 class Service {
 public:
-    // From here on a signal waits for run(), so that one that comes with the ready line is a leave, too.
+    // Signals are deferred until run(), so that one sent right after the ready line still causes a graceful leave.
     explicit Service(Loop& loop)
         : loop_(loop),
           report_(loop.runtime(), environment_of),
@@ -127,7 +127,7 @@ public:
         });
     }
 
-    // A reader that reads late still gets the whole line. Where standard output is closed, nobody wants it.
+    // Prints the ready line. A slow reader still gets all of it. A closed standard output is not an error.
     bool announce(const Node& node) {
         ready_.emplace(loop_.runtime(), STDOUT_FILENO);
         ready_->write(line_of("ready", node));
@@ -147,8 +147,8 @@ public:
     }
 
 private:
-    // The first ticket of a node behind a router leads there from its own network only. A moment later it has a relay;
-    // or its mesh has none, and the outer address has to do.
+    // Behind a NAT, a node's first ticket works only on the local network. Waits for a relay, and falls back to the
+    // external address if the mesh has none.
     void tell_ticket_later(base::Duration pause) {
         loop_.after(pause, [this, pause] {
             if (leaving_) return;
@@ -162,7 +162,8 @@ private:
         });
     }
 
-    // Else the heap would keep the size of the busiest moment. This program owns its process; the library does not.
+    // Without trimming, the heap stays at its peak size. This is done here because the library does not own the
+    // process.
     void trim_heap_after(base::Duration pause) {
         loop_.after(pause, [this] {
             ::malloc_trim(0);
@@ -189,7 +190,7 @@ private:
     ServiceReport report_;
     io::OrphanReaper orphans_;
     bool has_terminal_;
-    std::optional<io::Output> ready_;  // While some of a line waits for its reader.
+    std::optional<io::Output> ready_;  // Buffers output that has not been read yet.
     std::unique_ptr<Node> node_;
     std::optional<NodeReload> reload_;
     bool leaving_ = false;
@@ -230,7 +231,7 @@ int exit_code_of(const JoinError& failure) {
     return code;
 }
 
-// Neither /proc nor a child of this process shows it afterwards.
+// Erases MESH_TOKEN, so that it is visible neither in /proc nor to child processes.
 void forget_token_variable() {
     if (char* value = std::getenv("MESH_TOKEN")) std::fill_n(value, std::strlen(value), 'x');
     ::unsetenv("MESH_TOKEN");
@@ -354,7 +355,7 @@ int cli::run_join(const NodePreset& preset, const Parsed& parsed) {
     return run_any(preset, parsed, OtherToken::refuse);
 }
 
-// They are written first, so that a crash cannot lose them.
+// The settings are saved before the node starts, so that a crash cannot lose them.
 int cli::run_and_keep(const NodePreset& preset, const Parsed& parsed) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
     const auto load = [&] { return Settings::load(parsed, environment_of, preset); };

@@ -16,7 +16,7 @@ CommandLine node_command_line(const NodePreset& preset, std::string name);
 int run_node(const NodePreset& preset, const Parsed& parsed);
 // The same for `grapevine join`, which needs a token, and refuses a node that has joined with another.
 int run_join(const NodePreset& preset, const Parsed& parsed);
-// The same for a node whose data directory is made, and named in `parsed`. Its settings are kept there if it starts.
+// Like run_node(), for an existing data directory named in `parsed`. Saves the settings there if the node starts.
 int run_and_keep(const NodePreset& preset, const Parsed& parsed);
 
 inline constexpr const char* kTokenCodes =

@@ -71,7 +71,7 @@ base::Status check_offset(const Setting& setting, const std::string& text) {
     return check_time<kUpToADay>(setting, without_sign(text));
 }
 
-// What has a parser of its own.
+// Validates a setting with its own parser.
 template <auto parse>
 base::Status check_by(const Setting& setting, const std::string& text) {
     if (const auto parsed = parse(text); !parsed) return refuse(setting, parsed.error().message);
@@ -321,7 +321,7 @@ base::Result<Settings> Settings::load(const Parsed& flags, const Environment& en
     return settings;
 }
 
-// What is called gossip_interval_ms is shown in milliseconds, also if somebody wrote "2s".
+// Normalises settings such as gossip_interval_ms to milliseconds, even if given as "2s".
 void Settings::write_times() {
     for (const SettingId id :
          {SettingId::gossip_interval, SettingId::staleness, SettingId::clock_offset, SettingId::stream_outage}) {
@@ -405,7 +405,7 @@ base::Duration Settings::time(SettingId id) const {
     return time.value_or(base::Duration::zero()) * (text.starts_with('-') ? -1 : 1);
 }
 
-// The error of a file that a setting names: which setting, where from, and what is wrong.
+// Adds the setting's name and origin to an error about the file that it names.
 base::Error Settings::blame(SettingId id, const base::Error& error) const {
     const Setting& setting = settings_table()[static_cast<std::size_t>(id)];
     return {error.code, std::string(setting.name) + ": " + error.message + " (from " + at(id).origin + ")"};

@@ -73,7 +73,7 @@ inline constexpr std::size_t kSettingCount = 39;
 
 struct Setting {
     SettingId id;
-    std::string_view name;  // Of its flag, "--mesh"; as Flag has them, also the next three.
+    std::string_view name;  // The flag, such as "--mesh". This and the next three fields are as in Flag.
     Arity arity;
     std::string_view value;
     std::string_view help;
@@ -119,7 +119,7 @@ public:
 
 private:
     base::Result<FileValues> read_file(const Parsed& flags, const Environment& environment);
-    // From the first place that has it.
+    // Returns the value from the first source that sets it.
     [[nodiscard]] SettingValue find(const Setting& setting, const Parsed& flags, const Environment& environment,
                                     const FileValues& file, const NodePreset& preset) const;
     base::Status add_kept(const std::filesystem::path& data_dir);

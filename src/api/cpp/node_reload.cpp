@@ -29,7 +29,7 @@ std::string find_unreadable(const cli::Settings& settings) {
     return found == files.end() ? std::string() : *found;
 }
 
-// True if it counts now.
+// Logs the outcome of a reload. Returns true if it took effect.
 bool log_outcome(io::Log& log, const char* what, const Status& done) {
     if (done)
         log.write(io::LogLevel::info, kSite, "%s: read again", what);
@@ -82,7 +82,7 @@ void NodeReload::name_the_rest(const cli::Settings& fresh, io::Log& log) const {
     }
 }
 
-// What was refused is tried again the next time.
+// Rejected tickets are retried on the next reload.
 void NodeReload::take_admission(const NodeOptions& fresh, Node& node, io::Log& log) {
     std::vector<std::string>& known = options_.tickets;
     for (const std::string& ticket : fresh.tickets) {

@@ -17,7 +17,7 @@
 
 namespace grapevine {
 
-// From settings that were checked.
+// `settings` must have been validated.
 void configure_log(io::Log& log, const cli::Settings& settings);
 
 class [[gnu::visibility("hidden")]] NodeReload {
@@ -28,15 +28,15 @@ public:
     NodeReload(cli::Settings settings, NodeOptions options, Load load)
         : settings_(std::move(settings)), options_(std::move(options)), load_(std::move(load)) {}
 
-    // What was done, and what was not, goes to the log.
+    // Logs which changes were applied and which were not.
     void run(Node& node, io::Log& log);
 
 private:
     void name_the_rest(const cli::Settings& fresh, io::Log& log) const;
     void take_admission(const NodeOptions& fresh, Node& node, io::Log& log);
 
-    cli::Settings settings_;  // Of the start.
-    NodeOptions options_;     // With the tickets and the list that the node has taken since.
+    cli::Settings settings_;  // The settings at startup.
+    NodeOptions options_;     // Includes tickets accepted since startup.
     Load load_;
 };
 

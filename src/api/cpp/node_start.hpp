@@ -27,12 +27,12 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
 class NodeStart {
 public:
     using Instant = std::chrono::steady_clock::time_point;
-    // What the program did before it came here.
+    // Timings of the program's steps before NodeStart.
     struct Before {
         Instant began;
         Instant settings_loaded;
     };
-    // Called with the node while the root is still open: prints the ready line. False: it failed.
+    // Prints the ready line, while the root span is still open. Returns false on failure.
     using Announce = std::function<bool(const Node&)>;
 
     // `options` outlives the start.
@@ -40,11 +40,11 @@ public:
     ~NodeStart();
     NodeStart(const NodeStart&) = delete;
     NodeStart& operator=(const NodeStart&) = delete;
-    // For a node without a data directory, in place of a new one.
+    // Sets the key of a node without a data directory, instead of generating one.
     void set_key(const base::SecretKey& key) { key_ = key; }
-    // Once. Busy where another process holds the data directory.
+    // Call once. Fails with `busy` if another process holds the data directory.
     Result<std::unique_ptr<Node>> run(const Announce& announce);
-    // What a started node runs on, for the program around it.
+    // Returns the host of a started node.
     static io::Host& host_of(Node& node);
 
 private:

@@ -10,12 +10,12 @@ namespace grapevine {
 class Pacing {
 public:
     static constexpr std::uint32_t kRateMax = 1'000'000;
-    static constexpr std::uint32_t kEachAlone = 1000;  // Up to this rate each message has a moment of its own.
+    static constexpr std::uint32_t kEachAlone = 1000;  // Up to this rate, each message has its own due time.
 
     // 1 to kRateMax.
     explicit Pacing(std::uint32_t rate);
 
-    // When the message of this number, from 0, is due.
+    // The due time of message `number`, counting from 0.
     [[nodiscard]] std::chrono::nanoseconds when(std::uint64_t number) const;
     // How many are due by then: those with when() <= elapsed.
     [[nodiscard]] std::uint64_t due(std::chrono::nanoseconds elapsed) const;

@@ -23,7 +23,7 @@ constexpr std::chrono::hours kDurationMax{30 * 24};
 constexpr std::size_t kSizeMax = std::size_t{60} << 10U;
 constexpr std::uint32_t kUnansweredMax = 16384;
 constexpr std::chrono::milliseconds kReportLeast{10};
-constexpr std::chrono::milliseconds kRetry{10};  // After the node took no more.
+constexpr std::chrono::milliseconds kRetry{10};  // Delay after the node refuses a message.
 constexpr std::chrono::seconds kLostAfter{2};
 constexpr std::size_t kBufferBytes = 64 * 1024;
 
@@ -116,7 +116,7 @@ public:
     }
 
 private:
-    // A late call finds nobody.
+    // Schedules `work`. It is skipped if the producer has ended by then.
     void later(nanoseconds delay, void (Impl::*work)()) {
         node_.loop().after(delay, [weak = std::weak_ptr<Impl*>(self_), work] {
             if (const auto self = weak.lock()) ((*self)->*work)();
@@ -132,7 +132,7 @@ private:
         return pacing_ ? std::min(planned(), pacing_->due(now - began_)) : submitted_;
     }
 
-    // Submits what is due and fits, and comes back when the next one is due.
+    // Submits due messages up to the in-flight limit, and schedules itself for the next one.
     void pump() {
         const Clock::time_point now = Clock::now();
         const std::uint64_t until = pacing_ ? due(now) : std::numeric_limits<std::uint64_t>::max();
@@ -142,7 +142,7 @@ private:
             wake_at(began_ + pacing_->when(submitted_), now);
     }
 
-    // One timer is under way, for the earliest moment asked for.
+    // Sets a timer unless an earlier one is pending.
     void wake_at(Clock::time_point when, Clock::time_point now) {
         if (wake_ && *wake_ <= when) return;
         wake_ = when;
@@ -223,17 +223,17 @@ private:
         reported_ = now;
         acknowledged_reported_ = out.count(Delivery::Ending::acknowledged);
         later(options_.report_every, &Impl::report);
-        // Whoever hears it may end this object.
+        // Copied, because the listener may destroy this object.
         const Listener listener = on_report_;
         if (listener) listener(out);
     }
 
-    // Once; this object may be gone afterwards.
+    // Calls `on_end_` at most once. That call may destroy this object.
     void finish() {
         if (!on_end_) return;
         flush_outcomes();
         const Listener on_end = std::exchange(on_end_, {});
-        self_.reset();  // What comes late is nobody's.
+        self_.reset();  // Late callbacks are ignored.
         on_end(reckon(began_, 0, Clock::now()));
     }
 

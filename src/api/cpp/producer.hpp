@@ -41,7 +41,7 @@ struct ProducerOptions {
     std::filesystem::path outcomes_file{};
 };
 
-// Of acknowledged messages, from when they were due to their outcome; within 1.6 %.
+// Latency of acknowledged messages, from due time to outcome. Accurate to 1.6 %.
 struct LatencySummary {
     std::uint64_t count = 0;
     std::chrono::nanoseconds p50{0}, p90{0}, p99{0}, p999{0}, max{0};
@@ -70,12 +70,12 @@ public:
     // Begins at once. `on_end` comes last and once, and may destroy the producer. The node outlives it.
     static Result<std::unique_ptr<Producer>> start(Node& node, const ProducerOptions& options, Listener on_report,
                                                    Listener on_end);
-    // What is under way goes on without it, and nobody hears of it.
+    // Messages in flight continue, but their outcomes are not reported.
     ~Producer();
     Producer(const Producer&) = delete;
     Producer& operator=(const Producer&) = delete;
 
-    // As if its time were over.
+    // Ends the run as if its duration had elapsed.
     void stop();
 
 private:

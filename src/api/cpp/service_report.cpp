@@ -40,7 +40,7 @@ void ServiceReport::reloading() {
 }
 
 void ServiceReport::reloaded() {
-    if (manager_ && ready_) ready_ = manager_->tell("READY=1");  // If it had no room, look() says it again.
+    if (manager_ && ready_) ready_ = manager_->tell("READY=1");  // look() retries if this fails.
 }
 
 void ServiceReport::stopping() {
@@ -57,7 +57,7 @@ std::string ServiceReport::status() const {
     return io::status_assignment(io::health_line(*host_));
 }
 
-// While the node leaves only signs of life are sent.
+// While the node is leaving, only watchdog keep-alives are sent.
 void ServiceReport::look() {
     if (host_ != nullptr) {
         std::string now = status();

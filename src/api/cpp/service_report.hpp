@@ -31,7 +31,7 @@ public:
     ServiceReport& operator=(const ServiceReport&) = delete;
 
     enum class Expects : std::uint8_t { nobody, peers };  // Whether there is anybody to join through.
-    // The node listens. `host` lives until stopping().
+    // Call once the node is listening. `host` must live until stopping().
     void begin(io::Host& host, Expects expects);
     // Settings are being read again; reloaded() follows.
     void reloading();
@@ -51,7 +51,7 @@ private:
     Expects expects_ = Expects::nobody;
     base::TimePoint began_{};
     bool ready_ = false;  // The manager has taken "READY=1".
-    std::string said_;    // The last status that it took.
+    std::string said_;    // The last status sent successfully.
     std::optional<io::TaskId> timer_;
 };
 

@@ -13,7 +13,7 @@
 
 namespace grapevine {
 
-// `callback` names it in the log: "Protocol::on_data". The text of the exception, if there was one.
+// `callback` is the name to log, such as "Protocol::on_data". Returns the exception's message if one was thrown.
 template <typename Call>
 std::optional<std::string> run_user_code(io::Runtime& runtime, std::string_view callback, Call&& call) {
     std::string what;

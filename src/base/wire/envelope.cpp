@@ -58,7 +58,7 @@ bool signature_holds(std::string_view domain, const SignedEnvelope& envelope, ba
         return base::verify(envelope.signer, signed_bytes(domain, envelope.kind, envelope.body), envelope.signature);
     };
     if (memo == nullptr) return verify();
-    // A hash of the bytes alone would let one purpose vouch for another, since several share a memo.
+    // The hash includes the domain, because several domains share a memo and must not validate each other's messages.
     const auto hash = base::blake3_derive_key(domain, bytes);
     if (memo->contains(hash)) return true;
     if (!verify()) return false;

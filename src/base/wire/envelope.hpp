@@ -35,8 +35,8 @@ base::Bytes write_envelope(std::uint8_t kind, const base::EndpointId& signer, ba
                            const base::Signature& signature);
 base::Bytes sign_envelope(const base::SecretKey& key, std::string_view domain, std::uint8_t kind, base::ByteView body);
 
-// `bytes` are those that `envelope` was read from. A signature that `memo` knows is not verified again; one that holds
-// is added. Null: it is verified.
+// Verifies the signature. `bytes` is the input from which `envelope` was read. `memo` caches valid signatures so that
+// they are verified only once; it may be null.
 [[nodiscard]] bool signature_holds(std::string_view domain, const SignedEnvelope& envelope, base::ByteView bytes,
                                    base::VerificationMemo* memo);
 

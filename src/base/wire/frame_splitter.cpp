@@ -9,7 +9,7 @@ namespace grapevine::wire {
 
 namespace {
 
-// A later release knows the limit of its own frames; here they all have the same.
+// Unknown tags come from a later release, and all share one size limit.
 FrameRule rule_for(const FrameFamily& family, std::uint8_t tag) {
     return family.rule_of(tag).value_or(FrameRule{"unknown frame", kUnknownFrameMax});
 }
@@ -20,7 +20,7 @@ base::Result<FrameRule> check_size(const FrameRule& rule, std::size_t size) {
                          std::to_string(rule.payload_max) + " are allowed");
 }
 
-// Whether `head`, the bytes after a tag, holds a whole length (or as much as shows that it is none).
+// Whether `head`, the bytes after a tag, holds a complete length, or enough bytes to show that it is invalid.
 bool holds_length(base::ByteView head) {
     const auto last = [](std::uint8_t byte) { return byte < 0x80; };
     return head.size() >= kVarint32Max || std::any_of(head.begin(), head.end(), last);

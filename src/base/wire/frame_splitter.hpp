@@ -19,7 +19,7 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kUnknownFrameMax = 64U * 1024U;  // Bytes of a payload that is passed over.
+inline constexpr std::size_t kUnknownFrameMax = 64U * 1024U;  // The largest payload of a skipped, unknown frame.
 
 struct FrameRule {
     std::string_view name;        // In errors: "ping".
@@ -31,7 +31,7 @@ struct FrameFamily {
     std::optional<FrameRule> (*rule_of)(std::uint8_t tag);  // Nothing for a tag that the family lacks.
 };
 
-// The rule of `tag` if the family has it and allows a payload of `size` bytes. To decode a frame is to know its tag.
+// Returns the rule for `tag`. Fails if the tag is unknown or a payload of `size` bytes is too large.
 base::Result<FrameRule> check_frame(const FrameFamily& family, std::uint8_t tag, std::size_t size);
 // One whole frame.
 base::Bytes frame_bytes(std::uint8_t tag, base::ByteView payload);
@@ -45,9 +45,9 @@ public:
     // True when the stream may end here: no half frame is held.
     [[nodiscard]] bool at_boundary() const { return !dead_ && buffer_.empty(); }
     [[nodiscard]] std::size_t allocated_bytes() const { return buffer_.allocated_bytes(); }
-    // How many frames were passed over since this was last asked.
+    // Returns the number of unknown frames skipped since the last call.
     std::size_t take_unknown() { return std::exchange(unknown_, 0); }
-    // What follows the frames that were taken, where a stream goes on with raw bytes; the splitter is empty then.
+    // Removes and returns the bytes after the consumed frames, for a stream that continues with raw data.
     base::Bytes take_rest();
 
     // The next frame, decoded by `decode(tag, payload)`; nothing while it is not whole.

@@ -52,7 +52,7 @@ bool Reader::boolean(std::string_view field) {
 }
 
 std::uint64_t Reader::varint(std::string_view field, std::size_t bytes_max, std::uint8_t last_max) {
-    if (ok() && remaining() > 0 && input_[offset_] < kMore) return input_[offset_++];  // As most are.
+    if (ok() && remaining() > 0 && input_[offset_] < kMore) return input_[offset_++];  // One-byte fast path.
     std::uint64_t value = 0;
     for (std::size_t i = 0; i < bytes_max; ++i) {
         const std::uint8_t byte = u8(field);

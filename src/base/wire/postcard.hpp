@@ -49,19 +49,19 @@ private:
     base::Bytes bytes_;
 };
 
-// The optional fields with which a payload ends. A field that is absent is `00`, and nothing at all when no field
-// follows: so a payload without the newest field is what it was before there was that field. Later releases add their
-// fields here, after all others; Reader::has_trailing reads them.
+// Writes the optional fields at the end of a payload. An absent field is `00`, or is omitted if no field follows, so
+// adding a field does not change payloads that lack it. Later releases append their fields here, after all others.
+// Reader::has_trailing reads them.
 class TrailingFields {
 public:
     explicit TrailingFields(Writer& out) : out_(out) {}
     void absent() { ++absent_; }
-    // For the field's own bytes.
+    // Marks the next field as present, and returns the writer for its content.
     Writer& present();
 
 private:
     Writer& out_;
-    std::size_t absent_ = 0;  // Of which nothing is written yet.
+    std::size_t absent_ = 0;  // Absent fields not yet written.
 };
 
 // Reads fields one after another and remembers the first error. After an error every read returns zero or nothing, and
@@ -78,13 +78,12 @@ public:
     std::uint64_t u64(std::string_view field);
     // An enum discriminant below `variants`.
     std::uint32_t discriminant(std::string_view field, std::uint32_t variants);
-    // The same, where the value only tells something (a cause, a reason): one that a later release added reads as
-    // `other`.
+    // Like discriminant(), for informational values such as a cause. A value from a later release is read as `other`.
     std::uint32_t discriminant_or(std::string_view field, std::uint32_t variants, std::uint32_t other);
     // The count of a list, at most `limit`.
     std::size_t count(std::string_view field, std::size_t limit);
-    // Whether the next of the TrailingFields is there. What else stands in its place belongs to a later release: it is
-    // passed over, with all after it.
+    // Whether the next of the TrailingFields is present. An unknown marker comes from a later release, and is skipped
+    // with everything after it.
     bool has_trailing(std::string_view field);
     // Exactly `size` bytes.
     base::ByteView raw(std::string_view field, std::size_t size);
@@ -137,7 +136,7 @@ private:
 // Eight bytes, big-endian: for numbers that are random, which a varint would make longer.
 void write_eight(Writer& out, std::uint64_t value);
 std::uint64_t read_eight(Reader& in, std::string_view field);
-// Of at least eight bytes.
+// `bytes` must be at least eight bytes long.
 [[nodiscard]] std::uint64_t first_eight(base::ByteView bytes);
 
 }  // namespace grapevine::wire

@@ -19,7 +19,7 @@ namespace grapevine::wire {
 
 inline constexpr std::size_t kContextBytes = 1 + 16 + 8 + 1 + 8;
 
-// On the clock of whoever answers; what makes an answer a measurement of that clock (RFC 5905, section 8).
+// Timestamps from the responder's clock, used to measure that clock's offset (RFC 5905, section 8).
 struct AnswerTimes {
     std::uint64_t received_unix_ns = 0;
     std::uint64_t sent_unix_ns = 0;
@@ -31,7 +31,7 @@ struct AnswerTimes {
 
 void write_context(TrailingFields& fields, const base::TraceContext& context);
 void write_times(TrailingFields& fields, const std::optional<AnswerTimes>& times);
-// For payloads that end with them.
+// For payloads that end with these fields.
 void write_context(Writer& out, const base::TraceContext& context);
 void write_answer(Writer& out, const base::TraceContext& context, const std::optional<AnswerTimes>& times);
 

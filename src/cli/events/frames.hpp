@@ -7,7 +7,7 @@
 
 namespace grapevine::apps {
 
-// `bytes` are at most an event's.
+// `bytes` must not exceed the maximum event size.
 inline void append_client_frame(std::string& out, std::string_view bytes) {
     for (const unsigned shift : {24U, 16U, 8U, 0U})
         out.push_back(static_cast<char>(bytes.size() >> shift));

@@ -37,7 +37,7 @@ base::Result<std::string> pub_request(const cli::Parsed& parsed) {
     return boost::json::serialize(request);
 }
 
-// Nothing: each line of the standard input is an event.
+// Returns nullopt if each line of standard input is to be an event.
 base::Result<std::optional<std::string>> single_event(const cli::Parsed& parsed) {
     const bool has_text = parsed.positionals.size() > 1;
     if (!parsed.has("--file")) return has_text ? std::optional(parsed.positionals[1]) : std::nullopt;
@@ -63,7 +63,7 @@ public:
     [[nodiscard]] std::uint64_t stored() const { return stored_; }
     [[nodiscard]] std::uint64_t duplicates() const { return duplicates_; }
 
-    // Until all is stored.
+    // Runs until all events are stored.
     base::Status run() {
         while (!is_closed_ && (has_input_ || stored_ < added_)) {
             std::array<pollfd, 2> ready{

@@ -68,7 +68,7 @@ base::Result<std::string> sub_request(const cli::Parsed& parsed) {
     return boost::json::serialize(request);
 }
 
-// Of a symbolic link, the file behind it is replaced.
+// Resolves a symbolic link, so that saving replaces its target.
 std::string cursor_path(const cli::Parsed& parsed) {
     std::error_code error;
     const std::string path = parsed.text("--cursor");
@@ -120,7 +120,7 @@ std::string without_controls(std::string_view text, std::string_view escape) {
     return out;
 }
 
-// Empty: there is none yet.
+// Returns an empty string if there is no cursor yet.
 base::Result<std::string> read_cursor_file(const cli::Parsed& parsed) {
     if (!parsed.has("--cursor")) return std::string();
     auto text = io::read_file("cursor file", parsed.text("--cursor"), wire::kCursorTextMax, io::Privacy::anyone);
@@ -220,7 +220,7 @@ private:
         return holder.empty() ? why : holder + ": " + why;
     }
 
-    // All events before it have been written. A pipe or a terminal cannot be synced.
+    // Call after writing all events before `cursor`. Pipes and terminals cannot be synced.
     void save(const std::string& cursor) {
         if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS) {
             code_ =

@@ -25,7 +25,7 @@ Cell size_cell(const boost::json::object& row) {
     return {amount_text(static_cast<double>(number_in(row, "bytes")), "By")};
 }
 
-// After a blank line, unless it is the first; nothing without rows.
+// Appends a table, separated from earlier output by a blank line. Empty tables are skipped.
 void add_table(std::string& out, std::vector<Column> columns, TopicRows rows) {
     if (rows.empty()) return;
     out += (out.empty() ? "" : "\n") + table_text(inspect_terminal(STDOUT_FILENO), std::move(columns), std::move(rows));

@@ -40,7 +40,7 @@ int copy_all(int from, int to) {
     }
 }
 
-// A Unix socket has no reset, so the node is asked how the connection has ended. Nobody ends the input of a terminal.
+// A Unix socket has no reset, so ask the node how the connection ended. Do not wait for EOF from a terminal.
 int await_end(const cli::Parsed& parsed, std::uint64_t number) {
     const std::string request = boost::json::serialize(boost::json::object{{"op", "dialled"}, {"number", number}});
     for (int pause_ms = 1;; pause_ms = std::min(2 * pause_ms, 500)) {

@@ -36,7 +36,7 @@ std::vector<cli::Flag> node_flags_without(std::initializer_list<std::string_view
     return flags;
 }
 
-// The authority comes last: a file of it means that the rest is there.
+// Writes the authority file last, so its presence means that setup is complete.
 base::Status make_first_node(const fs::path& data_dir, const fs::path& authority_file, const io::Authority& authority,
                              const std::string& type, wire::IssuerCertificate limits) {
     const auto locked = io::DataDir::open(data_dir);

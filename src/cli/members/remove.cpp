@@ -79,7 +79,7 @@ base::Result<RemovalPlan> plan_removal(const io::Authority& authority, const Kno
 // The node's records, by whether they outlast the issuer's revocation.
 struct SortedRecords {
     std::vector<wire::MeshRecord> trusted;  // The issuer's, from before the theft.
-    admission::Records standing;            // Those, and all that do not rest on it.
+    admission::Records standing;            // `trusted`, plus all records independent of the issuer.
     std::vector<std::string> void_peerings;
 };
 

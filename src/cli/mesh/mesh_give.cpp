@@ -29,7 +29,7 @@ int refuse(const std::string& message, cli::Exit exit) {
     return cli::exit_code(exit);
 }
 
-// By the rules that the node will use, so that what does not hold is told with its own exit code.
+// Checks the ticket with the node's rules first, so that each failure gets its own exit code.
 Holding judge_for(const wire::SignedTicket& ticket, const MeshNode& node, bool close) {
     const bool own = ticket.value.mesh == node.mesh;
     if (!own) return judge_ticket(ticket, {ticket.value.mesh, ticket.authority}, node.id, node.type);

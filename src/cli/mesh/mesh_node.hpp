@@ -26,8 +26,8 @@ struct MeshNode {
 // The node that --to names.
 NodeSelector mesh_selector(const std::string& name);
 
-// Sends a request about admission (docs/reference/control-socket.md) to the running node that `name` names, and gives
-// what holds then. Without a name: the only node that runs.
+// Sends an admission request (docs/reference/control-socket.md) to the named node and returns its resulting state. An
+// empty name selects the only running node.
 base::Result<MeshNode> tell_mesh_node(const std::string& name, const boost::json::object& request);
 inline base::Result<MeshNode> ask_mesh_node(const std::string& name) {
     return tell_mesh_node(name, {{"op", "admission"}});

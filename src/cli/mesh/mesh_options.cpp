@@ -106,7 +106,6 @@ base::Result<base::EndpointId> parse_authority_id(std::string_view flag, const s
 
 namespace {
 
-// The authority in the file, or a new one in it.
 base::Result<io::Authority> load_or_create_authority(const std::filesystem::path& path, const std::string& mesh) {
     auto authority = io::read_authority_file(path);
     if (authority || authority.error().code != base::ErrorCode::not_found) return authority;

@@ -24,8 +24,7 @@ inline constexpr std::uint64_t kLifetimeDaysMax = 36'500;
 // The wall clock of this machine.
 base::WallTime wall_now();
 
-// Exactly one of --for, at least a minute and at most kLifetimeDaysMax, and --until: when it ends, in seconds since the
-// epoch.
+// Returns the expiry in Unix seconds. Requires exactly one of --for (a minute to kLifetimeDaysMax) and --until.
 base::Result<std::uint64_t> expiry_of(const cli::Parsed& parsed, base::WallTime wall);
 
 // The authority in the file of --authority, for the mesh of --mesh if that is given.
@@ -34,7 +33,7 @@ base::Result<io::Authority> authority_of(const cli::Parsed& parsed);
 
 // --publish, --subscribe and --keep.
 std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed);
-// The same as members of a request.
+// Adds those grants to a JSON request.
 void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request);
 
 // --ticket-life and --grace; and a certificate by them and by the flag `lasts`, for all types and topics.

@@ -45,7 +45,7 @@ base::Result<Against> against_of(const cli::Parsed& parsed) {
     return against;
 }
 
-// By the very rules of a node: what is not said is taken from the ticket.
+// Validates the ticket as a node would. Options that were not given default to the ticket's values.
 Holding standing_of(const wire::SignedTicket& ticket, const Against& against, const cli::Parsed& parsed) {
     const std::string type = parsed.text("--type", ticket.value.types.empty() ? "any" : ticket.value.types.front());
     const std::string mesh = parsed.text("--mesh", ticket.value.mesh);
@@ -54,7 +54,7 @@ Holding standing_of(const wire::SignedTicket& ticket, const Against& against, co
     return judge_ticket(ticket, rules, against.id.value_or(ticket.value.node), type);
 }
 
-// Of what was signed by, or is, an authority for a mesh.
+// Checks a signer and mesh against the expected authority and --mesh.
 Holding standing_of(const base::EndpointId& signer, const std::string& mesh, const Against& against,
                     const cli::Parsed& parsed) {
     if (against.authority && *against.authority != signer) {

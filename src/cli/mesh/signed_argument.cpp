@@ -50,7 +50,7 @@ base::Result<SignedArgument> parsed(const Source& source, base::Result<T> (*pars
 
 }  // namespace
 
-// By how the content begins.
+// Detects the kind of argument from the prefix of its content.
 base::Result<SignedArgument> read_signed_argument(const std::string& word) {
     const auto source = source_of(word);
     if (!source) return tl::unexpected(source.error());

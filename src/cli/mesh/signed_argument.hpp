@@ -21,15 +21,15 @@ using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRecord, io::
 // The text of a ticket or a record, or a file that holds one; or an authority's file. "-" is stdin.
 base::Result<SignedArgument> read_signed_argument(const std::string& word);
 
-// Whether it holds now, and if not, by which rule and with which exit code.
+// A validation result: on failure, the cause and the exit code.
 struct Holding {
-    std::string cause{};  // As admission::name has it; empty: it holds.
+    std::string cause{};  // From admission::name; empty if valid.
     std::string text{};
     cli::Exit exit = cli::Exit::done;
 };
 
-// By the very rules of a node, and the clock of this machine: whether the ticket admits this node as what it says, and
-// a member as `type`.
+// Checks, with a node's rules and the local clock, that the ticket admits `node` for its stated use. A member's ticket
+// must also allow `type`.
 Holding judge_ticket(const wire::SignedTicket& ticket, const admission::Rules& rules, const base::EndpointId& node,
                      std::string_view type);
 

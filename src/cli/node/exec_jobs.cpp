@@ -54,7 +54,7 @@ public:
     Job(const Job&) = delete;
     Job& operator=(const Job&) = delete;
 
-    // Gives false when the kernel will not watch it.
+    // Returns false if the job's descriptors cannot be watched.
     bool start(base::Duration time_left) {
         const base::Duration limit = std::min(options_.time_max, time_left);
         timer_ = runtime_.at(runtime_.now() + limit, base::Duration::zero(),
@@ -92,7 +92,7 @@ private:
             else if (put < 0 && errno == EAGAIN)
                 return runtime_.when_writable(*in_watch_, [this] { feed(); });
             else if (put < 0 && errno != EINTR)
-                break;  // It closed its stdin: what it did not want is thrown away.
+                break;  // The child closed its stdin; discard the remaining input.
         }
         close_input();
     }
@@ -142,7 +142,7 @@ private:
         finish({Answer::Disposition::done, std::move(reply_)});
     }
 
-    // Its number, and so its group's, is nobody else's until it has been waited for.
+    // Kills the group before waiting: the pid, and so the group id, cannot be reused until then.
     int reap() {
         int status = 0;
         ::kill(-process_.pid, SIGKILL);

@@ -42,7 +42,7 @@ public:
     ExecJobs& operator=(const ExecJobs&) = delete;
 
     void run(const Incoming& incoming, Answerer answer);
-    // The same for anything that goes to a command: `environment` is "NAME=value".
+    // Runs the command on arbitrary input. `environment` holds "NAME=value" entries.
     void run(std::vector<std::uint8_t> input, const std::vector<std::string>& environment, base::Duration time_left,
              Answerer answer);
     [[nodiscard]] std::size_t running() const { return jobs_.size(); }

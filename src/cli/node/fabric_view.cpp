@@ -48,13 +48,13 @@ std::set<std::string> known_by(const DirectoryAnswer& answer) {
     return ids;
 }
 
-// One that joins, or is refused, has an issue of its own that says so.
+// A node that is joining or was refused already reports that in its own health.
 bool is_healthy(const object& directory) {
     const object* health = object_in(directory, "health");
     return health != nullptr && text_in(*health, "state") == "healthy";
 }
 
-// Each is compared with the first of its mesh.
+// Detects split meshes by comparing each healthy node with the first of its mesh.
 boost::json::array apart(const std::vector<DirectoryAnswer>& answers) {
     std::map<std::string, std::pair<const io::NodeRecord*, std::set<std::string>>> first;
     std::map<std::string, object> parts;
@@ -114,7 +114,8 @@ void DirectoryRound::take(std::size_t at, base::Result<object> directory) {
         end_after(std::min(timeout_, kPatience));
 }
 
-// In a turn of its own: who waits may destroy the round, and an ask must not be destroyed by its answer.
+// Finishes from a timer, because the callback may destroy the round, and a request must not be destroyed inside its own
+// reply handler.
 void DirectoryRound::end_after(base::Duration delay) {
     if (end_) runtime_.cancel(*end_);
     end_ = runtime_.at(runtime_.now() + delay, base::Duration::zero(), [this] {

@@ -54,10 +54,10 @@ private:
     std::optional<io::TaskId> end_;
 };
 
-// One object as {"op":"ls"} gives it; that of one node is as it came. Of several there is `asked`, a list of names,
-// instead of `name`, `silent`: those that did not answer, with `name`, `id`, `pid` and `error`, and `health`: a list
-// with the `name` of each that did, and `apart`: of each mesh that is in parts its name, and the names of two nodes
-// that do not know each other. Rows are sorted by name.
+// Returns an object in the format of {"op":"ls"}, with rows sorted by name. A single answer is unchanged. With several,
+// `name` is replaced by `asked` (a list of names), `silent` (`name`, `id`, `pid` and `error` of nodes that did not
+// answer), `health` (an entry with `name` for each that did), and `apart` (each split mesh, with two nodes that do not
+// know each other).
 boost::json::object merge_directories(const std::vector<DirectoryAnswer>& answers);
 
 }  // namespace grapevine::apps

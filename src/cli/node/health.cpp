@@ -32,7 +32,7 @@ constexpr base::Duration kSupervisorAnswers = std::chrono::seconds(1);
 constexpr std::string_view kAsk = R"({"op":"health"})";
 constexpr std::string_view kAskSupervisor = R"({"op":"list"})";  // docs/reference/supervisor.md
 
-// One node and what it says; or why it says nothing, which is no good news.
+// One node with its health report, or the error from querying it.
 struct Patient {
     std::string name;
     std::optional<Respondent> client;
@@ -67,7 +67,7 @@ void add_crashed(const io::SupervisorRecord& supervisor, base::Duration timeout,
     });
 }
 
-// The nodes that are meant, each of them asked already.
+// Queries all selected nodes.
 base::Result<std::vector<Patient>> ask_all(const cli::Parsed& parsed, base::Duration timeout) {
     std::vector<Patient> patients;
     const auto ask = [&](std::string name, base::Result<Respondent> client) {
@@ -138,7 +138,7 @@ cli::Exit exit_of(const base::Error& trouble) {
     }
 }
 
-// A node that is known to be ill counts for more than one that says nothing.
+// An unhealthy node takes precedence over one that did not answer.
 cli::Exit exit_of(const std::vector<Patient>& patients, bool strict) {
     if (count_of(patients, "critical") > 0 || (strict && count_of(patients, "warning") > 0)) return cli::Exit::failed;
     const auto silent = std::find_if(patients.begin(), patients.end(),

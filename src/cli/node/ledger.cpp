@@ -34,7 +34,7 @@ std::string limit_text(const object& row) {
     return std::to_string(*limit) + (age ? ", " + duration_text(*age) : std::string());
 }
 
-// Broken invariants first, then what lives, then what does not.
+// Sort order: broken invariants, then rows with live objects, then the rest.
 int rank(const object& row) {
     return text_or_dash(row, "state") == "broken" ? 0 : number_in(row, "alive") > 0 ? 1 : 2;
 }

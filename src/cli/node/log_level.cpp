@@ -14,7 +14,7 @@ int run_log_level(const cli::Parsed& parsed) {
     boost::json::object request;
     request["op"] = "log-level";
     if (!parsed.positionals.empty()) {
-        // A wrong filter is wrong whether or not a node runs.
+        // Validate the filter first, so that errors are reported even if no node is running.
         const auto filter = telemetry::Filter::parse(parsed.positionals[0]);
         if (!filter) return cli::fail_with({filter.error().code, "filter: " + filter.error().message});
         request["filter"] = filter->text();

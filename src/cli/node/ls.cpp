@@ -43,7 +43,7 @@ std::size_t count_of(const object& row, std::string_view key) {
     return list != nullptr && list->is_array() ? list->get_array().size() : 0;
 }
 
-// What nodes say of themselves, by their names.
+// Self-reported health states, by node name.
 using States = std::map<std::string, std::string>;
 
 States states_in(const object& directory) {
@@ -54,7 +54,7 @@ States states_in(const object& directory) {
     return states;
 }
 
-// Others know of a node that it lives; how it is, only itself.
+// Liveness is reported by other nodes; health only by the node itself.
 Cell state_cell(const object& row, const States& states) {
     const std::size_t accusers = count_of(row, "suspected_by");
     if (accusers > 0) return {"suspected by " + std::to_string(accusers), Tint::warn};
@@ -64,7 +64,7 @@ Cell state_cell(const object& row, const States& states) {
     return {base::printable(own->second), own->second == "critical" ? Tint::bad : Tint::warn};
 }
 
-// The first that is its own: all nodes of a mesh may have one relay.
+// Prefers the first direct address, since all nodes of a mesh may share one relay.
 std::string address_of(const object& row) {
     const boost::json::value* list = row.if_contains("addrs");
     if (list != nullptr && list->is_array())
@@ -100,7 +100,7 @@ void add_silent(std::map<std::string, std::vector<Cell>>& rows, const object& no
     cells[kStateColumn] = {base::printable(text_in(node, "error")), Tint::bad};
 }
 
-// Of an answer to {"op":"ls"}, or of several (fabric_view.hpp): a row a node, in the order of their names.
+// Formats one or several merged {"op":"ls"} answers (fabric_view.hpp): one row per node, sorted by name.
 std::vector<std::string> directory_lines(const Terminal& terminal, const object& directory) {
     std::map<std::string, std::vector<Cell>> by_id;
     const States states = states_in(directory);
@@ -124,7 +124,7 @@ std::vector<std::string> directory_lines(const Terminal& terminal, const object&
 }
 
 constexpr base::Duration kEvery = std::chrono::seconds(1);
-constexpr int kCostShare = 10;         // Asking takes at most one part in so many of the nodes' time.
+constexpr int kCostShare = 10;         // Polling takes at most 1/kCostShare of the nodes' time.
 constexpr std::size_t kRecentMax = 8;  // Events below the table.
 constexpr std::size_t kRowsMin = 3;
 
@@ -154,7 +154,7 @@ public:
 
 private:
     enum class Form : std::uint8_t { table, words, json };  // The table is drawn in place.
-    // The node that tells of its mesh.
+    // The node whose events are followed for one mesh.
     struct Observer {
         io::NodeRecord node;
         enum class State : std::uint8_t { opening, open, lost } state = State::opening;
@@ -183,7 +183,7 @@ private:
         next_ = runtime_.at(runtime_.now() + delay, delay / 4, [this] { look(); });
     }
 
-    // Somebody of each mesh, and who was lost least often.
+    // Follows one node per mesh, preferring the one whose connection was lost least often.
     void observe() {
         std::erase_if(observers_, [this](const auto& item) {
             const bool lost = item.second.state == Observer::State::lost;
@@ -214,7 +214,7 @@ private:
                                        [state](const base::Error&) { state(Observer::State::lost); }});
     }
 
-    // Events that come after the first table must not be missed: everybody listens before it is asked for.
+    // All observers must be subscribed before the first table is requested, so that no later event is missed.
     [[nodiscard]] bool is_settled() const {
         return std::none_of(observers_.begin(), observers_.end(),
                             [](const auto& item) { return item.second.state == Observer::State::opening; });
@@ -239,7 +239,7 @@ private:
         std::string out = form_ == Form::json    ? cli::json_line(directory_)
                           : form_ == Form::words ? lines_text(directory_lines(terminal, directory_))
                                                  : "";
-        // Whoever reads a list that is too short should read why.
+        // Also print health issues, which may explain missing nodes.
         if (!watch_) return end(print(form_ == Form::json ? out : out + issues_of_asked(terminal, directory_)));
         for_each_row(directory_, "nodes",
                      [this](const object& row) { names_[text_in(row, "id")] = text_in(row, "name"); });
@@ -306,7 +306,7 @@ private:
     std::map<std::string, std::size_t> losses_;  // By id.
     std::map<std::string, Observer> observers_;  // By mesh.
     object directory_;
-    std::deque<std::string> recent_;  // Of a table the newest; else what came before the first.
+    std::deque<std::string> recent_;  // Table form: the newest events. Otherwise: events before the first listing.
     std::unique_ptr<DirectoryRound> round_;
     base::TimePoint asked_{};
     std::optional<io::TaskId> next_;

@@ -21,7 +21,7 @@ namespace {
 
 using boost::json::object;
 
-// Those that found nobody.
+// Outcomes of a failed lookup.
 constexpr Ending kVerdicts[] = {
     {"unknown_mesh", "no such mesh is known", cli::Exit::not_found},
     {"no_such_node", "no such node", cli::Exit::not_found},

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint64_t kAtOnceMax = 4096;
 constexpr std::uint64_t kExecAtOnceMax = 256;
-// No message lives longer.
+// The upper bound is the longest message deadline.
 constexpr base::DurationRange kTimes{std::chrono::milliseconds(1), std::chrono::seconds(60)};
 
 struct ServeOptions {
@@ -114,7 +114,7 @@ int run_serve(const cli::Parsed& parsed) {
     for (const auto read : {read_exec, read_service, read_log})
         if (const auto done = read(parsed, options); !done) return cli::fail_with(done.error());
     NodePreset preset;
-    // Called once, and so the options may go.
+    // on_start runs once, so it can move from the options.
     const auto held = std::make_shared<ServeOptions>(std::move(options));
     preset.on_start = [held](Node& node) {
         const ServiceOptions service = held->service;

@@ -126,7 +126,7 @@ std::string ping_line(const cli::Parsed& parsed, const object& answer, std::uint
            "): " + milliseconds_text(real_in(answer, "rtt_us")) + "\n";
 }
 
-// One after the other, each as soon as the last is answered. Ends at the first that fails.
+// Sends pings back to back and stops at the first failure.
 int run_ping(const cli::Parsed& parsed) {
     const auto count = cli::parse_number("--count", parsed.text("--count", "1"), 1, kPingsMax);
     if (!count) return cli::fail_with(count.error());

@@ -176,7 +176,7 @@ int show(const cli::Parsed& parsed, const base::Result<Reply>& reply) {
                       [](const object& answer) { return history_of_peer(inspect_terminal(STDOUT_FILENO), answer); });
 }
 
-// A ticket, or a dumbpipe as rules and `connections` name it, stands for its id.
+// Extracts the id from a ticket or a prefixed dumbpipe name.
 std::string subject_of(const std::string& word) {
     if (const auto ticket = wire::parse_ticket(word)) return ticket->id.hex();
     return word.substr(word.starts_with(io::kDumbpipePrefix) ? io::kDumbpipePrefix.size() : 0);
@@ -185,7 +185,7 @@ std::string subject_of(const std::string& word) {
 int run_one(const cli::Parsed& parsed) {
     const std::string about = subject_of(parsed.positionals[0]);
     if (about.find('/') != std::string::npos) return run_why_service(parsed);
-    // Somebody else of its mesh knows more of a node than itself.
+    // Ask another member of the mesh, which knows more about the node than the node itself.
     const auto reply = ask(connect_nearest(parsed, Target::any), question_about(about));
     const int shown = show(parsed, reply);
     const bool has_history =
@@ -193,7 +193,7 @@ int run_one(const cli::Parsed& parsed) {
     return shown == 0 && !has_history ? cli::exit_code(cli::Exit::not_found) : shown;
 }
 
-// Each of the two is asked about the other, as far as they run here.
+// Asks each of the two nodes about the other, if it runs locally.
 int run_pair(const cli::Parsed& parsed) {
     const auto timeout = query_timeout(parsed);
     if (!timeout) return cli::fail_with(timeout.error());

@@ -99,7 +99,7 @@ std::string scheme_of(const cli::Parsed& parsed) {
     return parsed.has("--tls-cert") ? "https://" : "http://";
 }
 
-// Nodes that know a relay from others only use it only if it knows its URL.
+// Nodes that learn of a relay from peers use it only if the relay knows its own URL.
 void name_by_addresses(const cli::Parsed& parsed, io::RelayHost& host) {
     if (parsed.has("--url")) return;
     std::vector<wire::RelayUrl> urls;
@@ -108,7 +108,7 @@ void name_by_addresses(const cli::Parsed& parsed, io::RelayHost& host) {
     host.server().set_urls(urls);
 }
 
-// At the port where clients ask, on each address that leads to other machines. A relay works without it.
+// Serves QUIC address discovery on its default port at each non-loopback address. Failure is not fatal.
 void serve_default_discovery(io::RelayHost& host, io::Log& log) {
     std::set<base::SocketAddr> addresses;
     for (base::SocketAddr address : host.bound()) {

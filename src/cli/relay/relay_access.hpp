@@ -15,7 +15,7 @@ namespace grapevine::apps {
 inline constexpr std::size_t kAccessBytesMax = 8U * 1024U * 1024U;  // About 120,000 keys.
 inline constexpr std::size_t kTokenBytesMax = 256;
 
-// Errors name the line. A file without any entry is one: it would let everyone in.
+// Errors include the line number. A list without entries is an error, because it would admit everyone.
 base::Result<relay::RelayAccess> parse_relay_access(std::string_view text);
 // The file must be its owner's alone, because tokens are secrets.
 base::Result<relay::RelayAccess> read_relay_access(const std::filesystem::path& file);

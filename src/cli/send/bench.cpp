@@ -75,7 +75,7 @@ base::Result<object> request_of(const cli::Parsed& parsed) {
     return request;
 }
 
-// All that was submitted was acknowledged, and all that was due submitted.
+// True if every scheduled message was submitted and acknowledged.
 bool went_well(const object& answer) {
     const LoadView view = read_load(answer);
     return view.submitted == view.acknowledged && view.due == view.submitted;

@@ -21,8 +21,8 @@ struct LoadView {
     std::uint64_t elapsed_ms = 0;
     std::uint64_t due = 0, submitted = 0, unanswered = 0, acknowledged = 0;
     double acknowledged_per_s = 0;
-    // Of the line's own time.
-    std::uint64_t ended = 0;  // In whatever way.
+    // These cover only the interval of this report.
+    std::uint64_t ended = 0;  // With any outcome.
     double p50_us = 0, p90_us = 0, p99_us = 0, p999_us = 0, max_us = 0;
     double whole_p50_us = 0, whole_p99_us = 0;  // Since the start; progress lines only.
 
@@ -30,7 +30,7 @@ struct LoadView {
     [[nodiscard]] std::uint64_t lost() const { return submitted - ended - unanswered; }
 };
 
-// Of a progress line or the answer; what is absent is 0.
+// Parses a progress line or the final answer. Missing fields are 0.
 LoadView read_load(const boost::json::object& line);
 
 // "12 s  10000/s  p50 0.21 ms  p99 1.4 ms  120000 acknowledged  14 under way"
@@ -51,7 +51,7 @@ public:
     LoadFollower(const LoadFollower&) = delete;
     LoadFollower& operator=(const LoadFollower&) = delete;
 
-    // As of the newest line; of a load that has just begun anew, nothing.
+    // The latest report; empty just after the load restarts.
     [[nodiscard]] const LoadView& view() const { return view_; }
     // Why it does not run; empty while it does.
     [[nodiscard]] const std::string& trouble() const { return trouble_; }

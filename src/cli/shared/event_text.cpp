@@ -39,7 +39,7 @@ std::string accusers_of(const object& event, const NameOf& name_of) {
     return out;
 }
 
-// Whom it is about: a node by name or id, a mesh, a kind of the ledger.
+// The event's subject: a node's name or id, a mesh, or a ledger kind.
 std::string subject_of(const object& event, const NameOf& name_of) {
     const std::string name = text_in(event, "name");
     if (!name.empty()) return base::printable(name);
@@ -58,7 +58,7 @@ std::string spaced(std::string_view name) {
     return base::printable(out);
 }
 
-// Of a fault, a soak or tests: its begin and its end, and each fault. Who noticed it is told by the nodes.
+// Describes the start, end and faults of an experiment. The nodes report detections themselves.
 std::string experiment_words(const object& event) {
     const object* run = object_in(event, "run");
     const object* news = object_in(event, "news");

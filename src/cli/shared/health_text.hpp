@@ -14,7 +14,7 @@ namespace grapevine::apps {
 std::string health_text(const Terminal& terminal, const boost::json::object& health);
 // One indented line an issue, each with its newline. Empty: there is none.
 std::string issue_lines(const Terminal& terminal, const boost::json::object& health);
-// The same for whoever was asked for a directory (fabric_view.hpp), below the name of each where they were several.
+// Formats the issues of the nodes queried for a directory (fabric_view.hpp), under their names if there are several.
 std::string issues_of_asked(const Terminal& terminal, const boost::json::object& directory);
 
 }  // namespace grapevine::apps

@@ -14,7 +14,7 @@ namespace grapevine::apps {
 
 std::string text_in(const boost::json::object& row, std::string_view key);
 std::string text_or_dash(const boost::json::object& row, std::string_view key);
-// Of somebody else's text: control characters and foreign bytes are escaped, so that it cannot move the cursor.
+// Reads untrusted text, escaped so that it cannot control the terminal.
 std::string shown_in(const boost::json::object& row, std::string_view key);
 std::uint64_t number_in(const boost::json::object& row, std::string_view key);
 std::int64_t integer_in(const boost::json::object& row, std::string_view key);

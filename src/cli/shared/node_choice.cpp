@@ -22,7 +22,7 @@ bool is_observer(const io::NodeRecord& node) {
     return node.type == kObserverType;
 }
 
-// What means this one alone: two that run with one key have one name, and are known by their directories.
+// An unambiguous selector for the node: its name, or its data directory if two nodes share a key and thus a name.
 const std::string& word_for(const io::NodeRecord& node, const Records& nodes) {
     const auto same = [&](const io::NodeRecord& other) { return other.name == node.name; };
     return std::count_if(nodes.begin(), nodes.end(), same) > 1 ? node.data_dir : node.name;
@@ -55,7 +55,7 @@ base::Error say_which(const Records& fitting, const NodeSelector& selector) {
                 names_of(fitting)};
 }
 
-// Whoever can tell of `about`, or reach it: of its mesh, and somebody else.
+// The best nodes to query about `about`: preferably other members of its mesh.
 Records nearest(Records fitting, const std::string& about) {
     const std::string mesh = about.substr(0, about.find('.'));
     const auto rank = [&](const io::NodeRecord& node) {
@@ -94,7 +94,7 @@ base::Result<Records> nodes_named(Records running, const std::string& name) {
 base::Result<Records> choose_nodes(Records running, const NodeSelector& selector) {
     auto fitting = nodes_named(std::move(running), selector.node);
     if (!fitting || fitting->size() == 1) return fitting;
-    // What concerns a whole mesh must not choose the mesh.
+    // A mesh-wide command must not pick one of several meshes arbitrarily.
     const bool any =
         selector.of == NodeSelector::Of::any_node && (!selector.about.empty() || meshes_of(*fitting).size() == 1);
     return any ? base::Result<Records>(nearest(std::move(*fitting), selector.about))

@@ -17,7 +17,7 @@
 namespace grapevine::apps {
 
 using IdSet = std::set<std::string>;
-inline constexpr std::string_view kObserverType = "console";  // Of nodes that only look.
+inline constexpr std::string_view kObserverType = "console";  // The type of observer-only nodes.
 
 // The ids in an answer to {"op":"ls"} (`list` is "nodes") or {"op":"status"} ("neighbors"); those of consoles, which
 // only look, are left out where the answer tells types.
@@ -41,7 +41,7 @@ private:
     std::function<void()> changed_;
     std::optional<IdSet> directory_;
     IdSet neighbors_;
-    io::NodeFollower follower_;  // Last: it calls the members above.
+    io::NodeFollower follower_;  // Declared last: its callbacks use the members above.
 };
 
 }  // namespace grapevine::apps

@@ -27,8 +27,8 @@
 namespace grapevine::apps {
 namespace {
 
-// Of several nodes that would do, one that does not answer for so long is passed over; after so many, the first is
-// asked.
+// When several nodes qualify, skip any that does not answer within kStandInAfter. After kStandInsMax attempts, fall
+// back to the first.
 constexpr base::Duration kStandInAfter = std::chrono::milliseconds(500);
 constexpr std::size_t kStandInsMax = 4;
 
@@ -40,16 +40,16 @@ base::ErrorCode code_named(std::string_view text) {
     return ErrorCode::failed;
 }
 
-// Whether it can do something for others: it answers, and is not critically ill.
+// True if the node answers and its health is not critical.
 bool is_fit(io::ControlClient& client, base::Duration patience) {
     const auto line = client.ask(R"({"op":"health"})", patience);
     const auto answer = line ? io::parse_json_object("node", *line) : base::Result<boost::json::object>();
     return line && answer && text_in(*answer, "state") != "critical";
 }
 
-// The first that is fit; else the first, which says itself what is wrong.
+// Connects to the first usable node, or else to the first node, which will report its own problem.
 base::Result<Respondent> connect_fit(const std::vector<io::NodeRecord>& nodes, base::Duration timeout) {
-    const base::Duration patience = std::min(kStandInAfter, timeout / 8);  // For all of them half of the time.
+    const base::Duration patience = std::min(kStandInAfter, timeout / 8);  // At most half the timeout in total.
     for (std::size_t i = 0; i < std::min(nodes.size(), kStandInsMax) && nodes.size() > 1; ++i) {
         auto client = io::ControlClient::connect(nodes[i].data_dir, patience);
         if (client && is_fit(*client, patience)) return Respondent{std::move(*client), timeout, nodes[i].name};

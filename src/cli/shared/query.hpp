@@ -20,7 +20,7 @@
 
 namespace grapevine::apps {
 
-// The longest that a node may be asked to take (delivery::kDeadlineMax), and for it to say what came of it.
+// The longest request deadline (delivery::kDeadlineMax), and the extra time allowed for the node's reply.
 inline constexpr base::Duration kDeadlineMax = std::chrono::seconds(60);
 inline constexpr base::Duration kAnswerSlack = std::chrono::seconds(2);
 
@@ -31,12 +31,12 @@ base::Result<base::Duration> query_timeout(const cli::Parsed& parsed, std::strin
                                            base::Duration most = std::chrono::hours(1));
 
 struct Reply {
-    std::string line;  // As it came.
+    std::string line;  // The raw reply.
     boost::json::object value;
 };
-// One that says "ok": false becomes its error.
+// Parses a reply. "ok": false is returned as an error.
 base::Result<Reply> read_reply(const base::Result<std::string>& line);
-// Whether an answer says "ok": true, and the error of one of `who` that does not.
+// is_ok() tests for "ok": true. error_in() extracts the error from a failed answer sent by `who`.
 bool is_ok(const boost::json::object& answer);
 base::Error error_in(const boost::json::object& answer, std::string_view who = "node");
 
@@ -48,15 +48,15 @@ struct Respondent {
 
     base::Result<Reply> ask(std::string_view request);
 };
-// The same of one that was perhaps not found.
+// Sends the request, or passes on the error in `respondent`.
 base::Result<Reply> ask(base::Result<Respondent> respondent, std::string_view request);
 
-// Prints a reply: as it came with --json, else in the words of `text`. Gives the exit code, also of an error.
+// Prints a reply (raw with --json, else formatted by `text`) or its error. Returns the exit code.
 int show_reply(const cli::Parsed& parsed, const base::Result<Reply>& reply,
                const std::function<std::string(const boost::json::object&)>& text);
 
-// Prints what `ask` gives, in these lines; with --watch again each time that `every` has passed, until interrupted. A
-// terminal is then drawn over; elsewhere each look follows the one before.
+// Prints the result of `ask`, formatted by `lines`. With --watch, repeats at interval `every` until interrupted,
+// redrawing on a terminal and appending otherwise.
 int show_replies(const cli::Parsed& parsed, base::Duration every, const std::function<base::Result<Reply>()>& ask,
                  const std::function<std::vector<std::string>(const boost::json::object&)>& lines);
 
@@ -65,11 +65,11 @@ int show_replies(const cli::Parsed& parsed, base::Duration every, const std::fun
 //
 // The one node that --node names, or the only one that runs.
 base::Result<Respondent> connect_node(const cli::Parsed& parsed);
-// The same for a command whose argument [NODE] says it, too.
+// Like connect_node(), but also accepts the positional argument [NODE].
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
 // This user's nodes, and the one of `init` or `join`.
 base::Result<std::vector<io::NodeRecord>> running_nodes();
-// For what any node can do: any of the only mesh. Of several that would do, one that answers and is not critically ill.
+// Connects to any node of the only local mesh, preferring one that answers and whose health is not critical.
 base::Result<Respondent> connect_any(const cli::Parsed& parsed);
 // The same for a command that only reads what all meshes have, so the mesh need not be named.
 base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed);
@@ -81,12 +81,12 @@ enum class Target : std::uint8_t {
 };
 // Errors: invalid for what is no such name.
 base::Status check_target(std::string_view name, Target target);
-// As connect_any, for a command whose first argument NAME says whom it is about: the nearest to it.
+// Like connect_any(), but picks the node nearest to the command's first argument, NAME.
 base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target target);
 base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration timeout,
                                     io::ControlPeer peer = io::ControlPeer::node);
 base::Result<io::NodeRecord> running_node(const NodeSelector& selector);
-// All that --node names, or all that run. One in --data-dir is known by that directory alone.
+// The nodes that match --node, or all running nodes. With --data-dir, only the node's directory is known.
 base::Result<std::vector<io::NodeRecord>> asked_nodes(const cli::Parsed& parsed);
 
 // --up DIR, --timeout.
@@ -94,30 +94,30 @@ std::vector<cli::Flag> supervisor_flags();
 inline constexpr const char* kSupervisorCodes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out";
 // The supervisor in --up, else the only one of this user. Errors: not_found, or invalid when there are several.
 base::Result<Respondent> connect_supervisor(const cli::Parsed& parsed);
-// `error` of an action on `name`, or more clearly that a node of this name runs under another supervisor, or none.
+// Returns a clearer error if node `name` runs under another supervisor or none; otherwise returns `error`.
 base::Error explain_unsupervised(const base::Error& error, const std::string& name);
 
-// A node of another release refuses what it does not know as a mistake in the request. `status` is what it answers
-// then to {"op":"status"}: if it runs another release than this command, the error says so instead.
+// A node of another release rejects unknown requests as invalid. If `status`, its answer to {"op":"status"}, shows a
+// different release, returns an error that says so instead of `error`.
 base::Error refused_by(const boost::json::object& status, base::Error error);
 // The same, after asking the node, if `error` is such a refusal.
 base::Error refused_by(io::ControlClient& client, base::Error error, base::Duration timeout);
 
-// All of stdin; where that is more than `bytes_max`, something longer than that.
+// Reads all of stdin. A result longer than `bytes_max` means that the input exceeded the limit.
 base::Result<std::string> read_stdin(std::size_t bytes_max);
 // What a command hands to a node: the argument at `position`, or all of stdin where that is "-" or absent. `what` names
 // it in errors. A request on the control socket is one line, which holds kPayloadMax bytes of it.
 inline constexpr std::size_t kPayloadMax = wire::kDeliverPayloadMax;
 base::Result<std::string> payload_at(const cli::Parsed& parsed, std::size_t position, std::string_view what);
 
-// How what was asked or sent for a name can end, as text and as an exit code.
+// An outcome of a lookup or delivery, with its text and exit code.
 struct Ending {
     std::string_view name;
     std::string_view words;
     cli::Exit exit;
 };
-// Complains in the words of the table, followed by `more`, and gives the exit code. What was not found may be known to
-// others than the node that was `asked`, so that is named.
+// Prints the table's text for `ending`, then `more`, and returns the exit code. Not-found errors name the node that was
+// `asked`, since other nodes may know the target.
 int complain_of_ending(std::span<const Ending> table, const std::string& ending, const std::string& more,
                        const std::string& about, const std::string& asked);
 

@@ -34,7 +34,7 @@ base::Result<Pipe> open_nothing() {
     return Pipe{std::move(null), {}};
 }
 
-// By number: the header of glibc 2.36 declares it without C linkage.
+// Uses the raw syscall because glibc 2.36 declares pidfd_open without C linkage.
 int open_pidfd(pid_t pid) {
     return static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
 }
@@ -70,7 +70,7 @@ std::vector<std::string> child_environment() {
     for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGPIPE, SIGXFSZ, SIGWINCH, SIGCHLD}) {
         struct sigaction action{};
         const bool ignored = ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
-        if (!ignored || signal != SIGHUP)  // nohup is for the children, too.
+        if (!ignored || signal != SIGHUP)  // Children inherit nohup.
             ::signal(signal, SIG_DFL);
     }
     ::dup2(in, STDIN_FILENO);

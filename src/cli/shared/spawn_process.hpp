@@ -37,17 +37,17 @@ base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& comma
 // "exit code 1", "signal 9 (Killed)"; of a status as waitpid gives it.
 std::string describe_wait_status(int status);
 
-// From a descriptor that does not block.
+// A buffer for reads from a non-blocking descriptor.
 using Chunk = std::array<char, 4096>;
 
-// One read: a part of `chunk`, empty when nothing waits; nothing at its end.
+// Reads once into `chunk`. Returns an empty view if no data is ready, and nullopt at EOF.
 inline std::optional<std::string_view> read_some(int fd, Chunk& chunk) {
     const ssize_t size = ::read(fd, chunk.data(), chunk.size());
     if (size > 0) return std::string_view(chunk.data(), static_cast<std::size_t>(size));
     return size < 0 && (errno == EAGAIN || errno == EINTR) ? std::optional<std::string_view>("") : std::nullopt;
 }
 
-// What is there now.
+// Passes the currently available data to `sink`.
 template <typename Sink>
 void drain(int fd, Sink sink) {
     Chunk chunk;

@@ -27,7 +27,7 @@ private:
     int fd_;
 };
 
-// A line for people from a program on its loop: left out where nobody takes it, since the loop must not wait.
+// Prints a diagnostic without blocking the loop. The line is dropped if it cannot be written.
 void remark(std::string_view message);
 
 class Input {

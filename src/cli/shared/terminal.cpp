@@ -169,7 +169,7 @@ void Screen::draw(const std::vector<std::string>& lines) {
         }
         const std::string line = cut_to(lines[i], terminal.columns, "");
         drawn_.push_back(display_width(line));
-        // After the last column the erasure would take that column's character.
+        // On a full-width line, erase-to-end-of-line would delete the last character.
         out += line + (drawn_.back() < terminal.columns ? kEndOfLine : "\n");
     }
     put(terminal.live ? out + kEraseBelow : out);

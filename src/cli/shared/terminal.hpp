@@ -53,19 +53,18 @@ std::string table_text(const Terminal& terminal, std::vector<Column> columns, st
 // again; prints them plainly on anything else.
 class Screen {
 public:
-    // Waits for the terminal, or for whoever reads: for a program that has nothing else to do.
+    // Blocking mode, for programs that have nothing else to do.
     explicit Screen(int fd) : fd_(fd) {}
-    // Never waits: a table that the terminal did not take whole is not followed by another, and lines for good are kept
-    // up to kPendingMax bytes.
+    // Non-blocking mode: skips redraws while a table is partly written, and buffers up to kPendingMax bytes from say().
     static constexpr std::size_t kPendingMax = 256 * 1024;
     Screen(io::Runtime& runtime, int fd) : fd_(fd) { patient_.emplace(runtime, fd); }
     ~Screen();
     Screen(const Screen&) = delete;
     Screen& operator=(const Screen&) = delete;
 
-    // In place of what draw() showed last.
+    // Replaces the previously drawn lines.
     void draw(const std::vector<std::string>& lines);
-    // For good, above what is drawn next.
+    // Prints a permanent line above the next draw().
     void say(const std::string& line);
 
 private:

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
 
-// The locale of the calling thread for as long as this lives.
+// Switches the calling thread to a UTF-8 locale for this object's lifetime.
 class Utf8Locale {
 public:
     Utf8Locale() : before_(::uselocale(shared())) {}
@@ -21,7 +21,7 @@ public:
     Utf8Locale& operator=(const Utf8Locale&) = delete;
 
 private:
-    // Made once: it takes the C library longer than all that is measured in it.
+    // Cached, because creating the locale costs more than the measuring it is used for.
     static locale_t shared() {
         static const locale_t made = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
         return made;  // Null where the system has none: then nothing changes, and only ASCII is shown.
@@ -34,7 +34,7 @@ struct Character {
     char32_t code = 0;
 };
 
-// The first of a valid text, which is not empty.
+// Decodes the first character of non-empty, valid UTF-8.
 Character first_of(std::string_view text) {
     const auto lead = static_cast<std::uint8_t>(text[0]);
     const std::size_t whole = lead < 0x80 ? 1 : lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : 4;
@@ -45,7 +45,7 @@ Character first_of(std::string_view text) {
     return {text.substr(0, length), code};
 }
 
-// Characters that move what stands beside them, or are not seen.
+// Invisible characters and bidirectional controls.
 bool is_invisible(char32_t code) {
     return code == 0xAD || code == 0x61C || code == 0x115F || code == 0x1160 || code == 0x3164 || code == 0xFFA0 ||
            (code >= 0x17B4 && code <= 0x17B5) || (code >= 0x180B && code <= 0x180F) ||

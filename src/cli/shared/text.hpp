@@ -22,14 +22,14 @@ inline constexpr std::size_t kMarksMax = 2;
 
 std::string harmless(std::string_view text);
 
-// Columns of a text that is harmless.
+// The width in columns of sanitized text.
 std::size_t display_width(std::string_view text);
-// Of a harmless text what fits into `columns`; what was cut ends with `mark`, and without a colour.
+// Truncates sanitized text to `columns`. Truncated text ends with `mark` and leaves no colour active.
 std::string cut_to(std::string_view text, std::size_t columns, std::string_view mark = "~");
 // Cut or filled with spaces to exactly `columns`.
 enum class Align : std::uint8_t { left, right };
 std::string filled_to(std::string_view text, std::size_t columns, Align align = Align::left);
-// A harmless text for a terminal without UTF-8: each other character as question marks, as wide as it was.
+// Replaces each non-ASCII character of sanitized text with question marks of the same width.
 std::string ascii_only(std::string_view text);
 std::string joined(const std::vector<std::string>& texts, std::string_view between = ", ");
 

@@ -77,7 +77,7 @@ base::Result<std::unique_ptr<io::Host>> start_app_host(io::Runtime& runtime, con
 
 void report_closed(const quic::CloseReason& reason) {
     io::LineWriter writer(STDERR_FILENO);
-    // Left out where nobody takes it.
+    // The line is dropped if it cannot be written.
     static_cast<void>(writer.write(cli::json_line({{"event", "closed"},
                                                    {"code", reason.code},
                                                    {"reason", cli::json_text(reason.text)},

@@ -58,8 +58,7 @@ public:
     void push(base::ByteView data) { pending_.insert(pending_.end(), data.begin(), data.end()); }
     // The stream ends after what was pushed.
     void finish() { finishing_ = true; }
-    // Hands on what the send buffer takes now and returns how many bytes that was. A stream that is gone takes
-    // everything.
+    // Moves pending data to the send buffer and returns the byte count. If the stream is gone, all data counts as sent.
     std::size_t pump();
     [[nodiscard]] bool empty() const { return pending_.empty(); }
 

@@ -164,7 +164,7 @@ private:
         }
     }
 
-    // As many as the peer's stream limit allows now; the others when it grants more.
+    // Opens as many streams as the peer's limit allows. The rest open when it grants more.
     void open_exchanges() {
         for (; to_open_ > 0; --to_open_) {
             const auto stream = host_->stack().open_stream(connection_, quic::Direction::bidirectional);
@@ -225,7 +225,7 @@ private:
         }
     }
 
-    // The peer has acknowledged everything and its own end has come.
+    // The peer has acknowledged all data and its FIN has arrived.
     void on(const quic::StreamClosed& event) {
         if (event.stream == piped_) {
             sent_all_ = true;
@@ -267,7 +267,7 @@ private:
         if (exchanges_.empty() && to_open_ == 0) finish_round();
     }
 
-    // Holding: one exchange, then nothing for the time given, then one more.
+    // Hold mode runs one exchange, idles for the given time, then runs another.
     void finish_round() {
         if (options_.mode != Mode::hold || opened_ == 2) {
             close();
@@ -293,7 +293,7 @@ private:
         }
     }
 
-    // Closed follows, and then the leave, which waits until the peer has had time to hear of it.
+    // The Closed event then triggers shutdown, which gives the peer time to receive the close.
     void close() {
         if (std::exchange(closing_, true)) return;
         stop_input();

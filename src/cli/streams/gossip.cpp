@@ -56,7 +56,7 @@ public:
         return {};
     }
 
-    // Of the program: failed where input was left unsent.
+    // The exit code: failure if input was left unsent.
     [[nodiscard]] int code() const { return code_; }
 
     void on_received(std::string_view, std::span<const std::uint8_t> content, std::string_view from) override {
@@ -148,7 +148,7 @@ private:
     std::uint64_t lagged_ = 0;         // Events that a slow reader of standard output has lost.
     bool leaving_ = false;
     int code_ = 0;
-    std::unique_ptr<Endpoint> endpoint_;  // Last: it calls the members above until it is gone.
+    std::unique_ptr<Endpoint> endpoint_;  // Declared last: its callbacks use the members above.
 };
 
 base::Result<EndpointOptions> endpoint_options(const cli::Parsed& parsed) {

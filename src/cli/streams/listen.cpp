@@ -18,11 +18,11 @@ namespace {
 
 constexpr std::uint64_t kBusyCode = 1;  // To whoever connects while the one stream is taken.
 
-// Echo of one endpoint's streams: what comes on a bidirectional stream goes back on it, what comes on a unidirectional
-// one goes back on a unidirectional one of ours, and its end as an end.
+// Echoes an endpoint's streams, including FIN. A bidirectional stream is echoed on itself, a unidirectional one on a
+// new outgoing stream.
 //
-// A byte is credited to the sender only when it has been put into the send buffer of the way back: a peer that sends
-// without reading is stopped by flow control, after one window a stream.
+// The sender gets credit for a byte only once its echo is in the send buffer. So flow control stops a peer that sends
+// without reading after one window per stream.
 class Echo {
 public:
     explicit Echo(io::Host& host) : host_(host) {}
@@ -45,7 +45,7 @@ private:
         quic::StreamRef stream;
         friend auto operator<=>(const Key&, const Key&) = default;
     };
-    // By the stream that data comes on.
+    // Echo state, keyed by the incoming stream.
     struct Route {
         std::optional<StreamSender> back;  // Absent until a stream of ours can be opened.
         base::Bytes waiting;               // Came before that; at most one window.
@@ -120,7 +120,7 @@ void Echo::on_writable(const quic::StreamWritable& event) {
     if (Route* route = route_of_back({event.connection, event.stream}, key)) pump(key, *route);
 }
 
-// The way in was given up: so is the way back.
+// Propagates a reset of the incoming stream to the echo stream.
 void Echo::on_reset(const quic::StreamReset& event) {
     const auto found = routes_.find({event.connection, event.stream});
     if (found != routes_.end() && found->second.back) {
@@ -129,7 +129,7 @@ void Echo::on_reset(const quic::StreamReset& event) {
     }
 }
 
-// Nobody reads the way back: the way in is of no use.
+// The peer stopped the echo stream, so stop the incoming stream too.
 void Echo::on_stopped(const quic::StreamStopped& event) {
     Key key;
     if (route_of_back({event.connection, event.stream}, key) != nullptr) {
@@ -206,7 +206,7 @@ private:
         if (mode_ == Mode::pipe) errors_.write(endpoint_ready_line(*host_));
     }
 
-    // The ticket is to have the address at which the relay sees us: behind some NATs, it leads here directly.
+    // Waits for the address the relay observes, to include it in the ticket. Some NATs allow direct connections to it.
     void announce_once_online(base::TimePoint deadline) {
         if (host_->now() >= deadline || !host_->stack().node().observed().all().empty()) return announce();
         runtime_.at(host_->now() + kOnlineLook, base::Duration::zero(), [=, this] { announce_once_online(deadline); });

@@ -12,7 +12,7 @@ namespace grapevine::apps {
 
 class StreamPipe {
 public:
-    // `out` carries standard input away, `in` brings what goes to standard output: the same stream, or one of each.
+    // Standard input is sent on `out`, and data from `in` goes to standard output. They may be the same stream.
     StreamPipe(io::Host& host, quic::ConnectionRef connection, quic::StreamRef out, Output& output);
 
     // Reads standard input from now on.
@@ -22,7 +22,7 @@ public:
     void on_writable();
     // Standard output made progress.
     void on_output_progress();
-    // The peer's end has come and everything is on its way to the reader.
+    // True once the peer's FIN has arrived and all data has been passed to the output.
     [[nodiscard]] bool received_all() const { return in_ended_; }
     // The peer does not want more: input is not read any further.
     void stop_input() { input_.reset(); }

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kHelpLeftMax = 26;  // Widest left column of help.
 constexpr std::size_t kHelpGap = 2;
 
-// CLI11's parts by their tables. `path` is what the user types: "grapevine key show".
+// Maps a CLI11 app to its CommandLine. `path` is what the user types: "grapevine key show".
 struct Entry {
     const CommandLine* line = nullptr;
     std::string path;
@@ -204,7 +204,7 @@ base::Error unknown_word(const Entry& entry, const std::string& word) {
     return invalid((noun.empty() ? "" : noun + " ") + base::printable(word) + ": unknown command" + hint);
 }
 
-// The first word that no part of the command line had a place for.
+// Returns an error for the first unrecognized argument.
 std::optional<base::Error> unknown(const CLI::App& root, const Entries& entries) {
     for (const CLI::App* app = &root; app != nullptr;) {
         for (const std::string& word : app->remaining())
@@ -294,7 +294,7 @@ base::Result<Outcome> parse_words(const CommandLine& line, std::span<const std::
         root.parse(std::vector<std::string>(words.rbegin(), words.rend()));
         return Outcome(parsed_by(root, entries));
     } catch (const CLI::CallForHelp&) {
-        // Help for a command that does not exist is none.
+        // Asking for help on an unknown command is an error.
         const auto word = entries.at(&chosen(root)).line->commands.empty() ? std::nullopt : unknown(root, entries);
         return word ? base::Result<Outcome>(tl::unexpected(*word)) : Outcome(Answer{root.help()});
     } catch (const CLI::CallForVersion&) {

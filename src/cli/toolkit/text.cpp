@@ -154,7 +154,7 @@ int closing_code(int code) {
 
 std::string_view closest(std::string_view word, std::span<const std::string_view> candidates) {
     std::string_view best;
-    std::size_t best_distance = 3;  // More than two edits, or half the word, is another word.
+    std::size_t best_distance = 3;  // Suggest nothing beyond two edits, or half the word.
     for (const std::string_view candidate : candidates) {
         const std::size_t distance = edit_distance(word.substr(0, 64), candidate);
         if (distance < best_distance && 2 * distance <= candidate.size()) {

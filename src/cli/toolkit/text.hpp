@@ -39,9 +39,8 @@ std::size_t help_columns();
 // Writes everything to a descriptor, waiting where it must. False when that failed.
 bool write_all(int fd, std::string_view text);
 
-// What a program says on standard output is its result: if it cannot be written, the program has failed, whatever it
-// returns. write_all() notes that; who writes by other means calls this. The first time it is said on stderr, but not
-// when the reader went away (`grapevine ls | head -1`), which has what it wanted.
+// Records a failed write to standard output, which makes the program fail. write_all() calls this; other writers must
+// call it themselves. The first error is reported on stderr, except for a broken pipe (`grapevine ls | head -1`).
 void note_output_error(int fd, int error);
 // The exit code of a program that is done: `code`, or 1 instead of 0 if output was lost.
 int closing_code(int code);

@@ -25,15 +25,15 @@ inline constexpr std::size_t kControlAnswerMax = 16U * 1024U * 1024U;  // Bytes 
 inline constexpr std::string_view kControlSocketName = "control.sock";
 inline constexpr std::string_view kSupervisorSocketName = "supervisor.sock";
 
-// Who listens in a directory; both have the same behaviour (control_server.hpp).
+// The kind of process that serves the socket. Both behave the same (control_server.hpp).
 enum class ControlPeer : std::uint8_t { node, supervisor };
 
 class ControlClient {
 public:
-    // Errors: not_found (no such directory, or nobody runs there), denied, busy (too many wait there), failed.
+    // Errors: not_found (no such directory, or no server), denied, busy (the listen backlog is full), failed.
     static base::Result<ControlClient> connect(const std::filesystem::path& data_dir, base::Duration deadline,
                                                ControlPeer peer = ControlPeer::node);
-    // For a command without a loop: while so many wait already that the queue is full, it waits with them.
+    // Like connect(), but waits while the listen backlog is full. For commands without an event loop.
     static base::Result<ControlClient> connect_patiently(const std::filesystem::path& data_dir, base::Duration deadline,
                                                          ControlPeer peer = ControlPeer::node);
 
@@ -47,7 +47,7 @@ public:
     // send(), then next_line().
     base::Result<std::string> ask(std::string_view request, base::Duration deadline);
 
-    // What was read behind the last line.
+    // The bytes buffered after the last line.
     [[nodiscard]] const std::string& rest() const { return buffer_; }
     [[nodiscard]] int fd() const { return socket_.get(); }
 

@@ -20,7 +20,7 @@ namespace grapevine::io {
 class ControlAsk {
 public:
     static constexpr base::Duration kSendDeadline = std::chrono::milliseconds(500);
-    // May destroy the ask.
+    // May destroy the ControlAsk.
     using Done = std::function<void(base::Result<std::string> answer)>;
 
     // Error: the request could not be sent; `done` is not called then.

@@ -37,7 +37,7 @@ ControlRequest decode_log_level(RequestReader& in) {
     return LogLevelRequest{in.take("filter: ", telemetry::Filter::parse(in.text("filter")))};
 }
 
-// What a message is to be like, for those who make one or many.
+// Decodes the delivery options shared by single messages and loads.
 delivery::Options decode_options(RequestReader& in) {
     delivery::Options options;
     options.deadline = std::chrono::milliseconds(in.number("deadline_ms", {0, kDeadlineMsMax}, kDeadlineMsDefault));

@@ -34,7 +34,7 @@ struct StopRequest {};
 struct LedgerRequest {};
 struct NetworkRequest {};
 struct LogLevelRequest {
-    std::optional<telemetry::Filter> filter;  // Absent: only asked for.
+    std::optional<telemetry::Filter> filter;  // Absent: only query the filter.
 };
 
 struct DeliverRequest {
@@ -51,21 +51,21 @@ struct WhyRequest {
 };
 
 struct AdmissionRequest {};
-// A ticket for the node, of its own mesh or of one to visit; with an authority, the own mesh is closed by it.
+// Gives the node a ticket for its own mesh or one to visit. If an authority is given, it closes the node's mesh.
 struct AdmitRequest {
     wire::SignedTicket ticket;
     std::optional<base::EndpointId> authority;
 };
-// Whose tickets count as well, while a mesh changes its authority; and whose do not any more.
+// TrustRequest and DistrustRequest add and remove a trusted authority while a mesh rotates its authority.
 struct TrustRequest {
     base::EndpointId authority;
 };
 struct DistrustRequest {
     base::EndpointId authority;
-    bool force = false;  // Also if members are put out by it.
+    bool force = false;  // Proceed even if members lose their admission.
 };
 
-// A load (src/api/cpp/producer.hpp); absent members are its defaults, and it checks what they hold.
+// Starts a load (src/api/cpp/producer.hpp). The producer supplies defaults and validates the values.
 struct ProduceRequest {
     std::string name;
     delivery::MessageKind kind = delivery::MessageKind::send;
@@ -79,8 +79,8 @@ struct ProduceRequest {
 };
 
 struct FaultRequest {
-    FaultSpec spec;    // With `end` there is nothing in it.
-    bool end = false;  // All faults of this client.
+    FaultSpec spec;    // Empty if `end` is set.
+    bool end = false;  // End all faults of this client.
 };
 
 struct ForwardingRequest {  // At most one of the three.
@@ -113,7 +113,8 @@ base::Result<ControlRequest> decode_control_request(std::string_view line);
 
 // {"ok":false,"error":{"code":...,"message":...}}
 std::string encode_control_error(const base::Error& error);
-// An answer without its "ok", or the error that it is. `subject` begins what is said of an answer that is neither.
+// Returns the answer without its "ok" member, or the error it carries. `subject` prefixes the error for a malformed
+// answer.
 base::Result<boost::json::object> decode_control_answer(std::string_view subject, std::string_view line);
 std::string_view name(base::ErrorCode code);
 // The code of that name; `failed` for any other.

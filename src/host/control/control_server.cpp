@@ -70,7 +70,7 @@ base::Status ControlServer::stay_reachable() {
     if (file_ != SocketFile{} && socket_file(path_) == file_) return {};
     auto socket = listen_control_socket(path_.parent_path(), static_cast<int>(kClientsMax), peer_);
     if (!socket) return tl::unexpected(socket.error());
-    on_acceptable();  // Who came before the file was removed is served too.
+    on_acceptable();  // Accept clients that connected before the file was removed.
     runtime_.unwatch(watch_);
     socket_ = std::move(*socket);
     file_ = {};
@@ -85,7 +85,7 @@ ControlServer::~ControlServer() {
     if (retry_) runtime_.cancel(*retry_);
     runtime_.unwatch(watch_);
     if (socket_file(path_) == file_)
-        ::unlink(path_.c_str());  // Else it is that of another process, which has the directory by now.
+        ::unlink(path_.c_str());  // A different file would belong to the directory's new owner.
 }
 
 std::size_t ControlServer::watchers() const {
@@ -146,7 +146,7 @@ void ControlServer::restart_idle(ClientId id, Client& client) {
     if ((client.watching || client.leases) && client.out.empty()) return;
     client.idle_timer = runtime_.at(runtime_.now() + idle_, std::chrono::milliseconds(500), [this, id] {
         Client* waiting = find(id);
-        if (waiting != nullptr && waiting->asked) return restart_idle(id, *waiting);  // It waits for us.
+        if (waiting != nullptr && waiting->asked) return restart_idle(id, *waiting);  // It awaits our answer.
         ++counters_.dropped_idle;
         drop(id);
     });
@@ -168,7 +168,7 @@ void ControlServer::forget(ClientId id) {
     clients_.erase(it);
 }
 
-// Reading goes on while an answer is due only to notice that the client is gone; the buffer is bounded all the same.
+// While an answer is pending, reading continues only to detect a disconnect. The buffer is still bounded.
 void ControlServer::on_readable(ClientId id) {
     Client* client = find(id);
     if (client == nullptr) return;
@@ -233,7 +233,7 @@ void ControlServer::refuse(ClientId id, const base::Error& error) {
 void ControlServer::answer(ClientId id, std::string_view line) {
     Client* client = find(id);
     if (client == nullptr) return;
-    // Requests that came meanwhile are served in a turn's end, not by recursion.
+    // Queued requests are served at the end of the turn, to avoid recursion.
     if (client->asked && !client->in.empty()) {
         runtime_.cancel(client->resume);
         client->resume = runtime_.defer([this, id] { take_requests(id); });

@@ -41,17 +41,17 @@ struct ClientId {
 class LineHandler {
 public:
     virtual ~LineHandler() = default;
-    // A request, without its newline. Answers now or later by ControlServer::answer(), exactly once; an error is
-    // answered by the server.
+    // Handles a request, given without its newline. The handler calls ControlServer::answer() exactly once, now or
+    // later, or returns an error for the server to send.
     virtual base::Status on_line(ClientId client, std::string_view line) = 0;
-    // A client that waits for an answer, holds a lease or has a feed of its own is gone. Not called any more once the
-    // server ends.
+    // Called when a client with a pending answer, a lease or its own feed disconnects. Not called during server
+    // shutdown.
     virtual void on_gone(ClientId) {}
-    // Whether the request waits for more than this process.
+    // Whether the answer depends on something outside this process.
     [[nodiscard]] virtual bool may_take_long(std::string_view) const { return false; }
 };
 
-// Of a node's requests (control_request.hpp).
+// Handles a node's requests (control_request.hpp).
 class ControlHandler : public LineHandler {
 public:
     base::Status on_line(ClientId client, std::string_view line) final;
@@ -89,16 +89,17 @@ public:
     // stay connected.
     base::Status stay_reachable();
 
-    // One line without its newline. An answer above kControlAnswerMax becomes an error. A client that is gone: nothing.
+    // Sends one line, given without its newline. An answer above kControlAnswerMax becomes an error. Does nothing if
+    // the client has disconnected.
     void answer(ClientId client, std::string_view line);
-    // In place of an answer, while the request is served: its socket is the caller's from now on.
+    // Transfers the client's socket to the caller. Call while serving a request, instead of answering it.
     Fd detach(ClientId client);
-    // A line ahead of the answer; left out where the client has not read the ones before (kWatchBacklogMax).
+    // Sends a line ahead of the answer. It is dropped if the client is too far behind (kWatchBacklogMax).
     void say(ClientId client, std::string_view line);
-    // The client holds a lease from now on, or does not any more. Before the answer to what asked for it.
+    // Start and end the client's lease. Call before answering the corresponding request.
     void begin_lease(ClientId client);
     void end_lease(ClientId client);
-    // The first answer goes to the client, and then what its feed has.
+    // Sends `line` as the answer, then subscribes the client to `feed`.
     void start_watching(ClientId client, std::string_view line, Feed feed = Feed::published);
     void publish(std::string_view line);
     // A line to one watcher, unless it is too far behind.

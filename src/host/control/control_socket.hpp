@@ -21,7 +21,7 @@ std::string_view socket_name(ControlPeer peer);
 base::Result<Fd> listen_control_socket(const std::filesystem::path& data_dir, int backlog,
                                        ControlPeer peer = ControlPeer::node);
 
-// Which file is the socket of a name: to tell whether it is still the same. Zeroes if there is none.
+// Identifies a socket file, to detect its replacement. All zero if there is no file.
 struct SocketFile {
     dev_t device = 0;
     ino_t inode = 0;

@@ -11,7 +11,7 @@ namespace grapevine::io {
 
 std::string encode_resolution(const Host& host, const fabric::Outcome& outcome, const std::string& name,
                               base::Duration elapsed);
-// The own directory, cached answers, and the meshes that the backbone told of.
+// Encodes this node's directory, cached lookups, and the meshes learned from the backbone.
 std::string encode_cache(const Host& host);
 // The name of a node of any mesh, as far as it is known here; else short hex.
 std::string name_anywhere(const Host& host, const base::EndpointId& id);

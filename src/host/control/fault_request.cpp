@@ -43,7 +43,7 @@ std::vector<base::EndpointId> decode_peers(RequestReader& in) {
     return peers;
 }
 
-// The place of a word in a list of words; that of `absent` where there is none.
+// Returns the index of the member's value in `words`, or `absent` if the member is missing.
 template <std::size_t n>
 std::size_t decode_word(RequestReader& in, std::string_view name, const std::array<std::string_view, n>& words,
                         std::size_t absent) {

@@ -25,9 +25,9 @@ FaultRequest decode_fault(RequestReader& in);
 
 // {"number","text","age_ms", and the members of the request}
 boost::json::object fault_object(const ActiveFault& fault, base::TimePoint now);
-// The answer to a request that began one: with where its peers are, as far as the node knows.
+// The answer to a request that started a fault. Includes the known addresses of the affected peers.
 std::string encode_begun(const ActiveFault& fault, const Host& host);
-// And to one that ended so many.
+// The answer to a request that ended `faults` faults.
 std::string encode_ended(std::size_t faults);
 // One line for watchers. `event`: "fault_began" or "fault_ended".
 std::string encode_fault_event(std::string_view event, const ActiveFault& fault, Host& host);

@@ -9,7 +9,7 @@
 
 namespace grapevine::io {
 
-// Changes the rules as asked, and gives all that hold then, or the error.
+// Applies the request, and returns the resulting rules or the error.
 std::string change_forwarding(Host& host, const ForwardingRequest& request);
 std::string encode_connections(Host& host);
 std::string encode_dialled(const Host& host, const ForwardedRow& row);

@@ -25,8 +25,7 @@ std::string encode_health(const Host& host);
 // One line for watchers; nothing for reminders.
 std::optional<std::string> encode_health_news(const telemetry::HealthNews& news, base::WallTime now);
 
-// A critical issue is an error, any other a warning; so is its end, so that whoever reads of the one reads of the
-// other.
+// Logs critical issues as errors and others as warnings. An issue's end has the same level, so a filter shows both.
 void log_health(Log& log, const telemetry::HealthNews& news);
 
 }  // namespace grapevine::io

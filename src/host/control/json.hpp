@@ -34,7 +34,7 @@ inline std::int64_t json_us(base::Duration duration) {
     return std::max<std::int64_t>(base::in_us(duration), 0);
 }
 
-// What `tell` says of each.
+// Builds an array by applying `tell` to each element.
 template <typename Range, typename Tell>
 boost::json::array array_of(const Range& all, Tell tell) {
     boost::json::array out;

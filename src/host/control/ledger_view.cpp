@@ -24,7 +24,7 @@ void put_tally(json::object& out, const telemetry::Tally& tally) {
     out["peak"] = tally.peak;
 }
 
-// Of a kind: who judges it, and what is allowed.
+// The limit for one kind of object, and whether it is exceeded.
 struct Judged {
     std::optional<telemetry::Allowance> allowed;
     bool broken = false;

@@ -13,15 +13,15 @@
 namespace grapevine::io {
 
 struct ListMembers {
-    std::string name;          // Only the one member that this means. Empty: all.
+    std::string name;          // Selects one member. Empty: all.
     bool with_signed = false;  // Also their tickets, and the records.
 };
 struct Invite {
     admission::InvitationTerms terms;
-    bool has_all_topics = false;  // That the issuer may grant.
+    bool has_all_topics = false;  // All topics that the issuer may grant.
 };
 struct Withdraw {
-    std::string token;  // How its id begins.
+    std::string token;  // A prefix of the token's id.
 };
 struct RemoveMember {
     std::string name;

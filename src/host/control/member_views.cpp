@@ -18,7 +18,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::size_t kTokenIdDigits = 16;  // The eight bytes that a ticket has of it.
+constexpr std::size_t kTokenIdDigits = 16;  // The eight bytes of the token's id that a ticket stores.
 constexpr std::size_t kIdDigitsMin = 4;
 
 void add_grants(const std::vector<wire::TopicGrant>& topics, json::object& row) {
@@ -250,7 +250,7 @@ MemberDesk::Answer MemberDesk::operator()(const RemoveMember& wanted) {
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
     answer["was_keeper"] = host_.stack().services()->topics.engine().state().keepers().contains(*id);
-    // Whoever has that node may have a token, too.
+    // List the usable tokens, since whoever controls that node may also hold one.
     json::array tokens;
     for (const auto& [key, state] : issuing_.invitations())
         if (!state.is_withdrawn && state.used < state.terms.uses &&

@@ -9,7 +9,7 @@
 
 namespace grapevine::io {
 
-// One line, also of an error. That of an invitation has the token, which is not kept anywhere.
+// Returns one line with the answer or error. The answer to an invitation contains the token, which is not stored.
 std::string answer_member_request(Host& host, const MemberRequest& request);
 
 }  // namespace grapevine::io

@@ -42,7 +42,7 @@ json::object relay_object(const RelayRow& row) {
     return out;
 }
 
-// NATs are a matter of IPv4, unless the machine has none.
+// The family whose NAT is reported: IPv4, unless the machine has only IPv6.
 base::IpFamily family_of(const Host& host) {
     const auto& addrs = host.addrs();
     const bool has_v4 = std::any_of(addrs.begin(), addrs.end(),
@@ -50,7 +50,7 @@ base::IpFamily family_of(const Host& host) {
     return has_v4 || addrs.empty() ? base::IpFamily::v4 : base::IpFamily::v6;
 }
 
-// The peers of the overlay, by the path that leads there.
+// Counts of overlay peers by type of path.
 struct Peers {
     std::size_t ipv4 = 0, ipv6 = 0, relayed = 0;
 };

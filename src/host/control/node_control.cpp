@@ -182,7 +182,7 @@ void NodeControl::admit(ClientId client, const AdmitRequest& wanted) {
                                               : stack.services()->admission.take_ticket(wanted.ticket, host_.now()));
 }
 
-// To put out whoever was not given another ticket yet is rarely what is meant.
+// Requires `force` if members still depend on this authority's tickets, since locking them out is rarely intended.
 base::Status NodeControl::distrust(const DistrustRequest& wanted) {
     const std::vector<base::EndpointId> members = host_.stack().services()->admission.members_by(wanted.authority);
     const std::optional<base::EndpointId> first = host_.stack().services()->admission.authority();

@@ -20,13 +20,13 @@ namespace grapevine::io {
 class EventClients;
 class TopicSurvey;
 
-// Runs the loads that clients ask for: the node's owner.
+// Runs the loads that clients request. Implemented by the node's owner.
 class LoadRunner {
 public:
     virtual ~LoadRunner() = default;
-    // Tells of its progress by NodeControl::say() and of its end by NodeControl::answer().
+    // Reports progress with NodeControl::say() and completion with NodeControl::answer().
     virtual void start_load(ClientId client, const ProduceRequest& request) = 0;
-    // Nobody waits for it any more.
+    // Called when the client is no longer waiting for the load.
     virtual void stop_load(ClientId client) = 0;
 };
 
@@ -44,10 +44,10 @@ public:
 
     void on_request(ClientId client, const ControlRequest& request) override;
     void on_gone(ClientId client) override;
-    // Of a load; the answer is its last line.
+    // say() sends a load's progress, and answer() its final line.
     void say(ClientId client, std::string_view line) { server_->say(client, line); }
     void answer(ClientId client, std::string_view line) { server_->answer(client, line); }
-    // Every event of the stack passes through here: watchers see it, and a ping's end is its answer.
+    // Receives every stack event. Forwards events to watchers, and answers completed pings.
     void on_event(const stack::Event& event);
     void on_health(const telemetry::HealthNews& news);
     // See ControlServer.
@@ -67,7 +67,7 @@ private:
     void admit(ClientId client, const AdmitRequest& wanted);
     base::Status distrust(const DistrustRequest& wanted);
     void answer_admission(ClientId client, const base::Status& done);
-    // When what was told is written down: the host tells of it in its next turn.
+    // Defers the answer until the change has been saved, which happens in the host's next turn.
     void answer_later(ClientId client, std::string line);
     void begin_fault(ClientId client, const FaultSpec& wanted);
     std::size_t end_faults(ClientId client);
@@ -92,7 +92,7 @@ private:
         ClientId client;
         std::string name;
         base::TimePoint asked;
-        bool is_for_ping = false;  // Of a lookup.
+        bool is_for_ping = false;  // The lookup precedes a ping.
     };
     std::map<delivery::MessageSequence, PendingAnswer> deliveries_;  // Likewise.
     std::map<fabric::QueryId, PendingAnswer> queries_;               // Likewise.

@@ -40,7 +40,7 @@ public:
         std::function<void()> opened;
         std::function<void(const boost::json::object& event)> event;  // Not the answer to `watch`.
         std::function<void(Query question, std::string_view line)> answer;
-        std::function<void(const base::Error& error)> lost;  // Each time it was open, or could not be opened.
+        std::function<void(const base::Error& error)> lost;  // Called on each disconnect or failed connect.
     };
 
     NodeFollower(Runtime& runtime, std::filesystem::path data_dir, Handlers handlers,
@@ -49,11 +49,11 @@ public:
     NodeFollower(const NodeFollower&) = delete;
     NodeFollower& operator=(const NodeFollower&) = delete;
 
-    // At the end of this turn. While it is not open it does nothing: who opens asks anew.
+    // Sends the query at the end of this turn. Does nothing while disconnected; ask again once the follower is open.
     void ask(Query question);
-    // The same after a while, unless it is asked before.
+    // Like ask(), after `delay`, unless the query is sent earlier.
     void ask_later(Query question, base::Duration delay);
-    // The answer is under way: events that came meanwhile may be newer than it.
+    // Whether the query is in flight. Events received meanwhile may be newer than its answer.
     [[nodiscard]] bool is_asking(Query question) const {
         return pending_[static_cast<std::size_t>(question)].ask != nullptr;
     }
@@ -84,7 +84,7 @@ private:
     bool open_ = false;
     std::optional<ControlClient> client_;
     std::optional<WatchId> watch_;
-    std::optional<TaskId> timer_;  // The next try, or the end of patience for the answer to `watch`.
+    std::optional<TaskId> timer_;  // The next retry, or the timeout of `watch`.
     std::optional<TaskId> pump_;
     std::array<Pending, 2> pending_;
 };

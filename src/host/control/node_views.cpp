@@ -87,7 +87,7 @@ const char* reason_name(wire::AccusationReason reason) {
     return "silent";
 }
 
-// Whom an event has by id, it has by name as well: who reads it may not know them, or not any more.
+// Events carry names as well as ids, because the reader may be unable to resolve the ids.
 void fill(json::object& out, const stack::DirectoryChanged& event, const stack::Stack& stack) {
     out["event"] = change_name(event.change);
     out["id"] = event.id.hex();
@@ -163,7 +163,7 @@ void fill(json::object& out, const stack::Left&, const stack::Stack&) {
     out["event"] = "leaving";
 }
 
-// False for what is an answer to somebody.
+// Returns false for replies to queries, which watchers do not see.
 bool fill_fabric(json::object& out, const stack::FabricReport& report) {
     return std::visit(base::Overloaded{[](const fabric::Done&) { return false; },
                                        [&](const fabric::MeshAppeared& event) {

@@ -22,10 +22,10 @@ std::string encode_admission(Host& host);
 std::string encode_log_level(const Log& log);
 std::string encode_delivery(const delivery::Finished& finished, const std::string& name, const std::string& peer_name,
                             base::Duration elapsed, const std::string& why_not);
-// Why a message was not taken, for whoever submitted it.
+// The error returned to the sender of a refused message.
 base::Error delivery_error(delivery::SubmitRefusal refusal, std::string_view name);
 std::string encode_ping(const stack::PingDone& done, const std::string& name);
-// Nothing for events that are none of a watcher's business (streams of the application).
+// Returns nullopt for events that watchers do not see, such as application streams.
 std::optional<std::string> encode_event(Host& host, const stack::Event& event);
 
 }  // namespace grapevine::io

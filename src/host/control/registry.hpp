@@ -67,7 +67,7 @@ base::Result<std::filesystem::path> registry_dir(std::string_view folder = {});
 template <typename Record>
 class Registry {
 public:
-    // Of this user.
+    // Opens the current user's registry.
     static base::Result<Registry> open() {
         auto dir = registry_dir(Record::kFolder);
         return dir ? base::Result<Registry>(Registry(std::move(*dir))) : tl::unexpected(dir.error());
@@ -79,21 +79,21 @@ public:
         return write_file_atomically("registry file", place_of(record), encode_record(record) + '\n', 0600,
                                      Durability::process);
     }
-    // Adds it if it is not there, as when a cleaner of temporary files has removed the directory. Once a day it
-    // is written anew, because such cleaners go by age.
+    // Recreates the record if it is missing, for example after a temporary-file cleaner ran. Also rewrites it daily,
+    // because such cleaners delete by age.
     base::Status keep(const Record& record) const {
         std::error_code error;
         const auto written = std::filesystem::last_write_time(place_of(record), error);
         const bool is_fresh = !error && std::filesystem::file_time_type::clock::now() - written < kRecordAgeMax;
         return is_fresh ? base::Status{} : add(record);
     }
-    // Nothing if the entry is another process's by now.
+    // Does nothing if the entry now belongs to another process.
     void remove(const Record& record) const {
         const std::filesystem::path path = place_of(record);
         const auto there = read_alive(path);
         if (there && is_same(*there, record)) ::unlink(path.c_str());
     }
-    // All that are alive; the files of the others are removed.
+    // Returns the records of live processes, and removes the others' files.
     [[nodiscard]] std::vector<Record> list() const {
         std::vector<Record> records;
         std::error_code error;
@@ -120,13 +120,13 @@ private:
     static bool is_same(const Record& one, const Record& other) {
         return one.pid == other.pid && one.locked() == other.locked();
     }
-    // While another process has the usual place, as a node with the same key, the name has the process as well.
+    // If another process, such as a node with the same key, uses the usual file name, the process id is added to it.
     [[nodiscard]] std::filesystem::path place_of(const Record& record) const {
         const std::filesystem::path usual = dir_ / (record.file_name() + ".json");
         const std::filesystem::path other = dir_ / (record.file_name() + '-' + std::to_string(record.pid) + ".json");
         const auto there = read_alive(usual);
         if (there && !is_same(*there, record)) return other;
-        ::unlink(other.c_str());  // From when it was the second one.
+        ::unlink(other.c_str());  // Left over from an earlier name collision.
         return usual;
     }
 

@@ -39,7 +39,7 @@ public:
     };
     std::uint64_t number(std::string_view name, Range range, std::uint64_t absent);
 
-    // A value that was decoded, or what was wrong with it.
+    // Returns the decoded value, or records its error.
     template <typename T>
     T take(std::string_view subject, base::Result<T> value) {
         if (value) return std::move(*value);
@@ -48,7 +48,7 @@ public:
     }
     void refuse(std::string message, base::ErrorCode code = base::ErrorCode::invalid);
 
-    // The whole request, unless something was wrong.
+    // Returns `request`, or the first error.
     template <typename T>
     base::Result<T> done(T request) const {
         const auto checked = status();

@@ -11,7 +11,7 @@
 namespace grapevine::io {
 
 struct SupervisorRecord {
-    std::string run_dir;  // It has locked it, and listens in it.
+    std::string run_dir;  // Locked by the supervisor, and contains its socket.
     std::int64_t pid = 0;
     std::uint64_t started_unix_ms = 0;
     friend bool operator==(const SupervisorRecord&, const SupervisorRecord&) = default;

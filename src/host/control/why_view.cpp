@@ -60,8 +60,7 @@ std::string_view source_of(paths::AddressSource source) {
     return "unknown";
 }
 
-// How a former member went.
-// A node that has lost everybody cannot tell their death from a failure of its own network.
+// A caveat on a member's reported death. An isolated node cannot tell dead peers from a failure of its own network.
 std::string doubt_of(const Host& host, const stack::HistoryEvent& end) {
     const bool is_certain = end.kind == stack::HistoryKind::left || end.kind == stack::HistoryKind::expelled;
     if (is_certain) return {};
@@ -81,7 +80,7 @@ std::string ending_of(const Host& host, const stack::Why& why) {
     return out + ", " + seconds_text(host.now() - event->last) + " ago" + doubt_of(host, *event);
 }
 
-// The same for whoever sent a message there, in fewer words.
+// A shorter description of how the member departed, for the sender of a message to it.
 std::string shorter_ending_of(const Host& host, const stack::Why& why) {
     const stack::HistoryEvent* event = why.history ? stack::last_end(*why.history) : nullptr;
     if (why.acquaintance != stack::Acquaintance::gone || event == nullptr) return {};
@@ -108,13 +107,13 @@ std::string connection_text(const stack::Why& why) {
            seconds_text(up->silence) + " ago";
 }
 
-// What is in the way, as the rest of a sentence.
+// Appends the obstacle, if any, to `text`.
 std::string with_obstacle(std::string text, const stack::Why& why) {
     const std::string obstacle = stack::text_of(why.obstacle);
     return obstacle.empty() ? text : std::move(text) + "; " + obstacle;
 }
 
-// One sentence for whoever reads nothing else.
+// A one-sentence summary.
 std::string verdict_of(const Host& host, const stack::Why& why) {
     switch (why.acquaintance) {
         case stack::Acquaintance::self: return "this is the node that was asked";
@@ -211,7 +210,7 @@ json::object path_object(const stack::WhyPath& path, base::TimePoint now) {
     return out;
 }
 
-// Ports that were guessed are a path as well, in the list of paths.
+// Shows a birthday-paradox traversal as an entry in the list of paths.
 json::object guess_object(const paths::GuessRow& guess, base::TimePoint now) {
     json::object out;
     const std::string at = guess.peer_at.text();
@@ -248,7 +247,7 @@ void fill_history(json::object& out, const Host& host, const stack::History& his
     out["forgotten"] = history.forgotten;
 }
 
-// Of several that it may mean, one that is not reached.
+// If the name matches several nodes, describes the first one with an obstacle.
 std::string obstacle_text(const Host& host, const stack::Why& why) {
     if (why.acquaintance != stack::Acquaintance::several) return stack::text_of(why.obstacle);
     for (std::size_t i = 0; i < std::min(why.fits.size(), kFitsAsked); ++i) {

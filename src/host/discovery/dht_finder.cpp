@@ -70,7 +70,7 @@ void DhtFinder::put_after(base::Duration delay) {
     if (timer_) runtime_.cancel(*timer_);
     timer_ = runtime_.at(runtime_.now() + delay, delay / 8, [this] {
         timer_.reset();
-        put_after(kRetry);  // Unless it works: then later.
+        put_after(kRetry);  // Postponed if the put succeeds.
         put();
     });
 }
@@ -79,7 +79,7 @@ void DhtFinder::put() {
     begin(key_.id(), wire::make_pkarr(key_, {own_().addrs, {}}, runtime_.wall_now().unix_ms * 1000));
 }
 
-// One bootstrap node after another, so that a dead one does not matter for long.
+// Rotates through the bootstrap nodes, so that a dead one does not matter for long.
 void DhtFinder::begin(const base::EndpointId& id, std::optional<wire::PkarrPacket> item) {
     const auto same = [&](const Search& search) { return search.core && search.core->key() == id; };
     const auto free = std::find_if(searches_.begin(), searches_.end(), [](const Search& one) { return !one.core; });

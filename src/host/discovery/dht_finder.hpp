@@ -21,9 +21,10 @@ namespace grapevine::io {
 
 class DhtFinder final : public Finder {
 public:
-    static constexpr std::size_t kSearchesMax = 4;  // At once. One more is not made; it is asked for again later.
+    // Concurrent searches. Extra requests are dropped and retried later.
+    static constexpr std::size_t kSearchesMax = 4;
     static constexpr base::Duration kRepublish = std::chrono::hours(1);
-    static constexpr base::Duration kRetry = std::chrono::seconds(30);  // While nobody keeps the item.
+    static constexpr base::Duration kRetry = std::chrono::seconds(30);  // While no DHT node stores the item.
 
     // `runtime` outlives it. `own` says what to publish.
     static base::Result<std::unique_ptr<DhtFinder>> open(Runtime& runtime, std::vector<HostPort> bootstrap,
@@ -39,7 +40,7 @@ public:
 private:
     struct Search {
         std::unique_ptr<paths::DhtSearch> core;
-        std::unique_ptr<Resolver> resolver;  // Of the first node.
+        std::unique_ptr<Resolver> resolver;  // Resolves the bootstrap node.
         std::optional<TaskId> timer;
         bool is_own = false;  // Stores this node's item.
     };

@@ -38,7 +38,7 @@ Discovery::~Discovery() {
     if (timer_) host_.runtime().cancel(*timer_);
 }
 
-// A node runs without a way of finding that cannot be had.
+// If a discovery mechanism fails to start, the node runs without it.
 template <typename Kind>
 void Discovery::take(base::Result<std::unique_ptr<Kind>> finder) {
     if (finder) {
@@ -71,7 +71,7 @@ paths::MeshView Discovery::mesh_view() const {
             [this] { return host_.stack().node().is_first_member(); }};
 }
 
-// Not what `--advertise` says, which is for others than the neighbours on this network.
+// Ignores `--advertise`, which is meant for peers outside the local network.
 void Discovery::publish() {
     published_ = announced_addrs(host_.bound(), {}, interface_addrs(), published_);
     for (const auto& finder : finders_)
@@ -90,7 +90,7 @@ void Discovery::on_event(const stack::Event& event) {
     }
 }
 
-// A seed is looked for while the node misses it.
+// Looks up each seed for as long as it is missing.
 void Discovery::review_seeds() {
     for (const paths::SeedProgress& seed : host_.stack().node().seeds())
         if (seed.missed_since)
@@ -136,7 +136,7 @@ void Discovery::run() {
     arm();
 }
 
-// Events come in turns of the host, in which the stack is not to be called for something new.
+// Uses a timer, because events arrive during host turns, when no new stack operation may be started.
 void Discovery::arm() {
     if (timer_) host_.runtime().cancel(*timer_);
     timer_.reset();

@@ -29,7 +29,7 @@ struct DiscoveryConfig {
     std::vector<NamedSeed> named_seeds{};
     std::optional<wire::DnsName> dns_origin{};  // Of iroh's records in the DNS.
     std::optional<HttpPlace> pkarr{};           // A server where this node is published, too.
-    std::vector<HostPort> dht_bootstrap{};      // The same of the BitTorrent DHT.
+    std::vector<HostPort> dht_bootstrap{};      // Bootstrap nodes of the BitTorrent DHT.
 };
 
 class Discovery {

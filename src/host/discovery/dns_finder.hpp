@@ -14,7 +14,8 @@ namespace grapevine::io {
 
 class DnsFinder final : public Finder {
 public:
-    static constexpr std::size_t kLookupsMax = 8;  // At once. One more is not made; it is asked for again later.
+    // Concurrent lookups. Extra requests are dropped and retried later.
+    static constexpr std::size_t kLookupsMax = 8;
     static constexpr base::Duration kTimeout = std::chrono::seconds(10);
 
     // `runtime` outlives it.

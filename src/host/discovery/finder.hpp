@@ -19,7 +19,7 @@ public:
     virtual ~Finder() = default;
     // Asks for this node, once. The caller repeats the query at growing intervals while it needs the node.
     virtual void look_up(const base::EndpointId& id) = 0;
-    // This node can be reached there: at the start, and after each change. Ways that publish nothing ignore it.
+    // Publishes this node's addresses. Called at startup and after each change. Lookup-only mechanisms ignore it.
     virtual void publish(const std::vector<base::SocketAddr>& /*addrs*/) {}
     // Whether this node has neighbours in its mesh; at the start it has none.
     virtual void on_connectivity(paths::Connectivity /*connectivity*/) {}

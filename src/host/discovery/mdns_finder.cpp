@@ -37,7 +37,7 @@ void MdnsFinder::look_up(const base::EndpointId& /*id*/) {
     arm();
 }
 
-// Another address may mean another network, where somebody may be who was not there before.
+// A new address may mean a new network with other nodes, so search again.
 void MdnsFinder::publish(const std::vector<base::SocketAddr>& addrs) {
     core_.set_addrs(addrs);
     socket_->join_interfaces();

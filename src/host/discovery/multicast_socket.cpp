@@ -23,7 +23,7 @@ bool set_multicast(int fd, int name, int value) {
     return ::setsockopt(fd, IPPROTO_IP, name, &value, sizeof value) == 0;
 }
 
-// Of those that are up and have an IPv4 address; loopback if there is no other.
+// Returns the interfaces that are up and have an IPv4 address, or loopback if there are no others.
 std::map<int, std::uint32_t> multicast_interfaces() {
     std::map<int, std::uint32_t> found;
     int loopback = 0;
@@ -57,7 +57,7 @@ base::Result<std::unique_ptr<MulticastSocket>> MulticastSocket::open(Runtime& ru
         return tl::unexpected(system_error(subject, "cannot be bound", errno));
     set_multicast(fd.get(), IP_MULTICAST_TTL, 255);  // RFC 6762, section 11.
     set_multicast(fd.get(), IP_MULTICAST_LOOP, 1);   // Other nodes of this machine.
-    set_multicast(fd.get(), IP_MULTICAST_ALL, 0);    // Only of the interfaces that this socket joined.
+    set_multicast(fd.get(), IP_MULTICAST_ALL, 0);    // Receive only on joined interfaces.
     std::unique_ptr<MulticastSocket> socket(new MulticastSocket(runtime, std::move(fd), std::move(sink)));
     const auto watch = runtime.watch(socket->fd_.get(), [self = socket.get()] { self->read(); });
     if (!watch) return tl::unexpected(watch.error());
@@ -73,7 +73,7 @@ MulticastSocket::~MulticastSocket() {
     runtime_.unwatch(watch_);
 }
 
-// The kernel forgets the membership of an interface that is gone. One that is joined already stays so.
+// The kernel drops memberships of removed interfaces. Joining an interface twice is harmless.
 void MulticastSocket::join_interfaces() {
     interfaces_ = multicast_interfaces();
     for (const auto& [interface, address] : interfaces_) {
@@ -84,7 +84,7 @@ void MulticastSocket::join_interfaces() {
     }
 }
 
-// With the interface's address: on loopback the kernel would choose none.
+// Sets the source address explicitly, because the kernel would choose none on loopback.
 void MulticastSocket::send(base::ByteView message) {
     NativeAddr group = to_native(kMdnsGroup);
     iovec data{const_cast<std::uint8_t*>(message.data()), message.size()};

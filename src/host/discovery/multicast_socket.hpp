@@ -23,7 +23,7 @@ namespace grapevine::io {
 class MulticastSocket {
 public:
     static constexpr std::size_t kInterfacesMax = 16;  // The kernel allows 20 memberships to a socket.
-    static constexpr std::size_t kReadsMax = 64;       // In one turn; then others get theirs.
+    static constexpr std::size_t kReadsMax = 64;       // Per turn, for fairness.
 
     using Sink = std::function<void(base::ByteView, const base::SocketAddr& from)>;
 

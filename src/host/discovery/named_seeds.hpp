@@ -33,15 +33,15 @@ public:
 
     NamedSeeds(Runtime& runtime, const std::vector<NamedSeed>& seeds, Resolved resolved, ResolverOptions options = {});
 
-    // Nothing for a seed without a name.
+    // Does nothing for a seed without a host name.
     void resolve(const base::EndpointId& id);
 
 private:
     struct Seed {
         NamedSeed name;
         std::unique_ptr<Resolver> resolver;
-        base::TimePoint next{};  // Not again before.
-        std::string failure{};   // That the log has.
+        base::TimePoint next{};  // Earliest time of the next lookup.
+        std::string failure{};   // The last failure logged.
     };
     void on_result(Seed& seed, const base::Result<std::vector<base::SocketAddr>>& result);
 

@@ -12,7 +12,7 @@ namespace grapevine::io {
 namespace {
 
 constexpr unsigned kNotFound = 404;
-// After a change of addresses: by then the rest of this node knows them, too.
+// Delay after an address change, so that the rest of the node has seen the new addresses.
 constexpr base::Duration kPutDelay = std::chrono::milliseconds(200);
 
 }  // namespace
@@ -111,7 +111,7 @@ void PkarrFinder::on_got(const base::EndpointId& id, const HttpResult& result) {
     found_({{id, std::move(txt->addrs)}});
 }
 
-// Once, until something works again.
+// Suppresses repeats of the same failure.
 void PkarrFinder::log_failure(const std::string& text) {
     if (std::exchange(failure_, text) == text) return;
     runtime_.log().write(LogLevel::warn, "paths.pkarr", "%s", text.c_str());

@@ -56,7 +56,7 @@ private:
     std::string body_;  // Of the PUT under way.
     bool is_putting_ = false;
     std::uint64_t last_timestamp_us_ = 0;
-    std::string failure_;  // That the log has.
+    std::string failure_;  // The last failure logged.
     std::optional<TaskId> timer_;
     HttpClient client_;  // Last: its callbacks use the others.
 };

@@ -32,7 +32,7 @@ fs::path place_of(const fs::path& root, const std::string& path) {
     return path.find('/') == std::string::npos ? fs::path(path) : root.filename() / path;
 }
 
-// What is not the folder of a tenant, such as lost+found, is left alone.
+// Ignores anything that is not a tenant's folder, such as lost+found.
 base::Status list_log_files(const fs::path& root, const std::string& folder, int depth, DiskResult& result) {
     std::error_code error, ignored;
     for (fs::directory_iterator it(root / folder, error), end; !error && it != end; it.increment(error)) {
@@ -104,7 +104,7 @@ base::Status write_log_file(const fs::path& home, const fs::path& name, const Di
         return log_file_error(path, "seek");
     if (const int error = write_fully(file.get(), base::as_text(op.data)); error != 0)
         return log_file_error(path, "write", error);
-    // Only now, because a full disk might give the file's blocks to somebody else.
+    // Truncate only after writing: on a full disk, another file could take the freed blocks.
     if (is_new && std::cmp_greater(size, op.data.size()) &&
         ::ftruncate(file.get(), static_cast<off_t>(op.data.size())) != 0)
         return log_file_error(path, "truncate");
@@ -113,7 +113,7 @@ base::Status write_log_file(const fs::path& home, const fs::path& name, const Di
     return is_new ? sync_log_folders(home, name) : base::Status();
 }
 
-// After a crash of the process alone, a file may be whole and yet not on the disk.
+// Syncs first, because after a process crash a complete file may exist only in the page cache.
 base::Status rename_log_file(const fs::path& home, const fs::path& name, const fs::path& to) {
     const fs::path path = home / name;
     if (const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC)); file.valid()) ::fdatasync(file.get());

@@ -29,7 +29,7 @@ public:
     DiskWorker(const DiskWorker&) = delete;
     DiskWorker& operator=(const DiskWorker&) = delete;
 
-    // `done` is called in a turn of the loop, in the order of the calls, also if this is gone by then.
+    // `done` is called on the loop, in submission order, even if this object has been destroyed.
     void submit(std::filesystem::path root, services::topics::DiskOp op, Done done);
     // Blocks until all that was submitted is done.
     void wait();

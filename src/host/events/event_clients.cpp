@@ -126,7 +126,7 @@ void EventClients::publish(Id id, Client& client, const PubRequest& request) {
         say(client, R"({"stored":)" + std::to_string(client.stored) +
                         (client.duplicates == 0 ? "" : R"(,"duplicates":)" + std::to_string(client.duplicates)) + "}");
     if (client.is_over && client.error) say(client, encode_control_error(*client.error));
-    // Nobody is left to hear of keepers that may never come.
+    // Drop the client if it disconnects, instead of waiting for keepers that may never come.
     if ((client.has_ended || client.awaits_room) && !client.is_over)
         host_.runtime().when_failed(client.watch, [this, id] { drop(id); });
 }
@@ -198,7 +198,7 @@ void EventClients::write(Id id, Client& client) {
         if (client.out.capacity() > 2 * kBufferBytes) client.out.shrink_to_fit();
         if (!has_more) return;
     }
-    // Also if more waits: others get their turn first.
+    // Yield even if more output is ready, so that other clients get a turn.
     client.is_blocked = true;
     host_.runtime().when_writable(client.watch, with(id, [](Client& same) { same.is_blocked = false; }));
 }

@@ -51,9 +51,9 @@ private:
         std::optional<TaskId> task{}, cursor_timer{};
         wire::StreamBuffer in{};
         std::string out{};
-        std::size_t written = 0;  // Of `out`.
+        std::size_t written = 0;  // Bytes of `out` already written.
         bool is_blocked = false;  // It waits for its socket.
-        bool has_ended = false;   // Its input, or our interest in it.
+        bool has_ended = false;   // Its input has ended, or is no longer read.
         bool is_over = false;     // It is closed when `out` is written.
 
         std::uint64_t accepted = 0, answered = 0, stored = 0, told = 0, duplicates = 0;  // Events of a publisher.
@@ -65,7 +65,7 @@ private:
         std::string cursor{};  // As last sent.
     };
 
-    // A callback that calls `use` and has the client served, if it is still there.
+    // Returns a callback that calls `use` and then serves the client, if it is still connected.
     template <typename Use>
     auto with(Id id, Use use);
     void on_readable(Id id, Client& client);

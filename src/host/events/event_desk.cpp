@@ -45,7 +45,7 @@ void EventDesk::on_report(topics::Report& report) {
             [&](topics::DiskOp& op) { submit(std::move(op)); },
             [&](const topics::Readable& readable) {
                 if (const auto found = readable_.find(readable.subscription); found != readable_.end())
-                    std::function(found->second)();  // It may unsubscribe.
+                    std::function(found->second)();  // Copied, because the callback may unsubscribe.
             },
             [&](const topics::Acknowledged& acknowledged) {
                 base::Status status;
@@ -93,7 +93,7 @@ void EventDesk::unsubscribe(topics::SubscriptionId id) {
     host_.touch();
 }
 
-// What is taken makes room for more.
+// Taking an item frees room, so schedule a turn to read more.
 std::optional<topics::Item> EventDesk::next(topics::SubscriptionId id) {
     host_.touch();
     return service().next(id);

@@ -33,13 +33,13 @@ public:
     EventDesk(const EventDesk&) = delete;
     EventDesk& operator=(const EventDesk&) = delete;
 
-    // While the node starts: does it at once, so that the logs are open when the start returns.
+    // Runs `op` synchronously. Used at startup, so that the logs are open when the start returns.
     void execute_now(const topics::DiskOp& op);
     // Blocks until the operations under way are done.
     void wait_for_disk();
     void on_report(topics::Report& report);
 
-    // As topics::Engine has them. `stored` may be empty; otherwise it is called once, unless the node goes first.
+    // See topics::Engine. If `stored` is set, it is called once, unless the node is destroyed first.
     base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
                                          base::ByteView payload, std::uint32_t copies, Stored stored,
                                          std::uint64_t client = 0);

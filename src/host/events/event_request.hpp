@@ -16,7 +16,7 @@ struct PubRequest {
     std::string topic;
     wire::EventHeaders headers;
     std::uint32_t copies = 0;
-    std::string id{};  // Of the first event, and with ":N" of the N-th from 2 on. Empty: they have none.
+    std::string id{};  // The first event's id. Event N, from 2 on, gets the suffix ":N". Empty: no ids.
 };
 struct SubRequest {
     std::string pattern;
@@ -26,9 +26,9 @@ struct SubRequest {
 };
 struct TopicsRequest {
     std::string pattern;        // Empty: all that the node may subscribe to.
-    std::uint64_t tail_ms = 0;  // Not 0: in place of the topics, some events that were stored since so long ago.
+    std::uint64_t tail_ms = 0;  // If nonzero, return some events stored within this period instead of the topics.
 };
-struct PurgeRequest {  // The keeper alone, or any of the others. Nodes are names, or the starts of ids.
+struct PurgeRequest {  // Set either the keeper or any of the other fields. Nodes are names or id prefixes.
     std::string tenant, publisher, keeper;
 };
 

@@ -50,7 +50,8 @@ json::object event_object(const topics::Event& event) {
     return out;
 }
 
-// In an open mesh, and where nothing is granted, that is everything; the latter is then refused in words.
+// The patterns this node may list. Returns "**" in an open mesh, and also without grants, so that the request then
+// fails with an explanation.
 wire::Patterns listable(const Host& host) {
     const services::Admission& admission = host.stack().services()->admission;
     if (!admission.authority()) return {"**"};
@@ -64,7 +65,7 @@ wire::Patterns listable(const Host& host) {
     return patterns.empty() ? wire::Patterns{"**"} : wire::Patterns(patterns.begin(), patterns.end());
 }
 
-// A name ends with the start of the id, and a node that is away may have no other.
+// Matches on the id prefix that ends a name, because an absent node may be known only by id.
 base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, const std::string& role,
                                       std::string_view name) {
     constexpr std::size_t kDigitsMin = 6;

@@ -20,7 +20,7 @@ namespace grapevine::io {
 boost::json::object json_of(const Host& host, const topics::Item& item);
 boost::json::array json_of(const Host& host, const std::vector<topics::Awaited>& awaited);
 
-// Carries it out. Returns the answer, or the error.
+// Performs the purge. Returns the answer or the error.
 std::string answer_purge(Host& host, const PurgeRequest& request);
 
 // Asks all holders for their topics, or for their newest events, and answers when they have or kLimit has passed.

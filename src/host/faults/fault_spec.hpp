@@ -15,12 +15,12 @@ namespace grapevine::io {
 enum class DiskFault : std::uint8_t { none, full };
 enum class PortFault : std::uint8_t { none, shifted };
 
-// All that is asked for at once. Without any it is no fault.
+// The faults of one request. An empty spec injects nothing.
 struct FaultSpec {
     std::optional<PacketRule> packets{};
-    base::Duration clock_skew{};  // The wall clock is so far ahead.
+    base::Duration clock_skew{};  // Added to the wall clock.
     DiskFault disk = DiskFault::none;
-    PortFault port = PortFault::none;  // Done once: nothing is put back.
+    PortFault port = PortFault::none;  // Applied once and never undone.
     RelayFault relay = RelayFault::none;
     friend bool operator==(const FaultSpec&, const FaultSpec&) = default;
 };

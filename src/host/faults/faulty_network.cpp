@@ -45,7 +45,7 @@ void FaultyNetwork::look() {
     if (named.empty()) return;
     for (const base::EndpointId& peer : named)
         faults_.learn(peer, paths_to(stack_, peer, looked_at_));
-    // An address that a dead peer had may be that of another one by now: who answers there is certain.
+    // A dead peer's address may have been reused, so the neighbour now connected there takes precedence.
     for (const stack::NeighborRow& neighbor : stack_.neighbors(looked_at_))
         if (!paths::is_relayed(neighbor.remote)) faults_.learn(neighbor.id, std::span(&neighbor.remote, 1));
 }
@@ -74,7 +74,7 @@ void FaultyNetwork::release() {
 
 void FaultyNetwork::arm() {
     const auto next = faults_.next_deadline();
-    if (!next || (timer_ && timer_when_ <= *next)) return;  // One that comes too early only looks again.
+    if (!next || (timer_ && timer_when_ <= *next)) return;  // An early timer just re-arms.
     if (timer_) runtime_.cancel(*timer_);
     timer_when_ = *next;
     timer_ = runtime_.at(*next, base::Duration::zero(), [this] {

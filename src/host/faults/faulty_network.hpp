@@ -19,10 +19,10 @@ std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::En
 
 class FaultyNetwork {
 public:
-    // A peer may get another address; so old what is known of it may be.
+    // How stale the known addresses of peers may be.
     static constexpr base::Duration kLookEvery = std::chrono::milliseconds(5);
 
-    // What goes on is given to these: `received` to the stack, `sent` to the sockets. All references outlive this.
+    // Surviving datagrams go to `received` (the stack) or `sent` (the sockets). All references outlive this.
     FaultyNetwork(Runtime& runtime, stack::Stack& stack, PacketFaultCounters& counters,
                   PacketFaults::ReceiveSink received, PacketFaults::SendSink sent);
     ~FaultyNetwork();

@@ -12,7 +12,7 @@ namespace grapevine::io {
 
 namespace {
 
-// The limit belongs to the process, and so does this.
+// Process-wide, like RLIMIT_FSIZE itself.
 struct FileLimit {
     std::mutex mutex;
     int users = 0;
@@ -33,7 +33,8 @@ bool set_soft_limit(rlim_t bytes) {
 
 }  // namespace
 
-// SIGXFSZ, which would end the process, stays ignored: a write of another thread may be on its way when the limit ends.
+// SIGXFSZ would kill the process. It stays ignored afterwards, because another thread may be mid-write when the limit
+// is lifted.
 base::Result<FullDisk> FullDisk::begin() {
     FileLimit& shared = file_limit();
     const std::lock_guard lock(shared.mutex);

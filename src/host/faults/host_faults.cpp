@@ -1,4 +1,4 @@
-// What a host lets be done to it on purpose: faults of its packets, and other ports for its sockets.
+// Fault injection for a host: packet faults and port changes.
 
 #include <utility>
 #include <vector>
@@ -25,7 +25,7 @@ void Host::end_fault(PacketFaults::Id id) {
     if (!faults_->has_rules()) faults_.reset();
 }
 
-// The relay keeps the TCP ports that it took beside the first UDP ports.
+// The relay stays on its original TCP ports when the UDP ports change.
 std::vector<base::SocketAddr> Host::relay_addrs() const {
     std::vector<base::SocketAddr> all = announced_;
     for (base::SocketAddr& addr : all)
@@ -62,7 +62,7 @@ base::Status Host::shift_ports() {
         entry.udp->move_to(*all[i].udp);
         if (entry.udp->blocked()) await_writable(entry);
     }
-    port_mapping_.reset();  // It led to the former port.
+    port_mapping_.reset();  // The mapping pointed to the old port.
     find_addrs();
     announce();
     return {};

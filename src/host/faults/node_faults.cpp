@@ -20,7 +20,7 @@ NodeFaults::~NodeFaults() {
         end(faults_.begin()->second.fault.holder);
 }
 
-// What can fail comes first.
+// The steps that can fail come first.
 base::Result<ActiveFault> NodeFaults::begin(std::uint64_t holder, FaultSpec spec) {
     if (faults_.size() >= kFaultsMax) {
         return base::fail(base::ErrorCode::exhausted,

@@ -37,10 +37,10 @@ public:
     NodeFaults(const NodeFaults&) = delete;
     NodeFaults& operator=(const NodeFaults&) = delete;
 
-    // All of it or nothing. Errors: exhausted; invalid (a relay, where this node serves none); no port, or no limit for
-    // files, to be had.
+    // Applies the whole spec or none of it. Errors: exhausted; invalid (a relay fault, but the node serves no relay);
+    // failure to get a port or to set the file size limit.
     base::Result<ActiveFault> begin(std::uint64_t holder, FaultSpec spec);
-    // Those that have ended by this.
+    // Ends the holder's faults and returns them.
     std::vector<ActiveFault> end(std::uint64_t holder);
     [[nodiscard]] std::vector<ActiveFault> active() const;
     [[nodiscard]] std::size_t size() const { return faults_.size(); }

@@ -62,7 +62,7 @@ std::vector<PacketFaults::Rule*> PacketFaults::rules_for(Direction direction, co
         const std::vector<base::EndpointId>& peers = rule.what.peers;
         const bool is_meant =
             peers.empty() || (peer != nullptr && std::find(peers.begin(), peers.end(), *peer) != peers.end());
-        // A firewall looks both ways.
+        // A firewall must see both directions.
         const bool acts = rule.what.direction != other || has_firewall(rule.what);
         if (is_meant && acts && is_in_force(rule.what, now - rule.since)) found.push_back(&rule);
     }
@@ -94,7 +94,7 @@ void PacketFaults::pass(Direction direction, const Batch& batch, const base::End
                        any_firewall(rules, [](const Rule* rule) -> const auto& { return rule->what; });
     const std::size_t segment = batch.segment_bytes == 0 ? batch.payload.size() : batch.segment_bytes;
     base::ByteView rest = batch.payload;
-    do {  // An empty datagram is one, too.
+    do {  // An empty datagram must be processed too.
         Batch piece = batch;
         piece.payload = rest.first(std::min(segment, rest.size()));
         piece.segment_bytes = 0;

@@ -59,14 +59,14 @@ struct PacketFaultCounters {
     std::uint64_t dropped_in = 0, dropped_out = 0;
     std::uint64_t delayed = 0;
     std::uint64_t dropped_waiting = 0;
-    std::uint64_t dropped_places = 0;  // Addresses of peers, or flows, beyond what may be remembered.
+    std::uint64_t dropped_places = 0;  // Peer addresses or flows dropped because a table was full.
     friend bool operator==(const PacketFaultCounters&, const PacketFaultCounters&) = default;
 };
 
 class PacketFaults {
 public:
     static constexpr base::Duration kFlowLifetime = std::chrono::seconds(30);  // RFC 4787 has 2 min; many have less.
-    static constexpr std::size_t kFlowsMax = 4096;  // The one that was used longest ago makes room.
+    static constexpr std::size_t kFlowsMax = 4096;  // The least recently used flow is evicted.
     static constexpr std::size_t kAddrsMax = 4096;  // Of named peers; later ones are not learned.
     static constexpr std::size_t kWaitingBytesMax = 4U * 1024U * 1024U;
 
@@ -81,16 +81,16 @@ public:
     void add(Id id, PacketRule rule, base::TimePoint now);
     void remove(Id id);
     [[nodiscard]] bool has_rules() const { return !rules_.empty(); }
-    // Whom rules name: learn() wants to hear of their addresses.
+    // The peers named by rules. Pass their addresses to learn().
     [[nodiscard]] std::set<base::EndpointId> named_peers() const;
     void learn(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs);
 
-    // A batch passes on as it is, in pieces, later by release(), or not at all. `relayed`: the peer, where the remote
-    // address stands for one behind a relay; null for all others.
+    // Passes a batch on whole or in pieces, delays it until release(), or drops it. `relayed` is the peer's id if the
+    // remote address represents a relayed peer, otherwise null.
     void receive(const quic::ReceivedDatagram& batch, const base::EndpointId* relayed, base::TimePoint now,
                  const ReceiveSink& sink);
     void send(const quic::Transmit& batch, const base::EndpointId* relayed, base::TimePoint now, const SendSink& sink);
-    // Late ones that are due.
+    // Releases the delayed datagrams that are due.
     void release(base::TimePoint now, const ReceiveSink& received, const SendSink& sent);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
@@ -112,7 +112,7 @@ private:
         base::Bytes payload;
     };
     [[nodiscard]] std::vector<Rule*> rules_for(Direction direction, const Place& place, base::TimePoint now);
-    // Its delay; absent: it is lost.
+    // Returns the datagram's delay, or nullopt to drop it.
     std::optional<base::Duration> judge(const std::vector<Rule*>& rules, Direction direction, const Place& place,
                                         base::TimePoint now);
     template <typename Batch, typename Sink>
@@ -125,7 +125,7 @@ private:
     PacketFaultCounters& counters_;
     std::map<Id, Rule> rules_;
     base::BoundedMap<base::SocketAddr, base::EndpointId> owners_{kAddrsMax};
-    base::BoundedMap<base::SocketAddr, base::TimePoint> flows_{kFlowsMax};  // When something was sent there last.
+    base::BoundedMap<base::SocketAddr, base::TimePoint> flows_{kFlowsMax};  // Last send time per address.
     std::multimap<base::TimePoint, Late> waiting_;                          // Of equal times, in the order of arrival.
     std::size_t waiting_bytes_ = 0;
 };

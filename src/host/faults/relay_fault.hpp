@@ -6,10 +6,10 @@
 
 namespace grapevine::io {
 
-// Of the relay that a node serves; of two the stronger counts, which is the later here.
+// Ordered by strength. If several faults are active, the strongest applies.
 enum class RelayFault : std::uint8_t {
     none,
-    drop,  // It takes connections, and what comes and goes over them is lost.
+    drop,  // Connections are accepted, but their traffic is dropped.
     shut,  // Its connections are closed, and new ones refused.
 };
 

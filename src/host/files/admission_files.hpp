@@ -13,7 +13,7 @@ namespace grapevine::io {
 
 base::Result<wire::SignedTicket> read_ticket_file(const std::filesystem::path& path);
 
-// The text and a newline, atomically; what was there is replaced.
+// Writes the ticket and a newline, atomically replacing any existing file.
 base::Status write_ticket_file(const std::filesystem::path& path, const wire::SignedTicket& ticket);
 
 }  // namespace grapevine::io

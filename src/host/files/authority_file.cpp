@@ -13,7 +13,7 @@ namespace grapevine::io {
 namespace {
 
 constexpr std::string_view kAuthorityFile = "authority file";
-constexpr std::size_t kReadMax = 4096;  // Enough to say what is plainly something else.
+constexpr std::size_t kReadMax = 4096;  // Enough to recognise a file of the wrong kind.
 constexpr std::string_view kMeshWord = "mesh ";
 constexpr std::string_view kSecretWord = "secret ";
 constexpr std::size_t kSeedDigits = 64;

@@ -27,8 +27,8 @@ inline constexpr std::string_view kAuthorityHeading = "grapevine authority 1\n";
 base::Result<Authority> decode_authority(std::string_view subject, std::string_view text);
 
 base::Result<Authority> read_authority_file(const std::filesystem::path& path);
-// A file that is there is never touched: an authority that was lost closes its mesh for ever. Synced before this
-// returns.
+// Never overwrites an existing file, because a mesh that loses its authority key is locked for ever. Syncs before
+// returning.
 base::Status create_authority_file(const std::filesystem::path& path, const Authority& authority);
 
 }  // namespace grapevine::io

@@ -38,8 +38,7 @@ std::int64_t read_pid(int fd) {
     return pid;
 }
 
-// On a full disk the text of the last holder can still be written over, as it has the same length; a new file stays
-// empty.
+// The text has a fixed length, so it can overwrite the previous pid even on a full disk. A new file then stays empty.
 void write_pid(int fd) {
     constexpr std::size_t kLength = 20;
     std::string text = std::to_string(::getpid());
@@ -75,7 +74,7 @@ base::Result<DataDir> DataDir::open(const std::filesystem::path& path, telemetry
                           subject + ": in use by another node" + (pid == 0 ? "" : ", process " + std::to_string(pid)));
     }
     write_pid(fd.get());
-    ::unlink((path / kRecordName).c_str());  // Of a node that crashed here.
+    ::unlink((path / kRecordName).c_str());  // Left by a crashed node.
     return DataDir(path, std::move(fd));
 }
 

@@ -30,9 +30,9 @@ struct NodeRecord;
 
 class DataDir {
 public:
-    // Makes the directory 0700 if absent and takes its lock. Errors: not a directory, not ours, not writable, disk
-    // full, or (busy) held by another node, with its process id. `kind` is what its lock counts as: one that is of no
-    // node is any descriptor.
+    // Creates the directory with mode 0700 if needed, and locks it. Errors: not a directory, wrong owner, not writable,
+    // disk full, or busy (held by another node, whose pid is given). `kind` is the lock's kind in the ledger; a lock
+    // that is not a node's counts as a plain descriptor.
     static base::Result<DataDir> open(const std::filesystem::path& path,
                                       telemetry::Kind kind = telemetry::Kind::data_dir);
 
@@ -53,14 +53,13 @@ private:
     Fd lock_;
 };
 
-// A release whose files an older one would misread writes a number from 2 on into the file "format". None has so far.
+// Checks the file "format". A release with an incompatible layout will write 2 or higher there; none has so far.
 base::Status check_data_format(const std::filesystem::path& path);
-// Whether a process holds the lock of the directory, without taking it; the holder's process id, 0 if it could not
-// write that down.
+// Returns the pid of the lock's holder (0 if it could not be recorded), or nullopt if unlocked. Does not take the lock.
 std::optional<std::int64_t> data_dir_holder(const std::filesystem::path& path);
 // Whether a node's record is there: of one that runs, or that has crashed.
 bool has_node_record(const std::filesystem::path& path);
-// Whether it may be this one.
+// Whether process `pid` may be the lock's holder.
 bool is_held_by(const std::filesystem::path& path, std::int64_t pid);
 
 }  // namespace grapevine::io

@@ -18,10 +18,10 @@ struct HostConfig;
 
 inline constexpr std::string_view kDumbpipeAlpn = "DUMBPIPEV0";
 inline constexpr std::string_view kDumbpipeGreeting = "hello";
-// Forwarded connections that a node has taken, and as many that it has made. Their windows are fixed, as iroh's are.
+// Limit on forwarded connections, for incoming and outgoing separately. Their windows are fixed, as in iroh.
 inline constexpr std::size_t kDumbpipesMax = 256;
 
-// Makes a node of a mesh serve kDumbpipeAlpn, to strangers too, and lets one peer have all these connections.
+// Makes a mesh node serve kDumbpipeAlpn, also to non-members, and lets a single peer use the whole limit.
 void speak_dumbpipe(HostConfig& config);
 [[nodiscard]] bool is_call_of_dumbpipe(const quic::Connected& event);
 // Why a connection with a dumbpipe has ended, for people.
@@ -40,10 +40,10 @@ public:
     explicit DumbpipeReader(quic::Origin origin)
         : expected_(origin == quic::Origin::incoming ? kDumbpipeGreeting : "") {}
 
-    // It may take the data of the event. An error says why the stream has failed.
+    // May move the data out of `event`. An error says why the stream failed.
     base::Result<std::optional<stack::ByteStreamEvent>> read(quic::Event& event);
     [[nodiscard]] bool has_greeted() const { return expected_.empty(); }
-    // Both sides have said all, and the peer has acknowledged it.
+    // Both directions have finished, and the peer has acknowledged all data.
     [[nodiscard]] bool is_over() const { return is_over_; }
 
 private:
@@ -67,7 +67,7 @@ public:
     std::size_t write(base::ByteView data, node::Last last) override;
     void consume(std::size_t bytes) override;
     [[nodiscard]] quic::SendState send_state() const override;
-    // Whoever has dialled closes the connection, too.
+    // The dialling side also closes the connection.
     void close(TunnelReset code) override;
 
 private:

@@ -44,7 +44,7 @@ base::Status add_allowed(ForwardRules& rules, const std::string& text) {
         return base::invalid("anybody can make a key with the same first digits; allow the node's whole id");
     if (!id && !parts && !wire::parse_name("mesh", who)) return base::invalid("must allow an id, MESH.TYPE or MESH");
     if (auto named = wire::check_services({service}); !named) return named;
-    if (rule == rules.exposed.end())  // No error: whoever deletes only the service from the settings wants it gone.
+    if (rule == rules.exposed.end())  // Not an error, so that deleting just the service from the settings works.
         rules.allowed_in_vain.insert(service);
     else
         rule->second.allowed.push_back(is_dumbpipe ? dumbpipe_name(*id) : id ? id->hex() : who);
@@ -99,7 +99,7 @@ std::string StreamAddr::text() const {
     return is_unix() ? host : host + ':' + std::to_string(port);
 }
 
-// No name of a mesh is as long as an id.
+// Ids cannot be confused with mesh names, which are shorter.
 bool ExposeRule::allows(const stack::Caller& caller) const {
     return caller.is_among(allowed);
 }

@@ -57,8 +57,8 @@ inline bool is_dumbpipe_target(std::string_view target) {
     return target.find('/') == std::string_view::npos;
 }
 
-// A dumbpipe shows no admission ticket, so no revocation applies to it. That is why rules have a name of their own for
-// it: the id of a member must not let that member in by this protocol.
+// A dumbpipe presents no admission ticket, so it cannot be revoked. Rules therefore name it with this prefix: allowing
+// a member's id must not also admit it over this protocol.
 inline constexpr std::string_view kDumbpipePrefix = "dumbpipe:";
 std::string dumbpipe_name(const base::EndpointId& id);
 

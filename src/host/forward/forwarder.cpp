@@ -18,11 +18,12 @@
 namespace grapevine::io {
 namespace {
 
-// With these, the refusals of a forwarder begin.
+// Prefixes of a forwarder's refusal messages.
 constexpr std::string_view kNotAllowed = "not allowed", kBackendRefuses = "the backend refuses";
 constexpr const char* kTooMuchUnread = "too much data of earlier connections is unread";
 
-// What a node without a neighbour knows of others is worth nothing. Empty: it has one, or misses none.
+// Explains why this node is isolated, which makes its view of others unreliable. Empty if it has a neighbour or expects
+// none.
 std::string own_trouble(const Host& host) {
     if (host.stack().has_neighbor() || host.join_state() == stack::JoinState::first) return {};
     for (const telemetry::HealthIssue& issue : host.health().issues())
@@ -68,7 +69,7 @@ void remember(std::list<ForwardedRow>& rows, ForwardedRow row) {
     rows.push_back(std::move(row));
 }
 
-// The socket is empty, and takes a line.
+// The send buffer is still empty, so one line always fits.
 void tell_dialler(const Fd& socket, const ForwardedRow& row) {
     const base::ErrorCode code = row.end == ForwardEnd::not_offered   ? base::ErrorCode::not_found
                                  : row.end == ForwardEnd::not_allowed ? base::ErrorCode::denied
@@ -77,7 +78,7 @@ void tell_dialler(const Fd& socket, const ForwardedRow& row) {
     ::send(socket.get(), line.data(), line.size(), MSG_NOSIGNAL);
 }
 
-// It is made at the end, because thousands of connections may be open for months.
+// The span is created when the connection ends, because thousands of connections may stay open for months.
 void record_span(telemetry::Recorder& recorder, const ForwardedRow& row, base::Duration age) {
     const std::uint64_t began = recorder.unix_ns() - static_cast<std::uint64_t>(age.count());
     telemetry::OpenSpan span = recorder.begin_at(telemetry::spans::kForwarded, began);
@@ -153,7 +154,7 @@ void Forwarder::on_opened(const stack::ByteStreamRef& stream, const delivery::Fi
         --listening.opening;
         listening.socket->resume();
     }
-    // Nothing of the client's was sent, so it does no harm if a backend has seen the connection.
+    // No client data was sent, so retrying is safe even if a backend saw the connection.
     if (finished.ending == delivery::Ending::in_doubt &&
         host_.now() < connection.row.began + delivery::kDeadlineDefault)
         return submit(std::move(connections_.extract(stream).mapped()));

@@ -44,7 +44,7 @@ struct ForwardedRow {
     std::string name;                                  // As addressed.
     std::string local;                                 // The address of the client, or of the backend.
     base::TimePoint began;
-    std::optional<stack::Caller> peer{};  // Of ours, and of a dumbpipe, only the id, once it is known.
+    std::optional<stack::Caller> peer{};  // For outgoing and dumbpipe connections, only the id, once known.
     std::uint64_t sent = 0, received = 0;
     ForwardEnd end = ForwardEnd::finished;  // Of one that has failed.
     std::string reason{};
@@ -53,7 +53,7 @@ struct ForwardedRow {
 class Forwarder {
 public:
     static constexpr std::size_t kFailuresKept = 256;
-    // Of one listener, connections that wait for their streams. Further clients wait in the kernel.
+    // Limit per listener on connections waiting for a stream. Further clients wait in the listen backlog.
     static constexpr std::size_t kOpeningMax = 512;
 
     Forwarder(Host& host, const HostConfig& config);
@@ -62,7 +62,7 @@ public:
     // application serves the service itself, there are too many, or a rule needs HostConfig::dumbpipe.
     base::Status configure(ForwardRules rules) { return apply(std::move(rules), added_); }
     base::Status add(ForwardRules rules);
-    // One of the settings is back when they are read again. Errors: not_found.
+    // A rule that came from the settings returns on the next reload. Errors: not_found.
     base::Status remove_exposed(const std::string& service);
     base::Status remove_forward(const StreamAddr& listen);
     [[nodiscard]] const ForwardRules& rules() const { return rules_; }
@@ -73,12 +73,12 @@ public:
     // bytes.
     void dial(const std::string& name, Fd socket);
 
-    // True: it was for the forwarder, and for nobody else.
+    // Returns true if the forwarder consumed the event.
     bool on_event(stack::Event& event);
 
     [[nodiscard]] std::vector<ForwardedRow> connections() const;
     [[nodiscard]] const std::list<ForwardedRow>& failures() const { return failures_; }
-    // The last ones that have ended, well or not.
+    // The most recently ended dials, successful or not.
     [[nodiscard]] const std::list<ForwardedRow>& dials() const { return dials_; }
     void add_counters(std::vector<stack::NamedCounter>& counters) const;
 
@@ -86,13 +86,13 @@ private:
     using Key = std::variant<stack::ByteStreamRef, DumbpipeRef>;
     struct Connection {
         ForwardedRow row;
-        std::optional<StreamAddr> listener;   // Of ours, unless it is a dial.
-        Fd client{};                          // Of ours, until its stream is open.
-        std::unique_ptr<BackendDial> dial{};  // Of theirs, likewise.
+        std::optional<StreamAddr> listener;   // Outgoing connections only, except dials.
+        Fd client{};                          // Outgoing only, until the stream is open.
+        std::unique_ptr<BackendDial> dial{};  // Incoming only, until the stream is open.
         std::unique_ptr<TunnelStream> stream{};
         std::vector<stack::ByteStreamEvent> early{};  // A dumbpipe does not wait for the backend.
         std::unique_ptr<Tunnel> tunnel{};
-        std::size_t unread = 0;  // When its stream ended.
+        std::size_t unread = 0;  // Bytes unread when the stream ended.
         ConnectionRoom room{2};
     };
     struct Listening {
@@ -131,7 +131,7 @@ private:
     void join_client(const Key& key);
     void join(const Key& key, Fd socket, base::Bytes first);
     void pass_on(Connection& connection, stack::ByteStreamEvent& event);
-    // At whatever stage it is.
+    // Ends the connection, in any state.
     void end(Key key, ForwardEnd how, const std::string& reason);
     void record(const Connection& connection, ForwardEnd how, const std::string& reason);
     [[nodiscard]] static ForwardedRow row_of(const Connection& connection);
@@ -140,12 +140,12 @@ private:
     telemetry::Recorder* recorder_;
     std::uint64_t unread_max_, unread_ = 0;
     bool speaks_dumbpipe_;
-    ForwardRules configured_, added_, rules_;  // The last is the two together.
+    ForwardRules configured_, added_, rules_;  // rules_ combines the other two.
     std::map<StreamAddr, Listening> listeners_;
     std::map<Key, Connection> connections_;
-    std::map<quic::ConnectionRef, base::EndpointId> dumbpipes_;  // That have dialled, and that a rule names.
+    std::map<quic::ConnectionRef, base::EndpointId> dumbpipes_;  // Incoming dumbpipes allowed by a rule.
     std::list<ForwardedRow> failures_, dials_;
-    std::uint64_t numbers_ = seeded_rng().next() >> 16U;  // So that those of the next start are others.
+    std::uint64_t numbers_ = seeded_rng().next() >> 16U;  // Random, so that numbers differ across restarts.
     std::array<std::uint64_t, kForwardEnds.size()> ended_{};
 };
 

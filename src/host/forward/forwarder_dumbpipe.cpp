@@ -20,7 +20,7 @@ std::string no_rule_for(const base::EndpointId& id) {
     return "not allowed: no rule names " + dumbpipe_name(id);
 }
 
-// An event of a whole connection is one of its first stream.
+// Connection-level events are attributed to the first stream.
 template <typename Event>
 DumbpipeRef ref_in(const Event& event) {
     if constexpr (requires { event.stream; })
@@ -31,7 +31,7 @@ DumbpipeRef ref_in(const Event& event) {
 
 }  // namespace
 
-// Their keys sort after those of streams by name.
+// Dumbpipe keys sort after the keys of named streams.
 bool Forwarder::has_room_for_dumbpipe(stack::StreamSide side) const {
     const auto is_of_side = [side](const auto& one) { return one.second.row.side == side; };
     return std::cmp_less(std::count_if(connections_.lower_bound(DumbpipeRef{}), connections_.end(), is_of_side),

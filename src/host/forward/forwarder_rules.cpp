@@ -11,7 +11,7 @@
 namespace grapevine::io {
 namespace {
 
-// Connections to one backend that are being made, and those that wait for their turn.
+// Limits on concurrent and queued connection attempts to one backend.
 constexpr delivery::Service kBackendQueue{.concurrency = 128, .queue_max = 4096, .payload_max = 0, .reply_max = 0};
 
 ForwardRules overlaid(ForwardRules upper, ForwardRules lower) {

@@ -17,7 +17,7 @@ namespace grapevine::io {
 namespace {
 
 constexpr int kAcceptsAtOnce = 64;
-// For what no event tells: that a descriptor is free, or that the queue of a Unix socket has room.
+// Polling interval for conditions that have no event: a free descriptor, or room in a Unix socket's backlog.
 constexpr base::Duration kSocketRetry = std::chrono::milliseconds(50);
 
 template <typename Value>
@@ -29,7 +29,7 @@ Fd new_socket(int family, int type = SOCK_STREAM) {
     return Fd(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-// False: it is one of the last descriptors. The kernel always gives the lowest that is free.
+// Returns false if the socket uses one of the reserved last descriptors. The kernel always assigns the lowest free one.
 bool prepare_connection(const Fd& socket) {
     set_socket_option(socket, SOL_SOCKET, SO_LINGER, linger{1, 0});
     set_socket_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -61,7 +61,7 @@ bool is_marked(const NativeAddr& listener) {
     return ::connect(new_socket(AF_UNIX, SOCK_DGRAM).get(), marker.get(), marker.length) == 0;
 }
 
-// As the kernel reads it when it connects.
+// Normalises the address as connect() would.
 base::SocketAddr destination_of(base::SocketAddr ip) {
     constexpr std::array<std::uint8_t, 12> kMapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
     if (std::equal(kMapped.begin(), kMapped.end(), ip.ip.begin()))
@@ -76,7 +76,7 @@ bool is_forward(const NativeAddr& backend) {
     if (!given) return is_marked(backend);
     const base::SocketAddr ip = destination_of(*given);
     if (is_marked(to_native(ip))) return true;
-    const NativeAddr host = to_native({ip.family, ip.ip, 0});  // It can be bound if it is this one.
+    const NativeAddr host = to_native({ip.family, ip.ip, 0});  // Only a local address can be bound.
     return is_marked(to_native({ip.family, {}, ip.port})) &&
            ::bind(new_socket(host.storage.ss_family, SOCK_DGRAM).get(), host.get(), host.length) == 0;
 }
@@ -207,7 +207,7 @@ void BackendDial::connect() {
     watch_ = *watch;
     runtime_.pause_reading(watch_);
     runtime_.when_writable(watch_, [this] {
-        int unread = 0;  // A backend that has said something was connected, even if it has hung up since.
+        int unread = 0;  // If the backend sent data, the connect succeeded, even if it has since closed.
         on_result(::ioctl(socket_.get(), FIONREAD, &unread) == 0 && unread > 0 ? 0 : take_error(socket_));
     });
 }

@@ -29,10 +29,10 @@ int take_error(const Fd& socket);
 
 class ForwardListener {
 public:
-    // Gets a client and its address, or the error for which one was reset or has to wait.
+    // Receives a client and its address, or the error that caused a client to be reset or left waiting.
     using Accepted = std::function<void(base::Result<Fd> socket, const std::string& from)>;
 
-    // A Unix socket is for this user alone. It replaces one at which nobody listens.
+    // A Unix socket is accessible only to this user. A stale socket file is replaced.
     static base::Result<std::unique_ptr<ForwardListener>> open(Runtime& runtime, const StreamAddr& addr,
                                                                Accepted accepted);
     ~ForwardListener();

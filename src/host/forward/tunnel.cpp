@@ -11,7 +11,7 @@ namespace grapevine::io {
 namespace {
 
 constexpr std::size_t kTunnelReadMax = 256U << 10U;
-constexpr std::size_t kSmallPieceMax = 4096;  // Such are joined, so that single bytes do not cost a list node each.
+constexpr std::size_t kSmallPieceMax = 4096;  // Small pieces are merged, to avoid a list node per byte.
 constexpr base::Duration kLastBytesPoll = std::chrono::milliseconds(10);
 
 std::string reason_of(const stack::StreamOver& over) {
@@ -63,7 +63,7 @@ void Tunnel::on_event(stack::ByteStreamEvent& event) {
     }
 }
 
-// One byte more than fits is read: the stream tells of room only after it has refused something.
+// Reads one byte more than fits, because the stream signals free room only after a short write.
 void Tunnel::read_socket() {
     const auto buffer = runtime_.scratch(kTunnelReadMax);
     const ssize_t got =

@@ -21,7 +21,8 @@ inline constexpr base::Duration kLastBytesMax = std::chrono::seconds(1);
 
 class Tunnel {
 public:
-    // Called once, at the end of a turn; it must destroy this. Empty: both sides have said all.
+    // Called once, at the end of a turn, and must destroy the tunnel. `error` is empty if both directions finished
+    // cleanly.
     using Ended = std::function<void(const std::string& error)>;
 
     // `stream` outlives this. `first` is written to the socket before all else.
@@ -35,7 +36,7 @@ public:
     // Bytes, to and from the peer.
     [[nodiscard]] std::uint64_t sent() const { return sent_; }
     [[nodiscard]] std::uint64_t received() const { return received_; }
-    // That the socket has yet to take.
+    // Bytes not yet written to the socket.
     [[nodiscard]] std::size_t waiting() const;
 
 private:
@@ -53,12 +54,12 @@ private:
     Ended ended_;
     WatchId watch_;
     TaskId task_;
-    base::Bytes to_stream_;  // For which it had no room.
+    base::Bytes to_stream_;  // Data that the stream had no room for.
     std::list<base::Bytes> to_socket_;
-    std::size_t written_ = 0;  // Of the first of these.
+    std::size_t written_ = 0;  // Bytes of the first piece already written.
     std::size_t own_bytes_;    // Of `first`, still to write.
     std::uint64_t sent_ = 0, received_ = 0;
-    std::string ending_;  // Of the stream, if it has not finished.
+    std::string ending_;  // Why the stream ended, if not cleanly.
     int error_ = 0;       // Of the socket.
     bool has_read_all_ = false, has_peer_finished_ = false, is_stream_over_ = false;
 };

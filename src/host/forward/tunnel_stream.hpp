@@ -17,12 +17,12 @@ class TunnelStream {
 public:
     virtual ~TunnelStream() = default;
 
-    // One of these two decides a stream that is not open yet. accept() is for one that the peer asked for; false: the
-    // peer has given up.
+    // Accept or refuse a stream that is not open yet. accept() is for incoming streams, and returns false if the peer
+    // has given up.
     virtual bool accept() = 0;
     virtual void refuse(std::string_view reason) = 0;
 
-    // Returns how much there was room for. If that is less than given, StreamRoom or the end of the stream follows.
+    // Returns the number of bytes accepted. After a short write, StreamRoom or the end of the stream follows.
     virtual std::size_t write(base::ByteView data, node::Last last) = 0;
     virtual void consume(std::size_t bytes) = 0;
     [[nodiscard]] virtual quic::SendState send_state() const = 0;

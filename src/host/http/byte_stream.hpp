@@ -17,8 +17,8 @@ namespace grapevine::io {
 struct StreamStep {
     enum class State : std::uint8_t {
         done,        // `bytes` were moved, more than zero (a handshake: it is over).
-        want_read,   // Again when the socket is readable.
-        want_write,  // Again when the socket is writable.
+        want_read,   // Retry when the socket is readable.
+        want_write,  // Retry when the socket is writable.
         closed,      // The peer ended the stream in good order.
         failed,      // `error` says why; nothing more can be done.
     };
@@ -35,7 +35,7 @@ public:
     // After want_write the same data must be offered again. `more` follows at once: packets may be merged.
     enum class More : std::uint8_t { no, yes };
     virtual StreamStep write(std::string_view data, More more) = 0;
-    // Says goodbye as far as that needs no waiting. The socket stays the owner's.
+    // Shuts down gracefully as far as possible without blocking. Does not close the socket.
     virtual void close() = 0;
     // Of the certificate that a server has shown in the handshake.
     [[nodiscard]] virtual std::optional<CertificateValidity> certificate() const { return std::nullopt; }

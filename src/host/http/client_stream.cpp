@@ -16,7 +16,7 @@ namespace grapevine::io {
 
 namespace {
 
-// EINPROGRESS while it is not decided.
+// Returns EINPROGRESS while the connect is pending.
 int connect_result(int fd) {
     int error = 0;
     socklen_t length = sizeof error;
@@ -95,7 +95,7 @@ void ClientStream::try_next_address() {
     fail(error_.failure, error_.message);
 }
 
-// That nobody listens at the next address says less than that the one before does not end a handshake.
+// Keeps the more informative error: a failed handshake outranks a failed connect to a later address.
 void ClientStream::note(HttpFailure failure, std::string why) {
     const bool is_taken = state_ != State::connecting;
     if (was_taken_ && !is_taken) return;
@@ -103,7 +103,7 @@ void ClientStream::note(HttpFailure failure, std::string why) {
     error_ = {failure, std::move(why)};
 }
 
-// Empty, or why this address will not do.
+// Returns an error message, or an empty string on success.
 std::string ClientStream::dial(const base::SocketAddr& address) {
     if (options_.refuses && !proxy_)
         if (std::string why = options_.refuses(address); !why.empty()) return why;

@@ -32,14 +32,14 @@ public:
     // Called in turns of the runtime, as the last thing that the stream does: each may close or destroy it.
     struct Listener {
         std::function<void()> opened;
-        std::function<void()> ready;                  // Something can be read, or what await_writable() asked for.
+        std::function<void()> ready;                  // The stream is readable, or writable after await_writable().
         std::function<void(HttpError error)> failed;  // Before it was open; the stream is closed.
     };
     struct Options {
         ResolverOptions resolver = {};
-        AddressFilter refuses = {};                      // Not asked about a proxy.
+        AddressFilter refuses = {};                      // Not applied to a proxy.
         std::optional<telemetry::Kind> counted_as = {};  // Its descriptor, in the ledger.
-        // How long one address may leave the TCP connection unanswered, if that is less than its share.
+        // TCP connect timeout per address, if shorter than the address's share of the deadline.
         base::Duration connect_within = base::Duration::max();
         // What a proxy is asked for if the server has no TLS. With `forwarding` the stream ends at the proxy.
         enum class PlainProxy : std::uint8_t { tunnel, forwarding };
@@ -55,13 +55,12 @@ public:
     [[nodiscard]] std::unique_ptr<ClientStream> to_same_server(Listener listener) const;
 
     void open(base::TimePoint deadline, std::optional<Proxy> proxy = std::nullopt);
-    // For later connections, after one was lost: the path may drop large packets without an ICMP error (RFC
-    // 2923 section 2.1), which Linux does not find out by default. It holds in both directions.
+    // Limits the segment size of later connections, in both directions. Use after losing a connection: the path may
+    // drop large packets without an ICMP error (RFC 2923 section 2.1), which Linux does not detect by default.
     void use_small_segments() { has_small_segments_ = true; }
     void close();
     [[nodiscard]] bool is_open() const { return state_ == State::open; }
-    // The machine does not have the address any more from which it connects: nothing will come of it, and TCP would
-    // notice that in minutes.
+    // Whether the connection's local address has been removed from this machine. TCP would take minutes to notice.
     [[nodiscard]] bool is_orphaned() const;
     // The server's address, while it is open; not known behind a proxy.
     [[nodiscard]] std::optional<base::SocketAddr> peer() const {
@@ -107,9 +106,9 @@ private:
     std::string to_proxy_, from_proxy_;  // While tunnelling: what is left of the request, and the answer so far.
     std::vector<base::SocketAddr> addresses_;
     std::size_t next_address_ = 0;
-    HttpError error_;              // Of the address that got furthest, the last one of these.
+    HttpError error_;              // From the attempt that got furthest; the latest on a tie.
     bool was_taken_ = false;       // An address took the connection.
-    std::optional<TaskId> timer_;  // The end of this address's share.
+    std::optional<TaskId> timer_;  // Timeout for the current address.
     Fd fd_;
     std::optional<WatchId> watch_;
     std::unique_ptr<ByteStream> stream_;

@@ -189,7 +189,7 @@ void HttpClient::on_done(HttpResult result) {
     finish(std::move(result));
 }
 
-// Its caller may destroy this client: nothing is touched after `done`.
+// The callback may destroy this client, so nothing is accessed after `done`.
 void HttpClient::finish(HttpResult result) {
     runtime_.cancel(timeout_);
     busy_ = false;

@@ -54,14 +54,14 @@ struct HttpRequest {
 };
 
 enum class HttpFailure : std::uint8_t {
-    invalid,    // The request breaks a rule: a control character in a header, an empty method.
-    busy,       // kQueueMax requests wait.
-    resolve,    // The host has no address, or no name server answered.
-    connect,    // No address of it took the connection.
-    proxy,      // The proxy refuses, or wants a password.
-    tls,        // Its certificate, or the handshake.
-    closed,     // The connection broke before the answer was complete.
-    timeout,    // The time was over.
+    invalid,  // The request breaks a rule: a control character in a header, an empty method.
+    busy,     // kQueueMax requests wait.
+    resolve,  // The host has no address, or no name server answered.
+    connect,  // No address of it took the connection.
+    proxy,    // The proxy refuses, or wants a password.
+    tls,      // Its certificate, or the handshake.
+    closed,   // The connection broke before the answer was complete.
+    timeout,
     broken,     // What came is not HTTP.
     too_large,  // The answer passed its limit.
 };
@@ -77,7 +77,7 @@ struct HttpError {
     std::string message;  // "http://host:4318: connection refused"
 };
 using HttpResult = tl::expected<HttpAnswer, HttpError>;
-// Why an address of the server is not dialled; empty: it is.
+// Returns the reason not to dial an address, or an empty string to allow it.
 using AddressFilter = std::function<std::string(const base::SocketAddr&)>;
 
 struct HttpRequestId {
@@ -106,14 +106,14 @@ public:
     HttpClient(Runtime& runtime, HttpServer server, ResolverOptions options = {}, AddressFilter refuses = {});
     // Overrides the environment: through this proxy, or directly.
     void set_proxy(std::optional<Proxy> proxy) { proxy_ = std::move(proxy); }
-    // What waits is cancelled.
+    // Cancels pending requests.
     ~HttpClient();
     HttpClient(const HttpClient&) = delete;
     HttpClient& operator=(const HttpClient&) = delete;
 
     // `done` is called once, in a later turn; it may call this client again, or destroy it.
     HttpRequestId request(HttpRequest request, Done done);
-    // `done` is not called any more. A request that was under way takes its connection with it.
+    // `done` will not be called. Cancelling a request in flight closes its connection.
     void cancel(HttpRequestId id);
 
     [[nodiscard]] bool connected() const;

@@ -73,9 +73,9 @@ HttpAnswerParser::State HttpAnswerParser::put(std::string_view bytes) {
     return consume();
 }
 
-// Gives the parser what it can use; it asks for a line again, from its beginning, until the line is whole. Boost 1.81
-// asserts that a last chunk which it saw incomplete comes back with five bytes at least, so chunks wait for these: a
-// whole answer has no fewer left at any point before its end ("0", two line ends).
+// Feeds buffered input to the parser, which re-reads an incomplete line from its start. Boost 1.81 asserts that an
+// incomplete last chunk is retried with at least five bytes, so chunk parsing waits for five. A valid response always
+// has that many left before its end ("0" and two CRLFs).
 HttpAnswerParser::State HttpAnswerParser::consume() {
     std::size_t used = 0;
     while (state_ == State::more && pending_.size() - used >= bytes_needed()) {

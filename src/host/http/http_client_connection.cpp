@@ -9,7 +9,7 @@ namespace grapevine::io {
 
 namespace {
 
-// Reads of one turn: a fast server must not keep the loop.
+// Reads per turn, so that a fast server cannot monopolise the loop.
 constexpr int kReadsMax = 8;
 constexpr std::size_t kReadBytes = std::size_t{16} * 1024 + 1024;  // More than a TLS record holds.
 
@@ -56,7 +56,7 @@ void HttpConnection::fail(HttpFailure failure, std::string why) {
 
 void HttpConnection::on_event() {
     if (state_ == State::idle) return watch_idle();
-    // An answer may come before all is sent: a refusal.
+    // The server may refuse the request before it is fully sent.
     if (state_ == State::sending && !send()) return;
     if (state_ == State::sending || state_ == State::receiving) receive();
 }
@@ -122,7 +122,7 @@ void HttpConnection::settle(HttpAnswerParser::State parsed) {
     done_(std::move(answer));
 }
 
-// Whatever comes unasked ends the connection; TLS may have business of its own.
+// Unsolicited data closes the connection. Messages internal to TLS do not.
 void HttpConnection::watch_idle() {
     const std::span<std::uint8_t> scratch = runtime_.scratch(kReadBytes).first(kReadBytes);
     const StreamStep step = stream_.read(scratch);

@@ -21,7 +21,7 @@ namespace grapevine::io {
 
 class HttpConnection {
 public:
-    // What is to be said, and what may come back. The head is copied, the body is not.
+    // A request and the limits on its response. The head is copied, the body is not.
     struct Exchange {
         std::string head;
         std::string_view body;
@@ -44,7 +44,7 @@ public:
     void close();
 
     [[nodiscard]] bool open() const { return stream_.is_open(); }
-    // Whether the failed exchange was on a kept connection, of which nothing had been received.
+    // Whether the exchange failed on a reused connection before any of the response arrived.
     [[nodiscard]] bool failed_stale() const { return stale_; }
 
 private:

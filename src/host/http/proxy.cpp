@@ -106,7 +106,7 @@ base::Result<Proxy> parse_proxy(std::string_view variable, std::string_view url)
         url.remove_prefix(scheme + 3);
     }
     Proxy proxy{std::string(variable), {}, 80, {}};
-    // The last one, because people do not escape the characters of their passwords.
+    // Split at the last '@', because passwords are often not escaped.
     if (const std::size_t at = url.rfind('@'); at != std::string_view::npos) {
         std::string secret = decode_percent(url.substr(0, at)).value_or(std::string(url.substr(0, at)));
         if (secret.find(':') == std::string::npos) secret += ':';

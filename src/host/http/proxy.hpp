@@ -24,7 +24,7 @@ namespace grapevine::io {
 inline constexpr std::size_t kProxyUrlMax = 2048;
 
 struct Proxy {
-    std::string variable;  // That names it: "HTTPS_PROXY".
+    std::string variable;  // The variable that set it, such as "HTTPS_PROXY".
     std::string host;      // Name or address without brackets.
     std::uint16_t port = 80;
     std::string credentials;  // "user:password" in base64; empty: none.

@@ -35,7 +35,7 @@ ServedCertificate::Stamp ServedCertificate::stamp() const {
 base::Status ServedCertificate::read() {
     stamp_ = stamp();
     auto loaded = load_tls_identity(certificate_file_, key_file_);
-    if (!loaded && loaded.error().code == base::ErrorCode::exhausted) stamp_ = {};  // The files are not to blame.
+    if (!loaded && loaded.error().code == base::ErrorCode::exhausted) stamp_ = {};  // Transient, so retry later.
     if (!loaded) return tl::unexpected(loaded.error());
     identity_ = std::move(*loaded);
     validity_ = validity_of(identity_);

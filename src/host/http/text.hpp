@@ -8,7 +8,7 @@
 
 namespace grapevine::io {
 
-// Without blanks and ends of lines around.
+// Removes leading and trailing blanks and line endings.
 std::string_view trim_blanks(std::string_view text);
 std::string lower_case(std::string_view text);
 // %XX becomes its byte; nothing if a % is not followed by two hex digits.

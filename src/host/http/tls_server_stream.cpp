@@ -32,7 +32,7 @@ struct TlsServerStream::Hooks {
     }
     static int pull_timeout(gnutls_transport_ptr_t /*stream*/, unsigned /*ms*/) { return 1; }
 
-    // Takes everything: the callers write it to the socket.
+    // Buffers all the data. The callers write it to the socket.
     static ssize_t push(gnutls_transport_ptr_t stream, const giovec_t* pieces, int count) {
         base::Bytes& unsent = self(stream).unsent_;
         const std::size_t before = unsent.size();
@@ -87,7 +87,7 @@ StreamStep TlsServerStream::read(std::span<std::uint8_t> sealed, std::span<std::
             step.state = State::closed;
         else if (gnutls_error_is_fatal(static_cast<int>(result)) != 0)
             step = {State::failed, step.bytes, failure(static_cast<int>(result)).error};
-        else if (arrived_.empty() || arrived_.size() == left)  // Else it was a message of TLS itself.
+        else if (arrived_.empty() || arrived_.size() == left)  // Otherwise it was an internal TLS message.
             break;
     }
     arrived_ = {};
@@ -95,7 +95,7 @@ StreamStep TlsServerStream::read(std::span<std::uint8_t> sealed, std::span<std::
     return step;
 }
 
-// What GnuTLS is given becomes one record.
+// Each gnutls_record_send() call produces one record.
 bool TlsServerStream::encrypt(base::ByteView data) {
     while (!data.empty()) {
         const ssize_t taken = gnutls_record_send(session_, data.data(), data.size());

@@ -43,7 +43,7 @@ public:
     [[nodiscard]] bool was_certificate_refused() const;
     // done, want_write or failed.
     StreamStep::State flush();
-    // Says goodbye as far as that needs no waiting. The socket stays the owner's.
+    // Shuts down gracefully as far as possible without blocking. Does not close the socket.
     void close();
 
 private:

@@ -20,9 +20,9 @@ namespace {
 
 using State = StreamStep::State;
 
-// The library's own choice, but for versions that RFC 8996 withdrew.
+// GnuTLS defaults, minus the versions that RFC 8996 deprecated.
 constexpr const char* kPriority = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
-constexpr int kWarningsMax = 4;  // Alerts that are no errors, in one handshake.
+constexpr int kWarningsMax = 4;  // Non-fatal alerts per handshake.
 constexpr std::size_t kFileBytesMax = 256U * 1024U;
 
 struct TrustFree {
@@ -123,7 +123,7 @@ std::string first_name_of(gnutls_x509_crt_t certificate) {
     return ::inet_ntop(size == 4 ? AF_INET : AF_INET6, name.data(), text.data(), text.size());
 }
 
-// All that is wrong with a server's certificate: the usual faults in our words, others in the library's.
+// Describes all problems with a server's certificate. Uncommon ones use GnuTLS's wording.
 std::string faults_of(gnutls_x509_crt_t certificate, unsigned verdict) {
     std::string all;
     const auto add = [&](const std::string& fault) { all += (all.empty() ? "" : ", and ") + fault; };
@@ -138,7 +138,7 @@ std::string faults_of(gnutls_x509_crt_t certificate, unsigned verdict) {
     return all.empty() ? "is refused: " + describe(verdict) : all;
 }
 
-// What GnuTLS makes of text where a record should begin.
+// The errors that GnuTLS returns when it receives plain text instead of a record.
 bool is_no_record(int error) {
     return error == GNUTLS_E_UNEXPECTED_PACKET || error == GNUTLS_E_UNEXPECTED_PACKET_LENGTH ||
            error == GNUTLS_E_RECORD_OVERFLOW || error == GNUTLS_E_UNSUPPORTED_VERSION_PACKET;
@@ -154,7 +154,7 @@ gnutls_priority_t shared_priority() {
     return shared;
 }
 
-// Either side.
+// A client or server stream.
 class TlsStream : public ByteStream {
 public:
     TlsStream(int fd, unsigned side, const TlsIdentity& identity);
@@ -162,7 +162,7 @@ public:
     TlsStream(const TlsStream&) = delete;
     TlsStream& operator=(const TlsStream&) = delete;
 
-    // Of a client: which server it wants, and by whom that must be certified.
+    // Clients only: sets the expected host name and the trusted authorities.
     base::Status expect(std::string host, std::string ca_file);
 
     StreamStep handshake() override;
@@ -252,13 +252,13 @@ StreamStep TlsStream::handshake() {
         if (result == 0) return {State::done, 0, {}};
         if (result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED || gnutls_error_is_fatal(result) != 0) break;
     }
-    // A load balancer whose server is away takes the connection, and ends it.
+    // A load balancer whose backend is down accepts the connection and then closes it.
     const bool is_cut =
         result == GNUTLS_E_PREMATURE_TERMINATION || result == GNUTLS_E_PULL_ERROR || result == GNUTLS_E_PUSH_ERROR;
     return step(is_cut && !host_.empty() ? 0 : result);
 }
 
-// GnuTLS says by the direction what the interrupted call waits for. Warnings and interruptions mean again, at once.
+// gnutls_record_get_direction() tells whether an interrupted call waits to read or to write.
 StreamStep TlsStream::step(ssize_t result) {
     if (result > 0) return {State::done, static_cast<std::size_t>(result), {}};
     if (result == 0) return {State::closed, 0, {}};
@@ -306,7 +306,7 @@ base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certifi
     if (!certificate) return tl::unexpected(certificate.error());
     const auto key = read_file(kKey, key_path, kFileBytesMax, Privacy::owner_only);
     if (!key) return tl::unexpected(key.error());
-    // Each by itself first, so that it can be said which of them is unusable.
+    // Parse the certificate and key separately first, so that the error can name the bad file.
     gnutls_x509_crt_t* list = nullptr;
     unsigned count = 0;
     const gnutls_datum_t certificate_text = datum_of(*certificate), key_text = datum_of(*key);

@@ -35,8 +35,8 @@ base::Status check_tls_files(const TlsFiles& files);
 // A certificate's chain and its key. Its owners are a server, and the connections that began before a renewal.
 using TlsIdentity = std::shared_ptr<gnutls_certificate_credentials_st>;
 
-// Of a server. Files in PEM; the key's must be its owner's alone (as 0600), and links are followed. Errors name the
-// file.
+// Loads a server's identity from PEM files, following symlinks. The key file must be accessible only to its owner (such
+// as mode 0600). Errors name the file.
 base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certificate, const std::filesystem::path& key);
 // A new key and a certificate that it has signed itself, for a server whose clients check neither.
 TlsIdentity self_signed_identity();
@@ -48,8 +48,8 @@ base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::str
 // `fd` outlives the stream.
 std::unique_ptr<ByteStream> open_tls_server(int fd, const TlsIdentity& identity);
 
-// For classes that use GnuTLS themselves: a session with the versions and ciphers of all of ours. `side` has GnuTLS's
-// flags. The caller frees it.
+// Creates a session with our standard versions and ciphers, for classes that use GnuTLS directly. `side` holds GnuTLS
+// flags. The caller frees the session.
 gnutls_session_int* open_tls_session(unsigned side, const TlsIdentity& identity);
 
 }  // namespace grapevine::io

@@ -92,7 +92,7 @@ void PortMapping::end() {
     });
 }
 
-// Effects may cause others, which come after them.
+// An effect may append further effects, which run after it.
 template <typename Input>
 void PortMapping::step(Input input) {
     paths::PortMapperEffects effects;
@@ -119,7 +119,7 @@ void PortMapping::carry_out(const paths::AskRouter& effect, paths::PortMapperEff
 }
 
 void PortMapping::carry_out(const paths::SearchRouter& effect, paths::PortMapperEffects&) {
-    client_.reset();  // With what is left of another search.
+    client_.reset();  // Cancels requests left from an earlier search.
     calls_.clear();
     send(search_group(), base::as_bytes(effect.text));
 }
@@ -128,7 +128,7 @@ void PortMapping::carry_out(const paths::CallRouter& effect, paths::PortMapperEf
     if (!client_ || client_->server().port != effect.port) {
         client_ =
             std::make_unique<HttpClient>(runtime_, HttpServer{false, paths::text(gateway_->router), effect.port, {}});
-        client_->set_proxy(std::nullopt);  // The router is next door.
+        client_->set_proxy(std::nullopt);  // The router is on the local network.
         calls_.clear();
     }
     HttpRequest request;
@@ -178,7 +178,7 @@ void PortMapping::receive() {
     if (is_closed) step([this](auto& out) { mapper_.on_port_unreachable(runtime_.now(), out); });
 }
 
-// Only from the gateway: others on this network have no say.
+// Ignores datagrams from any host but the gateway.
 void PortMapping::on_datagram(const base::SocketAddr& from, base::ByteView datagram) {
     if (!gateway_ || !has_ip(from, gateway_->router)) return;
     step([&](auto& out) {
@@ -189,7 +189,8 @@ void PortMapping::on_datagram(const base::SocketAddr& from, base::ByteView datag
     });
 }
 
-// Several nodes of a machine share the port. Without it, a restart of the router is noticed at the next renewal.
+// Listens for router announcements, on a port shared by this machine's nodes. If that fails, a router restart is
+// noticed at the next renewal.
 void PortMapping::listen() {
     Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), telemetry::Kind::socket);
     const int yes = 1;

@@ -33,8 +33,8 @@ struct PortMapped {
     std::string_view protocol;  // "pcp", "nat-pmp", "upnp"
 };
 
-// Whether a router can forward to a socket that is bound to that address: to one of IPv4 that listens on all
-// interfaces, or on the one towards the router. For others there must be no PortMapping, least of all on loopback.
+// Whether a router can forward to a socket bound to this address. It must be IPv4, on all interfaces or the one facing
+// the router. Do not create a PortMapping otherwise, especially for loopback.
 bool can_be_mapped(const base::SocketAddr& bound);
 
 class PortMapping {
@@ -45,7 +45,7 @@ public:
     // changes or goes; it may destroy this object.
     PortMapping(Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
                 const paths::PortMapperConfig& config = {});
-    // Deletes the mapping, unless it is one by UPnP: that takes an answer, see end().
+    // Deletes the mapping, except with UPnP, which needs a round trip; see end().
     ~PortMapping();
     PortMapping(const PortMapping&) = delete;
     PortMapping& operator=(const PortMapping&) = delete;
@@ -53,10 +53,10 @@ public:
     [[nodiscard]] const std::optional<PortMapped>& mapped() const { return mapped_; }
     // As text: "no gateway", "the router speaks none of PCP, NAT-PMP, UPnP", "refused: ..."; empty if it is mapped.
     [[nodiscard]] std::string_view why_not() const { return mapper_.why_not(); }
-    // Asks anew, at once, unless it has ended.
+    // Requests the mapping again immediately, unless end() was called.
     void network_changed();
-    // Deletes the mapping, by any protocol. While that takes an answer, is_ending() is true, for kEndMax at most.
-    // `changed` is called when it no longer is.
+    // Deletes the mapping, with any protocol. is_ending() is true while a response is awaited, for at most kEndMax.
+    // `changed` is called when it becomes false.
     void end();
     [[nodiscard]] bool is_ending() const { return has_ended_ && !calls_.empty(); }
 
@@ -84,7 +84,7 @@ private:
     paths::PortMapper mapper_;
     std::optional<paths::Gateway> gateway_;
     std::optional<PortMapped> mapped_;
-    std::unique_ptr<UdpSocket> socket_;  // While something is asked.
+    std::unique_ptr<UdpSocket> socket_;  // Open while a request is pending.
     WatchId socket_watch_;
     Fd announcements_;  // While it is mapped by PCP or NAT-PMP.
     WatchId announcements_watch_;

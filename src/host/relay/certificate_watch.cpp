@@ -15,7 +15,7 @@ void CertificateWatch::check(const ClientStream& connection) {
     const auto age = std::chrono::milliseconds(static_cast<std::int64_t>(now.unix_ms - seen_at_.unix_ms));
     const bool is_known = state == CertificateValidity::State::valid || std::chrono::abs(age) < kLookAgain;
     if (is_known && state == validity_->state(seen_at_)) return;
-    // If the look fails, as it does once the certificate has expired, the one that was seen last counts.
+    // If the check fails, as it does once the certificate has expired, use the last certificate seen.
     look_ = connection.to_same_server(
         {[this] { end_look(look_->certificate()); }, [] {}, [this](const HttpError&) { end_look(validity_); }});
     look_->open(runtime_.now() + kLookTimeout, connection.proxy());

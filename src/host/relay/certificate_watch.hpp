@@ -22,15 +22,15 @@ public:
     static constexpr base::Duration kLookAgain = std::chrono::minutes(5);
     static constexpr base::Duration kLookTimeout = std::chrono::seconds(10);
 
-    // `runtime` outlives it. `changed` is called after each look.
+    // `runtime` outlives this. `changed` is called after each check.
     CertificateWatch(Runtime& runtime, std::function<void()> changed)
         : runtime_(runtime), changed_(std::move(changed)) {}
 
     // A handshake has just shown this certificate.
     void on_seen(const std::optional<CertificateValidity>& validity);
-    // Looks at the server of `connection` again if that is due.
+    // Rechecks the server's certificate if a check is due.
     void check(const ClientStream& connection);
-    // CertificateValidity::problem() as of the last look.
+    // CertificateValidity::problem() as of the last check.
     [[nodiscard]] const std::string& problem() const { return problem_; }
 
 private:

@@ -54,7 +54,7 @@ void DiscoveryHost::on_readable(UdpSocket& socket) {
     finish();
 }
 
-// Nobody waits for a socket that is full: what it has queued leaves with the next batch, and QUIC repeats the rest.
+// Does not wait for a full socket. Its queue is flushed with the next batch, and QUIC retransmits anything lost.
 void DiscoveryHost::send(const quic::Transmit& batch) {
     for (const Socket& socket : sockets_) {
         const base::SocketAddr& own = socket.udp->local();

@@ -115,7 +115,7 @@ void NodeRelays::on_discovery_at(const std::vector<base::SocketAddr>& addrs) {
     relayed_.came();
 }
 
-// Its connections notice by themselves, and it may have another relay.
+// Nothing to do: connections detect the loss themselves, and the peer may have another relay.
 void NodeRelays::on_peer_gone(const wire::RelayUrl&, const base::EndpointId&) {}
 
 std::vector<stack::NamedCounter> NodeRelays::named_counters() const {

@@ -39,14 +39,15 @@ public:
     base::Status serve(const std::vector<base::SocketAddr>& bound);
     // Where the node is announced, best first.
     void set_addrs(const std::vector<base::SocketAddr>& announced);
-    // Every few seconds; and when members came or moved, which matters at once only to a node without a relay.
+    // Call refresh() every few seconds, and on_directory_changed() when members join or move. The latter has an
+    // immediate effect only on a node without a relay.
     void refresh();
     void on_directory_changed();
-    // A batch for an address that stands for a peer behind a relay.
+    // Sends a batch whose address represents a relayed peer.
     void send(const quic::Transmit& batch);
     void on_network_changed();
     [[nodiscard]] bool serves() const { return served_ != nullptr; }
-    // Of the relay that it serves.
+    // Injects a fault into the relay that this node serves.
     void set_fault(RelayFault fault) {
         if (served_) served_->set_fault(fault);
     }
@@ -75,10 +76,10 @@ private:
     std::unique_ptr<RelayLinks> links_;
     std::unique_ptr<RelayHost> served_;
     std::vector<wire::RelayUrl> served_urls_;
-    // By what the clients of the served relay were judged last: the authority, its revocations, and the minute.
+    // The inputs of the last access review: the authority, the version of its records, and the minute.
     std::tuple<std::optional<base::EndpointId>, std::uint64_t, std::int64_t> judged_by_;
-    std::uint64_t bytes_offered_ = 0;  // To send(), also those that then wait or are dropped.
-    std::uint64_t unknown_ = 0;        // Batches for an address that stands for nobody any more.
+    std::uint64_t bytes_offered_ = 0;  // Bytes passed to send(), including those queued or dropped.
+    std::uint64_t unknown_ = 0;        // Batches for an address that no longer maps to a peer.
 };
 
 }  // namespace grapevine::io

@@ -14,7 +14,7 @@ RelayHealth::~RelayHealth() {
     report(Need::no, {}, {});
 }
 
-// True if the issue begins, which the owner of the board logs.
+// Returns true if the issue is new. The board's owner then logs it.
 bool RelayHealth::set(telemetry::HealthCode code, std::string text) {
     if (board_ == nullptr) return false;
     if (!text.empty())

@@ -23,7 +23,7 @@ class RelayHealth {
 public:
     static constexpr std::size_t kCausesMax = 4;
 
-    // `runtime` and `board` outlive it. Without a board there is the log alone.
+    // `runtime` and `board` outlive this. If `board` is null, issues are only logged.
     RelayHealth(Runtime& runtime, telemetry::HealthBoard* board, std::string url);
     // Clears its issues.
     ~RelayHealth();

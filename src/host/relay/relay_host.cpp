@@ -23,7 +23,7 @@ namespace {
 using State = StreamStep::State;
 
 constexpr std::uint64_t kSlotMask = 0xffffffffU;
-constexpr int kEventsMax = 32;   // In one turn, which so takes a few milliseconds at most.
+constexpr int kEventsMax = 32;   // Per turn, which keeps a turn within a few milliseconds.
 constexpr int kAcceptsMax = 64;  // In one turn.
 constexpr std::size_t kPiecesMax = 64;
 constexpr rlim_t kOtherDescriptors = 64 + kAcceptsMax;  // Besides those of clients, who may make room a turn later.
@@ -82,7 +82,7 @@ struct RelayHost::Socket {
     std::unique_ptr<TlsServerStream> tls;  // Null for plain TCP.
     std::uint32_t wanted = EPOLLIN;
     bool ready = false;    // The TLS handshake is over.
-    bool blocked = false;  // Full.
+    bool blocked = false;  // The send buffer is full.
     ConnectionRoom room{1};
 };
 
@@ -368,7 +368,7 @@ void RelayHost::finish() {
 
 void RelayHost::arm() {
     const auto next = server_.next_deadline();
-    if (!next || (timer_ && timer_when_ <= *next)) return;  // One that comes too early only looks again.
+    if (!next || (timer_ && timer_when_ <= *next)) return;  // An early timer just re-arms.
     if (timer_) runtime_.cancel(*timer_);
     timer_when_ = *next;
     timer_ = runtime_.at(*next, kDeadlineSlack, [this] {
@@ -384,8 +384,8 @@ void RelayHost::close_all() {
     finish();
 }
 
-// While it is shut, sockets that do not listen keep the ports: whoever comes is refused. After `drop` both sides have
-// lost parts of frames, so that their connections are of no more use.
+// During `shut`, non-listening sockets hold the ports, so connections are refused. After `drop`, both sides have lost
+// parts of frames, so existing connections are unusable.
 void RelayHost::set_fault(RelayFault fault) {
     const RelayFault before = std::exchange(fault_, fault);
     if (before == fault) return;

@@ -49,7 +49,7 @@ public:
     static constexpr std::size_t kDirectBytes = 16U * 1024U;
     static constexpr base::Duration kFilesInterval = std::chrono::seconds(1);
     static constexpr base::Duration kAdviceInterval = std::chrono::minutes(10);
-    // Unsent bytes that the kernel takes for one client; the rest waits here, where it is limited for all together.
+    // Limit on unsent bytes in the kernel per client. The rest is buffered here, under a limit shared by all clients.
     static constexpr int kKernelBytesMax = 256 * 1024;
 
     // `runtime` outlives the host. May lower server.clients_max to what the process may open.
@@ -58,17 +58,17 @@ public:
     RelayHost(const RelayHost&) = delete;
     RelayHost& operator=(const RelayHost&) = delete;
 
-    // Tells all clients to come back to the next process, takes no more, and calls `done` when they are gone, or after
-    // `patience`.
+    // Tells all clients to reconnect to the next process, and stops accepting. Calls `done` when all have left, or
+    // after `patience`.
     void restart(base::Duration patience, std::function<void()> done);
 
-    // Also tells clients their address there, over UDP (discovery_host.hpp). Errors: as UdpSocket::bind().
+    // Also serves QUIC address discovery at `addr` (discovery_host.hpp). Errors: as UdpSocket::bind().
     base::Status serve_discovery(const base::SocketAddr& addr);
     [[nodiscard]] std::vector<base::SocketAddr> discovery_bound() const;
     // Looks at the certificate's files now.
     void refresh_certificate();
 
-    // On purpose, until it is `none`. The ports stay taken. Clients begin anew when it ends.
+    // Injects a fault until set to `none`. The ports stay bound. Clients reconnect when the fault ends.
     void set_fault(RelayFault fault);
 
     [[nodiscard]] const std::vector<base::SocketAddr>& bound() const { return bound_; }

@@ -10,9 +10,9 @@ namespace grapevine::io {
 namespace {
 
 constexpr std::size_t kRelayReadBytes = 128U * 1024U;
-constexpr int kRelayReadsMax = 8;  // In one turn: a fast relay must not keep the loop.
+constexpr int kRelayReadsMax = 8;  // Per turn, so that a fast relay cannot monopolise the loop.
 constexpr base::Duration kStableAfter = std::chrono::seconds(30);
-// A relay that restarts may ask for a pause, but cannot keep us away.
+// Upper bound on the pause that a restarting relay may request.
 constexpr base::Duration kRestartPauseMax = std::chrono::seconds(30);
 
 HttpServer relay_server_of(const wire::RelayUrl& url, const RelayLinksConfig& config) {
@@ -42,7 +42,7 @@ bool RelayTrust::is_named(const wire::RelayUrl& relay) const {
                        [&](const wire::RelayUrl& one) { return wire::canonical_relay_url(one) == canonical; });
 }
 
-// What others add to a URL that was named is not named.
+// A configured relay is not trusted with a query, fragment or user info that a peer has added to its URL.
 bool RelayTrust::may_use(const wire::RelayUrl& relay) const {
     if (std::find(named.begin(), named.end(), relay) != named.end()) return true;
     if (is_named(relay)) return relay.text.find_first_of("?#@") == std::string::npos;
@@ -279,14 +279,14 @@ void RelayLink::note_failure(std::string why, base::Duration silence) {
     if (!bypasses_proxy_)
         proxy_error_ = error_;
     else if (!proxy_error_.empty())
-        error_ = proxy_error_;  // Where there is a proxy, direct attempts usually fail, and say less.
+        error_ = proxy_error_;  // With a proxy, errors of direct attempts are expected and less useful.
     bypasses_proxy_ = !bypasses_proxy_;
 }
 
 void RelayLink::fail(std::string why, Failure failure, base::Duration silence) {
     if (client_ && failure == Failure::away && !restart_pause_) stream_.use_small_segments();
     note_failure(std::move(why), silence);
-    // Not before: a relay that accepts us and ends at once is as bad as one that does not.
+    // Reset the backoff only after a stable connection: accepting and closing at once is as bad as refusing.
     if (state_ == RelayLinkState::connected && runtime_.now() - since_ >= kStableAfter) backoff_.reset();
     if (!has_worked_ && !trust_.is_named(url_)) failure = Failure::refused;
     // The time that an attempt has taken counts as waiting.

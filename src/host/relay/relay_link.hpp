@@ -34,27 +34,27 @@ namespace grapevine::io {
 
 struct RelayLinksConfig {
     relay::RelayClientConfig client;  // Its token is not used, see below.
-    // What a relay wants to see before it serves us. A token is sent to its own relay only.
+    // Access tokens. Each is sent only to its own relay.
     std::vector<std::pair<wire::RelayUrl, std::string>> tokens;
     std::function<std::string()> default_token;  // For all other relays, asked at each connection; may be empty.
     std::string ca_file;                         // PEM; empty: the system's authorities.
     ResolverOptions resolver;
     base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
-    // TCP repeats its SYN after 1, 3 and 7 s. A new attempt finds a host that is back sooner than the last of these.
+    // TCP retransmits its SYN after 1, 3 and 7 s. Starting over after 3 s reaches a recovered host sooner.
     base::Duration tcp_timeout = std::chrono::seconds(3);
     base::Duration unreachable_after = std::chrono::seconds(7);  // Longer than a restart of a service takes.
-    base::Duration queued_for = std::chrono::seconds(3);         // Datagrams while there is no connection, as iroh.
+    base::Duration queued_for = std::chrono::seconds(3);         // Datagram lifetime while disconnected, as in iroh.
     std::size_t queued_bytes_max = 256U * 1024U;                 // For each relay; the oldest are dropped beyond.
-    base::Duration idle_for = std::chrono::seconds(60);          // Then a connection that was made on demand ends.
+    base::Duration idle_for = std::chrono::seconds(60);          // Idle timeout of on-demand connections.
     base::Duration measure_interval = std::chrono::minutes(5);   // Of latencies, with more relays than are kept.
     telemetry::HealthBoard* health = nullptr;  // Outlives the links; gets their issues (relay_health.hpp).
 };
 
 // Which relays are trusted.
 struct RelayTrust {
-    std::vector<wire::RelayUrl> named;  // By the user of this node. The others are known from other nodes.
+    std::vector<wire::RelayUrl> named;  // Configured by the user, as opposed to learned from peers.
     enum class Loopback : std::uint8_t { refused, allowed };
-    Loopback loopback = Loopback::refused;  // For the others.
+    Loopback loopback = Loopback::refused;  // Applies to relays learned from peers.
 
     // One URL has many forms: with a dot after the host, for example.
     [[nodiscard]] bool is_named(const wire::RelayUrl& relay) const;
@@ -62,7 +62,7 @@ struct RelayTrust {
     [[nodiscard]] bool may_use(const wire::RelayUrl& relay) const;
     // Whether it may be used, now that the address is known.
     [[nodiscard]] bool may_use(const wire::RelayUrl& relay, const base::SocketAddr& addr) const;
-    // The same for whoever dials. This object outlives it.
+    // The same check as an AddressFilter, which must not outlive this object.
     [[nodiscard]] AddressFilter filter_for(const wire::RelayUrl& relay) const;
 };
 
@@ -75,15 +75,15 @@ enum class RelayLinkState : std::uint8_t {
 
 class RelayLink;
 
-// In turns of the runtime. May send through the link, and must not destroy it.
+// Callbacks run on the loop. They may send through the link, but must not destroy it.
 class RelayLinkOwner {
 public:
     virtual ~RelayLinkOwner() = default;
     virtual void on_link_datagrams(RelayLink& link, const wire::RelayDatagrams& datagrams) = 0;
     virtual void on_link_peer_gone(RelayLink& link, const base::EndpointId& peer) = 0;
-    // Its state, its latency or next_deadline().
+    // The link's state, latency or next_deadline() has changed.
     virtual void on_link_changed(RelayLink& link) = 0;
-    // Whether it may connect now; and that it did, and the relay answers.
+    // may_connect() permits a connection attempt. on_link_works() reports that the relay has answered.
     [[nodiscard]] virtual bool may_connect(const wire::RelayUrl& relay) = 0;
     virtual void on_link_works(RelayLink& link) = 0;
 };
@@ -102,31 +102,31 @@ public:
     [[nodiscard]] bool is_kept() const { return keep_; }
     // Disconnects, and drops what is queued.
     void end();
-    // While it is idle: may be tried again like one that never failed.
+    // Clears an idle link's error, so that it is treated as if it had never failed.
     void forgive() {
         if (state_ == RelayLinkState::idle) error_.clear();
     }
     // Takes a copy. flush() writes what was sent in this turn.
     void send(const wire::RelayDatagrams& datagrams);
     void flush();
-    // The network changed: the next attempt is now, and a connection has to prove itself, or is made anew if its own
+    // Call after a network change. A waiting link retries now. An open connection is probed, or reopened if its local
     // address is gone.
     void check();
 
     void on_deadline();
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Without a connection, a queue and a reason to have one.
+    // Whether the link is idle, has nothing queued, and is not kept.
     [[nodiscard]] bool is_over() const { return state_ == RelayLinkState::idle && queue_.empty() && !keep_; }
 
     [[nodiscard]] const wire::RelayUrl& url() const { return url_; }
     [[nodiscard]] RelayLinkState state() const { return state_; }
     [[nodiscard]] std::optional<base::SocketAddr> addr() const { return stream_.peer(); }
-    [[nodiscard]] base::TimePoint used() const { return used_; }  // By a datagram.
+    [[nodiscard]] base::TimePoint used() const { return used_; }  // Time of the last datagram.
     // Whether datagrams for this node arrive here: false if a later connection with the same key took them over.
     [[nodiscard]] bool receives() const { return state_ == RelayLinkState::connected && !displaced_; }
-    [[nodiscard]] base::TimePoint since() const { return since_; }  // Of its state.
+    [[nodiscard]] base::TimePoint since() const { return since_; }  // Time of the last state change.
     [[nodiscard]] std::optional<base::Duration> round_trip() const { return round_trip_; }
-    // By how much that exceeds the shortest round trip on this network, as in LEDBAT (RFC 6817).
+    // Queueing delay: the round-trip time minus the minimum seen on this network, as in LEDBAT (RFC 6817).
     [[nodiscard]] base::Duration queueing() const;
     // What went wrong last; empty again once the relay works.
     [[nodiscard]] const std::string& error() const { return error_; }

@@ -103,7 +103,7 @@ RelayLinks::Links::iterator RelayLinks::drop_link(Links::iterator it) {
 void RelayLinks::send(const RelayedBatch& batch) {
     wire::RelayDatagrams datagrams{batch.peer, static_cast<std::uint8_t>(batch.ecn),
                                    static_cast<std::uint16_t>(batch.segment_bytes), batch.payload};
-    if (batch.segment_bytes > UINT16_MAX) datagrams.segment_bytes = 0;  // Longer than any datagram: one.
+    if (batch.segment_bytes > UINT16_MAX) datagrams.segment_bytes = 0;  // Treat it as a single datagram.
     if (find(batch.relay) == nullptr && !trust_.may_use(batch.relay)) {
         counters_.dropped_refused += relay::datagrams_in(datagrams);
         return;
@@ -287,7 +287,7 @@ void RelayLinks::measure(Candidate& candidate) {
     const wire::RelayPlace place = wire::relay_place(candidate.url);
     candidate.probe = std::make_unique<HttpClient>(runtime_, probed_server(place, config_.ca_file), config_.resolver,
                                                    trust_.filter_for(candidate.url));
-    // By the path that its link takes. Without a link, that of HttpClient is a good guess.
+    // Probe through the link's proxy. Without a link, HttpClient's default is a good guess.
     if (const RelayLink* link = find(candidate.url)) candidate.probe->set_proxy(link->proxy());
     candidate.probe_began = runtime_.now();
     HttpRequest request;

@@ -58,8 +58,8 @@ public:
     // The relays through which this node can be reached now: the home, if there is one, and then the spare one. Only
     // changes are told.
     virtual void on_reached_at(const std::vector<wire::RelayUrl>& relays) = 0;
-    // A relay has connected, and may answer QUIC address discovery at one of these addresses. Not told of relays on
-    // loopback or behind a proxy, nor of others while there is a home.
+    // A relay has connected, and may serve QUIC address discovery at one of these addresses. Not called for relays on
+    // loopback or behind a proxy. While there is a home relay, called only for that one.
     virtual void on_discovery_at(const std::vector<base::SocketAddr>& /*addrs*/) {}
     // A peer that had sent us datagrams through this relay is not connected to it any more.
     virtual void on_peer_gone(const wire::RelayUrl& relay, const base::EndpointId& peer) = 0;
@@ -71,7 +71,7 @@ struct RelayRow {
     bool home = false;
     bool spare = false;  // Kept connected besides the home.
     std::optional<base::Duration> latency;
-    base::TimePoint since;  // Of the state.
+    base::TimePoint since;  // Time of the last state change.
     relay::RelayClientCounters counters;
     std::string error;        // What went wrong last, as text; empty if all is well.
     std::string proxy;        // Proxy::text() of the one that the connection uses.
@@ -99,11 +99,11 @@ public:
     RelayLinks(const RelayLinks&) = delete;
     RelayLinks& operator=(const RelayLinks&) = delete;
 
-    // Those that may become home, in order of preference while nothing is measured.
+    // Sets the home relay candidates, in order of preference until latencies are measured.
     void set_candidates(std::vector<wire::RelayUrl> urls);
     // To batch.peer, through batch.relay, which need not be a candidate. The batch is copied.
     void send(const RelayedBatch& batch);
-    // The machine's network changed: connections prove themselves, and what waits tries again at once.
+    // Probes open connections, and retries waiting ones immediately.
     void on_network_changed();
 
     [[nodiscard]] const std::optional<wire::RelayUrl>& home() const { return home_; }
@@ -161,7 +161,7 @@ private:
     std::optional<wire::RelayUrl> home_;
     std::vector<wire::RelayUrl> reached_at_;
     std::optional<base::TimePoint> measure_next_;
-    bool crowded_ = false;          // A link is to make room.
+    bool crowded_ = false;          // A link must be evicted.
     bool network_changed_ = false;  // Both are done by update(), because a link may be in the middle of a call.
     std::optional<TaskId> update_task_;
     std::optional<TaskId> flush_task_;

@@ -101,7 +101,8 @@ void AdmissionHealth::on_issuer_news(const AdmissionNews& news) {
             news.text + ", when the first ticket expires. Start an issuer, or make another (grapevine mesh delegate)");
 }
 
-// Who closes a connection says only that; whoever is greeted next says why, to a node that shows a ticket.
+// Whether to wait for a detailed reason. A connection close carries only a generic denial, but a node that presents a
+// ticket is told the reason in its next greeting.
 bool AdmissionHealth::may_read_why_soon(const AdmissionNews& news) {
     if (news.text != admission::kDenialText || stack_.services()->admission.view().ticket.empty()) return false;
     if (!refused_at_) refused_at_ = now_;
@@ -111,7 +112,7 @@ bool AdmissionHealth::may_read_why_soon(const AdmissionNews& news) {
 void AdmissionHealth::on_ticket(const TicketReplaced& replaced) {
     const auto ticket = wire::read_ticket(replaced.envelope);
     if (!ticket || ticket->value.mesh != mesh_) return;
-    refused_at_.reset();  // Whoever refuses the new one says why anew.
+    refused_at_.reset();  // Wait for a reason again if the new ticket is refused.
     for (const HealthCode code : {HealthCode::not_admitted, HealthCode::ticket_expires_soon, HealthCode::ticket_expired,
                                   HealthCode::expelled}) {
         board_.clear(code);

@@ -32,9 +32,9 @@ private:
 
     const Stack& stack_;
     telemetry::HealthBoard& board_;
-    base::TimePoint now_;  // Of the current event.
+    base::TimePoint now_;  // The time of the current event.
     std::string mesh_;
-    std::optional<base::TimePoint> refused_at_;  // Without a reason, for the first time.
+    std::optional<base::TimePoint> refused_at_;  // The first refusal that gave no reason.
 };
 
 }  // namespace grapevine::stack

@@ -14,8 +14,8 @@ class Stack;
 struct Caller {
     base::EndpointId id;         // Proven by the handshake.
     std::string mesh{}, type{};  // Empty if its session has ended since.
-    // This mesh is closed, and its authority has admitted the caller as a member of that type. Otherwise mesh and type
-    // are only what the caller says. That also holds for a visitor, whose admission ticket names neither.
+    // True if the mesh is closed and its authority has admitted the caller as a member of that type. Otherwise `mesh`
+    // and `type` are unverified claims. That includes a visitor, whose admission ticket names neither.
     bool is_vouched = false;
     // "mesh.type.239dc9", or the beginning of the id.
     [[nodiscard]] std::string name() const;

@@ -24,15 +24,16 @@ public:
     static constexpr base::Duration kSilenceMax = std::chrono::minutes(10);
     static constexpr base::Duration kForgottenAfter = std::chrono::minutes(15);
     static constexpr base::Duration kAloneAfter = std::chrono::minutes(1);
-    // Contests in which this node answers before it yields: the other one must hear enough of it for a proof, too.
+    // The number of contests that this node answers before it yields, so that the other node also detects the
+    // duplicate.
     static constexpr std::uint64_t kAnswersFirst = directory::DuplicateKeyWatch::kProof + 2;
     static constexpr std::uint64_t kAnswersLater = 2;
 
-    // True where the silence is to begin now: close everything, and say so to the peers.
+    // Returns true if a silence begins now. The caller must then close all connections and notify the peers.
     [[nodiscard]] bool begins(const std::optional<directory::DuplicateKey>& duplicate, base::TimePoint now);
     [[nodiscard]] bool holds(base::TimePoint now) const { return until_ && now < *until_; }
 
-    // Whether the other one must be thought to run still.
+    // Whether the other node is presumed to be still running.
     [[nodiscard]] bool is_told(const directory::DuplicateKey& duplicate, base::TimePoint now) const {
         if (!duplicate.yields) return now - duplicate.heard_at < kForgottenAfter;
         return now - std::max(duplicate.heard_at, until_.value_or(duplicate.heard_at)) < kAloneAfter;
@@ -41,7 +42,7 @@ public:
 private:
     std::optional<base::TimePoint> until_;
     base::Duration length_ = kSilenceFirst;
-    std::uint64_t contests_ = 0;  // Of the duplicate when the last silence began.
+    std::uint64_t contests_ = 0;  // The duplicate's contest count when the last silence began.
 };
 
 }  // namespace grapevine::stack

@@ -20,7 +20,7 @@ constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{
      {SeedState::wrong_key, HealthCode::seed_wrong_key},
      {SeedState::refused, HealthCode::seed_refused}}};
 
-// It may have moved, or be reached through a relay that it did not know when the ticket was made.
+// The seed may have moved, or may use a relay that it did not have when the ticket was made.
 constexpr const char* kNewTicket =
     "; if it runs, a firewall may drop UDP on the way, or a new ticket may lead there: 'grapevine status' on its host "
     "prints the present one";
@@ -71,7 +71,7 @@ bool is_unexplained(const SeedRow& seed) {
     return seed.state == SeedState::silent && !seed.has_left;
 }
 
-// The rest of a sentence, or empty.
+// Returns a clause about an unreachable relay to append to a sentence, or an empty string.
 std::string relay_trouble(const HealthBoard& board) {
     for (const telemetry::HealthIssue& issue : board.issues())
         if (issue.code == HealthCode::relay_unreachable) return "; and " + issue.text;
@@ -165,7 +165,7 @@ void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::T
     window_ends_ = now + kCrowdWindow;
 }
 
-// True where this node keeps out of the mesh because of it: then that is the one issue.
+// Returns true if this node stays out of the mesh because of a duplicate key. That is then the only issue reported.
 bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const auto duplicate = stack.duplicate_key(now);
     if (!duplicate) {
@@ -221,7 +221,7 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     if (!seeds.empty()) {
         const std::string relay = relay_trouble(board);
         const auto is_silent = [](const SeedRow& seed) { return seed.state == SeedState::silent; };
-        // Where several members fell silent together, no seed is to blame.
+        // If several members fell silent together, the seeds are probably not the cause.
         const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_silent);
         std::string text = had_neighbor_ ? "all neighbours are lost" : "this node is in no mesh yet";
         text += is_cut_off ? ": if they still run, this host is cut off from them, or they need a relay that is down; "

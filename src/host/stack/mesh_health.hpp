@@ -50,12 +50,12 @@ public:
     static constexpr base::Duration kSeedGrace = std::chrono::seconds(60);
     static constexpr base::Duration kCrowdWindow = std::chrono::seconds(30);
     static constexpr std::uint64_t kTurnedAwayMin = 100;
-    static constexpr std::size_t kSeedsTold = 3;  // In the words of one issue.
+    static constexpr std::size_t kSeedsTold = 3;  // Seeds named in the text of one issue.
     static constexpr std::size_t kMembersTold = 3;
 
-    // Looks at most once in kLookEvery; other calls cost a comparison.
+    // Runs the checks at most once per kLookEvery. Other calls return immediately.
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
-    // As of the last look.
+    // The state at the last check.
     [[nodiscard]] JoinState join_state() const { return join_state_; }
     // The same, corrected by whether the node has a neighbour now.
     [[nodiscard]] JoinState join_state(const Stack& stack) const;
@@ -76,9 +76,9 @@ private:
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;
     bool had_neighbor_ = false;
-    bool missed_seed_ = false;                              // At the last look with a neighbour.
-    base::TimePoint window_ends_ = base::TimePoint::min();  // The current window,
-    std::uint64_t turned_away_ = 0;                         // and the count when it began.
+    bool missed_seed_ = false;                              // As of the last check that found a neighbour.
+    base::TimePoint window_ends_ = base::TimePoint::min();  // The end of the current kCrowdWindow.
+    std::uint64_t turned_away_ = 0;                         // Stack::turned_away() when that window began.
 };
 
 }  // namespace grapevine::stack

@@ -11,7 +11,7 @@ namespace grapevine::stack {
 
 namespace {
 
-constexpr std::size_t kTriedTold = 4;  // The rest is in the list of addresses.
+constexpr std::size_t kTriedTold = 4;  // Addresses named in the text; the rest are only counted.
 
 std::string no_answer_from(const std::vector<std::string>& tried) {
     if (tried.empty()) return "no answer";

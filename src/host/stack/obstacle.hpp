@@ -23,9 +23,9 @@ enum class ObstacleKind : std::uint8_t {
     no_udp,         // Nobody reaches this node directly.
     idle,           // No data has flowed, so no direct path was sought.
     other_program,  // The peer does not take part in the search for a direct path.
-    random_ports,   // Both routers draw another random port for each peer.
-    guessing,       // One of them does. The port is being guessed.
-    not_guessed,    // The same, and that was in vain.
+    random_ports,   // Both NATs pick a random port for each peer.
+    guessing,       // One NAT does so. Birthday-paradox traversal is running.
+    not_guessed,    // One NAT does so, and birthday-paradox traversal has failed.
     closed,         // None of the addresses at which the peer may be answers.
     poor,           // The direct path failed soon after it was taken, and is avoided for a while.
     narrow,         // The direct path drops packets of the size that QUIC needs.
@@ -45,15 +45,15 @@ inline bool is_relayed(ObstacleKind kind) {
 
 struct Obstacle {
     ObstacleKind kind = ObstacleKind::none;
-    std::vector<std::string> tried;  // Addresses and relays without an answer, for people.
+    std::vector<std::string> tried;  // Addresses and relays that did not answer, formatted for display.
 };
 // Part of a sentence: the cause, what helps, and what was tried. Empty: there is no obstacle.
 std::string text_of(const Obstacle& obstacle);
 
-// Why dials to these addresses are not answered, if they or the history (may be null) tell it; else `silent`.
+// Infers from the addresses and the history (may be null) why dials are not answered. Defaults to `silent`.
 ObstacleKind obstacle_of(const std::vector<paths::Candidate>& addrs, const History* history,
                          const paths::OwnAddresses& own);
-// The cause alone, of a peer that is not reached; empty if it is not known.
+// Returns only the cause for an unreachable peer, or an empty string if it is unknown.
 std::string cause_of(ObstacleKind kind);
 
 // What to do where there is no relay.

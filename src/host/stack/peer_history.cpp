@@ -199,7 +199,7 @@ void PeerHistory::on(const fabric::Lied& lied, base::TimePoint now) {
          "its answer to a query cannot be true: " + std::string(fabric::name(lied.lie)), {}, now);
 }
 
-// The name has a history of its own where it is not the peer's: it may stand for others next time, or for nobody.
+// A name that is not the peer's own gets a separate history, because it may resolve differently next time.
 void PeerHistory::on(const delivery::Finished& finished, base::TimePoint now) {
     if (finished.ending == delivery::Ending::acknowledged || finished.ending == delivery::Ending::cancelled) return;
     const std::string target = base::printable(finished.name);

@@ -35,11 +35,11 @@ struct PeerHistoryConfig {
     std::size_t subjects_max = 512;
     std::size_t events_max = 32;
     std::size_t addresses_max = 16;
-    std::size_t dials_max = 1024;  // Under way, and connections whose end is awaited.
+    std::size_t dials_max = 1024;  // Dials in progress and open connections that are tracked.
 };
 
 enum class HistoryKind : std::uint8_t {
-    joined,  // The directory learned of it; `who` told.
+    joined,  // The directory learned of the peer from `who`.
     left,
     died,  // `who` accused it.
     stale,
@@ -50,11 +50,11 @@ enum class HistoryKind : std::uint8_t {
     dial_failed,
     closed,
     seed_retry,
-    not_admitted,  // By the node that is asked.
-    refused,       // It refuses the node that is asked.
-    lied,          // A gateway, of another mesh's members.
-    send_failed,   // A message to it, or one for which it was the last that was tried.
-    path_changed,  // Its connections go another path.
+    not_admitted,  // This node did not admit the peer.
+    refused,       // The peer refused this node.
+    lied,          // A gateway gave a false answer about another mesh's members.
+    send_failed,   // A message failed, and the peer was its target or the last one tried.
+    path_changed,  // The peer's connections moved to another path.
 };
 std::string_view name(HistoryKind kind);
 
@@ -63,10 +63,10 @@ struct HistoryEvent {
     std::uint32_t times = 1;
     HistoryKind kind = HistoryKind::joined;
     std::string text;                   // The description, without its subject.
-    std::vector<base::EndpointId> who;  // Others in it.
+    std::vector<base::EndpointId> who;  // Other nodes involved.
 };
 
-// What became of an address when it was dialled last. no_answer: of a dial that failed as a whole.
+// The outcome of the last dial to an address. no_answer means that the whole dial failed.
 enum class AddressFate : std::uint8_t {
     trying,
     answered,
@@ -81,14 +81,15 @@ struct TriedAddress {
     base::SocketAddr addr;
     base::TimePoint at;
     AddressFate fate = AddressFate::trying;
-    // Of the last dial that has ended: a new one hides in `fate` what became of the one before. trying: none has.
+    // The outcome of the last finished dial, kept because a new dial overwrites `fate`. `trying` if none has finished.
     AddressFate settled = AddressFate::trying;
     base::TimePoint settled_at{};
-    // A small datagram was answered there since the last handshake. Silence does not refute that the path is narrow.
+    // A knock was answered since the last handshake. Later silence does not clear this, as the path may still be
+    // narrow.
     bool answered_knock = false;
 };
 
-// How a member came to be known; absent once it is none.
+// When and how this node learned of a member. Absent once the peer is no longer a member.
 struct KnownSince {
     base::TimePoint at;
     std::string via;
@@ -96,15 +97,15 @@ struct KnownSince {
 };
 
 struct History {
-    std::string name;              // As the peer was called last; empty: never.
-    std::string name_elsewhere{};  // The same of a node of another mesh that was dialled.
+    std::string name;              // The peer's last known name, or empty.
+    std::string name_elsewhere{};  // The name of a dialled node of another mesh.
     std::optional<KnownSince> known;
     std::vector<HistoryEvent> events;
     std::vector<TriedAddress> tried;  // Oldest first.
-    std::uint64_t forgotten = 0;      // Entries that went.
+    std::uint64_t forgotten = 0;      // Events evicted.
 };
 
-// How it ceased to be a member the last time; null: it never did, or that is forgotten.
+// Returns the event that last ended the peer's membership, or null if none is recorded.
 const HistoryEvent* last_end(const History& history);
 
 // A connection with a peer.
@@ -125,7 +126,7 @@ class PeerHistory {
 public:
     explicit PeerHistory(const PeerHistoryConfig& config = {}) : config_(config) {}
 
-    // Events of the stack that are worth keeping; others are passed over.
+    // Records the stack events that are worth keeping, and ignores the rest.
     void on(const Event& event, base::TimePoint now);
     void on(const DirectoryChanged& changed, base::TimePoint now);
     void on(const SuspicionChanged& changed, base::TimePoint now);
@@ -136,11 +137,11 @@ public:
 
     void dialled(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                  const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
-    // A session to it was wanted, and did not come to be, or was lost. Kept where no connection's end says it already.
+    // Records that a session to the peer failed or was lost, unless the end of a connection already shows that.
     void no_session(const base::EndpointId& peer, transport::SessionEnd end, std::string_view why, base::TimePoint now);
     void on_connected(const quic::Connected& event, base::TimePoint now);
     void on_closed(const quic::Closed& event, base::TimePoint now);
-    // `remote`: the new one, for people.
+    // `remote` is the new address, formatted for display.
     void path_changed(const paths::PathChanged& changed, const std::string& remote, base::TimePoint now);
     void on_knock_answered(const base::SocketAddr& remote);
     void found_elsewhere(const base::EndpointId& peer, std::string name) {
@@ -152,24 +153,24 @@ public:
 
     [[nodiscard]] const History* of(const base::EndpointId& peer) const { return peers_.find(peer); }
     [[nodiscard]] const History* of(const std::string& name) const { return names_.find(name); }
-    // Peers that were called so; of other meshes also those of this type ("mesh2.broker").
+    // Returns the peers that had this name. For other meshes, a type ("mesh2.broker") also matches.
     [[nodiscard]] std::vector<base::EndpointId> called(std::string_view name) const;
-    // Of the former members of a type ("mesh1.broker") the one that went last.
+    // Returns the most recently departed member of a type ("mesh1.broker").
     [[nodiscard]] std::optional<base::EndpointId> last_gone_of(std::string_view type) const;
-    // Those whose id begins with these hexadecimal digits.
+    // Returns the peers whose id begins with these hexadecimal digits.
     [[nodiscard]] std::vector<base::EndpointId> beginning_with(std::string_view digits) const;
-    // Members that were dialled in vain between these times, and not connected with since.
+    // Returns the members to which a dial failed between these times, and that have not connected since.
     [[nodiscard]] std::vector<base::EndpointId> unanswered(base::TimePoint from, base::TimePoint until) const;
     [[nodiscard]] std::vector<HistoryConnection> connections_with(const base::EndpointId& peer) const;
     [[nodiscard]] std::size_t size() const { return peers_.size() + names_.size(); }
     [[nodiscard]] const PeerHistoryCounters& counters() const { return counters_; }
 
 private:
-    // PeerHistory by subject, of which the one that has been silent for longest goes first.
+    // Histories by subject. The least recently updated one is evicted first.
     template <typename Subject>
     class Shelf {
     public:
-        // True if another one had to go.
+        // Returns true if another history was evicted.
         bool make_room(const Subject& subject, std::size_t subjects_max) {
             if (peer_history_.contains(subject) || peer_history_.size() < subjects_max) return false;
             const auto oldest = by_use_.begin();
@@ -215,7 +216,7 @@ private:
     Shelf<std::string> names_;
     std::map<quic::ConnectionRef, Watched> watched_;
     PeerHistoryCounters counters_;
-    base::TimePoint dial_failed_at_ = base::TimePoint::min();  // The last one, to anybody.
+    base::TimePoint dial_failed_at_ = base::TimePoint::min();  // The last failed dial to any peer.
 };
 
 }  // namespace grapevine::stack

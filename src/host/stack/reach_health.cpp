@@ -35,7 +35,8 @@ std::string words_for(delivery::Ending ending) {
     }
 }
 
-// What keeps this node from the receiver, or from one of those that the name may mean; else how the message ended.
+// Describes the obstacle to reaching the receiver, or a node that matches the name. Falls back to how the message
+// ended.
 std::string likely_cause(const Stack& stack, const services::FailingName& failing, base::TimePoint now) {
     if (wire::split_service(failing.name).service) {
         if (failing.ending == delivery::Ending::no_such_node) return "nobody who is known offers the service";

@@ -32,7 +32,7 @@ private:
     void judge_deliveries(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     void judge_reachable(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
 
-    std::map<std::string, std::uint64_t> told_;  // Failures by name, as the board has them.
+    std::map<std::string, std::uint64_t> told_;  // The failure count of each name, as last reported to the board.
     std::optional<base::TimePoint> unreachable_since_;
 };
 

@@ -35,7 +35,7 @@ void RelayPlan::choose_served_urls() {
     for (const base::IpFamily family : {base::IpFamily::v4, base::IpFamily::v6}) {
         const auto own = std::ranges::find(addrs_, family, &base::SocketAddr::family);
         if (own == addrs_.end()) continue;
-        // What peers see, or the router forwards, comes first.
+        // Prefer an address that peers observe or the router forwards.
         const auto outer = std::ranges::find_if(announced, [&](const wire::TransportAddr& addr) {
             const auto* direct = std::get_if<base::SocketAddr>(&addr);
             return direct != nullptr && direct->family == family && direct->port == own->port;
@@ -44,7 +44,7 @@ void RelayPlan::choose_served_urls() {
         served_.push_back(paths::relay_at(is_mapped ? std::get<base::SocketAddr>(*outer) : *own));
         add_url(served_urls_, served_.back());
     }
-    // Clients with both versions would choose one that only the own network reaches.
+    // Drop private URLs if there is a public one. A dual-stack client might otherwise choose one that it cannot reach.
     const auto is_private = [](const wire::RelayUrl& url) { return paths::is_private(*paths::address_of(url)); };
     if (!std::ranges::all_of(served_, is_private)) std::erase_if(served_, is_private);
     for (const base::SocketAddr& addr : addrs_)

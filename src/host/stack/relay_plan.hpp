@@ -34,7 +34,7 @@
 
 namespace grapevine::stack {
 
-inline constexpr std::size_t kRelayTokenMax = 4096;  // Characters: half of what a request may have.
+inline constexpr std::size_t kRelayTokenMax = 4096;  // In characters: half of the limit for a request head.
 
 class RelayPlan {
 public:
@@ -48,20 +48,20 @@ public:
     void on_network_changed() { shortcuts_.clear(); }
     // Applies the rules to what the stack knows now. To be called every few seconds.
     void refresh(base::TimePoint now);
-    // The links that are connected and kept, the home first.
+    // Reports the relay links that are connected and kept, home first.
     void on_reached_at(const std::vector<wire::RelayUrl>& links, base::TimePoint now);
 
-    // Among which the home and the spare are chosen, best first.
+    // The links from which the home and spare relays are chosen, best first.
     [[nodiscard]] const std::vector<wire::RelayUrl>& candidate_links() const { return links_; }
     [[nodiscard]] const wire::RelayUrl& link_of(const wire::RelayUrl& relay) const;
     [[nodiscard]] const wire::RelayUrl& relay_of(const wire::RelayUrl& link) const;
-    // All by which clients may know the served relay.
+    // All URLs by which clients may know the served relay.
     [[nodiscard]] const std::vector<wire::RelayUrl>& served_urls() const { return served_urls_; }
-    // False if peers reach this node without any, as far as it can tell.
+    // False if, as far as this node can tell, peers can reach it without a relay.
     [[nodiscard]] bool needs_relay() const;
 
-    // What this node shows to relays; empty if this node has no ticket. And what the served relay does with the token
-    // of a client.
+    // token() is what this node presents to relays, or empty if it has no admission ticket. admits() checks a client's
+    // token for the served relay.
     [[nodiscard]] std::string token() const;
     [[nodiscard]] base::Status admits(const base::EndpointId& client, std::string_view token,
                                       base::TimePoint now) const;

@@ -27,10 +27,10 @@ struct SeedRow {
     base::EndpointId id;
     std::vector<base::SocketAddr> addrs;  // Where it is dialled.
     SeedState state = SeedState::silent;
-    std::optional<base::TimePoint> missed_since;  // It was named, or lost; absent: it is live.
+    std::optional<base::TimePoint> missed_since;  // When the seed was added or lost; absent while it is live.
     std::string refusal{};                        // Why it refuses this node, if it said so.
     ObstacleKind obstacle = ObstacleKind::none;   // Why it is silent.
-    bool has_left = false;                        // It is silent since it said goodbye.
+    bool has_left = false;                        // The seed left gracefully, and has been silent since.
 };
 
 }  // namespace grapevine::stack

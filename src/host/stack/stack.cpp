@@ -12,7 +12,7 @@ namespace grapevine::stack {
 
 namespace {
 
-// The kernel joins datagrams of one length, and a shorter one after them.
+// Checks every segment, because GRO can coalesce probes with QUIC packets.
 bool holds_probe(const quic::ReceivedDatagram& datagram) {
     const std::size_t bytes = datagram.payload.size();
     const std::size_t segment = datagram.segment_bytes == 0 ? bytes : datagram.segment_bytes;
@@ -70,7 +70,7 @@ void Stack::on_unreachable(const base::SocketAddr& remote, quic::Unreachable wha
     impl_->peer_history_.on_unreachable(remote, what);
     impl_->endpoint_.on_unreachable(remote, now);
     impl_->pump(now);
-    impl_->report_heard();  // Else the answer to the last probe would count for the one that the hint asks for.
+    impl_->report_heard();  // Otherwise the last probe's answer would count for the probe that this hint triggers.
     for (const auto& peer : impl_->links_.peers_at(remote))
         impl_->drive(now, [&] { impl_->node_.on_unreachable(peer, now); });
 }
@@ -229,7 +229,7 @@ wire::EndpointAddr Stack::addr() const {
     wire::EndpointAddr addr;
     addr.id = id();
     addr.addrs = impl_->node_.announced();
-    for (const auto& direct : impl_->addrs_)  // Of which others may be told a few only.
+    for (const auto& direct : impl_->addrs_)  // announced() may contain only some of these.
         if (std::find(addr.addrs.begin(), addr.addrs.end(), wire::TransportAddr(direct)) == addr.addrs.end())
             addr.addrs.emplace_back(direct);
     return addr;

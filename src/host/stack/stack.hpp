@@ -42,27 +42,29 @@ public:
     // Begins: `addrs` are the direct addresses at which this node can be reached (may change later by set_addrs).
     void start(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     void set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
-    // Where this node listens on this machine, with loopback if it does there; not said to anybody. Before start(), and
-    // whenever it changes: neighbours that were reached over an address that is gone are dialled anew at once.
+    // Sets the local listening addresses, including loopback. They are not announced. Call before start() and on every
+    // change. Neighbours that were reached through a removed address are redialled immediately.
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
-    // By which relays this node is reached, best first. The first node::kRelaysAnnouncedMax are told to others.
+    // Sets the relays through which this node is reachable, best first. The first node::kRelaysAnnouncedMax are
+    // announced.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
-    // A connection to a relay has come up: whoever did not answer is tried again without further waiting.
+    // Call when a relay connection comes up. Peers that did not answer are retried immediately.
     void on_relay_up(base::TimePoint now);
-    // How long packets wait in queues to and from the home relay. To be repeated every few seconds while it lasts.
+    // Reports the queueing delay to and from the home relay. Call every few seconds while the delay lasts.
     void on_relay_queueing(base::Duration delay, base::TimePoint now);
-    // Where a relay may tell this node its public address (QUIC address discovery). It is asked while no peer does.
+    // Sets a relay's addresses for QUIC address discovery. The relay is asked only while no peer reports our public
+    // address.
     void discover_address(std::vector<base::SocketAddr> relay, base::TimePoint now);
-    // What comes through a relay has this address as its remote one; and the reverse, for what is sent there (null:
-    // sent to nobody who is known). See net/paths/relay_addrs.hpp.
+    // These convert between a relayed peer and its synthetic address (net/paths/relay_addrs.hpp). relayed_peer()
+    // returns null for an unknown address.
     base::SocketAddr relayed_addr(const wire::RelayUrl& relay, const base::EndpointId& peer);
     [[nodiscard]] const paths::RelayedPeer* relayed_peer(const base::SocketAddr& addr) const;
-    // UDP ports that are to be open now beside those at which this node listens (net/paths/birthday_traversal.hpp).
-    // What names one as its local port leaves from there. What comes in at another one is to be dropped. One that
-    // cannot be opened is no error.
+    // The UDP ports that the caller should keep open besides the listening ones (net/paths/birthday_traversal.hpp).
+    // Send a datagram from the side port that it names as its local port. Drop datagrams that arrive on unlisted side
+    // ports. Failure to open a port is not an error.
     [[nodiscard]] const std::set<std::uint16_t>& side_ports() const;
-    // What AddressLookup wants done with a peer that was found (net/paths/address_lookup.hpp). end_attempt tells
-    // whether the peer answered; if not, nothing more is sent to it.
+    // These carry out AddressLookup's effects for a discovered peer (net/paths/address_lookup.hpp). end_attempt()
+    // returns whether the peer answered; if not, nothing more is sent to it.
     void try_found(const wire::EndpointAddr& peer, base::TimePoint now);
     [[nodiscard]] bool end_attempt(const base::EndpointId& peer, base::TimePoint now);
     // A seed of the mesh whose addresses became known, or changed.
@@ -71,16 +73,16 @@ public:
     void set_load(const wire::Load& load, base::TimePoint now);
 
     void on_datagram(const quic::ReceivedDatagram& datagram, base::TimePoint now);
-    // Nearly all that an idle node gets are echoes, which need no flush() (quic::Endpoint::take_echo). They may put off
-    // next_deadline(). False: the datagram is for on_datagram().
+    // A fast path for echoes, which are most of an idle node's traffic and need no flush() (quic::Endpoint::take_echo).
+    // It may postpone next_deadline(). If it returns false, pass the datagram to on_datagram().
     [[nodiscard]] bool take_echo(const quic::ReceivedDatagram& datagram, base::TimePoint now,
                                  const std::function<void(const quic::Transmit&)>& sink);
     void on_unreachable(const base::SocketAddr& remote, quic::Unreachable what, base::TimePoint now);
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     void flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
-    // Only what carries data: messages travel on before acknowledgements are written. flush() must follow within a
-    // millisecond or so.
+    // Flushes only connections with data, so that messages are forwarded before acknowledgements are written. flush()
+    // must follow within about a millisecond.
     void flush_data(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
     [[nodiscard]] std::optional<Event> poll_event();
 
@@ -100,35 +102,35 @@ public:
         const auto [context, table] = ports();
         return static_cast<S&>(adopt(std::make_unique<S>(context, table, std::forward<More>(more)...)));
     }
-    // Whom to look for after a restart (MeshConfig::known).
+    // Returns the peers to redial after a restart (MeshConfig::known).
     [[nodiscard]] KnownPeers known_peers(base::TimePoint now) const;
 
     // Mesh. Ping measures a round trip of a frame to the peer's mesh service, not only to its transport; 5 s deadline.
     RequestId ping(const base::EndpointId& peer, base::TimePoint now);
     [[nodiscard]] std::vector<NeighborRow> neighbors(base::TimePoint now) const;
 
-    // In its mesh. Without one it hears and tells nothing.
+    // Whether this node has a neighbour in its mesh. Without one it neither receives nor sends the mesh's gossip.
     [[nodiscard]] bool has_neighbor() const;
     // Connections so far that were refused or closed because of the limits for strangers (base/strangers.hpp).
     [[nodiscard]] std::uint64_t turned_away() const;
-    // How this node stands with the seeds of its mesh.
+    // Returns the status of the mesh's seeds.
     [[nodiscard]] std::vector<SeedRow> seeds(base::TimePoint now) const;
-    // The same with those of its fabric, while it is a gateway on duty that reaches no other mesh.
+    // Returns the status of the fabric's seeds, while this node is an active gateway that reaches no other mesh.
     [[nodiscard]] std::vector<SeedRow> missed_fabric_seeds(base::TimePoint now) const;
-    // Another running node that has this node's key, while it was heard of lately (duplicate_key_silence.hpp).
+    // Returns another running node with this node's key, if one was seen recently (duplicate_key_silence.hpp).
     [[nodiscard]] std::optional<directory::DuplicateKey> duplicate_key(base::TimePoint now) const;
 
-    // What this node can tell of a name, an id or the beginning of one (why.hpp).
+    // Returns what this node knows about a name, an id or an id prefix (why.hpp).
     [[nodiscard]] Why why(std::string_view name, base::TimePoint now) const;
-    // Members that this node tried to reach lately, in vain, because both are behind NATs and no relay is known.
+    // Returns the members that this node recently failed to reach because both are behind NATs and no relay is known.
     [[nodiscard]] std::vector<base::EndpointId> cut_off(base::TimePoint now) const;
 
     // Gossip topics of the application. Joining twice adds peers. Bootstrap peers are retried for ever, with backoff.
     base::Status join_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& bootstrap,
                             base::TimePoint now);
     void leave_topic(const base::TopicId& topic, base::TimePoint now);
-    // Errors: unknown topic, content over 4057 bytes, the same content seen within 90 s; `exhausted` while a neighbour
-    // has to take what was broadcast before, and then TopicRoom follows.
+    // Errors: unknown topic, content over 4057 bytes, or the same content seen within 90 s. Fails with `exhausted`
+    // while a neighbour is behind on earlier broadcasts; TopicRoom then follows.
     base::Status broadcast(const base::TopicId& topic, base::ByteView content, base::TimePoint now);
 
     // Application connections; semantics as quic::Endpoint's.
@@ -143,14 +145,14 @@ public:
     void stop_sending(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code);
     base::Status send_datagram(quic::ConnectionRef connection, base::ByteView data);
     void close(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
-    // Closes an incoming connection of a stranger. It counts against its host as one that has proven nothing.
+    // Closes a stranger's incoming connection, and charges its host as for an unproven connection.
     void refuse(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
     [[nodiscard]] std::optional<quic::ConnectionStats> connection_stats(quic::ConnectionRef connection) const;
 
     [[nodiscard]] const base::EndpointId& id() const;
     // Own id and current direct addresses: what a ticket holds.
     [[nodiscard]] wire::EndpointAddr addr() const;
-    // What this node has spent so far, by purpose; and how often a member has come or gone.
+    // This node's traffic so far by purpose, and the number of times that a member has joined or gone.
     [[nodiscard]] quic::Traffic traffic() const;
     [[nodiscard]] std::uint64_t member_changes() const;
     [[nodiscard]] UdpState udp() const;
@@ -158,7 +160,7 @@ public:
     // The counters as metrics, and with them what only a metric can show: round trips, hops, each neighbour.
     [[nodiscard]] std::vector<telemetry::Metric> metrics(base::TimePoint now) const;
     [[nodiscard]] const telemetry::Ledger& ledger() const;
-    // What the invariants allow at this moment to each kind that the stack makes; and how they were kept.
+    // The current leak limits for each kind of object in the stack, and the results of checking them.
     [[nodiscard]] telemetry::Allowances allowances() const;
     [[nodiscard]] const telemetry::LeakLimits& leak_limits() const;
 

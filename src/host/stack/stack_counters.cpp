@@ -146,7 +146,7 @@ void add_load(std::vector<telemetry::Metric>& all, const wire::Load& load) {
 
 }  // namespace
 
-// What a metric shows and a counter cannot: distributions, and the state of the moment.
+// Returns the counters as metrics, plus distributions and gauges.
 std::vector<telemetry::Metric> Stack::Impl::metrics(base::TimePoint now) const {
     namespace metrics = telemetry::metrics;
     const auto milliseconds = [](base::Duration d) { return std::chrono::duration<double, std::milli>(d).count(); };

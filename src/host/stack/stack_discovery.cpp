@@ -21,7 +21,7 @@ namespace grapevine::stack {
 
 namespace {
 
-constexpr std::uint64_t kDiscoveryOver = 1;  // As iroh closes it.
+constexpr std::uint64_t kDiscoveryOver = 1;  // The close code that iroh uses.
 constexpr base::Duration kAskGap = std::chrono::seconds(10);
 
 }  // namespace
@@ -84,12 +84,12 @@ void Stack::Impl::take_discovered() {
     if (!seen) return;
     discovery_.is_answered = true;
     discovery_.udp = UdpState::works;
-    // What peers saw before they went is outdated if the relay sees something else. If it sees the same, that is no
-    // second opinion: the relay may be that very peer.
+    // If the relay reports a new address, earlier reports from peers are outdated. A matching report is not added,
+    // because the relay may be the same node as the peer that made the first one.
     const auto is_same = [&](const auto& old) { return old.address == *seen; };
     if (!is_seen_by_peer() && std::ranges::none_of(node_.observed().all(), is_same)) {
         node_.forget_observers();
-        note_seen(base::EndpointId{}, *seen);  // A relay proves no key.
+        note_seen(base::EndpointId{}, *seen);  // A relay does not authenticate with a key.
     }
     if (discovery_.connection) endpoint_.close(*discovery_.connection, kDiscoveryOver, "finished", now_);
     run();
@@ -125,7 +125,7 @@ void Stack::Impl::on_address_offer(const base::SocketAddr& from, base::ByteView 
         auto offer = wire::decode_address_offer(datagram, keys.theirs);
         if (!offer) continue;
         probe_usage_.bytes_received += datagram.size();
-        std::erase_if(offer->addresses, paths::is_relayed);  // Those are of this node's own making.
+        std::erase_if(offer->addresses, paths::is_relayed);  // Never accept synthetic addresses from a peer.
         const bool is_symmetric = node_.observed().is_symmetric();
         peer_paths_.on_routers(
             peer, is_symmetric && offer->is_symmetric ? paths::RouterPair::both_symmetric : paths::RouterPair::unknown);

@@ -12,7 +12,7 @@ namespace {
 
 using base::Overloaded;
 
-constexpr int kProbesPerIdleTimeout = 30;  // As with the usual values of both.
+constexpr int kProbesPerIdleTimeout = 30;  // The ratio of the two defaults.
 
 quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) trust_in,
                          decltype(quic::Config::source_of) source_of) {
@@ -21,9 +21,9 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
     quic.trust_in = std::move(trust_in);
     quic.source_of = std::move(source_of);
     quic.is_relayed = paths::is_relayed;
-    if (config.mesh && quic.keep_alive > base::Duration::zero())  // Else it would come between two probes.
+    if (config.mesh && quic.keep_alive > base::Duration::zero())  // Keep-alives must not fire between probes.
         quic.keep_alive = std::max(quic.keep_alive, config.mesh->probe_interval * 8 / 5);
-    if (config.mesh && config.mesh->probe_interval > node::MeshConfig{}.probe_interval)  // Else no probe is an echo.
+    if (config.mesh && config.mesh->probe_interval > node::MeshConfig{}.probe_interval)  // Lets probes be echoes.
         quic.idle_timeout = std::max(quic.idle_timeout, kProbesPerIdleTimeout * config.mesh->probe_interval);
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
@@ -31,7 +31,8 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
 }
 
 node::LinkEnd link_end(const quic::CloseReason& reason) {
-    // A node that hears nothing gives up all its links. If that counted as a goodbye, nobody would miss it.
+    // A node that receives nothing closes all its links. That must not count as graceful, or its failure would go
+    // unnoticed.
     if (reason.was_deaf) return node::LinkEnd::lost;
     switch (reason.cause) {
         case quic::CloseCause::application_local:
@@ -135,7 +136,7 @@ void Stack::Impl::probe_session(const node::ProbeSession& probe) {
     if (sessions_) sessions_->probe(probe.peer, now_, wants_.sessions);
 }
 
-// The session to a dead peer ends as well: the outbox has given it up, and would wait for ever for it to come up.
+// The session to a dead peer is ended too. The outbox has given up on it, and would wait for ever for it to come up.
 void Stack::Impl::carry_out(node::Effects& effects) {
     transport::SessionEffects& sessions = wants_.sessions;
     for (auto& effect : effects)
@@ -166,7 +167,7 @@ void Stack::Impl::carry_out(node::Effects& effects) {
                    effect);
 }
 
-// What the application reads of the node.
+// Passes an event of the node on to the application.
 void Stack::Impl::report(node::Event& event) {
     const auto* changed = std::get_if<DirectoryChanged>(&event);
     if (changed != nullptr && changed->change != EntryChange::updated) ++member_changes_;
@@ -177,7 +178,7 @@ void Stack::Impl::report(node::Event& event) {
 }
 
 void Stack::Impl::carry_out(transport::LinkEffects& effects) {
-    if (effects.size() > work_.kKeptMax) wants_.node.reserve(2 * effects.size());  // Most are reported, and sent on.
+    if (effects.size() > work_.kKeptMax) wants_.node.reserve(2 * effects.size());  // Most are reported and forwarded.
     for (auto& effect : effects)
         std::visit(Overloaded{
                        [&](transport::GossipReceived& e) {
@@ -233,8 +234,8 @@ void Stack::Impl::carry_out(transport::SessionEffects& effects) {
             effect);
 }
 
-// A connection that this side dialled goes on from another address by itself, but only once it has something to send;
-// one that the peer dialled, or that leads to an address that this machine had, is dead.
+// An outgoing connection migrates to a new local address by itself, but only when it has something to send. An incoming
+// connection on a removed address is dead, and so is a connection to such an address.
 void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now) {
     now_ = now;
     node_.set_local_addrs(addrs);
@@ -243,7 +244,7 @@ void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, ba
     const bool has_new = !before.empty() && !ips_missing(addrs, before).empty();
     if (has_new) node_.on_new_address(now);
     if (has_new || !gone.empty()) {
-        node_.forget_observers();  // Who sees this node now says so when its path is verified.
+        node_.forget_observers();  // Peers report our new address when their paths are probed.
         peer_paths_.on_network_changed(now, wants_.paths);
         guessing_.on_network_changed();
         discovery_.rounds = 0;
@@ -275,7 +276,7 @@ void Stack::Impl::pump(base::TimePoint now) {
         peer_paths_.on_data(peer, now);
 }
 
-// What a connection's coming and going leads to belongs to its span.
+// The effects of a connection's opening or closing are traced within its span.
 void Stack::Impl::on_event(quic::Event& event) {
     if (on_discovery_event(event)) return;
     if (const auto* connected = std::get_if<quic::Connected>(&event))
@@ -400,8 +401,7 @@ void Stack::Impl::report_heard() {
         if (const auto at = links_.last_heard(peer)) node_.heard(peer, *at, now_);
 }
 
-// Where a silence begins, the peers hear that their connections are closed, and nothing of what the node would do about
-// that.
+// When a duplicate-key silence begins, only the connection closes are sent. The node's reactions to them are discarded.
 void Stack::Impl::flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink) {
     pump(now);
     if (silence_.begins(node_.duplicate_key(), now)) {

@@ -30,24 +30,24 @@ namespace grapevine::stack {
 
 inline constexpr base::Duration kLeaveMin = std::chrono::milliseconds(100);  // For the goodbye to be acknowledged.
 inline constexpr base::Duration kLeaveMax = std::chrono::milliseconds(1000);
-// For deliveries in hand, before the goodbye; and for all together.
+// When leaving: the time allowed for deliveries in progress before the goodbye, and for the whole leave.
 inline constexpr base::Duration kLeaveHandlersMax = std::chrono::milliseconds(1000);
 inline constexpr base::Duration kLeaveTotalMax = std::chrono::milliseconds(1400);
-// For a dial to be answered before others are asked to help (kernel/node/hole_punching.hpp): above most round trips,
-// and before the first flight is repeated.
-// Neighbours of a member tell it of us if it does not answer in time. Of nodes of other meshes, gateways are asked
-// again where they are, then after twice the time: they may have moved, or have found a relay only since.
+// How long a dial waits for an answer before other nodes are asked to help (kernel/node/hole_punching.hpp). For a
+// member, its neighbours introduce us after kIntroduceAfter, which exceeds most round trips but precedes the first
+// retransmission. For a node of another mesh, gateways are asked again after kLookAgainAfter, and then after twice
+// that, because the node may have moved or found a relay.
 inline constexpr base::Duration kIntroduceAfter = std::chrono::milliseconds(150);
 inline constexpr base::Duration kLookAgainAfter = std::chrono::milliseconds(750);
 inline constexpr std::size_t kAppConnectionsMax = 4096;
-// Steps of one turn; what is more follows kWorkPause later, so that nothing keeps the loop.
+// The most steps per turn. The rest follow after kWorkPause, so that the loop is not starved.
 inline constexpr std::size_t kStepsAtOnce = 16384;
 
 class Stack::Impl {
 public:
     Impl(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
 
-    // An input from outside: `input()` on the node, and all that follows from it.
+    // Runs an external `input()` on the node, and then all resulting effects.
     template <typename Input>
     auto drive(base::TimePoint now, Input input) {
         now_ = now;
@@ -65,14 +65,14 @@ public:
         }
     }
     void run();
-    void pump(base::TimePoint now);  // QUIC's events, until there are none.
+    void pump(base::TimePoint now);  // Handles QUIC events until none are left.
     void report_heard();
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // Tells spans, history and hole punching that a dial has begun.
     void note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                    quic::TrafficClass use, base::TimePoint now);
-    // Attribute the gossip link to a peer, and tell the paths what it is used for.
+    // These attribute the traffic of a peer's gossip link, and tell the paths what the link is used for.
     void note_link(const base::EndpointId& peer);
     void note_gossip(const base::EndpointId& peer, const base::TopicId& topic, const wire::TopicMessage& message);
     [[nodiscard]] quic::Traffic traffic() const;
@@ -111,7 +111,7 @@ public:
     void check_leaks(base::TimePoint now);
     [[nodiscard]] telemetry::Allowances allowances() const;
 
-    // What is still to be done, and what is wanted since the last step.
+    // The queued steps, and the effects collected since the last step.
     using Work = base::EffectQueue<std::monostate, transport::LinkEffects, transport::SessionEffects,
                                    paths::PathEffects, paths::GuessEffects, node::Effects>;
     Work work_;
@@ -133,30 +133,30 @@ public:
     node::Node node_;
     transport::ConnectionSpans connection_spans_;
     transport::MeshSpans mesh_spans_;
-    base::TimePoint now_;  // Of the current input, for candidates().
+    base::TimePoint now_;  // The time of the current input, for candidates().
     paths::PeerPaths peer_paths_;
     struct Discovery {
         std::vector<base::SocketAddr> relay;
         std::optional<quic::ConnectionRef> connection;
         std::optional<base::TimePoint> asked_at;
         UdpState udp = UdpState::unknown;
-        bool is_answered = false;  // On `connection`.
+        bool is_answered = false;  // The relay has answered on `connection`.
         std::uint32_t rounds = 0;  // Since the relay connected, or the network changed.
     };
     Discovery discovery_;
-    struct Classification {  // Of the router, by witnesses.
+    struct Classification {  // Determines our NAT type with the help of witnesses.
         std::optional<base::SocketAddr> outer_ip;
         std::uint32_t attempts = 0;
         base::TimePoint next_at{};
     };
     Classification classification_;
-    std::optional<base::SocketAddr> outer_ip_;  // As the paths were told last.
+    std::optional<base::SocketAddr> outer_ip_;  // The last value reported to peer_paths_.
     paths::BirthdayTraversal guessing_;
     std::vector<paths::SendProbe> probes_;  // Until the next flush.
-    std::uint64_t probes_dropped_ = 0;      // Beyond what may wait.
+    std::uint64_t probes_dropped_ = 0;      // Dropped because probes_ was full.
     quic::Usage probe_usage_;
     struct Dial {
-        base::Timeout timeout;  // Then others are asked for help.
+        base::Timeout timeout;  // On expiry, other nodes are asked for help.
         base::Duration wait;    // Until they are asked again.
         std::size_t introducers_max = 0;
         bool was_helped = false;
@@ -170,19 +170,19 @@ public:
     std::vector<std::unique_ptr<transport::StreamService>> added_;
     PeerHistory peer_history_;
     std::map<quic::ConnectionRef, telemetry::LedgerEntry> app_;
-    std::uint64_t app_dropped_ = 0;         // Incoming ones beyond kAppConnectionsMax.
-    std::uint64_t moved_when_counted_ = 0;  // Bytes that were read and written, when those held were counted last.
-    std::uint64_t dropped_unread_ = 0;      // Connections that were closed then.
+    std::uint64_t app_dropped_ = 0;         // Incoming connections refused because of kAppConnectionsMax.
+    std::uint64_t moved_when_counted_ = 0;  // Total bytes read and written when limit_held_bytes() last counted.
+    std::uint64_t dropped_unread_ = 0;      // Connections that limit_held_bytes() closed.
     std::uint64_t member_changes_ = 0;
     telemetry::LeakLimits leak_limits_;
     DuplicateKeySilence silence_;
     std::deque<Event> events_;
     std::vector<base::SocketAddr> addrs_;
     std::vector<base::SocketAddr> local_addrs_;
-    std::optional<wire::Load> load_;  // As the edge measured it last.
+    std::optional<wire::Load> load_;  // From the last set_load().
     std::optional<base::TimePoint> leaving_since_;
     bool is_handing_over_ = false;
-    std::optional<base::TimePoint> emptied_at_;  // While leaving: when no delivery was in hand any more.
+    std::optional<base::TimePoint> emptied_at_;  // While leaving: when the last delivery in progress finished.
     std::optional<base::TimePoint> goodbye_at_;
     bool left_ = false;
 
@@ -226,7 +226,7 @@ private:
         node_.tracer().within(nullptr);
         config_.recorder->end(std::move(span));
     }
-    // What a dial was made for, as long as that is open.
+    // Returns the span that caused a dial, if it is still open.
     [[nodiscard]] const telemetry::OpenSpan* cause_of(std::string_view alpn, const base::EndpointId& peer) const;
     [[nodiscard]] std::optional<base::Duration> rtt_of(const base::EndpointId& peer) const;
     [[nodiscard]] std::optional<base::SocketAddr> delivers_to(const base::EndpointId& peer) const;
@@ -235,7 +235,7 @@ private:
     [[nodiscard]] base::SocketAddr source_of(const base::SocketAddr& remote) const;
     void limit_held_bytes();
     void refuse_protocol(const quic::Connected& event);
-    void close_unadmitted(const std::optional<base::EndpointId>& peer);  // Absent: of all peers.
+    void close_unadmitted(const std::optional<base::EndpointId>& peer);  // nullopt means all peers.
     void on_event(quic::Event& event);
     void on_connected(const quic::Connected& event);
     void on_closed(const quic::Closed& event);

@@ -1,4 +1,4 @@
-// How many objects may live in a stack: the owners' numbers, counted anew at each check.
+// Leak limits: how many objects of each kind a stack may hold. Each check recomputes them from their owners' counts.
 
 #include "host/stack/stack_impl.hpp"
 #include "kernel/broadcast/message_store.hpp"
@@ -14,10 +14,10 @@ namespace {
 
 using telemetry::Kind;
 
-// Connections that peers made and nobody here wants. A few are usual; many are worth an alarm, whoever made them.
+// The allowance for incoming connections that this node does not need. A few are normal; many deserve an alarm.
 constexpr std::uint64_t kUninvitedMax = 16;
-constexpr std::uint64_t kStreamsEnding = 2;  // A connection: finished here, not yet acknowledged or consumed.
-constexpr base::Duration kLate = std::chrono::seconds(5);  // Deadlines fall on wake-ups.
+constexpr std::uint64_t kStreamsEnding = 2;  // Per connection: finished, but not yet acknowledged or consumed.
+constexpr base::Duration kLate = std::chrono::seconds(5);  // Slack, since deadlines are handled on wake-ups.
 constexpr base::Duration kSuspicionAge = std::chrono::seconds(20);
 constexpr base::Duration kMessageAge = std::chrono::seconds(30) + 2 * broadcast::kEvictionGrid;
 
@@ -53,14 +53,14 @@ telemetry::Allowances Stack::Impl::allowances() const {
     const std::uint64_t links = alive(ledger_, Kind::gossip_link);
     const std::uint64_t sessions = alive(ledger_, Kind::mesh_session);
     const std::uint64_t exchanges = alive(ledger_, Kind::mesh_exchange);
-    const std::uint64_t asked = discovery_.connection ? 1 : 0;  // A relay, for our address.
+    const std::uint64_t asked = discovery_.connection ? 1 : 0;  // The address discovery connection.
     const std::uint64_t owned = links + sessions + app_.size() + asked;
     const base::Duration handshake = config_.quic.handshake_timeout + kLate;
     std::uint64_t streams = links_.streams() + exchanges + (streams_ ? streams_->size() : 0);
     streams += kStreamsEnding * alive(ledger_, Kind::connection);
     for (const auto& [ref, ledger_entry] : app_)
         if (const auto stats = endpoint_.stats(ref)) streams += stats->streams_open;
-    // An exchange is over here, and its peer has not read the answer.
+    // Allow for exchanges that are finished here, but whose answers the peer has not acknowledged.
     for (const quic::ConnectionRef ref : endpoint_.connections())
         if (endpoint_.unacknowledged_answers(ref) > 0) streams += endpoint_.stats(ref)->streams_open;
 
@@ -72,7 +72,7 @@ telemetry::Allowances Stack::Impl::allowances() const {
     out.set(Kind::send_queue, links_.peers());
     out.set(Kind::gossip_link, links_.links_to([this](const base::EndpointId& peer) { return node_.wants(peer); }) +
                                    links_.retiring() + kUninvitedMax);
-    // Not by members: visitors of other meshes have sessions too, and so have members that were just taken for dead.
+    // Not based on the member count: visitors from other meshes and members just declared dead also have sessions.
     if (sessions_)
         out.set(Kind::mesh_session, 2 * sessions_->peers_in_touch(now_ - transport::kMeshIdle - kLate) + kUninvitedMax);
     out.set(Kind::app_connection, app_.size());
@@ -87,7 +87,7 @@ telemetry::Allowances Stack::Impl::allowances() const {
 
 void Stack::Impl::check_leaks(base::TimePoint now) {
     if (!leak_limits_.due(now)) return;
-    // The process was stopped: what has grown old meanwhile ends with the next on_deadline().
+    // Skip the check if the process was stopped. The next on_deadline() removes the objects that expired meanwhile.
     const auto overdue = base::earliest(node_.next_deadline(), endpoint_.next_deadline());
     if (overdue && *overdue + kLate < now) return;
     telemetry::Census census;

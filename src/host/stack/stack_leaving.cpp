@@ -1,6 +1,6 @@
-// How a stack leaves: first it ends what it has in hand, then it says goodbye, then it closes everything.
+// Graceful leave: the stack finishes its deliveries in progress, announces its departure, and then closes everything.
 //
-// Deliveries come first because a goodbye ends them: who hears of it counts as in doubt what it has sent here.
+// Deliveries come first because a peer that hears the goodbye treats its pending messages to this node as in doubt.
 
 #include <algorithm>
 #include <utility>
@@ -17,12 +17,12 @@ void Stack::Impl::leave(base::TimePoint now) {
     if (emptied_at_) say_goodbye(now);
 }
 
-// The last outcome needs a while to arrive.
+// Records when the last delivery finished, so that the goodbye can wait for its outcome to reach the sender.
 void Stack::Impl::note_in_hand(base::TimePoint now) {
     if (!leaving_since_ || goodbye_at_) return;
     const bool was_handing_over = std::exchange(is_handing_over_, node_.is_handing_over());
     if (is_handing_over_ || was_handing_over) {
-        leaving_since_ = now;  // The limits count from its end.
+        leaving_since_ = now;  // The time limits start when the hand-over ends.
         emptied_at_.reset();
     }
     if (!is_handing_over_ && !emptied_at_ && !node_.is_busy()) emptied_at_ = now;
@@ -44,7 +44,7 @@ std::optional<base::TimePoint> Stack::Impl::leave_deadline() const {
     if (left_) return std::nullopt;
     if (!goodbye_at_) return goodbye_deadline();
     if (sessions_ && !sessions_->has_greeted() && links_.peers() == 0 && app_.empty())
-        return goodbye_at_;  // To nobody.
+        return goodbye_at_;  // No peer to wait for.
     const base::TimePoint said = *goodbye_at_ + (links_.is_draining() ? kLeaveMax : kLeaveMin);
     return std::min(said, *leaving_since_ + kLeaveTotalMax);
 }

@@ -1,5 +1,5 @@
-// The paths to connected peers (net/paths/peer_paths.hpp): their probes travel beside QUIC's packets, and what is
-// decided of them steers QUIC's connections.
+// Connects PeerPaths (net/paths/peer_paths.hpp) to the stack. Probes travel alongside QUIC packets, and the chosen
+// paths steer the QUIC connections.
 
 #include <algorithm>
 #include <iterator>
@@ -15,7 +15,7 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::size_t kProbesWaitingMax = 4096;
-constexpr std::size_t kKnocksMax = 3;                                   // Addresses of one dial.
+constexpr std::size_t kKnocksMax = 3;                                   // Addresses knocked on per dial.
 constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // The dial must still be under way.
 
 }  // namespace
@@ -27,7 +27,7 @@ void Stack::Impl::follow_paths(const quic::Connected& event) {
         discovery_.udp = UdpState::works;
     const auto secret = endpoint_.exported_secret(event.connection);
     const auto stats = endpoint_.stats(event.connection);
-    if (!secret || !stats) return;  // Announced with its early data: it stays on the way by which it came.
+    if (!secret || !stats) return;  // A connection announced with early data stays on its original path.
     const bool dialled = event.origin == quic::Origin::outgoing;
     const auto keys = wire::probe_keys(*secret, dialled ? wire::ProbeSide::dialled : wire::ProbeSide::accepted);
     const auto side = dialled ? side_route(event.peer) : std::nullopt;
@@ -37,13 +37,13 @@ void Stack::Impl::follow_paths(const quic::Connected& event) {
     if (kept) peer_paths_.suggest(event.peer, *kept, now_, wants_.paths);
 }
 
-// True if the event is of no concern to others.
+// Returns true if the event needs no further handling.
 bool Stack::Impl::on_path_event(const quic::Event& event) {
     const auto peer_of = [&](quic::ConnectionRef connection) { return endpoint_.stats(connection); };
     if (const auto* quiet = std::get_if<quic::PeerQuiet>(&event)) {
         const auto stats = peer_of(quiet->connection);
         if (!stats) return true;
-        // Of another program, or an older release: probes cannot find out by which path it still answers.
+        // Another implementation or an older release does not answer probes, so let QUIC try its other addresses.
         if (!peer_paths_.speaks(stats->peer) && stats->origin == quic::Origin::outgoing)
             endpoint_.try_also(quiet->connection, node_.candidates(stats->peer, now_));
         if (quiet->is_outage && sessions_) {
@@ -84,7 +84,7 @@ void Stack::Impl::seek_paths(const paths::SeekPaths& seek) {
     guessing_.on_outer_ip(node_.observed().outer_ip());
     const bool is_thorough = seek.effort == paths::SearchEffort::thorough;
     if (is_thorough) guessing_.on_punch(seek.peer, now_);
-    // Without a session, the offer of addresses is all: a light search is not worth a handshake.
+    // Without a session, a light search only offers addresses. It is not worth a handshake.
     if (!sessions_ || !(is_thorough || sessions_->has_session(seek.peer))) return;
     const bool offers_fresh = seek.is_repeated && endpoint_.id() < seek.peer;
     punch(seek.peer, offers_fresh ? open_fresh_port(seek.peer) : std::nullopt);
@@ -95,8 +95,8 @@ void Stack::Impl::punch(const base::EndpointId& peer, const std::optional<base::
     node_.seek_paths(peer, node_.is_member(peer) ? node::SessionChoice::any : node::SessionChoice::dial, now_, fresh);
 }
 
-// As this node's router will show it, if it keeps the number. What is known of its mapping says nothing here: a Linux
-// router looks like a random one once a punch has made it change the node's port.
+// Opens a fresh port and returns its external address, assuming that the NAT preserves the port number. The known NAT
+// type is ignored: a Linux router looks random once a hole punch has made it remap the node's port.
 std::optional<base::SocketAddr> Stack::Impl::open_fresh_port(const base::EndpointId& peer) {
     auto fresh = node_.observed().outer_ip();
     if (!fresh) return std::nullopt;
@@ -185,7 +185,7 @@ void Stack::Impl::find_witness(const base::EndpointId& peer) {
     });
 }
 
-// Where the peer is; absent: it is not connected, or through a relay.
+// Returns the peer's direct address, or nullopt if it is disconnected or relayed.
 std::optional<base::SocketAddr> Stack::Impl::direct_address(const base::EndpointId& peer) const {
     const auto active = peer_paths_.active(peer);
     return active && !paths::is_relayed(*active) ? active : std::nullopt;
@@ -219,8 +219,8 @@ void Stack::Impl::carry(const node::WasLocated& located) {
     if (located.other_port != 0) probe_both_ports(located);
 }
 
-// A busy witness is often reached through a relay, because that handshake has won. It has then not seen this node, so
-// its own port is probed as well.
+// A busy witness is often reached through a relay, because the relayed handshake finished first. It then has not seen
+// our address, so its main port is probed too.
 void Stack::Impl::probe_both_ports(const node::WasLocated& located) {
     auto witness = direct_address(located.by);
     for (const base::SocketAddr& addr : node_.candidates(located.by, now_))
@@ -268,8 +268,8 @@ void Stack::Impl::note_dial(quic::ConnectionRef connection, const base::Endpoint
     peer_history_.dialled(connection, peer, alpn, candidates, now);
 }
 
-// An introduction takes further dials. If those that are merely slow asked for one, too, each dial on a slow link would
-// cause two more. So wait for two round trips: of the link to the peer, else of the fastest one that this node has.
+// Returns how long a dial waits before it asks for an introduction: two round trips of the link to the peer, or else of
+// our fastest link. An introduction causes further dials, so asking too early on a slow link would multiply them.
 base::Duration Stack::Impl::introduce_after(const base::EndpointId& peer) const {
     std::optional<base::Duration> rtt = rtt_of(peer);
     if (!rtt)
@@ -298,8 +298,8 @@ void Stack::Impl::help_unanswered() {
     }
 }
 
-// A knock tells whether small datagrams get through. The peer may wait at one of this node's relays, though it
-// names others or none. A seed that names none may serve one at its address.
+// Extra measures for an unanswered dial. Knocks test whether small datagrams get through. Our own relays are tried,
+// since the peer may use one without announcing it. A seed that names no relay may serve one at its own address.
 void Stack::Impl::try_harder(const base::EndpointId& peer) {
     peer_paths_.on_quiet(peer, now_, wants_.paths);  // Another connection with it may carry small packets only.
     std::vector<base::SocketAddr> known = node_.candidates(peer, now_);
@@ -324,7 +324,7 @@ void Stack::Impl::try_harder(const base::EndpointId& peer) {
     if (!more.empty()) endpoint_.add_candidates(peer, more, now_);
 }
 
-// A node of another mesh does not answer where gateways said that it is. False: they were not asked again.
+// Asks the gateways again for a node of another mesh that does not answer. Returns false if no lookup was started.
 bool Stack::Impl::look_again(const base::EndpointId& peer) {
     if (!services_) return false;
     const node::Kernel::Input input(node_, now_);
@@ -334,7 +334,7 @@ bool Stack::Impl::look_again(const base::EndpointId& peer) {
     });
 }
 
-// A member that reaches this node in time needs no dial from here, and would end up with two connections.
+// Opens our NATs for a peer that is dialling us. Dials back only if that may not suffice, to avoid a second connection.
 void Stack::Impl::let_in(const node::OpenNats& waiting) {
     peer_paths_.open_nats(waiting.addresses, now_, wants_.paths);
     const bool lets_in = node_.observed().mapping() == paths::NatMapping::endpoint_independent;
@@ -344,8 +344,8 @@ void Stack::Impl::let_in(const node::OpenNats& waiting) {
     if (!lets_in) node_.dial_back(waiting, now_);
 }
 
-// Where to dial a peer: by the path that is in use, if it is connected. It may be the only one, and nobody else may
-// know it.
+// Returns the addresses at which to dial a peer. They include the active path, which may be the only one that works and
+// may be missing from the address book.
 std::vector<base::SocketAddr> Stack::Impl::paths_to(const base::EndpointId& peer) const {
     std::vector<base::SocketAddr> all = node_.candidates(peer, now_);
     const auto used = peer_paths_.active(peer);
@@ -353,7 +353,7 @@ std::vector<base::SocketAddr> Stack::Impl::paths_to(const base::EndpointId& peer
     return all;
 }
 
-// What goes through a relay reaches nobody but the peer.
+// A relayed address is trusted, because packets sent there cannot reach a third party.
 quic::Trust Stack::Impl::trust_in(const base::EndpointId& peer, const base::SocketAddr& address) const {
     using enum paths::AddressSource;
     const auto by = [&](paths::AddressSource source) {
@@ -371,7 +371,7 @@ void Stack::Impl::on_probe(const paths::Route& from, base::ByteView probe) {
     if (peer && use == paths::PortUse::side) guessing_.on_hit(*peer, from.local.port, from.remote, wants_.guesses);
 }
 
-// A batch from one place, with packets of QUIC among them.
+// Splits a GRO batch that may mix probes and QUIC packets.
 void Stack::Impl::on_probes(const quic::ReceivedDatagram& datagram, base::TimePoint now) {
     now_ = now;
     base::ByteView rest = datagram.payload;
@@ -401,7 +401,7 @@ std::optional<paths::Route> Stack::Impl::side_route(const base::EndpointId& peer
     return kept && peer_paths_.uses_port(peer, kept->local.port) ? kept : std::nullopt;
 }
 
-// A dial knows only remote addresses. To a neighbour, it must leave by the side port that the routers let through.
+// A dial knows only remote addresses. Its packets to a neighbour must use the side port that the NATs let through.
 void Stack::Impl::send_packets(const std::function<void(const quic::Transmit&)>& sink) {
     if (guessing_.side_ports().empty()) return endpoint_.flush(now_, sink);
     std::vector<paths::Route> routes;

@@ -1,5 +1,4 @@
-// How this node stands with its seeds: what the dialler knows of each, and what
-// came of the last attempts.
+// The status of this node's seeds, from the dialler's state and the outcomes of recent attempts.
 
 #include <algorithm>
 #include <array>

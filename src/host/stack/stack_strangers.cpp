@@ -1,4 +1,4 @@
-// What spans all parts of a stack: limits of base/strangers.hpp, and who may use the application's protocols.
+// Stack-wide checks: the limits of base/strangers.hpp, and access to the application's protocols.
 
 #include "base/encoding.hpp"
 #include "base/holdings.hpp"
@@ -10,7 +10,7 @@ namespace grapevine::stack {
 
 namespace {
 
-// Counting takes a look at every stream, so it is done only after so many bytes have come or gone.
+// Counting held bytes visits every stream, so it is done only after this many bytes were sent or received.
 constexpr std::uint64_t kCountHeldEvery = base::strangers::kHeldBytesMax / 8;
 
 }  // namespace
@@ -22,7 +22,7 @@ base::SocketAddr Stack::Impl::source_of(const base::SocketAddr& remote) const {
     return paths::source_behind(client->relay, is_member ? paths::RelayClient::member : paths::RelayClient::stranger);
 }
 
-// The owners of the connections that are closed hear of that as of any other end.
+// Closes connections while peers hold too much memory. Their owners get an ordinary Closed event.
 void Stack::Impl::limit_held_bytes() {
     const std::uint64_t moved = endpoint_.counters().bytes_received + endpoint_.counters().stream_bytes_written +
                                 links_.counters().bytes_sent +

@@ -64,7 +64,7 @@ using transport::TopicFlow;
 using transport::TopicPeerBehind;
 using transport::TopicPeerMissed;
 using transport::TopicRoom;
-// More of something lives, or lives longer, than the invariant of its kind in the ledger allows; and it does no more.
+// LimitExceeded: objects of some kind exceed their leak limit in number or age. LimitKept: they are within it again.
 using telemetry::LimitExceeded;
 using telemetry::LimitKept;
 
@@ -75,10 +75,10 @@ struct Config {
     std::optional<MeshConfig> mesh;           // Absent: a plain endpoint (gossip on topics of its own, streams).
     bool gossip = true;                       // Serve /iroh-gossip/1.
     telemetry::Recorder* recorder = nullptr;  // Outlives the stack; null: nothing is recorded.
-    services::topics::Config topics{};        // Of a mesh node; it has passed topics::check().
+    services::topics::Config topics{};        // For a mesh node. Must have passed topics::check().
 };
 
-struct Left {};  // The graceful leave is over: everything that could be said was said.
+struct Left {};  // The graceful leave is complete.
 
 // Connections and streams of the application's own ALPNs, as the QUIC endpoint reports them.
 using AppEvent = quic::Event;
@@ -107,7 +107,7 @@ struct NeighborRow {
     base::EndpointId id;
     std::string name;
     base::SocketAddr remote;
-    std::string remote_text;  // The same for people: an address, or a relay by its URL.
+    std::string remote_text;  // `remote` for display: an address, or a relay's URL.
     base::Duration rtt{};
     base::Duration silence{};  // Since the last authenticated packet.
     bool eager = false;

@@ -1,4 +1,4 @@
-// Who is meant by a name, and what this node can tell of it.
+// Resolves a name to a peer, and collects what this node knows about it.
 
 #include <algorithm>
 #include <array>
@@ -13,12 +13,12 @@ namespace grapevine::stack {
 
 namespace {
 
-constexpr std::size_t kDigitsMin = 4;  // Of an id that is cut short.
+constexpr std::size_t kDigitsMin = 4;  // The shortest id prefix that is accepted.
 // More than any round trip.
 constexpr base::Duration kAnswerMax = std::chrono::seconds(1);
 constexpr base::Duration kQuietMax = std::chrono::seconds(2);  // An idle link is probed more often.
 constexpr base::Duration kTriedLately = std::chrono::minutes(10);
-// Who does not answer may be dead, which the mesh finds out in that time. Much later, nobody cares any more.
+// A failed dial counts only after kCutOffAfter, by when the mesh would have detected a dead peer, and until kCutOffFor.
 constexpr base::Duration kCutOffAfter = std::chrono::seconds(10);
 constexpr base::Duration kCutOffFor = std::chrono::minutes(10);
 
@@ -85,8 +85,8 @@ ObstacleKind cause_of_silence(const std::vector<WhyAddress>& addresses, const pa
     return has_relay(addresses) ? ObstacleKind::relay_silent : ObstacleKind::filtered;
 }
 
-// In a hole punch a peer names the next ports of its router (net/paths/observed_addresses.hpp), which are not told
-// apart from others: they are a little above one that is known.
+// Whether the path looks like a predicted NAT port (net/paths/observed_addresses.hpp). Peers do not mark these in a
+// hole punch, so they are recognized by being slightly above a known port.
 bool is_predicted(const paths::PathRow& path, const Why& why) {
     const auto is_known = [&](const WhyAddress& address) {
         return address.path && address.path->remote == path.remote;
@@ -110,7 +110,7 @@ std::string_view name(Acquaintance acquaintance) {
     return index < kNames.size() ? kNames[index] : "unknown";
 }
 
-// The directory knows best, then what gateways said, then what happened here.
+// Resolves the name from the directory first, then from gateways' answers, and then from the local history.
 void Stack::Impl::identify(Why& why, base::TimePoint now) const {
     const auto member = node_.resolve(why.asked);
     if (member) {
@@ -137,7 +137,7 @@ void Stack::Impl::identify(Why& why, base::TimePoint now) const {
     }
 }
 
-// Of one peer, as far as it is known who that is.
+// Fills in `why` for an identified peer.
 void Stack::Impl::tell_of(Why& why, const base::EndpointId& id, base::TimePoint now) const {
     const History* history = peer_history_.of(id);
     if (history != nullptr) why.history = *history;
@@ -248,7 +248,7 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     if (why.guess && why.guess->state == paths::GuessState::hopeless) return {ObstacleKind::random_ports, {}};
     if (why.guess && why.guess->state == paths::GuessState::running) return {ObstacleKind::guessing, {}};
     if (why.guess && why.guess->state == paths::GuessState::missed) return {ObstacleKind::not_guessed, {}};
-    // Where UDP was blocked later, peers have seen this node before. Then no neighbour is direct any more.
+    // Peers may have seen this node before UDP was blocked, so check whether all neighbours are relayed now.
     const auto neighbors = node_.mesh_neighbors();
     const bool are_all_relayed = neighbors.size() > 1 && std::ranges::all_of(neighbors, [&](const auto& neighbor) {
                                      const auto in_use = peer_paths_.active(neighbor);
@@ -262,7 +262,7 @@ Obstacle Stack::Impl::obstacle_to(const Why& why, const base::EndpointId& id, ba
     return closed;
 }
 
-// Asked every second for the node's health, so it begins with what is cheap and rarely true.
+// Health checks call this every second, so the cheap conditions that are rarely true come first.
 std::vector<base::EndpointId> Stack::Impl::cut_off(base::TimePoint now) const {
     if (!node_.observed().is_behind_nat()) return {};
     auto peers = peer_history_.unanswered(now - kCutOffFor, now - kCutOffAfter);

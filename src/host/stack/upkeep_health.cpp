@@ -17,9 +17,9 @@ struct Allowance {
     std::uint64_t handshakes = 0, bytes = 0;
 };
 
-// For one window. An idle node has about 2 handshakes and 50 kB in it (docs/benchmarks.md). Any member may turn to a
-// seed or an issuer, and a small mesh that is watched gossips its load. Each `occasion`, a member that comes or goes or
-// a new connection of an application, may take some handshakes and a copy of the directory.
+// Returns the allowance for one window. An idle node uses about 2 handshakes and 50 kB (docs/benchmarks.md). Any member
+// may contact a seed or an issuer, and a small mesh that is watched gossips its load. Each occasion (a member joins or
+// goes, or an application connects) may cost some handshakes and a copy of the directory.
 Allowance upkeep_allowed(std::uint64_t members, std::uint64_t occasions) {
     const std::uint64_t handshakes = 30 + members / 2 + 8 * occasions;
     const std::uint64_t reporters = std::min<std::uint64_t>(members, directory::kSmallMeshMax);
@@ -31,7 +31,7 @@ Allowance upkeep_allowed(std::uint64_t members, std::uint64_t occasions) {
 void UpkeepHealth::check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now) {
     judge_askers(stack, board, now);
     if (sampled_at_ && now - *sampled_at_ < kUpkeepWindow) return;
-    // A member that is lost and found again explains nothing: that is what a congested mesh does all the time.
+    // Members that were lost and came back earn no allowance, because such flapping is typical of a congested mesh.
     std::uint64_t changes = stack.member_changes();
     for (const auto& [name, value] : stack.named_counters())
         if (name == "directory.returned") changes -= std::min(changes, 2 * value);

@@ -22,11 +22,11 @@ namespace grapevine::stack {
 
 enum class Acquaintance : std::uint8_t {
     self,
-    member,     // Of the own mesh, by the directory.
-    elsewhere,  // Of another mesh, by what a gateway answered.
+    member,     // In this node's mesh, according to the directory.
+    elsewhere,  // In another mesh, according to a gateway.
     gone,       // Was a member.
-    met,        // There were dealings with it; it was never a member.
-    several,    // The name stands for several.
+    met,        // Was in contact with this node, but never a member.
+    several,    // The name matches several peers.
     unknown,
 };
 std::string_view name(Acquaintance acquaintance);
@@ -34,7 +34,7 @@ std::string_view name(Acquaintance acquaintance);
 struct WhyConnection {
     HistoryConnection seen;
     base::SocketAddr remote;
-    std::string remote_text;  // The same for people: an address, or a relay by its URL.
+    std::string remote_text;  // `remote` for display: an address, or a relay's URL.
     base::Duration rtt{};
     base::Duration silence{};  // Since the last authenticated packet.
     std::uint64_t bytes_sent = 0, bytes_received = 0, packets_lost = 0;
@@ -43,32 +43,32 @@ struct WhyConnection {
 struct WhyAddress {
     paths::Candidate candidate;
     std::optional<TriedAddress> tried;
-    std::optional<paths::PathRow> path;  // The path of a connected peer that it is.
+    std::optional<paths::PathRow> path;  // The corresponding path, if the peer is connected.
 };
 
 // A path to a connected peer (net/paths/peer_paths.hpp).
 struct WhyPath {
     paths::PathRow row;
     std::string remote_text;
-    bool is_predicted = false;  // Nobody is known to be there: the peer's router may use that port next.
+    bool is_predicted = false;  // An unconfirmed port that the peer's NAT may use next.
 };
 
 struct Why {
     std::string asked;
     Acquaintance acquaintance = Acquaintance::unknown;
-    std::optional<base::EndpointId> id;  // Of whom this is told; absent of several, and of a mere name.
+    std::optional<base::EndpointId> id;  // The peer described; absent if the name is ambiguous or unresolved.
     std::string name;
-    std::optional<DirectoryRow> row;        // Of a member, and of this node itself.
-    std::optional<fabric::CacheRow> cache;  // Of one elsewhere, or how a query for the name ended.
+    std::optional<DirectoryRow> row;        // Set for a member, and for this node itself.
+    std::optional<fabric::CacheRow> cache;  // The cached lookup: a node of another mesh, or how the query ended.
     std::optional<History> history;
     bool is_neighbor = false;
     bool is_eager = false;
     std::vector<WhyConnection> connections;
     std::vector<WhyPath> paths;
-    std::optional<paths::GuessRow> guess;  // Whether ports were guessed to find another path.
+    std::optional<paths::GuessRow> guess;  // The last birthday-paradox traversal, if any.
     std::vector<WhyAddress> addresses;
     Obstacle obstacle;
-    std::vector<base::EndpointId> fits;  // Whom it may mean.
+    std::vector<base::EndpointId> fits;  // The peers that the name may refer to.
 };
 
 }  // namespace grapevine::stack

@@ -28,8 +28,8 @@ std::size_t count_points(const std::vector<telemetry::Metric>& metrics) {
     return points;
 }
 
-// Takes the records of one batch a few at a time, so that a full batch is not in memory as values beside its encoding:
-// what a node needs for that once, its allocator keeps.
+// Reads a batch a few records at a time, so that the records and their encoding are never both fully in memory. The
+// allocator would retain that peak.
 template <typename Record>
 class BatchReader {
 public:
@@ -140,7 +140,7 @@ void Exporter::stop(base::Duration limit, std::function<void()> done) {
     stopping_ = true;
     done_ = std::move(done);
     limit_ = runtime_.at(runtime_.now() + limit, base::Duration(0), [this] { finish(); });
-    flushing_ = 1;  // Ourselves, so that lanes that are done at once do not run ahead.
+    flushing_ = 1;  // An extra count, so that a lane that finishes immediately cannot end the flush early.
     for (const Lane* lane : {&spans_, &logs_}) {
         if (!*lane) continue;
         ++flushing_;

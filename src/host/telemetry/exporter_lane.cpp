@@ -197,7 +197,7 @@ void ExportLane::flush(std::function<void()> done) {
     backoff_ = kFlushRetryFirst;
     last_due_ = settings_.periodic;
     if (settings_.periodic && holds_batch() && state_ != State::sending) drop(counters_.dropped_superseded);
-    if (state_ == State::sending) return;  // Its answer leads on.
+    if (state_ == State::sending) return;  // The flush continues when the response arrives.
     if (!holds_batch()) return next();
     schedule(base::Duration(0), State::scheduled);
 }

@@ -61,7 +61,7 @@ public:
         const SignalTarget* target = nullptr;  // Outlives the lane.
         base::Duration delay{};
         std::size_t batch_max = 512;
-        bool periodic = false;  // `delay` is a period; full batches are nobody's business.
+        bool periodic = false;  // Export every `delay`, regardless of batch size.
     };
     struct Source {
         std::function<std::size_t()> waiting;
@@ -114,8 +114,8 @@ private:
     ExportBatch batch_;
     base::TimePoint taken_at_;
     base::Duration backoff_{};  // The next one, before jitter.
-    bool last_due_ = false;     // A periodic lane that flushes owes its last batch.
-    bool failing_ = false;      // Said in the log; said again when it is over.
+    bool last_due_ = false;     // A flushing periodic lane has yet to send its final batch.
+    bool failing_ = false;      // A failure was logged, so the recovery will be too.
     std::function<void()> flushed_;
     ExportLaneCounters counters_;
 };

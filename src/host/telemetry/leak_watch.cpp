@@ -24,13 +24,13 @@ constexpr std::uint64_t kSocketsMax = 64;
 constexpr std::uint64_t kDescriptorsMax = 128;
 constexpr std::uint64_t kExportConnectionsMax = 8;
 constexpr std::uint64_t kRelayLinksMax = RelayLinks::kLinksMax;
-constexpr std::uint64_t kSpansMax = 2048;  // By number only: a node that waits for its mesh waits in a span.
+constexpr std::uint64_t kSpansMax = 2048;  // No age limit: a span stays open while a node waits for its mesh.
 
 const telemetry::Tally& of(const telemetry::Census& census, Kind kind) {
     return census[static_cast<std::size_t>(kind)].tally;
 }
 
-// The recorder's time is the wall clock's, the oldest of a census is on the loop's.
+// Converts the oldest span's start from the recorder's wall clock to the loop's clock.
 telemetry::Count open_spans(const telemetry::Recorder& recorder, base::TimePoint now) {
     telemetry::Count count{recorder.ledger()[Kind::span], std::nullopt};
     if (const auto born = recorder.ledger().oldest(Kind::span)) {

@@ -21,8 +21,7 @@ namespace grapevine::io {
 
 class LeakWatch {
 public:
-    // `runtime`, `node`, the node's own ledger, and `recorder`, which may be null, outlive this. `wake` makes a turn of
-    // the node.
+    // `runtime`, `node` (the node's ledger) and `recorder` (may be null) outlive this. `wake` schedules a turn.
     LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
               std::function<void()> wake);
     ~LeakWatch();
@@ -31,7 +30,7 @@ public:
 
     // Once a turn; most calls cost a comparison.
     void check();
-    // What check() found, one after the other.
+    // Returns the next event that check() produced.
     std::optional<stack::Event> poll_event();
 
     // Of node, loop and process together.
@@ -50,7 +49,7 @@ private:
     std::optional<TaskId> timer_;
 };
 
-// A broken invariant is an issue until it is kept again; anything else is none.
+// Raises a health issue when a leak limit is exceeded, and clears it on recovery. Ignores other events.
 void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now);
 
 }  // namespace grapevine::io

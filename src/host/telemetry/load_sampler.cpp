@@ -14,7 +14,7 @@ namespace grapevine::io {
 
 namespace {
 
-// A node that has just begun is busy for some milliseconds; over those alone that would look like a whole core.
+// Minimum averaging window. Without it, the few busy milliseconds at startup would look like a full core.
 constexpr base::Duration kWindowMin = std::chrono::seconds(1);
 
 base::Duration cpu_time() {

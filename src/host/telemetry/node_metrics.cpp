@@ -11,7 +11,7 @@ namespace grapevine::io {
 
 namespace {
 
-// A point for each code, also of those that do not hold: a gauge that vanishes looks like one that stays.
+// Emits a point for every code, even inactive ones, because a gauge that disappears seems to keep its last value.
 void add_health(std::vector<telemetry::Metric>& all, const telemetry::HealthBoard& health) {
     std::array<std::uint64_t, static_cast<std::size_t>(telemetry::HealthCode::count_)> issues{};
     for (const telemetry::HealthIssue& issue : health.issues())

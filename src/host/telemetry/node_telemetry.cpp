@@ -48,7 +48,7 @@ void NodeTelemetry::start_export(telemetry::Resource resource, Exporter::Collect
     exporter_ = std::make_unique<Exporter>(runtime_, config_, std::move(resource), recorder_, std::move(collect));
 }
 
-// The clock follows the system's here, and not with an export: that may be late, or switched off.
+// Realigns with the system clock here rather than on export, which may be late or disabled.
 void NodeTelemetry::poke() {
     if (!exporter_) return;
     clock_.realign(runtime_.wall_skew());

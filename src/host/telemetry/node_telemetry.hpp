@@ -19,7 +19,7 @@ namespace grapevine::io {
 
 class NodeTelemetry {
 public:
-    // Says the environment's warnings to the log. Without an endpoint nothing is recorded.
+    // Logs the environment's warnings. Without an endpoint nothing is recorded.
     NodeTelemetry(Runtime& runtime, const OtelEnvironment& environment, base::Duration clock_offset);
     ~NodeTelemetry();
     NodeTelemetry(const NodeTelemetry&) = delete;
@@ -33,7 +33,7 @@ public:
     void start_export(telemetry::Resource resource, Exporter::Collect collect);
     // At the end of each turn of the node.
     void poke();
-    // Sends the last; `done` is called once, in a later turn, at the latest after `limit`.
+    // Flushes the remaining data. `done` is called once, in a later turn, within `limit`.
     void stop(base::Duration limit, std::function<void()> done);
 
     // "telemetry.spans_recorded" and so on, and the exporter's.

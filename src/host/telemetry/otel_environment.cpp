@@ -18,9 +18,8 @@ namespace {
 
 constexpr std::uint64_t kDelayMsMax = 24ULL * 3600 * 1000;
 constexpr std::uint64_t kTimeoutMsMax = 10ULL * 60 * 1000;
-// What a queue may occupy, by its length: 256 KiB of spans and 64 KiB of log records where nobody asked for another,
-// which is some 850 spans of a mesh and 250 records. A node whose receiver is away for hours is to stay within its
-// memory, and there spans say more than lines of the log.
+// Memory budget per queue entry. The default lengths give 256 KiB for spans (about 850) and 64 KiB for log records
+// (about 250). This bounds memory while the receiver is down. Spans get more because they are more informative.
 constexpr std::size_t kBytesASpan = 128;
 constexpr std::size_t kBytesALog = 32;
 constexpr std::size_t kQueueBytesMin = 64 * 1024;
@@ -156,7 +155,7 @@ void VariableReader::read_target(SignalName signal, SignalTarget& out) {
     out.enabled = true;
 }
 
-// A signal's own endpoint is used as it is; below the general one lies the signal's path.
+// A signal's own endpoint is used unchanged. The general endpoint gets the signal's path appended.
 bool VariableReader::read_endpoint(SignalName signal, SignalTarget& out) {
     const std::string own_name = "OTEL_EXPORTER_OTLP_" + std::string(signal.upper) + "_ENDPOINT";
     const auto own = get(own_name);

@@ -62,7 +62,7 @@ struct ExportConfig {
     std::size_t log_batch_max = 512;                                    // OTEL_BLRP_MAX_EXPORT_BATCH_SIZE
     std::vector<std::pair<std::string, std::string>> resource;          // OTEL_RESOURCE_ATTRIBUTES
     std::string service_name;                                           // OTEL_SERVICE_NAME; empty: the node's type.
-    // Sampler and limits, from the OTEL_* variables; its filter is not theirs.
+    // Sampler and limits from the OTEL_* variables, which do not set the filter.
     telemetry::RecorderConfig recorder;
     [[nodiscard]] bool any() const { return traces.enabled || metrics.enabled || logs.enabled; }
 };

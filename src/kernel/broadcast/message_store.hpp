@@ -27,7 +27,7 @@ using base::TimePoint;
 
 inline constexpr std::size_t kSeenIdsMax = 16384;  // About 1.5 MB of memory when full.
 inline constexpr std::size_t kCachedMessagesMax = 4096;
-// Sum of contents. With 1 MiB what was announced was gone before it could be asked for, at 4 MB in a second.
+// Total content bytes. With 1 MiB, at 4 MB/s, announced messages were evicted before peers could request them.
 inline constexpr std::size_t kCachedBytesMax = 4 * 1024 * 1024;
 inline constexpr Duration kEvictionGrid = std::chrono::seconds(5);
 
@@ -63,7 +63,7 @@ public:
     [[nodiscard]] std::size_t seen_count() const { return seen_.size(); }
     [[nodiscard]] std::size_t cached_count() const { return cache_.size(); }
     [[nodiscard]] std::size_t cached_bytes() const { return cached_bytes_; }
-    // Entries that went before their time because a limit was reached.
+    // Entries evicted early because a limit was reached.
     [[nodiscard]] std::uint64_t seen_dropped() const { return seen_dropped_; }
     [[nodiscard]] std::uint64_t cached_dropped() const { return cached_dropped_; }
 
@@ -91,7 +91,7 @@ private:
     // In order of insertion, which is the order of expiry. The cache has the messages of the last of these ids.
     std::deque<Seen> seen_;
     std::deque<Cached> cache_;
-    std::unordered_map<MessageId, std::uint64_t, base::IdHash> numbers_;  // Counted by inserted_. Never iterated.
+    std::unordered_map<MessageId, std::uint64_t, base::IdHash> numbers_;  // Insertion numbers. Never iterated.
     std::uint64_t inserted_ = 0;
     std::size_t cached_bytes_ = 0;
     std::uint64_t seen_dropped_ = 0;

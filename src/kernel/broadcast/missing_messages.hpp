@@ -48,10 +48,10 @@ public:
     enum class Noted { noted, repeated, refused };
     // The first announcement of an id sets when it is due.
     Noted note(const MessageId& id, const Announcer& announcer, TimePoint due);
-    // Ends the entry; all its announcers that are still there, in order of arrival.
+    // take() removes an entry and returns its remaining announcers, in order of arrival.
     struct Taken {
         std::vector<Announcer> announcers;
-        std::size_t asked = 0;  // The first so many were asked for the message.
+        std::size_t asked = 0;  // How many of them, from the front, were asked for the message.
     };
     Taken take(const MessageId& id);
     void forget_peer(const EndpointId& peer);

@@ -92,7 +92,7 @@ void Plumtree::on_message(const EndpointId& from, wire::BroadcastMessage message
 }
 
 void Plumtree::on(const EndpointId& from, wire::Gossip&& message, base::Now now, Effects& out) {
-    // The look-up comes before the hash: duplicates are common and cheap to know.
+    // Check for a duplicate before hashing: duplicates are common, and the check is cheap.
     if (store_.seen(message.id, now)) {
         on_duplicate(from, out);
         return;
@@ -109,7 +109,7 @@ void Plumtree::on(const EndpointId& from, wire::Gossip&& message, base::Now now,
     accept(from, std::move(message), now, out);
 }
 
-// With a false id, a peer could suppress any message.
+// The id is verified, because a forged one would let a peer suppress any message.
 void Plumtree::ignore(const wire::Gossip& message, TimePoint now) {
     ++quality_.payload_received;
     if (id_of(message.content) != message.id) {
@@ -120,7 +120,7 @@ void Plumtree::ignore(const wire::Gossip& message, TimePoint now) {
     if (!store_.seen(message.id, now)) store_.insert_id(message.id, now);
 }
 
-// Answered even when the link is lazy already: then the sender does not know yet.
+// Sends Prune even if the link is already lazy, because the sender still treats it as eager.
 void Plumtree::on_duplicate(const EndpointId& from, Effects& out) {
     ++quality_.duplicates;
     set_link(from, LinkState::lazy, out);
@@ -209,7 +209,7 @@ void Plumtree::on(const EndpointId& from, wire::IHave&& message, base::Now now, 
     }
 }
 
-// Whole to eager links, announced to lazy ones; not to peers that have it.
+// Sends the message on eager links and announces it on lazy ones, skipping peers that have it.
 void Plumtree::push(const wire::Gossip& message, const std::vector<EndpointId>& holders, base::Now now, Effects& out) {
     if (body_bytes(message) >= config_.message_bytes_max) {
         ++counters_.oversize_forwards;
@@ -264,7 +264,7 @@ void Plumtree::send(const EndpointId& to, wire::BroadcastMessage message, Effect
     out.emplace_back(std::in_place_type<SendBroadcast>, std::vector{to}, std::move(message));
 }
 
-// In a working tree one link of it is enough; before there is one, the first message chooses from the eager links.
+// Once a tree exists, one eager link is enough. Before that, the first message needs several to build the tree from.
 bool Plumtree::has_enough_eager() const {
     const auto is_eager = [](const Link& link) { return link.state == LinkState::eager; };
     const auto eager = static_cast<std::size_t>(std::count_if(links_.begin(), links_.end(), is_eager));
@@ -279,7 +279,7 @@ void Plumtree::on_neighbor_up(const EndpointId& peer, NeighborRole role, base::N
     out.emplace_back(LinkStateChanged{peer, state});
     for (const wire::Announcement& recent : store_.recent(config_.catch_up_age, kCatchUpMax, now))
         announce(links_.back(), recent, now);
-    if (!links_.back().queue.empty())  // No tree brings these.
+    if (!links_.back().queue.empty())  // Announce these soon: no eager push will deliver them.
         dispatch_at_ = std::min(*dispatch_at_, now + config_.dispatch_timeout);
 }
 

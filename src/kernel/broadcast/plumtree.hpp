@@ -60,13 +60,13 @@ inline constexpr std::size_t kCatchUpMax = 116;
 inline constexpr Duration kDispatchPerMessage = 5ms;  // See Config::dispatch_timeout_max. Our own choice.
 
 struct Config {
-    // iroh has 80 ms and 40 ms. With links of 10 to 50 ms both are so short that they ask for what is on its way:
-    // measured over its own scenarios, these halve the redundancy from changing senders at the same delivery hops.
+    // iroh uses 80 ms and 40 ms, which on links of 10 to 50 ms requests messages that are still in transit. In iroh's
+    // own scenarios with changing senders, our values halve the redundancy at the same hop counts.
     Duration graft_timeout_1 = 120ms;
     Duration graft_timeout_2 = 110ms;  // Paper: smaller than the first, about a round trip.
     Duration dispatch_timeout = 5ms;   // iroh: announcements are batched for this long.
-    // Ours. A batch costs a packet on every lazy link. So it waits kDispatchPerMessage for each message of the last
-    // id_retention, up to this time. A broken tree is mended as much later.
+    // Our addition. A batch costs a packet on every lazy link, so it is delayed by kDispatchPerMessage for each message
+    // seen within id_retention, up to this limit. Tree repair is delayed by the same amount.
     Duration dispatch_timeout_max = 5ms;
     // Paper, section 4.1, and iroh have 7. With optimization_quiet against flapping, 2 measured to give the fewest
     // hops.
@@ -88,7 +88,7 @@ enum class LinkState : std::uint8_t { eager, lazy };
 // A spare neighbour only fills the active view.
 enum class NeighborRole : std::uint8_t { essential, spare };
 
-// The same to all of them: it need be encoded only once.
+// Send one message to several peers, so that it is encoded only once.
 struct SendBroadcast {
     std::vector<EndpointId> to;
     wire::BroadcastMessage message;
@@ -145,7 +145,7 @@ struct Counters {
     std::uint64_t spoofed = 0;    // The id is not the hash of the content.
     std::uint64_t strangers = 0;  // Messages from peers that are no neighbours.
     std::uint64_t oversize_forwards = 0;
-    std::uint64_t announcements_refused = 0;  // The missing history is full, for all or for this peer.
+    std::uint64_t announcements_refused = 0;  // The missing-message table hit its total or per-peer limit.
     std::uint64_t lazy_queue_dropped = 0;
     std::uint64_t broadcasts_refused = 0;   // Own messages over the size limit.
     std::uint64_t broadcasts_repeated = 0;  // Own messages that the swarm had already.
@@ -222,7 +222,7 @@ private:
     MissingMessages missing_;
     std::optional<TimePoint> newcomer_until_;  // Set by the first neighbour.
     std::optional<TimePoint> dispatch_at_;
-    std::optional<TimePoint> accepted_at_;  // The latest first copy of a swarm message.
+    std::optional<TimePoint> accepted_at_;  // When the last new swarm message arrived.
     Quality quality_;
     Counters counters_;
 };

@@ -101,7 +101,7 @@ void Directory::emit(Occasion occasion, base::TimePoint now, Effects& out) {
     const Cause cause = cause_of(occasion);
     const base::TraceContext context = context_for(cause, self_);
     const SignedMessageRef signed_message = pool().add(own_digest_.speak(occasion, context, now));
-    // A full table never lacks the own entry: it is made first.
+    // Our own entry always fits, because it is the first one created.
     table_.put(signed_message, Source::self, now);
     witness(self_, signed_message->envelope, now);
     out.emplace_back(BroadcastSignedMessage{signed_message->envelope, cause, context});
@@ -161,7 +161,7 @@ std::optional<base::TimePoint> Directory::next_deadline() const {
     return forwards_.empty() ? next : base::earliest(next, forward_at_);
 }
 
-// This node's own id included: a sequence of ours that we did not use is from an earlier incarnation.
+// Also applies to this node's id: a sequence that we did not use comes from an earlier incarnation.
 bool Directory::wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const {
     if (const Entry* entry = table_.find(id)) return sequence > entry->digest().sequence;
     const Tombstone* grave = table_.tombstone(id);

@@ -65,36 +65,37 @@ public:
     Directory(const Directory&) = delete;
     Directory& operator=(const Directory&) = delete;
 
-    // Makes the own entry and says it for the first time.
+    // Creates this node's entry and broadcasts its first digest.
     void start(base::TimePoint now, Effects& out);
     // Says goodbye; afterwards this node only listens.
     void leave(base::TimePoint now, Effects& out);
 
-    // Own facts. Emission follows by itself: at once if due, else at a deadline.
+    // Update this node's digest. It is broadcast automatically, at once if due or else at a later deadline.
     void set_addrs(std::vector<wire::TransportAddr> addrs, base::TimePoint now, Effects& out);
     void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now, Effects& out);
-    // The peer, about to be named in set_neighbors(), may have no other link. If it had one before, that is said soon.
+    // Call before set_neighbors() adds a peer that may have no other link. If the peer was linked before, the new link
+    // is announced soon.
     void on_urgent_neighbor(const base::EndpointId& peer, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now, Effects& out);
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
-    // What this node shows to be admitted; the envelope, or empty.
+    // Sets the admission ticket in this node's digest; empty for none.
     void set_ticket(base::Bytes ticket, base::TimePoint now, Effects& out);
     void set_services(std::vector<std::string> services, base::TimePoint now, Effects& out);
     void set_holdings(const wire::Holdings& holdings, base::TimePoint now, Effects& out);
-    // The member is not admitted any more. Nothing happens to this node itself.
+    // Removes a member that is no longer admitted. Does nothing for this node's own id.
     void expel(const base::EndpointId& id, base::TimePoint now, Effects& out);
 
     // Whether somebody, such as a console, follows the mesh through this node.
     void set_observers(Observers observers, base::TimePoint now);
 
-    // For a mirror. The entry was heard of earlier than when its digest came here.
+    // For mirrors: moves the entry's last-heard time back to `heard_at`.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
-    // The entry is gone, by another node's report.
+    // Removes an entry that another node reports as gone.
     void unlist(const base::EndpointId& id, base::TimePoint now, Effects& out);
-    // Nobody would hear a refutation: who is under suspicion is so no more.
+    // Drops all suspicions, for when refutations can no longer be received.
     void withdraw_suspicions(Effects& out);
 
-    // To be asked before gossip passes a signed message on. Junk is counted as refused; nothing else changes.
+    // Call before gossip forwards a signed message. Its only side effect is to count junk as refused.
     [[nodiscard]] ValidationResult validate(base::ByteView envelope, base::TimePoint now);
     // The signed message claims to be a newer digest of a suspected member. Its signature is not looked at.
     [[nodiscard]] bool may_refute(base::ByteView envelope) const;
@@ -104,7 +105,7 @@ public:
     // The link monitor's verdict on a neighbour.
     void on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now,
                             Effects& out);
-    // A packet from the peer came at `at`. To be told for each link as often as the failure detector is.
+    // Reports a packet from the peer at `at`. Call it whenever the link's failure detector is updated.
     void on_neighbor_heard(const base::EndpointId& peer, base::TimePoint at, Effects& out);
     // The member itself has answered, on any session. True if it was probed because it is cut off.
     bool on_member_answered(const base::EndpointId& id);
@@ -114,8 +115,8 @@ public:
 
     // For reconcile.hpp. True if a signed message of `id` with this sequence would be news.
     [[nodiscard]] bool wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const;
-    // For a peer that offers a member which has left or died: the leaving digest, or a confirmed accusation. A live
-    // member refutes that, and so comes back.
+    // Returns evidence for a peer that offers a removed member: its leaving digest, or a confirmed accusation. A member
+    // that is still alive refutes it and rejoins.
     std::optional<base::Bytes> contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now);
     // Members that are cut off although they had the time to name new neighbours, by the last survey. Sorted.
     [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return lost_; }
@@ -135,12 +136,12 @@ public:
     [[nodiscard]] const FingerprintSum& octant_sum(std::size_t octant) const { return table_.octant_sum(octant); }
     [[nodiscard]] std::uint64_t version() const { return table_.version(); }
     [[nodiscard]] const Entry* find(const base::EndpointId& id) const { return table_.find(id); }
-    // For how long nobody has vouched for the member. Zero while it is linked.
+    // How long the member has gone without evidence that it is alive. Zero while it is linked.
     [[nodiscard]] base::Duration unheard_for(const Entry& entry, base::TimePoint now) const;
     [[nodiscard]] std::size_t cut_off() const { return cut_off_; }  // Members, by the last survey.
-    // Those of them that have had the time to name new neighbours.
+    // The number of cut-off members that have had time to announce new neighbours.
     [[nodiscard]] std::size_t unheard() const { return unheard_; }
-    // Also of who was removed, for as long as its tombstone or its death is remembered. Empty when unknown.
+    // Also works for a removed member while its tombstone or death is remembered. Empty if unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;
     // "mesh.type.digits" or an id in full. Only of this mesh.
     [[nodiscard]] Resolution resolve(std::string_view name) const;
@@ -153,7 +154,7 @@ public:
     [[nodiscard]] const std::deque<Death>& deaths() const { return deaths_; }
     // Another running node that has this node's key.
     [[nodiscard]] const std::optional<DuplicateKey>& duplicate_key() const { return duplicates_.duplicate_key(); }
-    // A newer digest with this node's key, which it did not write.
+    // The number of newer digests seen with this node's key that it did not write.
     [[nodiscard]] std::uint64_t contests() const { return duplicates_.contests(); }
     [[nodiscard]] std::size_t suspicions() const { return suspicions_.size(); }
     [[nodiscard]] bool is_suspected(const base::EndpointId& id) const { return suspicions_.find(id) != nullptr; }
@@ -211,9 +212,9 @@ private:
     void remove(const base::EndpointId& id, RemovalCause cause, std::vector<Accuser> accusers, base::TimePoint now,
                 Effects& out);
 
-    [[nodiscard]] base::Duration patience() const;            // For a member to say that its neighbours have changed,
-    [[nodiscard]] base::Duration patience_for_gains() const;  // or only that it has more.
-    enum class Haste : std::uint8_t { none, some };           // None: nobody can have been cut off.
+    [[nodiscard]] base::Duration patience() const;            // Time for a member to announce changed neighbours.
+    [[nodiscard]] base::Duration patience_for_gains() const;  // The same, if it only gained neighbours.
+    enum class Haste : std::uint8_t { none, some };           // `none` if the change cannot have cut off any member.
     void want_survey(base::TimePoint now, Haste haste = Haste::some);
     void remove_stale(base::Now now, Effects& out);
     void choose_upkeep(const Survey& found, base::Now now);
@@ -241,7 +242,7 @@ private:
     base::TimePoint sync_after_ = base::TimePoint::min();
     std::map<base::EndpointId, base::TimePoint> missed_;  // Members whose newer digest was not admitted, and when.
     std::optional<base::Timeout> stale_wait_;             // While entries are due to go stale.
-    std::optional<base::TimePoint> unlisted_counts_at_;   // From then on a neighbour without an entry is a reason.
+    std::optional<base::TimePoint> unlisted_counts_at_;   // When a neighbour with no entry forces refreshes.
     Observers observers_ = Observers::none;
     DuplicateKeyWatch duplicates_;
     Orphans orphans_;

@@ -1,4 +1,4 @@
-// What others say: which signed messages are refused, and what the accepted ones change.
+// Incoming signed messages: validating them, and applying those that are accepted.
 
 #include <algorithm>
 #include <utility>
@@ -23,7 +23,7 @@ Refusal refusal_of(wire::SignedMessageFault fault) {
     return Refusal::malformed;
 }
 
-// What is said for its own sake, and not only to be fresh.
+// Whether the digests differ by more than a routine refresh.
 bool differs(const wire::Digest& a, const wire::Digest& b) {
     return a.type != b.type || a.presence != b.presence || a.addrs != b.addrs || a.neighbors != b.neighbors ||
            a.services != b.services || a.holdings != b.holdings;
@@ -54,8 +54,7 @@ bool is_superseded(const wire::HeaderPeek& header, const wire::Digest& known) {
 
 ValidationResult validation_of(Refusal refusal) {
     switch (refusal) {
-        case Refusal::duplicate:
-            return ValidationResult::good;  // Known from an exchange; others may still wait for it.
+        case Refusal::duplicate: return ValidationResult::good;  // We got it by sync; others may still need it.
         case Refusal::bad_signature:
         case Refusal::bad_name:
         case Refusal::other_mesh:
@@ -114,7 +113,7 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
     const SignedMessageRef& signed_message = *opened;
     if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
     if (!admits(*signed_message, now)) {
-        // This node's clock may be wrong for a moment, and nobody repeats a digest.
+        // Our clock may be briefly wrong, and digests are not resent, so note the member for a later sync.
         if (table_.find(signed_message->signer) != nullptr && missed_.emplace(signed_message->signer, now).second)
             want_survey(now, Haste::none);
         return refuse(from, Refusal::not_admitted, out);
@@ -148,8 +147,8 @@ void Directory::refuse(const base::EndpointId& from, Refusal refusal, Effects& o
     out.emplace_back(Refused{from, refusal});
 }
 
-// The accusation is judged again if the missing digest comes soon. Of the buried nothing is awaited: an old digest of
-// theirs is refused, and a newer one refutes.
+// Holds an accusation until the missing digest arrives. This is pointless for a member with a tombstone: an old digest
+// would be refused, and a newer one would refute the accusation.
 void Directory::keep_orphan(const base::EndpointId& from, base::ByteView envelope, const base::EndpointId& missing,
                             Source source, base::TimePoint now) {
     if (table_.tombstone(missing) != nullptr) return;
@@ -174,7 +173,7 @@ std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const w
         return std::nullopt;
     }
     if (const Tombstone* grave = table_.tombstone(header.signer); grave != nullptr && grave->until > now) {
-        // It has restarted with its clock behind, and nobody remembers its old sequence number to tell it.
+        // The member restarted with a slow clock, and no peer still has its old digest to correct its sequence.
         const bool is_back =
             header.started_unix_ms != grave->started_unix_ms && now >= grave->heard_at + config_.staleness;
         if (grave->refuses(header.sequence) && !is_back) return Refusal::after_removal;
@@ -210,13 +209,12 @@ std::optional<Refusal> Directory::screen_accusation(const wire::HeaderPeek& head
     return std::nullopt;
 }
 
-// Somebody who claims to know a sequence of ours far above what we use is lying; a restart with a clock behind explains
-// years, no more.
+// Rejects an accusation whose sequence is further ahead of ours than a restart with a slow clock could explain.
 std::optional<Refusal> Directory::screen_self_accusation(const wire::HeaderPeek& header) const {
     const wire::Sequence own = own_digest_.sequence();
     if (header.sequence < own) return Refusal::stale_accusation;
     const Entry* entry = table_.find(self_);
-    // Counted from what this node said last, so that accusations cannot add up their leads.
+    // Measure from our last broadcast digest, so that successive accusations cannot accumulate a larger lead.
     const wire::Sequence said = entry == nullptr ? own : entry->digest().sequence;
     if (header.sequence.value - said.value > kSequenceLeadMax) return Refusal::implausible;
     if (entry != nullptr && is_accused_enough(*entry, header.signer)) return Refusal::rate_limited;
@@ -266,8 +264,8 @@ void Directory::accept_digest(const SignedMessageRef& pooled, Source source, bas
     const bool is_same_overlay = !added && is_same_to_survey(known->digest(), digest);
     const bool has_lost = !added && !std::ranges::includes(digest.neighbors, known->digest().neighbors);
     Entry& entry = table_.put(pooled, source, now);
-    // A digest that was buried is no new sign of life. Its member is cut off until a survey finds it linked. Else two
-    // nodes could bring back a dead one by turns, for ever.
+    // A tombstoned digest is no evidence that the member is alive, so it stays cut off until a survey finds it linked.
+    // Otherwise two nodes could keep reviving a dead member for each other.
     if (is_buried_digest) {
         entry.cut_off_at = now;
         table_.backdate(signed_message.signer, heard_at);
@@ -279,7 +277,8 @@ void Directory::accept_digest(const SignedMessageRef& pooled, Source source, bas
     const Suspicion* suspicion = suspicions_.find(signed_message.signer);
     if (suspicion != nullptr && digest.sequence > suspicion->sequence)
         end_suspicion(signed_message.signer, Refutation::newer_digest, now, out);
-    // Its accusers were right. And it names few neighbours yet, so that with a grace its next end could go unnoticed.
+    // No grace period after a restart: the accusers were right, and with few neighbours another crash could go
+    // unnoticed.
     if (has_restarted) entry.grace_until = base::TimePoint::min();
     queue_forward(signed_message, source, now);
     if (!added) return;
@@ -314,8 +313,8 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Sign
     Entry* author = table_.find(signed_message.signer);
     Entry* accused = table_.find(claim.accused);  // Either may be null only if this node itself is accused.
     const bool is_unverified = accused != nullptr && !has_standing(signed_message.signer, *accused);
-    // Only what is passed on counts against the limits. Else a liar could use them up around the accused alone, and its
-    // next accusation would reach everybody but the one who can refute it.
+    // Only forwarded accusations count against the limits. Otherwise an attacker could exhaust the limits near the
+    // accused alone, and its next accusation would reach everyone except the node that can refute it.
     const auto count = [&] {
         if (author != nullptr) author->accusations.take(config_.accusations_per_signer, now);
         if (is_unverified) ++accused->unverified_accusations;
@@ -325,8 +324,8 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Sign
     const bool has_grace = now < accused->grace_until;
     if (is_unverified && has_grace) return refuse(from, Refusal::no_standing, out);
     const Accuser accuser{signed_message.signer, claim.reason, claim.phase};
-    // The accuser may know a newer digest than we do, which then refutes nothing. But a larger lead is not believed: if
-    // this accusation were lost on its way to the accused, no digest of that member would ever refute it.
+    // The accuser may have a slightly newer digest than we do, which must not count as a refutation. A larger lead is
+    // ignored: if the accused never received the accusation, none of its digests would refute it.
     wire::Sequence sequence = accused->digest().sequence;
     if (!is_unverified && claim.sequence.value - sequence.value <= kDigestsUnderWayMax) sequence = claim.sequence;
     const bool has_just_spoken = accused->is_update && now - accused->heard_at < config_.urgent_interval;
@@ -338,7 +337,7 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Sign
         case Accepted::begun:
         case Accepted::joined: break;
     }
-    // Each sync peer that has buried the member signs a proof of its own. One is enough to make the accused refute.
+    // Every sync peer with a tombstone for the member signs its own accusation. One is enough to trigger a refutation.
     const bool adds_nothing = is_unverified && accepted == Accepted::joined;
     if (source != Source::gossip && !adds_nothing) count();
     suspicions_.check_unanimity(claim.accused, accused->digest().neighbors);

@@ -23,28 +23,27 @@ namespace grapevine::directory {
 enum class Cause : std::uint8_t;
 class SignedMessagePool;
 
-// Gives the trace context that a signed message of this node carries: it is signed with the rest, so it is asked for
-// just before. `about`: the accused, or this node itself. What the directory does never depends on it.
+// Supplies the trace context for a message just before it is signed. `about` is the accused, or this node. The context
+// never affects the directory's behaviour.
 class Contexts {
 public:
     virtual ~Contexts() = default;
     virtual base::TraceContext signed_message(Cause cause, const base::EndpointId& about) = 0;
 };
 
-// Says whether the author of a digest may be in this mesh, by what it shows of itself. Asked last, when the signature
-// holds; whom it stops admitting, its owner tells by Directory::expel().
+// Decides whether a digest's author is admitted to this mesh. Called last, after the signature check. When an admission
+// ends later, the owner calls Directory::expel().
 class Admission {
 public:
     virtual ~Admission() = default;
     virtual bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) = 0;
 };
 
-// Hears what the directory takes for true, in the bytes that were signed: messages of others that it accepted, and its
-// own. What the directory does never depends on it.
+// Observes the signed bytes of each message that the directory accepts or creates. It never affects the directory.
 class Witness {
 public:
     virtual ~Witness() = default;
-    // `about`: whose entry it concerns, the author of a digest or the accused of an accusation.
+    // `about` is the author of a digest, or the accused of an accusation.
     virtual void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) = 0;
 };
 
@@ -56,7 +55,7 @@ struct Config {
     // Wall time of the start: a restarted node's signed messages are newer than those of its earlier incarnation
     // without any state on disk. Where the clock went back, the node jumps above its old number.
     base::WallTime started;
-    wire::Release release{};  // Of the program, as the digests say it.
+    wire::Release release{};  // The program's version, as reported in digests.
 
     base::Duration gossip_interval = std::chrono::seconds(2);  // MESH_GOSSIP_INTERVAL_MS; at least 200 ms.
     base::Duration staleness = std::chrono::seconds(30);       // MESH_STALENESS_MS.
@@ -67,10 +66,10 @@ struct Config {
     base::Duration probe_interval = std::chrono::seconds(60);
     // Between two syncs with a neighbour, while the directory is inconsistent. Our own choice.
     base::Duration sync_period = std::chrono::seconds(2);
-    // A refresh comes between 0.9 and 1.0 of staleness / refreshes: three of them, and time for the last to arrive, fit
-    // into the window, and as few as that allows, since each wakes the whole mesh.
+    // The refresh interval is 0.9 to 1.0 times staleness / refreshes. Three refreshes plus transit time fit in the
+    // staleness window. More would be costly, since each wakes the whole mesh.
     double refreshes = 3.15;
-    double load_change = 0.05;                                        // Of the budget: what is worth saying at once.
+    double load_change = 0.05;  // The load change that triggers a digest, as a fraction of the budget.
     base::Duration urgent_interval = std::chrono::milliseconds(500);  // Least time between refutations.
 
     // Lifeguard (Dadgar, Phillips, Currey 2018), section IV-B: the timeout falls from max to min with the logarithm of
@@ -86,10 +85,10 @@ struct Config {
 
     // Shared by the nodes of one process, outlives them; null: every signature is verified here.
     base::VerificationMemo* verified = nullptr;
-    SignedMessagePool* signed_messages = nullptr;  // The same; null: the directory has a pool of its own.
+    SignedMessagePool* signed_messages = nullptr;  // Shared like `verified`; null for a private pool.
     Contexts* contexts = nullptr;                  // Outlives the directory; null: no signed message carries a context.
-    Admission* admission = nullptr;                // The same; null: everybody may be in the mesh.
-    Witness* witness = nullptr;                    // The same; null: nobody hears.
+    Admission* admission = nullptr;                // Must outlive the directory; null admits everyone.
+    Witness* witness = nullptr;                    // Must outlive the directory; may be null.
 
     std::size_t entries_max = 16384;
     std::size_t tombstones_max = 16384;
@@ -99,20 +98,20 @@ struct Config {
     base::Duration forward_interval = std::chrono::milliseconds(50);
     RateLimit digests_per_signer{10, 20};
     RateLimit accusations_per_signer{8, 64};
-    RateLimit contests{8, 32};  // Signed messages against zombies offered by sync peers.
+    RateLimit contests{8, 32};  // Limits replies to sync peers that offer removed members.
 };
 
-// Members up to which a mesh counts as small: a digest from each to each, every ten seconds, costs next to nothing.
+// The largest mesh that counts as small: one in which a digest from every member every ten seconds is negligible.
 inline constexpr std::size_t kSmallMeshMax = 32;
-// Who follows the mesh through this node.
+// Whether anyone, such as a console, watches the mesh through this node.
 enum class Observers : std::uint8_t { none, some };
 
-inline constexpr std::size_t kAccusersMax = 8;  // Kept of one suspicion.
-// Accusations against one digest by others than the neighbours that it names: each accuser suspects and confirms.
+inline constexpr std::size_t kAccusersMax = 8;  // Accusers stored per suspicion.
+// Limit on accusations against one digest from non-neighbours. Each accuser sends two: suspected and confirmed.
 inline constexpr std::size_t kUnverifiedAccusationsMax = 2 * kAccusersMax;
-inline constexpr std::size_t kProofBytesMax =
-    1280;  // Of a leaving signed message, with a ticket, kept with its tombstone.
-// How far above the own sequence an accusation may claim it to be: ten years in milliseconds. A liar cannot use it up.
+inline constexpr std::size_t kProofBytesMax = 1280;  // Largest leaving message, with ticket, kept in a tombstone.
+// How far an accusation's sequence may exceed ours: ten years in milliseconds. This keeps an attacker from exhausting
+// the sequence numbers.
 inline constexpr std::uint64_t kSequenceLeadMax = 315'360'000'000;
 
 // How a signed message came, and how an entry is known.
@@ -127,7 +126,7 @@ std::string_view name(Source source);
 enum class RemovalCause : std::uint8_t { left, died, stale, displaced, expelled, unlisted };
 std::string_view name(RemovalCause cause);
 
-// refreshed: nothing but sequence, counters and load. restarted: by its own report.
+// refreshed: only routine fields such as sequence, counters and load changed. restarted: the start time changed.
 enum class Change : std::uint8_t { refreshed, changed, restarted };
 
 // Why a signed message was refused. The first six mirror wire::SignedMessageFault.
@@ -141,7 +140,7 @@ enum class Refusal : std::uint8_t {
     other_mesh,
     duplicate,          // The very signed message that is known already.
     not_newer,          // A digest at or below the known sequence.
-    other_incarnation,  // The same, said by a neighbour of itself, while the known one is of another incarnation of it.
+    other_incarnation,  // Like not_newer, but a neighbour's own digest, and ours is from another incarnation.
     after_removal,      // A digest at or below the sequence with which the entry was removed.
     own_echo,           // This node's own message, echoed back.
     self_accusation,    // Somebody accuses itself.
@@ -162,8 +161,8 @@ std::string_view name(Refusal refusal);
 // Whether gossip should pass a signed message on.
 enum class ValidationResult : std::uint8_t {
     good,
-    doubtful,    // Useless here, but honest nodes send some: of somebody unknown or gone, or of a later release.
-    superseded,  // A digest of which a newer one is known. In an overloaded mesh these would crowd out the news.
+    doubtful,    // Unusable, but possibly honest: about an unknown or removed member, or from a later release.
+    superseded,  // A newer digest is known. Forwarding these would delay current ones in an overloaded mesh.
     junk,        // Forged, for another mesh, or beyond its author's limit.
 };
 
@@ -192,7 +191,7 @@ struct Row {
     base::Duration age{};  // Since the last digest, by this node's monotonic clock; zero for this node itself.
     Source known_by = Source::gossip;
     std::vector<Accuser> suspected_by;
-    bool is_cut_off = false;  // Nobody whom this node can hear vouches for it.
+    bool is_cut_off = false;  // No chain of links leads to it (overlay.hpp).
     friend bool operator==(const Row&, const Row&) = default;
 };
 
@@ -240,9 +239,9 @@ struct EntryUpdated {
 struct EntryRemoved {
     base::EndpointId id;
     RemovalCause cause = RemovalCause::stale;
-    std::vector<Accuser> accusers;           // Only of the dead.
-    std::vector<wire::TransportAddr> addrs;  // Where it last was, for whoever remembers peers.
-    std::string name;                        // As it was called until now.
+    std::vector<Accuser> accusers;           // Set only if the member died.
+    std::vector<wire::TransportAddr> addrs;  // Its last known addresses.
+    std::string name;                        // Its name before the removal.
     friend bool operator==(const EntryRemoved&, const EntryRemoved&) = default;
 };
 struct Suspected {
@@ -251,7 +250,7 @@ struct Suspected {
     friend bool operator==(const Suspected&, const Suspected&) = default;
 };
 enum class Refutation : std::uint8_t { newer_digest, heard_directly, withdrawn };
-// A suspicion ended well.
+// A suspicion ended without the member being removed.
 struct Refuted {
     base::EndpointId accused;
     Refutation by = Refutation::newer_digest;
@@ -269,7 +268,7 @@ struct Refused {
     friend bool operator==(const Refused&, const Refused&) = default;
 };
 
-// Begin a directory exchange with the member, and tell Directory::on_member_answered() when it shows life.
+// Start a sync with the member, and call Directory::on_member_answered() when it responds.
 struct ProbeMember {
     base::EndpointId id;
     friend bool operator==(const ProbeMember&, const ProbeMember&) = default;

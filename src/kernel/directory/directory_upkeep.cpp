@@ -10,9 +10,10 @@ namespace grapevine::directory {
 
 namespace {
 
-// A clock that is ahead for longer expels the members, and their digests come again when they are admitted anew.
+// How long to keep syncing for a digest that was not admitted. If our clock is ahead for longer, the members are
+// expelled, and their digests arrive again on readmission.
 constexpr base::Duration kMissedFor = std::chrono::minutes(2);
-// A survey takes time by the number of members, so the pause grows with it. The values are our own choice.
+// A survey's cost grows with the number of members, so the pause does too. The values are our own choice.
 constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(250);
 constexpr base::Duration kSurveyPausePerMember = std::chrono::microseconds(500);
 constexpr base::Duration kSurveyPauseMax = std::chrono::seconds(2);
@@ -28,7 +29,7 @@ base::Duration Directory::patience_for_gains() const {
     return std::max(patience(), own_digest_.gain_wait() + kGossipTime);
 }
 
-// Not at once: changes come in bursts.
+// Schedules a survey after a pause, because changes come in bursts.
 void Directory::want_survey(base::TimePoint now, Haste haste) {
     own_digest_.set_members(size());
     if (!own_digest_.speaks() || config_.upkeep != wire::Upkeep::by_links) return;
@@ -107,7 +108,7 @@ void Directory::set_observers(Observers observers, base::TimePoint now) {
 void Directory::keep_up(base::Now now, Effects& out) {
     if (!own_digest_.speaks()) return;
     const std::size_t before = out.size();
-    // Nobody goes stale, and no refresh begins, by a survey that is out of date.
+    // Bring the survey up to date before removing stale members or sending a refresh.
     const bool must_know = (table_.next_stale(now) && (!stale_wait_ || stale_wait_->due() <= now)) ||
                            (survey_at_ && own_digest_.due(now) == Occasion::refresh);
     if (config_.upkeep == wire::Upkeep::by_links && (must_know || (survey_at_ && *survey_at_ <= now))) survey(now, out);

@@ -115,7 +115,7 @@ void Directory::forward_batch(base::TimePoint now, Effects& out) {
     forward_at_ = now + config_.forward_interval;
 }
 
-// Not when something newer is known, nor when the mesh said the same meanwhile.
+// A digest is not worth forwarding if a newer one is known, or if gossip has delivered it meanwhile.
 bool Directory::still_worth(const Forward& forward) const {
     if (!forward.sequence) return true;
     const Entry* entry = table_.find(forward.signer);

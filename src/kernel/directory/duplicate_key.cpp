@@ -5,7 +5,7 @@
 namespace grapevine::directory {
 
 void DuplicateKeyWatch::on_contest(const wire::Digest& theirs, const wire::Digest& own, base::TimePoint now) {
-    if (theirs.sequence <= last_) return;  // Told again, by another neighbour.
+    if (theirs.sequence <= last_) return;  // Already seen, through another neighbour.
     last_ = theirs.sequence;
     ++contests_;
     if (streak_ == 0 || now - streak_since_ > kWindow) {

@@ -22,10 +22,10 @@
 namespace grapevine::directory {
 
 struct DuplicateKey {
-    std::vector<wire::TransportAddr> addrs;  // Where it is, by its own report.
+    std::vector<wire::TransportAddr> addrs;  // The addresses in the other node's digest.
     base::TimePoint heard_at;
-    std::uint64_t contests = 0;  // Times that it was heard in all.
-    bool yields = false;         // This node is the one that does.
+    std::uint64_t contests = 0;  // Total conflicting digests seen.
+    bool yields = false;         // True if this node should yield.
 };
 
 class DuplicateKeyWatch {
@@ -34,12 +34,12 @@ public:
     static constexpr base::Duration kWindow = std::chrono::seconds(30);
     static constexpr base::Duration kApart = std::chrono::milliseconds(250);  // Half of Config::urgent_interval.
 
-    // `theirs` has this node's signature and is not of its making; `own` is what this node says of itself.
+    // `theirs` is signed with this node's key but was not written by it. `own` is this node's current digest.
     void on_contest(const wire::Digest& theirs, const wire::Digest& own, base::TimePoint now);
     [[nodiscard]] std::uint64_t contests() const { return contests_; }
-    // Of the newest contest: what is not above it tells nothing.
+    // The sequence of the newest conflicting digest. Digests at or below it are ignored.
     [[nodiscard]] wire::Sequence newest() const { return last_; }
-    // Once it is proven.
+    // Set once a duplicate is proven.
     [[nodiscard]] const std::optional<DuplicateKey>& duplicate_key() const { return duplicate_; }
 
 private:

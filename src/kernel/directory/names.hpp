@@ -38,7 +38,7 @@ public:
     [[nodiscard]] std::vector<base::EndpointId> matching(std::string_view type, std::string_view digits,
                                                          std::size_t limit) const;
     [[nodiscard]] std::vector<base::EndpointId> of_type(std::string_view type) const;
-    // By type, and then by id. `index` is less than their number.
+    // Returns the id at `index`, ordered by type and then id. `index` must be in range.
     [[nodiscard]] const base::EndpointId& at(std::size_t index) const;
 
 private:

@@ -21,7 +21,7 @@
 namespace grapevine::directory {
 
 inline constexpr std::size_t kOrphansMax = 128;
-inline constexpr base::Duration kOrphanHold = std::chrono::seconds(10);  // Twice the gossip that a new link repeats.
+inline constexpr base::Duration kOrphanHold = std::chrono::seconds(10);  // Twice Plumtree's catch_up_age.
 
 struct Orphan {
     base::EndpointId missing;  // Whose digest it waits for.
@@ -40,7 +40,7 @@ public:
         }
         kept_.push_back(std::move(orphan));
     }
-    // Those that waited for `id`, oldest first, and still may be used.
+    // Removes and returns the unexpired accusations that wait for `id`, oldest first.
     std::vector<Orphan> take(const base::EndpointId& id, base::TimePoint now) {
         std::vector<Orphan> taken;
         std::erase_if(kept_, [&](Orphan& orphan) {

@@ -38,7 +38,7 @@ public:
     }
 
 private:
-    // Who was heard last comes first.
+    // Returns the unlinked members that refresh their digests, most recently heard first.
     [[nodiscard]] std::vector<std::size_t> refreshing() const {
         std::vector<std::size_t> found;
         for (std::size_t index = 0; index < survey_.members.size(); ++index) {
@@ -66,7 +66,7 @@ private:
         return std::nullopt;
     }
 
-    // An unverified accusation stops no chain: anybody can make one.
+    // An unverified accusation does not break a chain of links, because anyone can make one.
     [[nodiscard]] bool is_doubted(const base::EndpointId& id) const {
         const Suspicion* suspicion = suspicions_.find(id);
         return suspicion != nullptr && suspicion->weight > 0;
@@ -109,9 +109,9 @@ private:
     MismatchAge age_;
     base::TimePoint now_;
     Survey survey_;
-    std::vector<std::uint64_t> words_;  // Of the members' ids: a search in them stays in the processor's cache.
+    std::vector<std::uint64_t> words_;  // Prefixes of the members' ids, for a cache-friendly search.
     std::vector<std::size_t> open_;
-    std::optional<base::TimePoint> vouched_at_;  // Of those who are reached now.
+    std::optional<base::TimePoint> vouched_at_;  // Assigned to the members reached from the current root.
 };
 
 }  // namespace

@@ -30,17 +30,18 @@ struct Survey {
         base::EndpointId id;
         Entry* entry = nullptr;
         bool is_linked = false;
-        // Linked only with a member that repeats its digest: when that one was heard.
+        // If it is linked only through a member that refreshes its digest, the time that member was last heard.
         std::optional<base::TimePoint> vouched_at{};
     };
     std::vector<Member> members;  // All entries, in order of ids. Valid until the table gains or loses one.
     std::size_t self = 0;         // The index of this node.
     std::size_t linked = 0;
     std::size_t mismatches = 0;
-    std::optional<base::TimePoint> again_at;  // When a young mismatch will count, unless a digest mends it.
+    std::optional<base::TimePoint> again_at;  // When a recent mismatch will start to count, unless resolved.
 };
 
-// When a mismatch counts. A young one may be a digest on its way. An old one is not mended by anti-entropy.
+// The age range in which a mismatch counts. A newer one may be a digest in transit; an older one is beyond repair by
+// anti-entropy.
 struct MismatchAge {
     base::Duration from;
     base::Duration lasting;

@@ -8,10 +8,10 @@ namespace grapevine::directory {
 
 namespace {
 
-// Room that is never jumped over, so that the sequence cannot reach its end.
+// Jumps stop below this limit, so that the sequence number cannot overflow.
 constexpr std::uint64_t kSequenceMax = std::numeric_limits<std::uint64_t>::max() - (std::uint64_t{1} << 32U);
 
-// Without a stated budget: one core, and what was said last but at least 16 MiB.
+// Used when no budget is set: one core, and the last reported memory use but at least 16 MiB.
 constexpr double kCpuReference = 1000.0;
 constexpr std::uint32_t kMemoryReferenceKib = 16U * 1024U;
 
@@ -19,7 +19,7 @@ constexpr std::uint32_t kCpuNoise = 10;  // Millicores.
 constexpr std::uint32_t kCpuIdle = 2;    // No idle node needs more.
 // Members with the usual staleness keep an entry that is not linked for 20 s.
 constexpr base::Duration kGainWaitMax = std::chrono::seconds(12);
-// With so much for each member, the digests of a mesh whose neighbours all change come at 200 a second.
+// Limits the whole mesh to 200 digests a second when every member's neighbours change.
 constexpr base::Duration kChangeIntervalPerMember = std::chrono::milliseconds(5);
 
 double difference(std::uint32_t a, std::uint32_t b) {
@@ -53,7 +53,7 @@ void OwnDigest::set_addrs(std::vector<wire::TransportAddr> addrs) {
     if (addrs.size() > wire::kDigestAddrsMax) addrs.resize(wire::kDigestAddrsMax);
     if (addrs == digest_.addrs) return;
     digest_.addrs = std::move(addrs);
-    urgent_ = true;  // Until others know it, this node cannot be reached where it is.
+    urgent_ = true;  // Peers cannot reach the new addresses until they learn them.
     changed_ = true;
 }
 
@@ -92,7 +92,7 @@ void OwnDigest::set_reporting(Reporting reporting, base::TimePoint now) {
     if (!report_at_) report_at_ = now + rng_.between({}, refresh_interval());
 }
 
-// A third of the refresh interval at least: a neighbour's first digest may be on its way.
+// The first refresh waits at least a third of the interval, because a neighbour's first digest may be in transit.
 void OwnDigest::set_upkeep(wire::Upkeep upkeep, base::TimePoint now) {
     upkeep_ = upkeep;
     if (digest_.upkeep != wire::Upkeep::by_links) return;
@@ -106,7 +106,7 @@ std::optional<base::TimePoint> OwnDigest::again_at() const {
     return base::earliest(base::earliest(refresh_at_, report_at_), repeat_at_);
 }
 
-// The wait for a gain is that of the mesh as it is now: a newcomer may not have known its size.
+// Recomputes gain_wait() from the current mesh size, which a new node may not have known when it gained the neighbour.
 std::optional<base::TimePoint> OwnDigest::change_at() const {
     if (changed_) return change_after_;
     if (!gained_at_) return std::nullopt;
@@ -131,7 +131,7 @@ bool OwnDigest::load_moved(const wire::Load& load) const {
         load.memory_budget_kib > 0 ? load.memory_budget_kib : std::max(said_load_.memory_kib, kMemoryReferenceKib);
     const auto [less, more] = std::minmax(load.cpu_millicores, said_load_.cpu_millicores);
     if (more - less >= kCpuNoise && more / 2 >= less) return true;
-    // What rode along with the digests of its start would else be its load for ever.
+    // Report a large drop. Otherwise peers would see the startup load indefinitely.
     if (said_load_.cpu_millicores > kCpuIdle && load.cpu_millicores <= said_load_.cpu_millicores / 3) return true;
     return difference(load.cpu_millicores, said_load_.cpu_millicores) > config_.load_change * cpu ||
            difference(load.memory_kib, said_load_.memory_kib) > config_.load_change * memory;

@@ -33,21 +33,21 @@ public:
     OwnDigest(const Config& config, const base::SecretKey& key, base::Rng& rng);
 
     void start(base::TimePoint now);
-    // Own facts. Addresses and neighbours count when they differ from what is known; the load when it moved by
-    // load_change of the budget since it was last said, or the CPU time has doubled or halved (from less than 10
-    // millicores, only a fall to a third counts); counters never.
+    // Update the digest. Any change of addresses or neighbours triggers a broadcast. The load triggers one if it moved
+    // by load_change of the budget since the last, or if CPU use doubled or halved (below 10 millicores, only a fall to
+    // a third counts). Counters never do.
     void set_addrs(std::vector<wire::TransportAddr> addrs);
     void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);
-    // For a while, gains do not wait either.
+    // For half the staleness window, new neighbours are announced without gain_wait().
     void begin_repairs(base::TimePoint now) { repairs_until_ = now + config_.staleness / 2; }
     void set_observers(Observers observers);
     void set_reporting(Reporting reporting, base::TimePoint now);
     void set_members(std::size_t members) { members_ = static_cast<std::int64_t>(members); }
-    // Others learn of it with the next refresh. If it is taken back before that, nothing is said.
+    // The change is announced with the next refresh. If it is reverted before then, nothing is sent.
     void set_upkeep(wire::Upkeep upkeep, base::TimePoint now);
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
-    // Urgent: without the new one this node may be put out.
+    // Triggers an urgent digest, because peers without the new ticket may expel this node.
     void set_ticket(base::Bytes ticket);
     void set_services(std::vector<std::string> services);
     void set_holdings(const wire::Holdings& holdings);
@@ -56,10 +56,10 @@ public:
     // The next sequence will be above `heard`. False when that is impossible.
     bool jump_above(wire::Sequence heard);
 
-    // Why to speak now, if there is a reason.
+    // Returns the reason to broadcast the digest now, if there is one.
     [[nodiscard]] std::optional<Occasion> due(base::TimePoint now) const;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Signs the digest with a new sequence. After Occasion::leaving nothing is said any more.
+    // Signs the digest with a new sequence. No digests follow Occasion::leaving.
     wire::SignedMessage speak(Occasion occasion, const base::TraceContext& context, base::TimePoint now);
 
     [[nodiscard]] wire::Sequence sequence() const { return wire::Sequence{next_sequence_ - 1}; }
@@ -90,12 +90,13 @@ private:
     base::TimePoint started_;
     base::TimePoint change_after_;
     base::TimePoint urgent_after_;
-    std::optional<base::TimePoint> gained_at_;  // A neighbour, which is not said yet.
-    double gain_share_ = 1.0;                   // Of gain_wait().
+    std::optional<base::TimePoint> gained_at_;  // When the first unannounced neighbour was added.
+    double gain_share_ = 1.0;                   // The fraction of gain_wait() to wait.
     base::TimePoint repairs_until_ = base::TimePoint::min();
     std::optional<base::TimePoint> refresh_at_;
     std::optional<base::TimePoint> load_at_;
-    std::optional<base::TimePoint> repeat_at_;  // The end of refreshes is said twice: who misses it drops this node.
+    // When to repeat the digest that ends refreshes. A peer that missed it would drop this node as stale.
+    std::optional<base::TimePoint> repeat_at_;
     std::optional<base::TimePoint> report_at_;  // While reporting is regular.
     wire::Upkeep upkeep_;                       // Of the next digest.
     std::int64_t members_ = 1;

@@ -7,7 +7,7 @@ namespace grapevine::directory {
 
 namespace {
 
-// In a mass failure the first may be dead itself, or without neighbours.
+// More than one, because in a mass failure the first prober may itself be dead or isolated.
 constexpr std::int64_t kProbersAtOnce = 2;
 constexpr base::Duration kFurtherProberAfter = kProbeWait / 2;
 

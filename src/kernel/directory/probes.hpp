@@ -25,10 +25,10 @@
 
 namespace grapevine::directory {
 
-// A handshake of which one packet is lost. The values here are our own choice.
+// Enough for a handshake with one lost packet. The values here are our own choice.
 inline constexpr base::Duration kProbeWait = std::chrono::milliseconds(2500);
-inline constexpr std::size_t kProbesMax = 16;      // At a time.
-inline constexpr std::size_t kProbesAloneMax = 2;  // The same without any link: after an outage, all nodes are so.
+inline constexpr std::size_t kProbesMax = 16;      // Concurrent probes.
+inline constexpr std::size_t kProbesAloneMax = 2;  // For a node with no links, as all are after an outage.
 inline constexpr std::size_t kCutOffPerLinkedMax = 8;
 inline constexpr std::uint32_t kProbesMissedMax = 3;
 inline constexpr base::Duration kRefutationKept = std::chrono::hours(1);

@@ -32,7 +32,7 @@ wire::Fingerprint summary_of(std::map<base::EndpointId, Entry>::const_iterator f
     return sum.value();
 }
 
-// Absent: after the last one.
+// Returns nothing for the index past the last octant.
 std::optional<base::EndpointId> start_of_octant(std::size_t octant) {
     if (octant == kOctants) return std::nullopt;
     base::EndpointId id;
@@ -40,8 +40,7 @@ std::optional<base::EndpointId> start_of_octant(std::size_t octant) {
     return id;
 }
 
-// What no honest peer passes on, since it would have refused it. Versions and kinds we do not know may be a newer
-// peer's.
+// Whether an honest peer would have refused the message too. Unknown versions and kinds may come from a newer release.
 bool is_hostile(Refusal refusal) {
     return refusal == Refusal::malformed || refusal == Refusal::oversized || refusal == Refusal::bad_signature ||
            refusal == Refusal::bad_name || refusal == Refusal::other_mesh;
@@ -93,7 +92,7 @@ wire::SyncTurn SyncSession::start(Purpose purpose) {
 
 base::Result<SyncStep> SyncSession::on_turn(const wire::SyncTurn& turn, base::TimePoint now, Effects& out) {
     if (over_) return broken("a turn after the end");
-    over_ = true;  // Unless all goes well.
+    over_ = true;  // Set now, so that any error return ends the session.
     if (++tally_.turns > kTurnsMax) return broken("more than " + std::to_string(kTurnsMax) + " turns");
     if (const auto status = check_limits(turn); !status) return tl::unexpected(status.error());
     if (const auto status = take_signed_messages(turn, now, out); !status) return tl::unexpected(status.error());
@@ -136,7 +135,7 @@ void SyncSession::contest(const base::EndpointId& id, wire::Sequence sequence, b
     proofs_.push_back(*std::move(proof));
 }
 
-// At the end of the exchange: what can no longer be told to the peer alone.
+// Broadcasts the proofs that are still unsent when the sync ends.
 void SyncSession::broadcast_proofs(Effects& out) {
     for (base::Bytes& proof : proofs_)
         out.emplace_back(BroadcastSignedMessage{std::move(proof)});
@@ -147,7 +146,7 @@ base::Status SyncSession::take_ranges(const wire::SyncTurn& turn, base::TimePoin
     for (std::size_t i = 0; i < turn.ranges.size(); ++i) {
         const wire::SyncRange& range = turn.ranges[i];
         OpenRange open{range.from, std::nullopt};
-        // The marker ends no range: the answer would have it, too, or have it twice.
+        // The "more follows" marker must not end a range, or our reply would contain a spurious or duplicate marker.
         if (i + 1 < turn.ranges.size() && turn.ranges[i + 1].from != largest_id()) open.to = turn.ranges[i + 1].from;
         if (std::holds_alternative<std::monostate>(range.content)) continue;
         if (range.from == largest_id()) return broken("entries at the largest id");
@@ -197,7 +196,7 @@ void SyncSession::take_item(const wire::KnownEntry& item, base::TimePoint now) {
     if (wanted_.size() < directory_.config().entries_max) wanted_.push_back(item.id);
 }
 
-// A peer is always told what is known of itself (duplicate_key.hpp).
+// Queues an entry for sending. The peer's own entry is sent even if it is cut off (duplicate_key.hpp).
 void SyncSession::owe(const base::EndpointId& id, base::TimePoint now) {
     const Entry* entry = directory_.find(id);
     if (entry == nullptr || (id != peer_ && !directory_.vouches_for(*entry, now))) return;
@@ -230,7 +229,7 @@ void SyncSession::fill_ranges(wire::SyncTurn& turn) {
            items <= kTurnItemsMax - kListMax) {
         const OpenRange range = pending_.front();
         pending_.pop_front();
-        if (!covered || range.from < *covered) continue;  // Said twice by a faulty peer.
+        if (!covered || range.from < *covered) continue;  // A faulty peer sent overlapping ranges.
         if (*covered < range.from && !turn.ranges.empty()) turn.ranges.push_back({*covered, std::monostate{}});
         for (wire::SyncRange& part : answer(range)) {
             items += items_of(part);

@@ -40,7 +40,7 @@ namespace grapevine::directory {
 inline constexpr std::size_t kBranches = 8;
 inline constexpr std::size_t kListMax = 16;
 inline constexpr std::size_t kTurnsMax = 1024;
-// Of one turn of ours. Together they keep within wire::kMeshFrameMax.
+// Limits on one outgoing turn, which together keep it within wire::kMeshFrameMax.
 inline constexpr std::size_t kTurnRangesMax = 160;
 inline constexpr std::size_t kTurnItemsMax = 320;
 inline constexpr std::size_t kTurnWantedMax = 256;
@@ -66,12 +66,12 @@ class SyncSession {
 public:
     SyncSession(Directory& directory, const base::EndpointId& peer, telemetry::Ledger& ledger);
 
-    // The exchange before this one broke off while this node was a newcomer: what it learns is no news to the mesh.
+    // Continues an interrupted bootstrap, so that the entries learned are not rebroadcast.
     void resume_bootstrap() { source_ = Source::bootstrap; }
-    // Gossip has told the peer what it has brought here since then. Those digests are sent only if they are wanted.
+    // Digests that we received by gossip after `since` also reached the peer, so they are sent only on request.
     void set_neighbor_since(base::TimePoint since) { neighbor_since_ = since; }
 
-    // about_us: the peer shall also say what it has of this node, whether it is newer or not (duplicate_key.hpp).
+    // about_us also requests the peer's digest of this node, even if it is not newer (duplicate_key.hpp).
     enum class Purpose : std::uint8_t { what_differs, about_us };
     // The initiator's first turn.
     wire::SyncTurn start(Purpose purpose = Purpose::what_differs);
@@ -79,7 +79,7 @@ public:
     base::Result<SyncStep> on_turn(const wire::SyncTurn& turn, base::TimePoint now, Effects& out);
 
     [[nodiscard]] const SyncTally& tally() const { return tally_; }
-    // Bootstrap while this node was a newcomer as the session began.
+    // Source::bootstrap if this node had only just joined when the session began.
     [[nodiscard]] Source source() const { return source_; }
 
 private:

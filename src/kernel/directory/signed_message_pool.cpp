@@ -29,7 +29,7 @@ tl::expected<SignedMessageRef, wire::SignedMessageError> SignedMessagePool::open
     return add(*std::move(signed_message));
 }
 
-// An author can sign two signed messages with one key of the pool. Then only the first is shared.
+// An author can craft two messages with the same pool key. Only the first is then shared.
 SignedMessageRef SignedMessagePool::add(wire::SignedMessage signed_message) {
     const base::MessageId key = pool_key(signed_message.envelope);
     const auto* digest = std::get_if<wire::Digest>(&signed_message.claim);

@@ -32,14 +32,14 @@ public:
     // As wire::open_signed_message(), unless the pool has the very same bytes.
     tl::expected<SignedMessageRef, wire::SignedMessageError> open(base::ByteView envelope,
                                                                   base::VerificationMemo* memo);
-    // One that was just signed here.
+    // Adds a message without verifying it, such as one just signed locally.
     SignedMessageRef add(wire::SignedMessage signed_message);
     [[nodiscard]] std::size_t size() const { return held_.size(); }
 
 private:
     // By the first half of the signature. Never iterated.
     std::unordered_map<base::MessageId, SignedMessageRef::weak_type, base::IdHash> held_;
-    SignedMessageRef last_;  // Gossip asks for a signed message's merit just before it delivers it.
+    SignedMessageRef last_;  // Keeps a message alive between its validation and its delivery.
 };
 
 }  // namespace grapevine::directory

@@ -58,8 +58,8 @@ void Table::set_linked(const base::EndpointId& id, Entry& entry, Linked linked,
     if (has_changed && entry.digest().upkeep == wire::Upkeep::by_links) schedule(id, entry);
 }
 
-// What came by sync may be nearly stale where it came from, so it has only two thirds of the window. So has a member
-// that is cut off: it took a while to notice that.
+// An entry learned by sync may already be old, so it gets only two thirds of the staleness window. So does a cut-off
+// member, because detecting that takes time.
 void Table::schedule(const base::EndpointId& id, Entry& entry) {
     if (entry.stale_at) stale_.erase({*entry.stale_at, id});
     entry.stale_at.reset();
@@ -131,7 +131,7 @@ void Table::drop_old_tombstones(base::TimePoint now) {
         unbury(base::EndpointId(burial_.begin()->second));
 }
 
-// Tombstones end when anything else happens; nobody wakes for them.
+// Tombstones expire lazily and need no deadline.
 std::optional<base::TimePoint> Table::next_deadline() const {
     if (stale_.empty()) return std::nullopt;
     return stale_.begin()->first;

@@ -43,11 +43,11 @@ struct Entry {
     std::optional<base::TimePoint> vouched_at;           // If it is or was linked only with a member that refreshes.
     bool was_linked = false;                             // With this node, at any time.
     base::TimePoint probed_at = base::TimePoint::min();  // Because it is cut off.
-    base::TokenBucket digests;                           // What the member may still say about itself,
-    base::TokenBucket accusations;                       // and about others.
+    base::TokenBucket digests;                           // Rate limit on the member's digests.
+    base::TokenBucket accusations;                       // Rate limit on the accusations it makes.
     std::size_t unverified_accusations = 0;              // Against this digest, by non-neighbours.
-    bool is_update = false;  // By gossip, so that the member has said it about when it was heard.
-    base::TimePoint grace_until = base::TimePoint::min();  // It has refuted lately.
+    bool is_update = false;  // An update received by gossip, so it was sent at about heard_at.
+    base::TimePoint grace_until = base::TimePoint::min();  // End of the grace period after a refutation.
     telemetry::LedgerEntry ledger_entry;
 };
 
@@ -57,12 +57,12 @@ struct Tombstone {
     std::string type;
     base::Bytes proof;  // The leaving signed message, at most kProofBytesMax, else empty.
     base::TimePoint until;
-    base::TokenBucket digests;  // Removal does not refill them.
+    base::TokenBucket digests;  // Kept so that removal does not reset the rate limits.
     base::TokenBucket accusations;
-    std::uint64_t started_unix_ms = 0;  // Of the incarnation that is buried.
+    std::uint64_t started_unix_ms = 0;  // Start time of the removed incarnation.
     base::TimePoint heard_at{};         // Of the entry.
     base::TimePoint buried_at{};
-    // No neighbour has testified to its death, and it does not refresh its digest. So the same digest brings it back.
+    // No neighbour witnessed the death, and the member does not refresh its digest, so the same digest may restore it.
     bool is_provisional = false;
     bool is_second_hand = false;  // Made because of a peer's tombstone.
     telemetry::LedgerEntry ledger_entry{};
@@ -86,14 +86,14 @@ public:
 
     // Makes or replaces the entry. Room must have been made.
     Entry& put(SignedMessageRef signed_message, Source source, base::TimePoint now);
-    // It was heard of at that earlier time.
+    // Moves the entry's last-heard time back to `heard_at`.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
     // What a survey has found. A member that is linked with this node does not go stale.
     void set_linked(const base::EndpointId& id, Entry& entry, Linked linked, std::optional<base::TimePoint> vouched_at,
                     base::TimePoint now);
-    // A tombstone takes the entry's place, unless it is unlisted; the entry is returned.
+    // Removes and returns the entry. Leaves a tombstone unless the cause is `unlisted`.
     std::optional<Entry> remove(const base::EndpointId& id, RemovalCause cause, base::TimePoint now);
-    // For a member that left before it was known, too.
+    // Adds a tombstone, even for a member that never had an entry.
     void bury(const base::EndpointId& id, Tombstone tombstone);
 
     [[nodiscard]] bool full() const { return entries_.size() >= config_.entries_max; }

@@ -7,10 +7,10 @@ namespace grapevine::membership {
 
 namespace {
 
-constexpr std::size_t kLeadMin = 4;   // The vote always names somebody, also where there is no majority.
+constexpr std::size_t kLeadMin = 4;   // The vote yields a candidate even without a majority.
 constexpr std::size_t kLeadMax = 16;  // So that a flood that has ended is soon outvoted.
 
-// In a tie, the newcomer's own network gives way.
+// Returns the neighbours in the network with the most slots. A tie selects the newcomer's network.
 std::vector<std::size_t> of_largest_network(std::span<const Tenure> neighbors, const base::SocketAddr& newcomer) {
     std::vector<std::size_t> found;
     std::pair<std::ptrdiff_t, bool> most{};

@@ -31,7 +31,7 @@ namespace grapevine::membership {
 
 // All our own choice.
 inline constexpr base::Duration kProtectedAfter = std::chrono::seconds(5);
-inline constexpr base::Duration kProtectedEvictionEvery = std::chrono::seconds(10);  // After two at once.
+inline constexpr base::Duration kProtectedEvictionEvery = std::chrono::seconds(10);  // After a burst of two.
 inline constexpr std::size_t kAnchors = 4;
 inline constexpr base::Duration kAnchorAfter = std::chrono::seconds(30);
 inline constexpr base::RateLimit kUsualEvictions{1, 8};
@@ -44,12 +44,13 @@ struct Tenure {
 
 class EvictionPolicy {
 public:
-    // The index of the neighbour that goes; there is at least one. Absent: none, and the view grows towards `size_max`.
+    // Returns the index of the neighbour to evict, or nothing if the view should grow towards `size_max`. `neighbors`
+    // must not be empty.
     std::optional<std::size_t> choose(std::span<const Tenure> neighbors, std::size_t size_max,
                                       const base::SocketAddr& newcomers_network, base::TimePoint now, base::Rng& rng);
-    // Somebody of this network wanted a place, and none was free.
+    // Records that a peer from `network` asked for a slot when none was free.
     void on_demand(const base::SocketAddr& network, base::TimePoint now);
-    // Absent: there is no flood, or no one network behind it.
+    // Returns the network responsible for the current flood, if there is a single one.
     [[nodiscard]] std::optional<base::SocketAddr> flooded_by(base::TimePoint now) const;
 
 private:
@@ -59,7 +60,7 @@ private:
     base::TokenBucket demands_;
     base::TimePoint flooded_until_ = base::TimePoint::min();
     base::TimePoint protected_paid_until_ = base::TimePoint::min();
-    // The majority of the last demands, by the vote of Boyer and Moore.
+    // The network behind most recent requests (Boyer-Moore majority vote).
     base::SocketAddr majority_;
     std::size_t lead_ = 0;
 };

@@ -57,7 +57,7 @@ void HyParView::on_message(const EndpointId& from, const wire::MembershipMessage
     update_refill_timer(now);
 }
 
-// These messages make this node evict a neighbour, or make some node dial.
+// Rate-limits the messages that can cause an eviction or a dial.
 bool HyParView::is_within_budget(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now) {
     const bool walks =
         std::holds_alternative<wire::ForwardJoin>(message) || std::holds_alternative<wire::Shuffle>(message);
@@ -114,9 +114,8 @@ bool HyParView::wants(const EndpointId& peer) const {
 }
 
 // "A node that receives a join request will start by adding the new node to its active view, even if it has to drop a
-// random node from it" (section 4.2); then it introduces the newcomer to its other neighbours.
-// A Join comes from a node that knows nobody, so what was said to its former incarnation (a restart, noticed by nobody
-// yet) is void: it is answered anew.
+// random node from it" (section 4.2); then it introduces the newcomer to its other neighbours. The sender may have
+// restarted unnoticed, so any pending request to it is discarded and it gets a new answer.
 void HyParView::on(const EndpointId& from, const wire::Join& message, TimePoint now, Effects& out) {
     take_request(from);
     const bool had_room = is_active(from) || active().size() < config_.active_view_max;
@@ -146,7 +145,7 @@ void HyParView::on(const EndpointId& from, const wire::ForwardJoin& message, Tim
     const bool roomy = asks_politely || (of_standing(now) && active().size() < config_.active_view_max);
     if (roomy || is_active(newcomer) || ttl.value == 0 || active().size() <= 1 || !next) {
         learn(newcomer, message.peer.data, out);
-        // Who asks politely has a neighbour already. With low priority the link starts as a lazy one.
+        // A polite asker already has a neighbour. Low priority lets the link start as lazy.
         send_neighbor(newcomer, asks_politely ? wire::Priority::low : wire::Priority::high, RequestKind::ask, now, out);
         return;
     }
@@ -160,7 +159,7 @@ void HyParView::on(const EndpointId& from, const wire::ForwardJoin& message, Tim
     send(*next, std::move(onward), out);
 }
 
-// Section 4.4: the walk ends where its time to live does, and there the contents are taken and answered in kind.
+// Section 4.4: the node at which the TTL runs out takes the peers, and replies with as many of its own.
 void HyParView::on(const EndpointId& from, const wire::Shuffle& message, TimePoint, Effects& out) {
     if (message.origin == self_) {
         ++counters_.refused_own_id;
@@ -181,8 +180,8 @@ void HyParView::on(const EndpointId& from, const wire::Shuffle& message, TimePoi
     send(*next, std::move(onward), out);
 }
 
-// Refusals bring a ShuffleReply: refilling from each of them would never come to rest, so only a node without
-// neighbours and without a request under way asks at once.
+// Every refusal comes with a ShuffleReply, so refilling on each would loop. Refill at once only if there is no
+// neighbour and no pending request.
 void HyParView::on(const EndpointId&, const wire::ShuffleReply& message, TimePoint now, Effects& out) {
     take_peers(message.nodes, out);
     const auto asked = [](const Request& r) { return r.kind != RequestKind::answer; };
@@ -198,7 +197,7 @@ void HyParView::on(const EndpointId& from, const wire::Neighbor& message, TimePo
         ++counters_.refused_view_full;
         send_disconnect(from, Parting::alive, now, out);
     } else if (request && *request != RequestKind::answer) {
-        // Low: should it have dropped us in the meantime, this takes nobody's place.
+        // Confirm with low priority, so that nobody is evicted if the peer has dropped us meanwhile.
         send(from, wire::Neighbor{wire::Priority::low, own_data_}, out);
     }
 }
@@ -224,7 +223,7 @@ bool HyParView::add_request(const EndpointId& to, RequestKind kind, TimePoint no
     if (has_request(to)) return false;
     if (requests_.size() >= kRequestsMax) {
         ++counters_.refused_requests_full;
-        // Walks cause asks, so a peer can have as many as it likes. They must not keep a Join from being answered.
+        // A peer can cause any number of `ask` requests through walks. They must not block the answer to a Join.
         const auto oldest_ask = std::ranges::find(requests_, RequestKind::ask, &Request::kind);
         if (kind == RequestKind::ask || oldest_ask == requests_.end()) return false;
         requests_.erase(oldest_ask);

@@ -65,20 +65,20 @@ using base::Duration;
 using base::TimePoint;
 using namespace std::chrono_literals;
 
-// Unanswered Neighbor messages at a time. Full: one that a walk caused is given up, and counted.
+// Limit on unanswered Neighbor messages. At the limit, a request caused by a random walk is dropped and counted.
 inline constexpr std::size_t kRequestsMax = 64;
 // Peers taken from one Shuffle or ShuffleReply (iroh sends 8), and given in a reply: more is ignored and counted.
 inline constexpr std::size_t kShuffleTakenMax = 16;
-// Peers with whom a Disconnect was exchanged lately. Full: the oldest is forgotten.
+// Limit on remembered peers with a recent Disconnect. The oldest is dropped first.
 inline constexpr std::size_t kPartedMax = 32;
-// Settled neighbours that are to be asked back. Full: the oldest is forgotten.
+// Limit on former settled neighbours to invite back. The oldest is dropped first.
 inline constexpr std::size_t kFormerMax = 16;
-// Requests that timed out, and whose answers may still come. Full: the oldest is forgotten.
+// Limit on timed-out requests kept in case of a late answer. The oldest is dropped first.
 inline constexpr std::size_t kOverdueMax = 16;
 
 // How a newcomer gets further neighbours.
 enum class Growth : std::uint8_t { by_walks, by_owner };
-// What a peer that is asked for room does if it has little.
+// How a peer with a nearly full view should treat ask_for_room().
 enum class Asking : std::uint8_t {
     polite,     // It refuses if it has more neighbours than its capacity. iroh passes the request on.
     insisting,  // It goes up to active_view_max.
@@ -98,21 +98,21 @@ struct Config {
     double shuffle_jitter = 0.1;                 // Ours: nodes started together do not shuffle together.
     Duration neighbor_request_timeout = 500ms;   // iroh, where it is a guess.
     Duration request_timeout_max = 5s;           // Ours: after late answers.
-    Duration answer_hold = 5s;                   // Ours: one answer to Neighbor a peer in this time; ends ping-pong.
-    // Ours: a peer that dropped us and lives is replaced at once only while fewer neighbours than this are left, or
-    // while few passive peers are known (a small swarm or a newcomer); else the refill timer does it. During a mass
-    // join replacing at once doubles the evictions, and the overlay is whole in any case.
+    Duration answer_hold = 5s;  // Ours: at most one answer per peer in this time, to stop Neighbor ping-pong.
+    // Ours: a live peer that dropped us is replaced at once only if we have fewer neighbours or passive peers than
+    // these limits (a small swarm or a newcomer). Otherwise the refill timer does it. In a mass join, immediate
+    // replacement doubles the evictions, and the overlay stays connected without it.
     std::size_t refill_at_once_below = 2;
     std::size_t refill_at_once_passive_below = 10;
     Duration refill_interval_min = 2s;   // Ours: first retry while below capacity,
     Duration refill_interval_max = 60s;  // doubling up to this: a refused dial costs a handshake.
-    Duration settled_after = 2s;         // Ours: a neighbour for so long is asked back after an eviction,
-    Duration take_back_after = 100ms;    // when it has had about a round trip to find another one,
-    Duration take_back_interval = 5s;    // and again, or after it dropped us, in this interval,
-    std::size_t take_back_tries = 20;    // so often: longer than iroh takes to notice that its neighbours are dead.
-    Duration walk_end_after = 30s;       // Ours: in the topic for so long, a node with room ends newcomers' walks.
+    Duration settled_after = 2s;         // Ours: a neighbour this old is invited back after an eviction.
+    Duration take_back_after = 100ms;    // First invitation; allows a round trip to find another neighbour.
+    Duration take_back_interval = 5s;    // Between invitations, and before the first if it dropped us.
+    std::size_t take_back_tries = 20;    // Enough to outlast iroh's detection of dead neighbours.
+    Duration walk_end_after = 30s;       // Ours: after this long in the topic, a node with room ends join walks.
     Duration parting_hold = 1s;          // Ours: how long a Disconnect is remembered, a few round trips.
-    // From where a connected peer sends. Empty, or no answer: it has no budget, and all such are of one network.
+    // Returns a connected peer's source address. Peers without one are not rate-limited, and count as one network.
     std::function<std::optional<base::SocketAddr>(const EndpointId&)> source_of{};
 };
 
@@ -144,13 +144,13 @@ struct NeighborDown {
     DownReason reason;
     friend bool operator==(const NeighborDown&, const NeighborDown&) = default;
 };
-// What a peer, or somebody about it, says of its addresses; unverified. At most kPeerDataBytesMax, never empty.
+// A peer's unverified addresses, from itself or a third party. At most kPeerDataBytesMax, never empty.
 struct PeerDataLearned {
     EndpointId peer;
     wire::PeerData data;
     friend bool operator==(const PeerDataLearned&, const PeerDataLearned&) = default;
 };
-// The last neighbour is gone: whoever knows seeds joins again. Not emitted at the start nor on quit.
+// The last neighbour is gone, so the owner should rejoin through its seeds. Not emitted at the start or on quit.
 struct Isolated {
     friend bool operator==(const Isolated&, const Isolated&) = default;
 };
@@ -173,9 +173,9 @@ struct Counters {
     std::uint64_t refused_requests_full = 0;  // Neighbor messages not sent: kRequestsMax.
     std::uint64_t refused_view_full = 0;      // Low-priority Neighbor without room, as the paper wants.
     std::uint64_t refused_rate = 0;           // Joins and walks beyond the budget of their host.
-    std::uint64_t passive_replaced = 0;       // Entries of a full passive view that gave way.
+    std::uint64_t passive_replaced = 0;       // Entries evicted from a full passive view.
     std::uint64_t request_timeouts = 0;
-    std::uint64_t evictions = 0;       // Active peers that gave way.
+    std::uint64_t evictions = 0;       // Peers evicted from the active view.
     std::uint64_t take_backs = 0;      // Requests to former neighbours.
     std::uint64_t strangers_told = 0;  // Peers that took us for a neighbour.
     std::uint64_t isolations = 0;
@@ -194,7 +194,7 @@ public:
     void on_message(const EndpointId& from, const wire::MembershipMessage& message, TimePoint now, Effects& out);
     // The connection closed or a dial failed.
     void on_peer_disconnected(const EndpointId& peer, TimePoint now, Effects& out);
-    // A peer that is not active sent a broadcast: it believes that we are neighbours. It is told otherwise, rarely.
+    // Handles a broadcast from a peer that wrongly considers us its neighbour, and occasionally tells it so.
     void on_stray_broadcast(const EndpointId& peer, TimePoint now, Effects& out);
     // Says goodbye to all neighbours and forgets everything but the counters.
     void quit(TimePoint now, Effects& out);
@@ -207,7 +207,7 @@ public:
     [[nodiscard]] bool is_active(const EndpointId& peer) const { return views_.is_active(peer); }
     // True while this topic has a use for a connection to the peer: it is active or asked to be.
     [[nodiscard]] bool wants(const EndpointId& peer) const;
-    // In the topic for walk_end_after: the joins of a common start are over.
+    // Whether this node has been in the topic for walk_end_after, so that any initial mass join is over.
     [[nodiscard]] bool of_standing(TimePoint now) const;
     // The network that floods this node with newcomers, if fewer than half of the places are held by others.
     [[nodiscard]] std::optional<base::SocketAddr> crowded_by(TimePoint now) const;
@@ -215,7 +215,7 @@ public:
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
 private:
-    // Why a Neighbor is out. An answer needs none in return: the mark only swallows one that comes anyway.
+    // Why a Neighbor message was sent. An `answer` expects no reply; it is recorded so that we do not answer one.
     enum class RequestKind : std::uint8_t { ask, refill, answer };
     struct Request {
         EndpointId peer;
@@ -244,7 +244,7 @@ private:
     void on(const EndpointId& from, const wire::Disconnect& message, TimePoint now, Effects& out);
 
     void send(const EndpointId& to, wire::MembershipMessage message, Effects& out);
-    // False: one is under way already, or too many are.
+    // Returns false if a request to this peer is already pending, or too many requests are.
     bool add_request(const EndpointId& to, RequestKind kind, TimePoint now);
     void send_neighbor(const EndpointId& to, wire::Priority priority, RequestKind kind, TimePoint now, Effects& out);
     void send_disconnect(const EndpointId& to, Parting parting, TimePoint now, Effects& out);
@@ -286,10 +286,10 @@ private:
     std::vector<Request> requests_;
     std::vector<Request> overdue_;  // Oldest first.
     Duration request_timeout_ = config_.neighbor_request_timeout;
-    // Peers of an orderly Disconnect whose connection still is to close: that close is no failure of theirs.
+    // Peers whose connection is expected to close after a Disconnect. That close does not count as a failure.
     base::IndexedSet<EndpointId> closing_;
     std::vector<Parted> parted_;           // Oldest first.
-    std::optional<TimePoint> started_at_;  // With the shuffle timer: the first input of this stay in the topic.
+    std::optional<TimePoint> started_at_;  // The first input since joining; set with the shuffle timer.
     std::optional<TimePoint> shuffle_at_;
     std::optional<TimePoint> refill_at_;
     std::map<EndpointId, Tenure> tenures_;  // Of the active peers.

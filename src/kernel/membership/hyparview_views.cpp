@@ -71,7 +71,7 @@ bool HyParView::is_former(const EndpointId& peer) const {
     return std::any_of(former_.begin(), former_.end(), [&peer](const Former& f) { return f.peer == peer; });
 }
 
-// One that has found other neighbours in the meantime has no room and refuses.
+// Invites former neighbours back. One that has filled its view meanwhile refuses.
 void HyParView::take_back(TimePoint now, Effects& out) {
     std::erase_if(former_, [&](const Former& former) {
         return former.ask_at <= now && (former.tries >= config_.take_back_tries || !views_.is_passive(former.peer));
@@ -179,7 +179,7 @@ void HyParView::update_refill_timer(TimePoint now) {
         refill_at_.reset();
         refill_backoff_ = config_.refill_interval_min;
     } else if (!refill_at_) {
-        // By then a peer that dropped our last link takes a high-priority request for what it is.
+        // After parting_hold, the peer that dropped our last link honours high-priority requests again.
         const Duration first = active().empty() ? config_.parting_hold : config_.refill_interval_min;
         refill_at_ = now + std::max(std::min(first, refill_backoff_), Duration(1));
     }
@@ -200,7 +200,7 @@ void HyParView::on_deadline(base::Now now, Effects& out) {
     update_refill_timer(now);
 }
 
-// One that we asked on our own account and that did not answer leaves the passive view too.
+// A peer that does not answer a refill request is also removed from the passive view.
 void HyParView::expire_requests(base::Now now, Effects& out) {
     bool any = false;
     for (std::size_t i = 0; i < requests_.size();) {
@@ -220,7 +220,7 @@ void HyParView::expire_requests(base::Now now, Effects& out) {
     if (any) refill(nullptr, now, out);
 }
 
-// The timeout follows twice the time of an answer: upwards at once after a late one, downwards by halves.
+// Adapts the timeout to twice the response time. It rises at once after a late answer, and falls by at most half.
 void HyParView::time_answer(const EndpointId& from, TimePoint now) {
     const auto is_it = [&](const Request& r) {
         return r.peer == from && r.kind != RequestKind::answer && now - r.sent < config_.request_timeout_max;

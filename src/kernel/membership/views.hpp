@@ -53,8 +53,8 @@ public:
     void remove_passive(const EndpointId& peer);
     void clear();
 
-    // Stores what the peer, or another peer about it, says. `learned` when it is new and not empty. For a peer in no
-    // view nothing is stored, and it is `learned` each time.
+    // Stores a peer's data, and returns `learned` if it is new and not empty. Data for a peer in neither view is not
+    // stored, so it counts as new each time.
     DataNews learn(const EndpointId& peer, const std::optional<wire::PeerData>& data);
     [[nodiscard]] wire::PeerInfo info(const EndpointId& peer) const;
 

@@ -36,7 +36,7 @@ void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company c
     const bool begins = is_small ? leads : company == Company::had_none;
     if (begins) begin(peer, 1, work);
     if (begins || is_small) return;
-    // The other side begins first, if it sees a reason.
+    // Stagger the two sides, so that one can start the sync before the other does.
     planned_[peer] = {now + now.stretch(kExchangePause) * (leads || is_newcomer ? 1 : 4),
                       reach == Reach::unknown_or_nat && !is_newcomer};
 }
@@ -76,7 +76,7 @@ void DirectoryExchanges::on_sends_elsewhere(const base::EndpointId& neighbor, ba
     if (is_neighbor_(neighbor)) elsewhere_[neighbor] = {now + kAskedElsewhere, {}};
 }
 
-// The other node learns of this one only by its answers.
+// Keep syncing while a node with our key is active, because that is how it learns of this one.
 void DirectoryExchanges::on_sends_here(const base::EndpointId& neighbor, base::TimePoint now) {
     const auto& duplicate = directory_.duplicate_key();
     if (!duplicate || now - duplicate->heard_at > 3 * kAskedElsewhereLater) elsewhere_.erase(neighbor);

@@ -45,7 +45,7 @@ class DirectoryExchanges final : public Service {
 public:
     using IsNeighbor = std::function<bool(const base::EndpointId&)>;
 
-    // All outlive this.
+    // Arguments passed by reference must outlive this object.
     DirectoryExchanges(directory::Directory& directory, Tracer& tracer, telemetry::Ledger& ledger,
                        IsNeighbor is_neighbor)
         : directory_(directory), tracer_(tracer), ledger_(ledger), is_neighbor_(std::move(is_neighbor)) {}
@@ -60,7 +60,7 @@ public:
     void on_sends_here(const base::EndpointId& neighbor, base::TimePoint now);
     void on_deadline(base::Now now, Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
-    // From now on others are refused.
+    // Refuses further syncs from peers.
     void on_leave() override { leaving_ = true; }
 
     [[nodiscard]] std::optional<Terms> terms(const wire::MeshFrame& frame) const override;
@@ -91,7 +91,7 @@ private:
     };
     struct Elsewhere {
         base::TimePoint due;
-        std::optional<std::uint64_t> contests{};  // When it was asked last.
+        std::optional<std::uint64_t> contests{};  // Directory::contests() at the last sync.
     };
 
     Exchange* begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);  // Null: refused.
@@ -108,8 +108,8 @@ private:
     telemetry::Ledger& ledger_;
     IsNeighbor is_neighbor_;
     Open open_;
-    std::map<base::EndpointId, Elsewhere> elsewhere_;        // Neighbours that send there.
-    std::map<base::EndpointId, Planned> planned_;            // With neighbours.
+    std::map<base::EndpointId, Elsewhere> elsewhere_;        // Neighbours that send elsewhere (rule 3).
+    std::map<base::EndpointId, Planned> planned_;            // Scheduled syncs with neighbours.
     std::map<base::EndpointId, base::TimePoint> new_since_;  // Neighbours that have not asked yet.
     bool has_exchanged_ = false;                             // Since this node was a newcomer.
     bool leaving_ = false;

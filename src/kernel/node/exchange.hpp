@@ -14,34 +14,34 @@
 
 namespace grapevine::node {
 
-// As what a peer is here, by its hello.
+// A peer's role, as determined from its hello.
 enum class PeerRole : std::uint8_t {
     member,
     visitor,
-    host,      // Of another mesh, dialled by this node: it may ask nothing.
+    host,      // A node of another mesh that we dialled. It may not send requests.
     outsider,  // Not admitted: nothing is said to it.
 };
 // The other side of an exchange.
 struct Peer {
     base::EndpointId id;
     PeerRole standing = PeerRole::visitor;
-    base::SocketAddr remote{};  // Where it is seen from here.
+    base::SocketAddr remote{};  // Its address as seen from this node.
     base::Duration rtt{};       // Of the connection, smoothed.
 };
 
-// Those that this node begins have even numbers, those of peers odd ones. Each side's ascend, and none is used twice.
+// Even for exchanges that this node starts, odd for those that peers start. Both ascend and are never reused.
 struct ExchangeId {
     std::uint64_t value = 0;
     friend auto operator<=>(const ExchangeId&, const ExchangeId&) = default;
     [[nodiscard]] bool is_ours() const { return value % 2 == 0; }
 };
-enum class Last : std::uint8_t { no, yes };  // This side says no more.
+enum class Last : std::uint8_t { no, yes };  // Whether this is the sender's final write.
 
 // On which session an exchange begins.
 enum class SessionChoice : std::uint8_t {
-    dial,        // That which this node dialled; it is dialled if need be.
-    dial_again,  // The same, and once more if it is lost before anything was answered: the frame changes nothing there.
-    existing,    // The newest that there is.
+    dial,        // Our outgoing session, dialled if necessary.
+    dial_again,  // Like dial, but retried once if the session is lost before an answer. For idempotent frames.
+    existing,    // The newest existing session.
     any,         // The same; one is dialled if there is none.
 };
 struct BeginExchange {
@@ -51,19 +51,19 @@ struct BeginExchange {
     Last last = Last::yes;
     SessionChoice session = SessionChoice::dial;
     bool members_only = false;            // Not with a peer of another mesh.
-    std::optional<base::TimePoint> by{};  // All is over by then, the dial included; absent: the layer below decides.
+    std::optional<base::TimePoint> by{};  // Deadline, including the dial; absent: the transport's default.
 };
-// Nothing happens where the exchange is over.
+// Ignored if the exchange has ended.
 struct SendFrame {
     ExchangeId exchange;
     wire::MeshFrame frame;
     Last last = Last::yes;
 };
 enum class EndCause : std::uint8_t {
-    finished,  // This side says no more; the other one may.
+    finished,  // We have finished sending; the peer may continue.
     given_up,  // The answer is not awaited any more.
     refused,   // What the peer asks for is not served.
-    violated,  // The peer broke a rule, which costs it its session.
+    violated,  // The peer violated the protocol, so its session is closed.
 };
 struct EndExchange {
     ExchangeId exchange;

@@ -9,7 +9,7 @@ namespace grapevine::node {
 
 namespace {
 
-// More are mostly the digests of a mass join, which the newcomer's directory exchange brings at less cost.
+// A longer backlog is mostly digests from a mass join, which the newcomer gets more cheaply by directory sync.
 constexpr std::size_t kNewcomerFetchesMax = 40;
 constexpr base::Duration kMeshDispatchMax = std::chrono::milliseconds(50);
 // A shuffle's reply costs a handshake, and a mesh node finds neighbours in its directory. iroh endpoints have none.

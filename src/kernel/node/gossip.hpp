@@ -25,14 +25,12 @@ inline constexpr std::size_t kTopicsMax = 64;
 
 struct GossipConfig {
     TopicConfig topic;
-    // The directory knows its members (membership::Growth). And nobody pulls there: its tree is deep in a mass join,
-    // when CPU time is what counts.
+    // The mesh's own topic. It finds neighbours through the directory (membership::Growth::by_owner).
     std::optional<base::TopicId> mesh_topic;
     std::size_t topics_max = kTopicsMax;
 };
 
-// What a topic wants done or says. Of DisconnectPeer and PeerDataLearned the topic is only where it arose: they hold
-// for the peer as a whole.
+// An effect of one topic. DisconnectPeer and PeerDataLearned apply to the peer across all topics.
 struct GossipEffect {
     base::TopicId topic;
     TopicEffect effect;
@@ -73,7 +71,7 @@ public:
     }
     // The last connection to the peer is gone, or dialling it failed.
     void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, GossipEffects& out);
-    // The same for one topic alone: it must not, or cannot, be spoken with the peer.
+    // Like on_peer_disconnected(), but for one topic only.
     void on_peer_lost(const base::TopicId& topic, const base::EndpointId& peer, base::TimePoint now,
                       GossipEffects& out);
     // Before the topic is joined. See broadcast::Config::dispatch_timeout_max.

@@ -16,7 +16,7 @@ void HolePunching::seek(const base::EndpointId& peer, SessionChoice session,
     work.tell(std::move(begin));
 }
 
-// A neighbour passes on the requests of many, and has limited each of them.
+// A neighbour forwards requests from many nodes and has already rate-limited each, so it is charged less.
 void HolePunching::dial_back(const OpenNats& waiting, base::TimePoint now, Work& work) {
     const bool is_granted = is_neighbor_(waiting.via) ? assistance_.grant(waiting.via, kPassedOnCost, now)
                                                       : assistance_.grant_dial(waiting.via, now);
@@ -91,8 +91,8 @@ void HolePunching::on_located(const Peer& from, ExchangeId exchange, const wire:
     locating_.erase(asked);
 }
 
-// At where we see the asker as well: it may not know that itself. Nobody is dialled for it but neighbours, which we can
-// reach for sure.
+// Forwards the request, adding the asker's observed address, which it may not know itself. The target is dialled only
+// if it is a neighbour, and so known to be reachable.
 void HolePunching::on_introduce(const Peer& from, ExchangeId exchange, wire::Introduce& introduce, base::TimePoint now,
                                 Work& work) {
     if (!assistance_.may_ask(introduce.to, is_neighbor_(introduce.to) ? kPassedOnCost : kDialCost, now))

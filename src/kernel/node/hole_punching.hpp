@@ -31,7 +31,7 @@
 
 namespace grapevine::node {
 
-inline constexpr std::size_t kLocatesMax = 32;  // Without an answer yet; what is more is not asked.
+inline constexpr std::size_t kLocatesMax = 32;  // Limit on pending requests; further ones are not sent.
 
 struct PunchCounters {
     std::uint64_t sought = 0, answered = 0, introduced = 0, nats_opened = 0;
@@ -79,7 +79,7 @@ private:
     const paths::ObservedAddresses& observed_;
     IsNeighbor is_neighbor_;
     PortsFor ports_for_;
-    std::map<ExchangeId, base::EndpointId> locating_;  // Whom this node asked for.
+    std::map<ExchangeId, base::EndpointId> locating_;  // The node that each pending Locate is about.
     AssistanceLimits assistance_;
     PunchCounters counters_;
 };

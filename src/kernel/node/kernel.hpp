@@ -26,8 +26,8 @@ namespace grapevine::node {
 
 class Kernel {
 public:
-    // Begins each function that is called from outside the node, such as by the application. It sets the time, and at
-    // its end carries out the work that was queued. Of nested ones only the outermost counts.
+    // A scope guard for every function called from outside the node. It sets the time, and runs the queued work when
+    // destroyed. If guards are nested, only the outermost has an effect.
     class [[nodiscard]] Input {
     public:
         Input(Kernel& kernel, base::TimePoint now) : kernel_(kernel) { kernel_.begin_input(now); }
@@ -39,22 +39,22 @@ public:
         Kernel& kernel_;
     };
 
-    // Of the present input.
+    // The time of the current input.
     [[nodiscard]] virtual base::Now now() const = 0;
     [[nodiscard]] virtual bool has_left() const = 0;
     // Carries out all queued work at once. Only for a function that holds the outermost Input.
     virtual void run_queued() = 0;
     // Counts one frame against the peer's rate limit. False: it is over the limit.
     [[nodiscard]] virtual bool is_within_rate(const base::EndpointId& peer, FrameClass frames) = 0;
-    // Where a peer can be dialled that is not in the directory.
+    // Records the address of a peer that is not in the directory.
     virtual void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) = 0;
     // Valid until the end of the present step.
     [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
-    // It has seeds, or members from before a restart, and has not fetched the directory from any of them yet.
+    // Whether the node has seeds or remembered members, but has not yet fetched the directory.
     [[nodiscard]] virtual bool is_joining() const = 0;
     // The names of the application's services, for this node's digest. They pass wire::check_services().
     virtual void offer(std::vector<std::string> services) = 0;
-    // Which event logs this node has, for the same.
+    // Sets the event logs advertised in this node's digest.
     virtual void offer(const wire::Holdings& holdings) = 0;
 
 protected:
@@ -76,7 +76,7 @@ struct Context {
     telemetry::Ledger& ledger;
 };
 
-// Decides with whom the node speaks. Without one, the mesh is open.
+// Decides which peers the node communicates with. Without a gate, the mesh is open.
 class Gate : public directory::Admission {
 public:
     [[nodiscard]] virtual bool is_closed() const = 0;
@@ -89,7 +89,7 @@ public:
     // Removes from `to` those who may not get the message yet.
     virtual void hold_back(std::vector<base::EndpointId>& to, const base::TopicId& topic,
                            const wire::TopicMessage& message) = 0;
-    // The end of Overlay::introduce(); `error` is empty if both have said hello.
+    // Called when Overlay::introduce() completes. `error` is empty if hellos were exchanged.
     virtual void on_introduced(const base::EndpointId& peer, const std::string& error) = 0;
     // The gossip link to the peer is gone, or about to be.
     virtual void on_link_gone(const base::EndpointId& peer) = 0;
@@ -124,12 +124,12 @@ public:
     virtual void set_ticket(base::Bytes ticket) = 0;
     // Exchanges hellos with the peer. Gate::on_introduced() follows.
     virtual void introduce(const base::EndpointId& peer) = 0;
-    // The peer is lost to these topics. If it is their seed, it is tried again later.
+    // Reports the peer as lost in these topics. If it is a seed, it is retried later.
     virtual void fail_joins(const std::vector<base::TopicId>& topics, const base::EndpointId& peer,
                             const std::string& reason) = 0;
     // Removes the peer from the directory and from all views of these topics.
     virtual void expel(const std::vector<base::TopicId>& topics, const base::EndpointId& peer) = 0;
-    // After that: it may come back, so look for it as for any lost member.
+    // Keeps trying to contact an expelled peer that may return, as for any lost member.
     virtual void remember(const wire::EndpointAddr& peer) = 0;
 
 protected:

@@ -13,7 +13,7 @@
 namespace grapevine::node {
 
 inline constexpr std::size_t kKnownRelaysMax = 16;
-// Of one node: its home and its spare, each by both IP versions. Further ones are ignored.
+// Relay URLs per node: its home and spare relay, each over IPv4 and IPv6. Further ones are ignored.
 inline constexpr std::size_t kRelaysAnnouncedMax = 4;
 
 struct KnownRelay {
@@ -24,11 +24,11 @@ struct KnownRelay {
     friend bool operator==(const KnownRelay&, const KnownRelay&) = default;
 };
 
-// Counts what nodes say of their relays.
+// Counts the relays that nodes announce.
 class RelayCensus {
 public:
-    // Which URLs are one relay is taken from its server and from gateways. Others only repeat it, and would keep a URL
-    // alive that the server has given up.
+    // Only a relay's server and gateways are trusted to tell which URLs belong to the same relay. Other nodes only
+    // repeat that, and would keep alive a URL that the server has dropped.
     enum class Role : std::uint8_t { gateway, other };
     void add(const base::EndpointId& id, const std::vector<wire::TransportAddr>& addrs, Role role);
     // The kKnownRelaysMax that are used most, sorted by URL.
@@ -46,7 +46,7 @@ private:
 
 struct KnownRelays {
     std::vector<KnownRelay> relays;
-    std::size_t members_without = 0;  // Zero as long as no member has named any.
+    std::size_t members_without = 0;  // Members with no relay; zero until some member announces one.
 };
 
 }  // namespace grapevine::node

@@ -19,7 +19,7 @@ inline constexpr int kMultiplierMax = 8;  // Lifeguard's. The other values are o
 inline constexpr base::Duration kLagPerStep = std::chrono::milliseconds(50);
 inline constexpr base::Duration kQueueingPerStep = std::chrono::milliseconds(100);
 inline constexpr base::Duration kRecoveryPerStep = std::chrono::seconds(1);
-inline constexpr base::Duration kOverloadLag = 4 * kLagPerStep;  // From here on the operator is told.
+inline constexpr base::Duration kOverloadLag = 4 * kLagPerStep;  // A lag this large is reported to the operator.
 
 class LocalHealth {
 public:
@@ -30,7 +30,7 @@ public:
         overload_ = lag;
         overloaded_until_ = healthy_at_;
     }
-    // Repairs take handshakes, which no congestion control holds back. They would keep a thin link full for ever.
+    // Overlay repairs need handshakes, which are not congestion-controlled and could keep a slow link saturated.
     void on_relay_queueing(base::Duration delay, base::TimePoint now) { raise(delay / kQueueingPerStep, now); }
     void on_isolated(base::TimePoint now) { raise(kMultiplierMax, now); }
 

@@ -26,7 +26,7 @@ public:
 
     // To be called when the neighbours have changed, or a member has joined.
     void restart(std::size_t neighbors, std::size_t members, base::Now now);
-    // If somebody is to be asked now: how many were asked in vain before.
+    // If a request is due now, returns the number of earlier unsuccessful attempts.
     std::optional<std::uint32_t> take_turn(base::Now now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return due_; }
 
@@ -34,7 +34,7 @@ private:
     [[nodiscard]] base::TimePoint after_wait(base::Now now);
 
     base::Rng& rng_;
-    std::optional<base::TimePoint> due_;  // Absent without neighbours, and with enough.
+    std::optional<base::TimePoint> due_;  // Absent if there are no neighbours, or enough.
     base::Duration wait_{};
     std::uint32_t attempts_ = 0;
 };

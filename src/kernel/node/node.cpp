@@ -52,7 +52,7 @@ Node::Node(const Config& config, const base::SecretKey& key, base::Rng& rng, tel
 
 Node::~Node() = default;
 
-// Any input shows how late the node's timer is: after a pause, packets may come before it.
+// Timer lag is measured on every input, because after a stall packets may be handled before the timer.
 void Node::begin_input(base::TimePoint now) {
     if (inputs_++ > 0) return;
     if (is_deadline_known_ && deadline_) health_.on_timer_lag(now - std::max(*deadline_, now_.time()), now);
@@ -102,7 +102,7 @@ void Node::on_link_lost(const base::EndpointId& peer, LinkEnd end, std::string_v
     if (end == LinkEnd::lost && is_neighbor(peer)) accuse(peer, wire::AccusationReason::connection_lost);
     let_go(peer);
     gossip_.on_peer_disconnected(peer, now_, work_.gossip);
-    work_.post(tracer_.cause());  // What the seeds want depends on it.
+    work_.post(tracer_.cause());  // Queue the gossip effects before the seed retries, which depend on them.
     for (const base::TopicId& topic : gossip_.topics())
         retry_seed(topic, peer, std::string(reason));
 }

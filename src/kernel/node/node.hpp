@@ -52,7 +52,7 @@ namespace grapevine::node {
 inline constexpr base::Duration kSilenceMax = std::chrono::seconds(3);
 inline constexpr std::size_t kIntroducersMax = 2;
 inline constexpr std::size_t kWitnessesMax = 3;
-// Steps that one input may set off. The rest follows after a pause, so that nothing keeps the loop.
+// The most steps run for one input. The rest run after a pause, so that the event loop is not blocked.
 inline constexpr std::size_t kWorkAtOnce = 4096;
 inline constexpr base::Duration kWorkPause = std::chrono::milliseconds(1);
 
@@ -90,7 +90,7 @@ public:
 
     void start(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     void on_deadline(base::TimePoint now);
-    // If on_deadline() or another input comes much later than this, the node takes itself for overloaded.
+    // If the next input comes much later than this deadline, the node considers itself overloaded.
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // Leaving has two steps: services finish their work, then the node says goodbye. Afterwards it is silent.
     void drain(base::TimePoint now);
@@ -101,24 +101,24 @@ public:
 
     // Where this node can be reached (node_paths.cpp).
     void set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
-    // Where it listens on this machine, best first, with loopback if it does there. These are not announced.
+    // Sets the local listening addresses, best first, including any loopback address. They are not announced.
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs);
     // Best first; those beyond kRelaysAnnouncedMax are not announced.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
     // This machine has an address, or a relay, that it did not have before.
     void on_new_address(base::TimePoint now);
-    // A peer sees this node there (net/paths/observed_addresses.hpp).
+    // Records the address at which a peer sees this node (net/paths/observed_addresses.hpp).
     void observe(const base::EndpointId& by, const base::SocketAddr& address, base::TimePoint now,
                  paths::Vantage vantage = paths::Vantage::node_port);
     void forget_observer(const base::EndpointId& peer) { observed_.forget(peer); }  // It is not connected any more.
-    void forget_observers() { observed_.clear(); }  // This machine is in another network than before.
+    void forget_observers() { observed_.clear(); }  // Call when this machine changes networks.
 
-    // NAT traversal (hole_punching.hpp). A member does not answer: its neighbours are asked to tell it that we want in.
+    // NAT traversal (hole_punching.hpp). Asks an unresponsive member's neighbours to tell it that we want to connect.
     void introduce_to(const base::EndpointId& peer, std::size_t introducers_max, base::TimePoint now);
     void dial_back(const OpenNats& waiting, base::TimePoint now);
-    // Peers that ask for such help without end (assistance.hpp).
+    // Peers that persistently exceed their budget for hole-punching requests (assistance.hpp).
     [[nodiscard]] std::vector<base::EndpointId> excessive_askers(base::TimePoint now) const;
-    // Whether an application gossips there, and not the node itself.
+    // Whether the topic belongs to the application rather than to the mesh or a service.
     [[nodiscard]] bool is_application_topic(const base::TopicId& topic) const {
         return !is_mesh_topic(topic) && !is_reserved(topic);
     }
@@ -131,7 +131,7 @@ public:
     void locate_through(const std::vector<base::EndpointId>& gateways, const base::EndpointId& who,
                         base::TimePoint now);
 
-    // What AddressLookup wants done with a peer that was found. And a seed whose addresses became known, or changed.
+    // Requests from AddressLookup: try or abandon a discovered peer, and add a seed or update its addresses.
     void try_found(const wire::EndpointAddr& peer, base::TimePoint now);
     void give_up_found(const base::EndpointId& peer, base::TimePoint now);
     void set_seed(const wire::EndpointAddr& seed, base::TimePoint now);
@@ -146,7 +146,7 @@ public:
     void on_peer_elsewhere(const base::EndpointId& peer, base::TimePoint now);
     // The link uses an older connection again, which may lead to another node with the peer's key.
     void on_link_went_back(const base::EndpointId& peer, base::TimePoint now);
-    // An ICMP error says that nobody listens there. It can be forged.
+    // Reports an ICMP unreachable error for the peer. Such errors can be forged.
     void on_unreachable(const base::EndpointId& peer, base::TimePoint now);
     // When a packet of the peer last came. Report this for each of monitored() before on_deadline().
     void heard(const base::EndpointId& peer, base::TimePoint at, base::TimePoint now);
@@ -189,7 +189,7 @@ public:
         mesh_->directory.set_holdings(holdings, now_, work_.directory);
     }
 
-    // Addresses. Where to dial a peer, best first; and the same with where each is known from.
+    // A peer's dial addresses, best first. addresses() also gives the source of each.
     [[nodiscard]] std::vector<base::SocketAddr> candidates(const base::EndpointId& peer, base::TimePoint now) const;
     [[nodiscard]] std::vector<paths::Candidate> addresses(const base::EndpointId& peer, base::TimePoint now) const;
     [[nodiscard]] const paths::AddressBook& address_book() const { return book_; }
@@ -197,10 +197,10 @@ public:
     [[nodiscard]] const KnownRelays& known_relays() const;
     // The members to look for after a restart (MeshConfig::known).
     [[nodiscard]] KnownPeers known_peers(base::TimePoint now) const;
-    // The addresses that stand for peers behind relays.
+    // The placeholder addresses for peers reached through relays.
     [[nodiscard]] paths::RelayAddrs& relay_addrs() { return book_.relays(); }
     [[nodiscard]] const paths::RelayAddrs& relay_addrs() const { return book_.relays(); }
-    // Where others are told that this node can be reached, and where they see it.
+    // The addresses that this node announces, and those at which peers observe it.
     [[nodiscard]] std::vector<wire::TransportAddr> announced() const;
     [[nodiscard]] const paths::ObservedAddresses& observed() const { return observed_; }
 
@@ -216,7 +216,7 @@ public:
     // Whether this node has the smallest id of all members.
     [[nodiscard]] bool is_first_member() const;
     [[nodiscard]] std::vector<paths::SeedProgress> seeds() const;
-    // Of the mesh or of the fabric.
+    // Whether `id` is a seed of the mesh or of the fabric.
     [[nodiscard]] bool is_seed(const base::EndpointId& id) const;
     // Members that were lost without a goodbye, or were known before a restart, and that are still sought.
     [[nodiscard]] std::size_t lost_members(base::TimePoint now) const;
@@ -259,8 +259,8 @@ private:
         DirectoryExchanges exchanges;
         std::vector<Service*> services;
         NeighborRefill refill;
-        base::TimePoint resist_at;     // Not before.
-        base::TimePoint ask_found_at;  // Not before.
+        base::TimePoint resist_at;     // Earliest time for the next resist_eclipse() attempt.
+        base::TimePoint ask_found_at;  // Earliest time to act on the next MemberFound.
     };
     struct Reservation {
         std::string name;
@@ -270,7 +270,7 @@ private:
         std::uint64_t rate = 0, visitor = 0, host = 0;
         std::uint64_t stray = 0;  // Broadcasts of peers that are no neighbours, or not meant for the whole mesh.
     };
-    // What is queued while it lives belongs to this span.
+    // A scope guard that attributes the work queued during its lifetime to a span.
     class Within {
     public:
         Within(Node& node, Tracer::Step step) : node_(node), step_(std::move(step)) {}
@@ -391,7 +391,7 @@ private:
     LocalHealth health_;
     Gate* gate_ = nullptr;
     std::vector<base::SocketAddr> addrs_;  // Of this machine, as they are announced.
-    std::vector<wire::RelayUrl> relays_;   // By which it is reached, best first.
+    std::vector<wire::RelayUrl> relays_;   // This node's relays, best first.
     paths::ObservedAddresses observed_{
         [this](const auto& id) { return mesh_ && (gate_ == nullptr || gate_->is_member(id)); }};
     std::set<base::EndpointId> dialled_;              // Peers with a link that this node dialled.
@@ -401,9 +401,9 @@ private:
     std::unique_ptr<MeshPart> mesh_;
     std::map<base::TopicId, Reservation> reserved_;
     std::map<base::TopicId, paths::SeedDialer> topic_seeds_;    // Of all topics but the mesh's.
-    std::map<base::EndpointId, base::TimePoint> silent_until_;  // Then the link is closed.
+    std::map<base::EndpointId, base::TimePoint> silent_until_;  // When to close each silent link.
     bool left_ = false;
-    // An idle node asks for them regularly, so the directory is looked through only after it has changed.
+    // Cached until the directory changes, because even an idle node asks for the relays regularly.
     mutable KnownRelays known_relays_;
     mutable std::optional<std::uint64_t>
         known_relays_version_;  // Of the directory; absent: nobody has named a relay yet.
@@ -412,11 +412,11 @@ private:
     Refusals refusals_;
 
     Work work_;
-    std::optional<base::TimePoint> work_at_;  // For what was too much for one input.
+    std::optional<base::TimePoint> work_at_;  // When to resume work beyond kWorkAtOnce.
     base::Now now_;
-    int inputs_ = 0;  // That are under way.
+    int inputs_ = 0;  // Nesting depth of Input guards.
     std::optional<Tracer::Moment> moment_;
-    // The deadline is asked for after each packet, and most packets are no input to the node.
+    // Cached, because the deadline is queried after every packet, and most packets do not reach the node.
     mutable bool is_deadline_known_ = false;
     mutable std::optional<base::TimePoint> deadline_;
 };

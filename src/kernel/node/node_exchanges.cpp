@@ -1,4 +1,4 @@
-// Sessions with peers: their frames go to the services, on the terms that these set.
+// Sessions with peers: dispatches frames to services, and enforces each service's Terms.
 
 #include <utility>
 

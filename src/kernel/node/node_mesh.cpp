@@ -79,7 +79,7 @@ void Node::start_mesh() {
     }
     if (gate_ != nullptr) set_ticket(gate_->own_ticket());
     mesh_->directory.start(now_, work_.directory);
-    // Before the seeds are dialled: what was known of a seed before the restart may be newer than its ticket.
+    // Restore saved addresses before dialling the seeds, because they may be newer than those in a seed's ticket.
     const KnownPeers& known = mesh_->config.known;
     book_.add_former(known.machine);
     for (const paths::KnownPeer& peer : known.members)
@@ -213,7 +213,8 @@ void Node::echo_digest(const base::EndpointId& member) {
 }
 
 void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message) {
-    // The first neighbour makes a new digest. It would fetch this one, too, and pass it on.
+    // Skip digests while there is no neighbour. The first neighbour triggers a new digest, and would otherwise also
+    // fetch and forward this outdated one.
     const bool is_digest =
         signed_message.cause >= directory::Cause::first && signed_message.cause <= directory::Cause::urgent;
     if (is_digest && mesh_neighbors().empty()) return tracer_.broadcast_done(signed_message);
@@ -232,8 +233,8 @@ void Node::carry_out(MemberFound& found) {
         gossip_.ask_for_room(mesh_->topic, found.id, membership::Asking::insisting, now_, work_.gossip);
 }
 
-// A member is known, or says something new of itself: its addresses are candidates, and a seed among them is live; but
-// not to a node without neighbours, which shares a mesh with nobody, whatever an exchange has told it.
+// Handles a new or updated member: refreshes its addresses, and marks it live if it is a seed. A node without
+// neighbours marks no seed live, because it still has to join, whatever it learned by sync.
 void Node::on_known(const base::EndpointId& id) {
     const directory::Entry* entry = mesh_->directory.find(id);
     if (entry == nullptr || id == self_) return;
@@ -304,8 +305,8 @@ void Node::refill_neighbors() {
     const auto in_vain = mesh_->refill.take_turn(now_);
     const bool knows_few = mesh_->exchanges.is_fetching() && mesh_->directory.size() <= directory::kSmallMeshMax;
     if (!in_vain || knows_few) return;
-    // First among those that are short of neighbours themselves: one link then serves two. Not always, because they may
-    // be out of reach.
+    // Prefer members that also lack neighbours, so that one link helps both. After two failures, widen the choice,
+    // since those members may be unreachable.
     const std::size_t least = kNeighborsWanted - (*in_vain < 2 ? 1 : 0);
     for (std::size_t most = least; most < membership::Config{}.active_view_max; ++most) {
         const auto member = pick_member([&](const base::EndpointId& id, const wire::Digest& digest) {
@@ -332,14 +333,14 @@ std::optional<wire::EndpointAddr> Node::pick_member(
     return wire::EndpointAddr{chosen, mesh_->directory.find(chosen)->digest().addrs};
 }
 
-// With the first neighbour, the seeds in the directory are live.
+// Marks the seeds in the directory as live, once this node has its first neighbour.
 void Node::note_live_seeds() {
     for (const auto& seed : mesh_->config.seeds)
         if (mesh_->directory.find(seed.id) != nullptr) mesh_->seeds.on_seed_live(seed.id);
 }
 
-// A suspected seed is dialled after the first backoff already, and not only once it is buried: a seed that restarted
-// knows nobody and can only wait. A refutation that comes in time calls the dial off.
+// Schedules a redial as soon as a seed is suspected, because a restarted seed knows no peers and must wait to be
+// dialled. A timely refutation cancels the dial.
 void Node::on_seed_doubted(const base::EndpointId& id) {
     paths::SeedEffects effects;
     mesh_->seeds.on_seed_lost(id, "suspected", now_, effects);
@@ -347,7 +348,7 @@ void Node::on_seed_doubted(const base::EndpointId& id) {
 }
 
 void Node::accuse(const base::EndpointId& peer, wire::AccusationReason reason) {
-    // A node that was stopped finds its connections timed out.
+    // After this node was stalled, lost connections are probably its own fault.
     if (!mesh_ || (reason == wire::AccusationReason::connection_lost && health_.overload(now_))) return;
     mesh_->directory.on_neighbor_silent(peer, reason, now_, work_.directory);
 }

@@ -16,7 +16,7 @@ constexpr std::size_t kWitnessGateways = 2;  // Of kWitnessesMax.
 void Node::announce_addrs() {
     std::vector<wire::TransportAddr> all;
     all.insert(all.end(), relays_.begin(), relays_.end());
-    // Each change is told to the whole mesh. With a relay, peers learn a changing port when they need it.
+    // Every address change is broadcast, so omit unstable ports if peers can learn them on demand through a relay.
     for (const auto& addr : observed_.to_announce())
         if (relays_.empty() || !observed_.is_unsteady(addr)) all.emplace_back(addr);
     all.insert(all.end(), addrs_.begin(), addrs_.end());
@@ -108,9 +108,9 @@ std::vector<base::EndpointId> Node::nearest_of(const std::vector<base::EndpointI
     return found;
 }
 
-// The peer's neighbours can reach it. The dial to one of them may need an introduction in turn, so the nearest are
-// chosen: each step is then closer, and the chain ends at a neighbour of ours. For a member that is probably dead, only
-// a probe begins such a chain, or a mass failure would begin thousands.
+// Chooses introducers among the peer's neighbours. Dialling one may itself need an introduction, so the nearest are
+// chosen, and the chain ends at one of our neighbours. For a member that is probably dead, only a probe may start such
+// a chain; otherwise a mass failure would start thousands.
 std::vector<base::EndpointId> Node::introducers_to(const base::EndpointId& peer) {
     const directory::Entry* entry = mesh_->directory.find(peer);
     if (entry == nullptr) return {};
@@ -145,7 +145,7 @@ const KnownRelays& Node::known_relays() const {
     return known_relays_;
 }
 
-// The same ones as long as they are members: who is asked again may know more.
+// Keeps the same witnesses while they are members, because one that is asked again may have learned the answer.
 void Node::choose_witness_gateways() {
     std::erase_if(witness_gateways_, [&](const auto& id) { return mesh_->directory.find(id) == nullptr; });
     std::vector<base::EndpointId> others;
@@ -160,8 +160,8 @@ void Node::choose_witness_gateways() {
         if (witness_gateways_.size() < kWitnessGateways) witness_gateways_.push_back(id);
 }
 
-// Whom this node chose itself: neighbours that it dialled, those first that the peer is connected with as it says, and
-// gateways and servers of relays, which most others reach.
+// Uses only witnesses that this node chose: neighbours that it dialled, preferring those shared with the peer, and
+// gateways and relay servers, which most nodes can reach.
 std::vector<base::EndpointId> Node::witnesses_of(const base::EndpointId& peer) {
     choose_witness_gateways();
     const directory::Entry* entry = mesh_->directory.find(peer);
@@ -191,7 +191,7 @@ void Node::locate(const base::EndpointId& who, base::TimePoint now) {
         mesh_->punching.locate(witness, who, now, work_);
 }
 
-// They may also be the first to see this node from outside of its own network.
+// Also asks for our own address if needed, since these gateways may be the first to see us from outside our network.
 void Node::locate_through(const std::vector<base::EndpointId>& gateways, const base::EndpointId& who,
                           base::TimePoint now) {
     if (!mesh_ || left_) return;

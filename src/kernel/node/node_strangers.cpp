@@ -1,4 +1,4 @@
-// What a node does against peers that flood its own topics.
+// Defences against peers that flood the mesh's topic or a service's.
 
 #include <algorithm>
 
@@ -24,7 +24,7 @@ bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic
         const wire::Gossip* gossip = is_neighbor && is_mesh_topic(topic) ? content_of(message) : nullptr;
         return gossip != nullptr && mesh_->directory.may_refute(gossip->content);
     }
-    // Strangers have a limit together, since each of them may be many.
+    // Non-neighbours share one rate limit, because an attacker can use many keys.
     const bool is_stray = !is_neighbor && std::holds_alternative<wire::BroadcastMessage>(message);
     if (!is_stray || (gate_ != nullptr && gate_->is_closed() && gate_->is_member(from))) return true;
     if (strays_.take(base::strangers::kStrayBroadcasts, now_)) return true;
@@ -37,7 +37,7 @@ bool Node::is_valid_gossip(const base::EndpointId& from, const base::TopicId& to
     const wire::Gossip* gossip = content_of(message);
     const Topic* joined = gossip_.find(topic);
     if (gossip == nullptr || joined == nullptr || joined->broadcast().store().seen(gossip->id, now_)) return true;
-    // The accused would never hear of such an accusation.
+    // Require swarm scope. An accusation sent only to neighbours might never reach the accused.
     if (is_mesh_topic(topic) && gossip->scope.kind != wire::ScopeKind::swarm) {
         ++refusals_.stray;
         return false;
@@ -52,7 +52,7 @@ bool Node::is_valid_gossip(const base::EndpointId& from, const base::TopicId& to
     return validity == directory::ValidationResult::good;
 }
 
-// A flooder's digests may claim any address. So every other try is for members that this node has reached before.
+// An attacker's digests can claim any address, so half of the attempts use only addresses that we have reached before.
 void Node::resist_eclipse() {
     const Topic* topic = now_ < mesh_->resist_at ? nullptr : gossip_.find(mesh_->topic);
     const auto crowd = topic == nullptr ? std::nullopt : topic->membership().crowded_by(now_);

@@ -35,7 +35,7 @@ void Node::on_gossip(const base::EndpointId& from, const base::TopicId& topic, w
     const auto* goodbye = membership == nullptr ? nullptr : std::get_if<wire::Disconnect>(membership);
     const bool is_last = is_mesh_topic(topic) && goodbye != nullptr && !goodbye->alive;
     gossip_.on_message(from, topic, std::move(message), now_, work_.gossip);
-    if (is_last) let_go(from);  // It has left, or put us out: the link may stay for another topic.
+    if (is_last) let_go(from);  // The peer left or expelled us. The link may stay for another topic.
 }
 
 void Node::carry_out(GossipEffects& effects) {
@@ -122,8 +122,8 @@ void Node::on_neighbor_down(const base::TopicId& topic, const base::EndpointId& 
         work_.tell(TopicNeighborChanged{topic, NeighborChange::down, peer});
     const auto seeds = topic_seeds_.find(topic);
     if (seeds == topic_seeds_.end() || reason == membership::DownReason::quit) return;
-    // A seed that lives and merely has no place for us (or we none for it) is not lost: else all nodes of a topic would
-    // fight for the few places in its view for ever.
+    // A live seed that parted only for lack of room is not retried. Otherwise all nodes would keep competing for the
+    // few slots in its view.
     const bool parted = reason == membership::DownReason::evicted || reason == membership::DownReason::disconnected;
     const Topic* rest = gossip_.find(topic);
     if (parted && rest != nullptr && !rest->membership().active().empty()) return;
@@ -247,7 +247,7 @@ void Node::fail_joins(const std::vector<base::TopicId>& topics, const base::Endp
                       const std::string& reason) {
     for (const base::TopicId& topic : topics)
         gossip_.on_peer_lost(topic, peer, now_, work_.gossip);
-    work_.post(tracer_.cause());  // What the seeds want depends on it.
+    work_.post(tracer_.cause());  // Queue the gossip effects before the seed retries, which depend on them.
     for (const base::TopicId& topic : topics)
         retry_seed(topic, peer, reason);
 }

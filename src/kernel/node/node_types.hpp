@@ -30,48 +30,48 @@
 namespace grapevine::node {
 
 using wire::kGatewayType;
-// Whose members only observe their mesh.
+// The type of nodes that only observe their mesh.
 inline constexpr std::string_view kConsoleType = "console";
 
-// The wall clock at a moment of the monotonic one.
+// Converts a monotonic time to wall time.
 using WallClock = std::function<base::WallTime(base::TimePoint)>;
 
-// Whom to look for after a restart. They still need admission to a closed mesh.
+// Peers to contact after a restart. They still need admission to a closed mesh.
 struct KnownPeers {
     std::vector<paths::KnownPeer> members{};   // Of the own mesh.
     std::vector<paths::KnownPeer> gateways{};  // Of other meshes of the fabric; only gateways know any.
-    std::vector<base::SocketAddr> machine{};   // What this machine has and had, without ports.
+    std::vector<base::SocketAddr> machine{};   // This machine's current and former addresses, without ports.
     friend bool operator==(const KnownPeers&, const KnownPeers&) = default;
 };
 
-// How the mesh is closed, and what this node shows of itself (services/admission/core/gatekeeper.hpp).
+// The mesh's authorities and this node's credentials (services/admission/core/gatekeeper.hpp).
 struct AdmissionConfig {
     std::optional<base::EndpointId> authority{};  // Absent: the mesh is open.
     // While the mesh changes its authority: the tickets of this one count as well.
     std::optional<base::EndpointId> second_authority{};
-    base::Bytes ticket{};                         // The own one, as signed; of a closed mesh only.
+    base::Bytes ticket{};                         // This node's signed ticket; closed meshes only.
     std::map<std::string, base::Bytes> visits{};  // Tickets for other closed meshes, by their names.
     WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
     // The application's ALPNs, and its topics in hex, that everybody may use although the mesh is closed.
     std::vector<std::string> open{};
-    // In place of a ticket: what it shows to ask for its first one (services/admission/wire/join_token.hpp).
+    // Presented instead of a ticket, to request the first one (services/admission/wire/join_token.hpp).
     base::Bytes application{};
-    // Small values that outlast a restart, by name (services/admission/store.hpp): those of the former incarnation, and
-    // what writes one durably before it returns. Empty: nothing is kept.
+    // Small persistent values, by name (services/admission/store.hpp). `kept` holds those of the previous run. `keep`
+    // must write one durably before it returns; if it is empty, nothing is saved.
     std::map<std::string, base::Bytes, std::less<>> kept{};
     std::function<base::Status(std::string_view name, base::ByteView value)> keep{};
 };
 
-// QUIC's keep-alive waits for 1.6 of these, and must come within the usual idle timeout of 30 s.
+// QUIC's keep-alive interval is 1.6 probe intervals, and must stay below the usual idle timeout of 30 s.
 inline constexpr base::Duration kProbeIntervalMax = std::chrono::seconds(15);
-// What else an idle node does keeps this pace: the probe of a random member, and the shuffle.
+// The interval of random member probes, and the base interval of shuffles, in probe intervals.
 inline constexpr int kProbesPerRandomProbe = 60;
 
 struct MeshConfig {
     std::string mesh;  // Checked by wire::parse_name before it gets here.
     std::string type;
     std::vector<wire::EndpointAddr> seeds;
-    std::string fabric = "default";  // Of which meshes know each other (services/fabric/core/backbone.hpp).
+    std::string fabric = "default";                // The group of meshes to join (services/fabric/core/backbone.hpp).
     std::vector<wire::EndpointAddr> fabric_seeds;  // Gateways of any of its meshes.
     base::Duration gossip_interval = std::chrono::milliseconds(2000);
     base::Duration staleness = std::chrono::milliseconds(30000);
@@ -81,8 +81,8 @@ struct MeshConfig {
     // Shared by the nodes of one process, outlives them; null: each verifies every signature itself.
     base::VerificationMemo* verified = nullptr;
     AdmissionConfig admission{};
-    wire::Release release{};  // Of the program, told to others.
-    KnownPeers known{};       // As known_peers() of this node's former incarnation said.
+    wire::Release release{};  // The program's version, announced to peers.
+    KnownPeers known{};       // The result of known_peers() in the previous run.
     directory::SignedMessagePool* signed_messages =
         nullptr;  // As `verified`; null: each node stores every digest itself.
     base::Duration probe_interval = std::chrono::seconds(1);  // Of neighbours. At most kProbeIntervalMax.
@@ -90,11 +90,11 @@ struct MeshConfig {
 
 struct Judgement {
     PeerRole standing = PeerRole::outsider;
-    std::string why{};        // Of an outsider, for this node's own log.
+    std::string why{};        // The reason for a refusal, for the local log.
     std::string words{};      // What the outsider is told.
-    bool is_busy = false;     // It says too many hellos: nothing was judged.
-    base::Bytes detail{};     // For the outsider, as wire::Refused has it.
-    bool got_ticket = false;  // With `detail`, so the outsider is no stranger.
+    bool is_busy = false;     // The peer exceeded its hello rate and was not checked.
+    base::Bytes detail{};     // Sent to the outsider as wire::Refused::detail.
+    bool got_ticket = false;  // `detail` grants the outsider a ticket.
 };
 enum class Caller : std::uint8_t { us, them };  // Who dialled.
 
@@ -112,18 +112,18 @@ struct DropPeer {  // No topic needs the link any more.
     base::EndpointId peer;
 };
 enum class Abandonment : std::uint8_t { gone, not_admitted };
-struct AbandonPeer {  // The peer is dead, does not answer, or has no place here: close at once.
+struct AbandonPeer {  // Close the link at once: the peer is dead, unresponsive or not admitted.
     base::EndpointId peer;
     Abandonment why = Abandonment::gone;
 };
 struct ProbePeer {  // Send an ack-eliciting packet over the link.
     base::EndpointId peer;
 };
-struct ProbeSession {  // The session to the peer may be with a former incarnation, or under way to where it was.
+struct ProbeSession {  // Check the session: it may be with a former incarnation, or dialling an old address.
     base::EndpointId peer;
     bool another_incarnation = false;  // Its digest shows a restart: use the connection that heard it last.
 };
-struct CloseSessions {  // It is not admitted, or not any more; without a peer: nobody is.
+struct CloseSessions {  // Close the sessions of a peer that is not admitted, or all sessions if `peer` is absent.
     std::optional<base::EndpointId> peer;
 };
 // A session for the streams of services (kernel/transport/streams.hpp), until it is released.
@@ -133,7 +133,7 @@ struct HoldSession {
 struct FreeSession {
     base::EndpointId peer;
 };
-// Addresses at which a connected peer waits (hole_punching.hpp).
+// Addresses at which a connected peer expects our hole-punching packets (hole_punching.hpp).
 struct SuggestPaths {
     base::EndpointId peer;
     std::vector<base::SocketAddr> addresses;
@@ -146,15 +146,15 @@ struct TellWhere {
     base::EndpointId asker;
     base::EndpointId who;
 };
-// A neighbour answered the same query.
+// A peer answered our wire::Locate.
 struct WasLocated {
     base::EndpointId by;
     base::EndpointId who;
     std::optional<base::SocketAddr> address;
     std::uint16_t other_port = 0;
 };
-// Somebody who is not connected waits there: a datagram to each lets its own in. If that cannot help, since it reaches
-// nobody by UDP or this node's router shows each peer another port, it has to be dialled from here.
+// An unconnected peer wants to reach us: send a datagram to each of its addresses to open our NAT. If that cannot work,
+// because it has no UDP connectivity or our NAT is symmetric, we must dial it instead.
 struct OpenNats {
     std::vector<base::SocketAddr> addresses;
     base::EndpointId who;
@@ -169,7 +169,7 @@ struct DirectoryChanged {
     std::string name;
     std::vector<base::EndpointId> accusers;  // For died: who accused it.
     std::string known_via{};                 // For joined: "gossip" or "sync".
-    // For joined: who told of it, a neighbour or the other side of an exchange; absent for this node itself.
+    // For joined: the gossip neighbour or sync peer that reported it; absent for this node itself.
     std::optional<base::EndpointId> told_by{};
 };
 enum class SuspicionStep : std::uint8_t { suspected, refuted };

@@ -1,4 +1,4 @@
-// What a node shows of itself: names, the directory as rows, counters by name.
+// Read-only views of a node: names, directory rows and counters.
 
 #include <numeric>
 #include <utility>
@@ -76,7 +76,7 @@ std::vector<DirectoryRow> Node::directory(base::TimePoint now) const {
     if (!mesh_) return rows;
     for (auto& row : mesh_->directory.snapshot(now)) {
         rows.push_back(to_row(row));
-        // The own digest is as old as its last emission; about itself the node knows better.
+        // Our last digest may be out of date, so use the current neighbours.
         if (rows.back().id == self_) rows.back().neighbors = mesh_neighbors();
     }
     return rows;

@@ -97,7 +97,7 @@ void Pings::on_peer_up(const Peer& peer, base::TimePoint, Work& work) {
                             SessionChoice::existing});
 }
 
-// Only who asked in a trace is told the times: an untraced frame stays what it was.
+// Timestamps are added only to the answer to a traced ping.
 void Pings::answer(const Peer& from, ExchangeId exchange, const wire::Ping& ping, base::TimePoint now, Work& work) {
     ++counters_.pings_answered;
     wire::Pong pong{ping.nonce};

@@ -38,7 +38,7 @@ public:
           paths::ObservedAddresses& observed);
     ~Pings() override;
 
-    // A node answers itself at once, as each member answers the others.
+    // Pings a peer. A ping to this node itself is answered at once.
     RequestId ask(const base::EndpointId& peer, base::TimePoint now, Work& work);
     void introduce(const base::EndpointId& peer, base::TimePoint now, Work& work);
     // The open span of a ping that waits for this peer; null: none.
@@ -52,7 +52,7 @@ public:
 
     void on_peer_up(const Peer& peer, base::TimePoint now, Work& work) override;
 
-    // Round trips in milliseconds, each with the trace of one of them.
+    // Round-trip times in milliseconds, with trace exemplars.
     [[nodiscard]] const telemetry::Histogram& rtt_ms() const { return rtt_ms_; }
     [[nodiscard]] const PingCounters& counters() const { return counters_; }
 

@@ -33,9 +33,9 @@ enum class FrameClass : std::uint8_t {
     probe,           // Ping and echo.
     exchange,        // Turns of a directory exchange.
     signed_message,  // Of gossip, and of the backbone.
-    ticket,          // Each may cost a verification, and nobody needs to say one often.
-    lookup,          // Where somebody is.
-    watch,           // A stream by which a whole directory is told.
+    ticket,          // Each may cost a verification, and honest peers send few.
+    lookup,          // Name lookups.
+    watch,           // Requests to stream a whole directory.
     doubtful,        // Signed messages of gossip that the directory has no use for.
     count_,
 };
@@ -61,9 +61,9 @@ struct RateConfig {
 
 struct RateCounters {
     std::array<std::uint64_t, kFrameClasses> allowed{};
-    std::array<std::uint64_t, kFrameClasses> refused{};  // Of whomever,
-    std::array<std::uint64_t, kFrameClasses> crowded{};  // and of these, of peers that had no place.
-    std::uint64_t displaced = 0;                         // Peers that made room.
+    std::array<std::uint64_t, kFrameClasses> refused{};  // All refused frames.
+    std::array<std::uint64_t, kFrameClasses> crowded{};  // Those refused from peers without a table entry.
+    std::uint64_t displaced = 0;                         // Peers evicted from the table.
     friend bool operator==(const RateCounters&, const RateCounters&) = default;
 };
 
@@ -85,14 +85,14 @@ private:
         std::list<base::EndpointId>::iterator order;
     };
 
-    // Null: there is no place.
+    // Returns null if the table has no room for the peer.
     [[nodiscard]] Buckets* buckets_of(const base::EndpointId& peer, base::TimePoint now);
     [[nodiscard]] bool make_room(base::TimePoint now);
 
     RateConfig config_;
     std::map<base::EndpointId, Peer> peers_;
     std::list<base::EndpointId> by_use_;  // The one idle for the longest time first.
-    Buckets crowd_{};                     // Of all who have no place.
+    Buckets crowd_{};                     // Shared by all peers without a table entry.
     RateCounters counters_;
 };
 

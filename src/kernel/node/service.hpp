@@ -19,10 +19,10 @@
 
 namespace grapevine::node {
 
-// On which terms a frame is served.
+// The conditions under which a frame is accepted.
 struct Terms {
-    std::optional<FrameClass> limit{};  // Of its rate; absent: a peer only sends it when we ask.
-    bool members_only = false;          // To begin an exchange with it.
+    std::optional<FrameClass> limit{};  // Its rate limit class; absent for frames sent only in reply.
+    bool members_only = false;          // Only members may start an exchange with this frame.
 };
 
 class Service {
@@ -40,14 +40,15 @@ public:
     // The node is about to leave: take no new work. It waits up to a second while any service is busy.
     virtual void on_drain() {}
     [[nodiscard]] virtual bool is_busy() const { return false; }
-    // Others still fetch data that would go with the node, so it waits for longer. The service must limit that.
+    // True while peers still fetch data that would be lost with this node. It delays leaving; the service must bound
+    // it.
     [[nodiscard]] virtual bool is_handing_over() const { return false; }
     // The node says goodbye next: end whatever is left.
     virtual void on_leave() {}
     // For `grapevine status` and the metrics.
     virtual void add_counters(std::vector<NamedCounter>& /*counters*/) const {}
 
-    // A session with a peer has begun, whoever dialled: both have said hello. And it has ended.
+    // Called when a session in either direction has exchanged hellos, and when it ends.
     virtual void on_peer_up(const Peer& /*peer*/, base::TimePoint /*now*/, Work& /*work*/) {}
     virtual void on_peer_down(const base::EndpointId& /*peer*/, PeerRole /*standing*/) {}
     // A peer has closed a connection because it does not admit this node.
@@ -58,14 +59,13 @@ public:
     // Begins an exchange of the peer, or continues one.
     virtual void on_frame(const Peer& /*from*/, ExchangeId /*exchange*/, wire::MeshFrame& /*frame*/,
                           base::TimePoint /*now*/, Work& /*work*/) {}
-    // Of this service or of another one. `error` is empty if both sides had finished.
+    // Called for every service's exchanges. `error` is empty if both sides finished.
     virtual void on_exchange_over(const base::EndpointId& /*peer*/, ExchangeId /*exchange*/, std::string_view /*error*/,
                                   base::TimePoint /*now*/, Work& /*work*/) {}
 
     // Members have joined, changed or gone.
     virtual void on_directory_changed(const directory::Effects& /*changes*/) {}
-    // The directory has accepted this signed digest or accusation. Only note it: the directory is in the middle of a
-    // call.
+    // The directory accepted this digest or accusation. Called from inside the directory, so do not call back into it.
     virtual void on_signed(const base::EndpointId& /*about*/, base::ByteView /*envelope*/) {}
     // Whether somebody follows the mesh through this service. Members of a small mesh then report their load regularly.
     [[nodiscard]] virtual bool observes_mesh() const { return false; }
@@ -74,7 +74,7 @@ public:
     [[nodiscard]] virtual bool takes_gossip(std::uint8_t /*kind*/) const { return false; }
     // Such a message, or one on a topic that this service has reserved (Overlay::reserve_topic).
     virtual void on_gossip(const broadcast::Deliver& /*message*/) {}
-    // Asked before that, and before the message is passed on. Doubtful ones are passed on at a limited rate.
+    // Called before on_gossip() and before forwarding. Doubtful messages are forwarded at a limited rate.
     [[nodiscard]] virtual directory::ValidationResult validate_gossip(base::ByteView /*content*/) {
         return directory::ValidationResult::doubtful;
     }

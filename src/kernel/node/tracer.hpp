@@ -37,11 +37,11 @@ namespace grapevine::node {
 
 class Tracer final : public directory::Contexts {
 public:
-    static constexpr std::size_t kOpenMax = 64;         // Of each table below; what is more is not told.
+    static constexpr std::size_t kOpenMax = 64;         // Per table below; further spans are not recorded.
     static constexpr std::size_t kSuspicionsMax = 256;  // Accused whose accusations are remembered, for links.
     static constexpr std::size_t kLinksMax = directory::kAccusersMax;
 
-    struct Label {  // Empty for a stranger.
+    struct Label {  // Empty for an unknown peer.
         std::string name;
         std::string type;
     };
@@ -54,7 +54,7 @@ public:
     Tracer(const Tracer&) = delete;
     Tracer& operator=(const Tracer&) = delete;
 
-    // What is under way, for what is still to be done because of it. Empty: nothing is told.
+    // A counted reference that keeps a span open for the work it caused. Empty if nothing is being traced.
     class Cause {
     public:
         Cause() = default;
@@ -97,9 +97,9 @@ public:
         Tracer* tracer_ = nullptr;
         Cause previous_;
     };
-    // Goes on with what a cause was taken for.
+    // Makes the span of `cause` current again.
     Step resume(const Cause& cause) { return cause ? Step(*this, cause) : Step(); }
-    // Of nested ones the outermost counts.
+    // Marks the arrival time of an input. If nested, the outermost one applies.
     class [[nodiscard]] Moment {
     public:
         explicit Moment(Tracer& tracer);
@@ -111,7 +111,7 @@ public:
         Tracer* tracer_ = nullptr;
     };
 
-    // The span of whoever drives the node, around the inputs that follow; null: none.
+    // Sets the caller's span as the parent for the following inputs; null for none.
     void within(const telemetry::OpenSpan* span) { within_ = span; }
     telemetry::ClockOffsets& clocks() { return clocks_; }
     [[nodiscard]] const telemetry::ClockOffsets& clocks() const { return clocks_; }
@@ -125,34 +125,32 @@ public:
     Step neighbor_up(const base::TopicId& topic, const base::EndpointId& peer);
     Step neighbor_down(const base::TopicId& topic, const base::EndpointId& peer, membership::DownReason reason);
 
-    // Signed messages. on_signed_message: before the directory sees one that came by gossip; accepted() or refused()
-    // after it.
+    // Signed messages. Call signed_message_came() before the directory sees a gossiped message, and
+    // signed_message_accepted() or signed_message_refused() afterwards.
     base::TraceContext signed_message(directory::Cause cause, const base::EndpointId& about) override;
     void broadcast_done(const directory::BroadcastSignedMessage& signed_message);
     void signed_message_came(const base::EndpointId& from, base::ByteView envelope, std::uint16_t hops,
                              base::TimePoint now);
     Step signed_message_accepted(const directory::Effects& effects);
     void signed_message_refused();
-    // The estimate of the clock of `peer`, which sent this context itself and straight to us.
-    // Its round trip, if that of the link to it is not meant.
+    // Estimates the clock offset of `peer`, which sent `context` directly to us. `rtt` overrides the link's round trip.
     std::optional<telemetry::ClockOffset> offset_of(const base::EndpointId& peer, const base::TraceContext& context,
                                                     base::TimePoint now, std::optional<base::Duration> rtt = {});
 
-    // The application's topics, at DEBUG: what they say travels without a context, since its bytes are the
-    // application's.
+    // The application's topics, at DEBUG. Their messages carry no context, because the application owns the payload.
     Step said(const base::TopicId& topic, std::size_t size_bytes);
     Step heard(const base::TopicId& topic, const base::EndpointId& from, std::uint16_t hops, std::size_t size_bytes);
 
     // Members.
     Step discovered(const base::EndpointId& id, directory::Source source);
-    // Our own accusation began its span when it was signed (signed message), and ends it once it is broadcast.
+    // The span of our own accusation begins in signed_message() and ends when it is broadcast.
     Step suspected(const base::EndpointId& accused, const directory::Accuser& accuser);
     Step refuted(const base::EndpointId& accused, directory::Refutation by);
     Step left(const base::EndpointId& id);
     Step died(const base::EndpointId& id, const std::vector<directory::Accuser>& accusers);
     Step pruned(const std::vector<const directory::EntryRemoved*>& removed, base::Duration staleness);
 
-    // Seeds: the wait is announced by seed_waits, the attempt after it is the span.
+    // Seeds. seed_waits() records the backoff; the span covers the attempt that follows.
     void seed_waits(const base::EndpointId& seed, std::uint32_t attempt, base::Duration delay, std::string_view reason);
     void seed_tried(const base::EndpointId& seed);
     void seed_live(const base::EndpointId& seed);

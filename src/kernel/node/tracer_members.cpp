@@ -1,4 +1,4 @@
-// What the tracer tells of signed messages and members.
+// The tracer's spans for signed messages and members.
 
 #include <algorithm>
 
@@ -11,7 +11,7 @@ using telemetry::OpenSpan;
 
 namespace {
 
-// Changes of a state; the rest only keeps entries fresh, or says how a node is doing.
+// Whether this is a membership change, rather than a refresh or a routine update.
 bool is_change(directory::Cause cause) {
     return cause != directory::Cause::change && cause != directory::Cause::refresh;
 }
@@ -74,7 +74,7 @@ void Tracer::broadcast_done(const directory::BroadcastSignedMessage& signed_mess
     if (it == sayings_.end()) return;
     it->producer.set("size_bytes", static_cast<std::int64_t>(signed_message.envelope.size()));
     recorder_->end(std::move(it->producer));
-    // Of a death the verdict is passed after its announcement.
+    // A death is announced before the member is removed, so keep its verdict span open.
     if (it->cause == directory::Cause::confirmation && it->verdict.context().is_valid()) return;
     recorder_->end(std::move(it->verdict));
     sayings_.erase(it);

@@ -23,7 +23,7 @@
 
 namespace grapevine::node {
 
-// Of the seeds of one topic.
+// The effects of one topic's seed dialler.
 struct SeedWork {
     base::TopicId topic;
     paths::SeedEffects effects;
@@ -33,7 +33,7 @@ struct DirectoryWork {
     directory::Effects effects;
     std::optional<base::EndpointId> told_by;
 };
-// The end of Overlay::introduce().
+// The result of Overlay::introduce().
 struct Introduced {
     base::EndpointId peer;
     std::string error;
@@ -48,7 +48,7 @@ struct MemberFound {
 // The effects of one core of a service, whose type the kernel does not know. See Outputs.
 class Lane {
 public:
-    [[nodiscard]] virtual bool close_step() = 0;  // False: nothing was wanted.
+    [[nodiscard]] virtual bool close_step() = 0;  // Returns false if there were no effects.
     virtual void run_step() = 0;
 
 protected:
@@ -64,24 +64,24 @@ public:
     GossipEffects& gossip = queue_.wanted<GossipEffects>();
     paths::LinkEffects& links = queue_.wanted<paths::LinkEffects>();
     directory::Effects directory;
-    std::optional<base::EndpointId> told_by;  // Of these.
+    std::optional<base::EndpointId> told_by;  // The peer that caused the effects in `directory`.
 
     // `out` outlives this.
     explicit Work(Effects& out) : out_(out) {}
     Work(const Work&) = delete;
     Work& operator=(const Work&) = delete;
 
-    // For the layers around the node; in the order of the calls.
+    // Emits an effect to the layers around the node, in call order.
     template <typename E>
     void tell(E&& effect) {
         out_.emplace_back(std::forward<E>(effect));
     }
     void add(Lane& lane) { lanes_.push_back(&lane); }
 
-    // Of this node's own exchanges.
+    // Allocates the id for an exchange that this node starts.
     [[nodiscard]] ExchangeId next_exchange() { return ExchangeId{last_exchange_ += 2}; }
 
-    // Takes what the vectors hold into the queue.
+    // Moves the collected effects into the queue.
     void post(const Tracer::Cause& cause) {
         queue_.post<GossipEffects>(cause);
         queue_.post<paths::LinkEffects>(cause);
@@ -95,7 +95,7 @@ public:
         queue_.push(std::move(step), cause);
     }
     [[nodiscard]] bool empty() const { return queue_.empty(); }
-    // carry_out(step, cause), for the oldest step. Not of an empty queue.
+    // Calls carry_out(step, cause) for the oldest step. The queue must not be empty.
     template <typename CarryOut>
     void run_first(CarryOut carry_out) {
         queue_.run_first(carry_out);
@@ -121,7 +121,7 @@ public:
     Wanted* operator->() { return &wanted_; }
 
 private:
-    static constexpr std::size_t kKeptMax = 8;  // Effects for which an empty vector keeps its memory.
+    static constexpr std::size_t kKeptMax = 8;  // The largest vector capacity kept for reuse.
 
     bool close_step() override {
         if (wanted_.empty()) return false;

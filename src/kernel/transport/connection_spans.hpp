@@ -31,9 +31,9 @@ namespace grapevine::transport {
 
 class ConnectionSpans {
 public:
-    // Connections followed at a time, as many as the endpoint holds; of more the end is not told.
+    // Connections tracked at once, matching the endpoint's limit. The close of any further one is not traced.
     static constexpr std::size_t kConnectionsMax = 4096;
-    // Guesses: all that a person reads, and at most 60 a minute of 2048 records (RecorderConfig::spans_max).
+    // A guess: enough for a human reader, and uses only 60 of the 2048 records a minute (RecorderConfig::spans_max).
     static constexpr base::RateLimit kRefusedRate{1, 16};
 
     // `recorder` may be null; all outlive this.
@@ -41,7 +41,7 @@ public:
         : recorder_(recorder), node_(node), endpoint_(endpoint) {}
 
     void dialled(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn);
-    // Begun for the caller, who ends it when the event is handled; empty if not wanted. `cause` may be null.
+    // Begins a span that the caller ends after handling the event. Empty if filtered out. `cause` may be null.
     telemetry::OpenSpan connected(const quic::Connected& event, const telemetry::OpenSpan* cause, base::TimePoint now);
     // `cause_of` tells the cause of a dial by its protocol and peer.
     using CauseOf = std::function<const telemetry::OpenSpan*(std::string_view alpn, const base::EndpointId& peer)>;
@@ -49,14 +49,14 @@ public:
     // Failed handshakes of others that got no span, because there were too many.
     [[nodiscard]] std::uint64_t refused_untold() const { return refused_untold_; }
 
-    // As it leaves now with a frame over this connection; invalid if nothing was recorded.
+    // The context for a frame sent now on this connection; invalid if nothing was recorded.
     [[nodiscard]] base::TraceContext outgoing(quic::ConnectionRef connection) const;
 
 private:
     struct Known {
         base::EndpointId peer;
         std::string alpn;
-        std::uint64_t since_unix_ns = 0;  // The dial; once connected, the moment of that.
+        std::uint64_t since_unix_ns = 0;  // When it was dialled or, once connected, established.
         bool connected = false;
         quic::Origin origin = quic::Origin::outgoing;
         base::SocketAddr remote;

@@ -11,7 +11,7 @@ namespace grapevine::transport {
 
 namespace {
 
-// Room is made for the messages of a read at once: growing would move them again and again.
+// Used to reserve space for all messages of one read, which avoids repeated reallocation.
 constexpr std::size_t kSmallMessageBytes = 192;
 constexpr std::size_t kMessagesExpectedMax = 256;
 
@@ -34,7 +34,7 @@ void GossipLinks::erase_link(quic::ConnectionRef connection) {
 
 std::optional<base::Bytes> GossipLinks::frame_of(const wire::TopicMessage& message) {
     const base::Bytes body = wire::encode(message);
-    // iroh's sender refuses a body of the full size, so we never send one (departure of the two limits by one byte).
+    // iroh's send limit is one byte below its receive limit, so we never send a body of the full size either.
     if (body.size() < wire::kGossipMessageMax) return wire::encode_frame(body);
     ++counters_.dropped_oversize;
     return std::nullopt;
@@ -119,7 +119,7 @@ void GossipLinks::push(const TopicStream& stream, Outgoing& outgoing, base::Time
         const auto first = outgoing.pending.begin();
         outgoing.pending.erase(first, first + static_cast<std::ptrdiff_t>(std::exchange(outgoing.taken, 0)));
     }
-    // Nobody waits for what a former neighbour still has to take.
+    // A finishing stream does not apply back-pressure to the topic.
     outgoing.fin ? pacing_.forget(stream) : pacing_.on_written(stream, *taken, outgoing.waiting().size(), now);
 }
 
@@ -286,7 +286,7 @@ bool GossipLinks::is_forsaken(const Link& link) const {
     return peer != peers_.end() && peer->second.connections.size() == 1;
 }
 
-// A peer that sends more of a topic than our other neighbours take gets no credit for more until they do.
+// Withholds flow-control credit from the sender while our other neighbours cannot keep up with the topic.
 void GossipLinks::credit(const quic::StreamData& event, const base::EndpointId& from, const Incoming* incoming) {
     if (incoming != nullptr && incoming->topic && !pacing_.has_room_for(*incoming->topic, from))
         pacing_.hold(*incoming->topic, from, {event.connection, event.stream, event.data.size()});
@@ -396,7 +396,7 @@ std::optional<base::TimePoint> GossipLinks::next_deadline() const {
         deadline = base::earliest(deadline, std::optional(close_by));
     for (const auto& [peer, prove_by] : prove_by_)
         deadline = base::earliest(deadline, std::optional(prove_by));
-    if (refused_.empty() || is_crowded()) return deadline;  // A connection that is made, or fails, tells.
+    if (refused_.empty() || is_crowded()) return deadline;  // A dial's result will wake us.
     for (const base::TopicId& topic : refused_)
         if (pacing_.has_room(topic)) deadline = base::earliest(deadline, pacing_.burst_end(topic));
     return deadline;
@@ -411,7 +411,7 @@ std::optional<quic::ConnectionRef> GossipLinks::current(const base::EndpointId& 
     return it == peers_.end() ? std::nullopt : it->second.current;
 }
 
-// It counts half (base/strangers.hpp).
+// Buffered gossip counts at half its size (base/strangers.hpp).
 void GossipLinks::count_held(HeldBytes& out) const {
     for (const auto& [connection, link] : by_connection_)
         for (const auto& [topic, outgoing] : link.outgoing)

@@ -46,14 +46,14 @@ namespace grapevine::transport {
 
 inline constexpr std::size_t kGossipPeersMax = 512;        // Peers with a link or a dial.
 inline constexpr std::size_t kQueueWhileDialingMax = 256;  // Messages that wait for a connection.
-// Bytes that wait for QUIC, per stream: what four other neighbours (of an active view of five) may still send after
-// they were held back, 1.25 MB each, a burst of our own, and more.
+// Per-stream limit on bytes waiting for QUIC. It covers the 1.25 MB that each of four other neighbours may still send
+// after back-pressure starts, plus a burst of our own and a margin.
 inline constexpr std::size_t kPendingBytesMax = 8 * 1024 * 1024;
 inline constexpr std::size_t kTopicStreamsMax = 64;  // Receive streams per connection.
 inline constexpr base::Duration kSimultaneousDial = std::chrono::seconds(2);
 inline constexpr base::Duration kDrainMax = std::chrono::seconds(5);
-// Two crossed pairs. Beyond it the oldest that drains is closed, or a peer that crashes again and again would use up
-// quic::Limits::connections_per_peer_max with the connections of its former incarnations.
+// Connections per peer: enough for two simultaneous dials from both sides. Beyond it the oldest draining one is closed,
+// so that a crash-looping peer does not exhaust quic::Limits::connections_per_peer_max.
 inline constexpr std::size_t kLinkConnectionsMax = 4;
 
 // Gossip that a peer sent.
@@ -70,8 +70,8 @@ struct LinkLost {
     base::EndpointId peer;
     quic::CloseReason reason;
 };
-// The peer sends nothing any more on the only connection with it, which it keeps. As it sends on its newest one,
-// another node may have made that: with our key.
+// The peer keeps our only connection open but has stopped sending on it. Peers send on their newest connection, so
+// another node with our key may have connected to it.
 struct PeerSendsElsewhere {
     base::EndpointId peer;
 };
@@ -102,7 +102,7 @@ public:
 
     GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates, IsNeighbor is_neighbor);
 
-    // As send() takes it. Absent: no peer would take so large a message, which is counted.
+    // Encodes a message for send(). If it is too large for peers to accept, counts it and returns nothing.
     std::optional<base::Bytes> frame_of(const wire::TopicMessage& message);
     void send(const base::EndpointId& peer, const base::TopicId& topic, const base::Bytes& frame, base::TimePoint now,
               LinkEffects& out);
@@ -110,13 +110,13 @@ public:
     void finish_topic(const base::EndpointId& peer, const base::TopicId& topic, base::TimePoint now);
     // No topic needs the peer: finish the streams, then close.
     void drop(const base::EndpointId& peer, base::TimePoint now);
-    // The path to the peer may be gone, for example because this machine lost an address: makes another connection, and
-    // goes over to it at once: messages wait until it is there.
+    // Dials a new connection and switches to it at once, queueing messages until it is up. Used when the path may be
+    // gone, for example because this machine lost an address.
     void renew(const base::EndpointId& peer, base::TimePoint now, LinkEffects& out);
-    // A message from another incarnation of the peer came: we send where it came from. As a rule that is so already; of
-    // two running nodes with one key each hears by it that the other one is heard.
+    // Switches to the connection on which another incarnation of the peer was heard, usually the current one already.
+    // If two running nodes share a key, this lets each learn of the other.
     void follow(const base::EndpointId& peer, base::TimePoint now);
-    // The peer is dead, or has no place here: close at once.
+    // Closes the link to a dead or unadmitted peer at once.
     void abandon(const base::EndpointId& peer, node::Abandonment why, base::TimePoint now);
 
     // To be called when the peer may have become a neighbour.
@@ -137,7 +137,7 @@ public:
 
     // Whether the topic takes another message of so many bytes now. If not, TopicRoom is reported when it does.
     [[nodiscard]] bool take_room(const base::TopicId& topic, std::size_t bytes, base::TimePoint now);
-    // After a batch of inputs: lets those go on who were held back. Then reports, until there are none.
+    // After a batch of inputs, call release() to return held flow-control credit, then poll_flow() until it is empty.
     void release();
     std::optional<TopicFlow> poll_flow(base::TimePoint now);
 
@@ -145,12 +145,12 @@ public:
     [[nodiscard]] bool is_linked(const base::EndpointId& peer) const;
     // The connection that we send on.
     [[nodiscard]] std::optional<quic::ConnectionRef> current(const base::EndpointId& peer) const;
-    // Where the newest connection with the peer began. Absent: there is none.
+    // The initial remote address of the newest connection with the peer, if there is one.
     [[nodiscard]] std::optional<base::SocketAddr> source_of(const base::EndpointId& peer) const;
-    // When anything that authenticated last came from the peer.
+    // When the last authenticated packet from the peer arrived.
     [[nodiscard]] std::optional<base::TimePoint> last_heard(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<base::EndpointId> peers_at(const base::SocketAddr& remote) const;
-    // Whose current connection uses one of these IP addresses, at either end.
+    // The peers whose current connection uses one of these IP addresses, at either end.
     [[nodiscard]] std::vector<base::EndpointId> peers_over(const std::vector<base::SocketAddr>& ips) const;
     void count_held(HeldBytes& out) const;
     [[nodiscard]] const LinkCounters& counters() const { return counters_; }
@@ -169,7 +169,7 @@ private:
     struct Outgoing {  // Our stream for a topic.
         quic::StreamRef stream;
         base::Bytes pending;    // Accepted from the core; QUIC has taken the first `taken` bytes of it.
-        std::size_t taken = 0;  // Less than a half, unless it is all.
+        std::size_t taken = 0;  // Kept below half of pending.size() by compaction.
         bool fin = false;       // Finish once nothing waits.
         bool fin_sent = false;
         [[nodiscard]] base::ByteView waiting() const { return base::ByteView(pending).subspan(taken); }
@@ -213,7 +213,7 @@ private:
     void push(const TopicStream& stream, Outgoing& outgoing, base::TimePoint now);
     void drain_queue(Peer& peer, base::TimePoint now);
     [[nodiscard]] bool has_room(const base::TopicId& topic, base::TimePoint now) const;
-    // Many messages wait for the connection to some peer.
+    // Whether any peer's queue is at least half full.
     [[nodiscard]] bool is_crowded() const;
     [[nodiscard]] static bool are_crossed(const Link& one, const Link& other);
     void choose_current(Peer& peer, quic::ConnectionRef fresh, base::TimePoint now);
@@ -241,7 +241,7 @@ private:
     IsNeighbor is_neighbor_;
     std::map<base::EndpointId, base::TimePoint> prove_by_;  // Usually empty.
     std::map<quic::ConnectionRef, Link> by_connection_;
-    std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Of those that retire; as a rule none.
+    std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Deadlines of retiring connections; usually empty.
     std::map<base::EndpointId, Peer> peers_;
     TopicPacing pacing_;
     std::set<base::TopicId> refused_;  // Topics whose application waits for room; as many as it has joined.

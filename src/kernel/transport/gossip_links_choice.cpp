@@ -33,7 +33,7 @@ void GossipLinks::choose_current(Peer& peer, quic::ConnectionRef fresh, base::Ti
     if (oldest != peer.connections.end()) close(*oldest, "superseded", now);
 }
 
-// What renew() left behind; else each connection but the current one retires already.
+// Retires the connections that renew() replaced. All other non-current ones are retiring already.
 void GossipLinks::retire_renewed(const Peer& peer, base::TimePoint now) {
     std::vector<quic::ConnectionRef> old;
     for (const auto connection : peer.connections) {
@@ -57,8 +57,8 @@ void GossipLinks::retire(quic::ConnectionRef connection, Retirement retirement, 
     close_if_drained(connection, now);
 }
 
-// On a young connection the peer may not have opened its streams yet: what it sends while we close is lost. If
-// it takes that one for current, because the two did not cross as it saw them, it goes back after kDrainMax itself.
+// A new connection is not closed early, because the peer may not have opened its streams yet and would lose data. If
+// the peer saw no simultaneous dial and treats it as current, it switches back by itself after kDrainMax.
 bool GossipLinks::is_young(const Link& link, base::TimePoint now) {
     return link.connected && now - link.made < 2 * kDrainMax;
 }
@@ -125,7 +125,7 @@ void GossipLinks::drop_unproven(base::TimePoint now) {
     for (const auto& peer : late) {
         review(peer);
         if (prove_by_.erase(peer) == 0) continue;
-        // A dial under way is a new attempt, and will have its own time.
+        // A dial in progress is a new attempt, and gets its own deadline.
         const auto connection = current(peer);
         if (connection && find_link(*connection)->connected) drop(peer, now);
     }

@@ -1,4 +1,4 @@
-// Who is kept out of sessions, and how: those turned away, and those put out.
+// Refusing and evicting sessions.
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 
 namespace grapevine::transport {
 
-// Who dialled us reads why; whom we dialled has no more to say to us than we to it.
+// An incoming peer is sent the refusal. An outgoing connection is simply closed.
 void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Refused& refusal,
                              base::TimePoint now, SessionEffects& out) {
     Session& session = sessions_.at(connection);
@@ -21,7 +21,7 @@ void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef str
 
 std::optional<quic::ConnectionRef> MeshSessions::guest_to_go(const base::SocketAddr& newcomer) const {
     if (const auto next = guests_.next_to_go(); guests_.owes_room(next.source, newcomer)) return next.key;
-    // In a source that holds fewer than the newcomer's, an idle session is about to be used, or will end soon.
+    // Evict an idle session, but not from a source with a smaller share: that one will soon be used or end anyway.
     for (const auto& guest : guests_.places())
         if (sessions_.at(guest.key).is_idle() && !guests_.owes_room(newcomer, guest.source)) return guest.key;
     return std::nullopt;

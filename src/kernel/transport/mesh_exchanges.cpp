@@ -10,7 +10,7 @@ namespace grapevine::transport {
 
 namespace {
 
-// All unproven connections together then hold so little that they never make a session give way (held_bytes.hpp).
+// Small enough that all unproven connections together cannot cause a session's eviction (held_bytes.hpp).
 constexpr std::size_t kUngreetedBytesMax = base::strangers::kHeldBytesMax / base::strangers::kConnectionsMax / 4;
 
 // Absent: any session may carry this frame, whatever it was dialled for.
@@ -31,7 +31,7 @@ std::optional<quic::TrafficClass> class_of(const wire::MeshFrame& frame) {
         frame);
 }
 
-// A trace tells when its frame was sent, and this one has waited for its connection.
+// Advances the send time in the frame's trace context by the time that it waited for a connection.
 void postpone(wire::MeshFrame& frame, base::Duration by) {
     std::visit(
         [&](auto& f) {
@@ -132,7 +132,7 @@ void MeshSessions::send(const node::SendFrame& frame, base::TimePoint now, Sessi
     end_if_finished(connection, stream, now, out);
 }
 
-// Nobody is told of an exchange that this side gives up.
+// An exchange that is still waiting for its session is dropped without an ExchangeOver.
 void MeshSessions::end(const node::EndExchange& end, base::TimePoint now, SessionEffects& out) {
     const auto place = exchanges_.find(end.exchange);
     if (place == exchanges_.end()) {
@@ -221,7 +221,7 @@ void MeshSessions::on_stream_data(const quic::StreamData& event, base::TimePoint
         violate(event.connection, "too much came before the hello", now, out);
 }
 
-// A peer that began the exchange may wait for what we have still to say. On one of ours, there is nothing left to say.
+// If the peer started the exchange, it may still await our reply. If we started it, we finish our side too.
 void MeshSessions::on_fin(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now,
                           SessionEffects& out) {
     Exchange* exchange = find(connection, stream);

@@ -70,7 +70,7 @@ void MeshSessions::want_session(const base::EndpointId& peer, base::TimePoint no
     if (session->greeted) tell_up(by_peer_.at(peer), *session, now, out);
 }
 
-// Once for each session: one that was released and is wanted again had never gone.
+// Emits SessionUp only once per session, even if it is released and wanted again.
 void MeshSessions::tell_up(quic::ConnectionRef connection, Session& session, base::TimePoint now, SessionEffects& out) {
     if (!session.probe_at) session.probe_at = now + kMeshSilence;
     if (!std::exchange(session.told_up, true)) out.push_back(SessionUp{session.peer, connection, session.incarnation});
@@ -190,7 +190,7 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
         own.ticket = policy_.ticket_for(session.peer);
         write(connection, stream, exchange, spans_.hello_back(own, hello, span), Last::yes);
     }
-    // Begun before the others end: a peer without a session is forgotten.
+    // Report the new session before ending the old ones, because a peer with no session is forgotten.
     out.push_back(SessionBegan{peer_of(connection, session)});
     end_former_incarnations(session, now, out);
     if (session.origin == quic::Origin::incoming) return;
@@ -248,7 +248,7 @@ void MeshSessions::end_work(quic::ConnectionRef connection, Session& session, co
     }
 }
 
-// Whether something may have been delivered on it decides what becomes of messages.
+// Distinguishes sessions that may have delivered messages, which determines whether those can be retried.
 SessionEnd MeshSessions::end_of(const Session& session) {
     if (session.refused) return SessionEnd::refused;
     return session.greeted ? SessionEnd::lost : SessionEnd::unreachable;

@@ -56,36 +56,36 @@ class MeshSessions {
 public:
     using Candidates = std::function<std::vector<base::SocketAddr>(const base::EndpointId&)>;
 
-    // All outlive the sessions.
+    // Arguments passed by reference must outlive this object.
     MeshSessions(quic::Endpoint& endpoint, telemetry::Ledger& ledger, MeshSpans& spans, wire::Hello own,
                  Candidates candidates, PeerPolicy policy);
 
-    // What the node wants of exchanges.
+    // The node's commands for exchanges.
     void begin(node::BeginExchange begin, base::TimePoint now, SessionEffects& out);
     void send(const node::SendFrame& frame, base::TimePoint now, SessionEffects& out);
     void end(const node::EndExchange& end, base::TimePoint now, SessionEffects& out);
-    // A session to the peer, for as long as it is wanted: SessionUp follows unless it was told before, and SessionDown
-    // when it ends or comes to nothing.
+    // Keeps a session to the peer until it is released. SessionUp follows unless already reported. SessionDown follows
+    // when the session ends or the dial fails.
     void want_session(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out);
     void release_session(const base::EndpointId& peer, base::TimePoint now);
-    // If this is the beginning of a peer's stream on a session that has greeted, the stream is no exchange any more,
-    // and the session is in use until release().
+    // Hands a new incoming stream on an established session over to a service. The stream stops being an exchange, and
+    // the session counts as in use until release().
     std::optional<Sender> hand_over(const quic::StreamData& event);
     // For a stream that was handed over, and that no service takes.
     void count_unknown_stream() { ++counters_.unknown_frames; }
-    void retain(quic::ConnectionRef connection);  // The same for a stream of ours.
+    void retain(quic::ConnectionRef connection);  // Marks the session as in use by an outgoing stream.
     void release(quic::ConnectionRef connection, base::TimePoint now);
-    // All sessions with the peer, whoever dialled them; without one, all that there are.
+    // Closes all sessions with `peer` in either direction, or every session if `peer` is absent.
     void close_sessions(const std::optional<base::EndpointId>& peer, base::TimePoint now, SessionEffects& out);
-    // Asks for a sign of life on the session that we dialled. A peer that does not know it any more says so at once. A
-    // dial that is still under way is given up: the next one goes where the peer is said to be now.
+    // Pings our outgoing session; a peer that has lost it resets it at once. A dial in progress is abandoned instead,
+    // so that the next one uses the peer's current address.
     void probe(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out);
     // The session that we dialled does not answer: the next request dials anew.
     void give_up(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out);
-    // The peer may have restarted, or moved. A hello on a new connection tells.
+    // Checks whether the peer has restarted or moved, by sending a hello on a new connection.
     void check_on(quic::ConnectionRef connection, base::TimePoint now, SessionEffects& out);
     void on_restarted(const base::EndpointId& peer);
-    // Somebody else found that the peer broke a rule on this session.
+    // Closes a session for a protocol violation detected elsewhere.
     void end(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out) {
         violate(connection, rule, now, out);
     }
@@ -104,9 +104,9 @@ public:
     // Whether there is a session on which this node may begin an exchange.
     [[nodiscard]] bool has_session(const base::EndpointId& peer) const;
     [[nodiscard]] bool has_greeted() const { return counters_.members_greeted + counters_.visitors_greeted > 0; }
-    // Also what QUIC holds of answers on streams that were handed over.
+    // Includes QUIC's unacknowledged answers on streams that were handed over.
     void count_held(HeldBytes& out) const;
-    // That were dialled or have sent a hello, and have a session that was not idle since `since` or before.
+    // Counts the peers, dialled or greeted, with a session that was in use after `since`.
     [[nodiscard]] std::size_t peers_in_touch(base::TimePoint since) const;
     [[nodiscard]] const SessionCounters& counters() const { return counters_; }
 
@@ -122,11 +122,11 @@ private:
     struct Exchange {                  // One stream.
         std::optional<ExchangeId> id;  // Absent: it is for a hello, or has not begun.
         bool is_greeting = false;
-        std::optional<Request> again;  // For one retry, until something came.
+        std::optional<Request> again;  // Kept for one retry until a response arrives.
         wire::MeshFrameReader reader;
         base::Bytes pending;
-        bool fin = false;       // This side says no more,
-        bool peer_fin = false;  // nor does the other one.
+        bool fin = false;       // We have finished sending.
+        bool peer_fin = false;  // The peer has finished sending.
         base::TimePoint begun;
         base::TimePoint deadline;
         telemetry::LedgerEntry ledger_entry;
@@ -136,15 +136,15 @@ private:
         quic::Origin origin = quic::Origin::outgoing;
         base::SocketAddr source;
         bool connected = false;
-        bool greeted = false;  // Both hellos were said.
+        bool greeted = false;  // Hellos were exchanged.
         PeerRole standing = PeerRole::visitor;
         std::uint64_t incarnation = 0;
         std::string mesh, type;
         bool wanted = false;   // By us, for deliveries.
-        bool told_up = false;  // By SessionUp.
+        bool told_up = false;  // SessionUp was emitted.
         bool refused = false;  // By the peer, or the peer by us.
         bool parked = false;
-        bool turned_away = false;  // Its hello was refused: it has nothing to say any more.
+        bool turned_away = false;  // We refused its hello and accept nothing further.
         std::size_t users = 0;     // Streams of the peer that carry deliveries, and streams by name.
         base::TimePoint idle_since;
         std::optional<base::TimePoint> probe_at;  // While it is wanted and greeted.
@@ -168,7 +168,7 @@ private:
     void write(quic::ConnectionRef connection, quic::StreamRef stream, Exchange& exchange, const wire::MeshFrame& frame,
                Last last);
     void push(quic::ConnectionRef connection, quic::StreamRef stream, Exchange& exchange);
-    // Where both sides have said all.
+    // Ends the exchange if both sides have finished sending.
     void end_if_finished(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now,
                          SessionEffects& out);
     void end_exchange(quic::ConnectionRef connection, quic::StreamRef stream, std::string_view error,
@@ -188,7 +188,7 @@ private:
                    base::TimePoint now, SessionEffects& out);
     void welcome(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello, PeerRole standing,
                  telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);
-    // The table is full. Absent: nobody makes room.
+    // Chooses an incoming session to evict from the full table, if any qualifies.
     [[nodiscard]] std::optional<quic::ConnectionRef> guest_to_go(const base::SocketAddr& newcomer) const;
     void violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out);
     void end_session(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,

@@ -13,7 +13,7 @@ constexpr std::uint64_t kCloseOver = 0;
 
 }  // namespace
 
-// Whoever dialled: what the former incarnation asked for and opened has no owner any more.
+// Closes all sessions, in either direction, with other incarnations of this peer.
 void MeshSessions::end_former_incarnations(const Session& session, base::TimePoint now, SessionEffects& out) {
     std::vector<quic::ConnectionRef> former;
     for (const auto& [connection, other] : sessions_)
@@ -31,7 +31,7 @@ void MeshSessions::probe(const base::EndpointId& peer, base::TimePoint now, Sess
     sessions_.at(session->second).connected ? endpoint_.ping(session->second) : give_up(peer, now, out);
 }
 
-// A peer that is heard puts the next look off.
+// Probes a silent peer, and returns true if it stayed silent. Any answer postpones the next probe.
 bool MeshSessions::is_lost(quic::ConnectionRef connection, Session& session, base::TimePoint now) {
     if (!session.probe_at || *session.probe_at > now) return false;
     const base::TimePoint heard = endpoint_.last_answered(connection).value_or(now);
@@ -86,13 +86,13 @@ void MeshSessions::check_on(quic::ConnectionRef connection, base::TimePoint now,
     if (session_to(peer, now, quic::TrafficClass::data, error, out) != nullptr) endpoint_.ping(by_peer_.at(peer));
 }
 
-// A session with the new incarnation answers. One with the old is reset by the peer, or is checked on.
+// Pings the sessions with isolated streams. One with the old incarnation is reset by the peer or goes to check_on().
 void MeshSessions::on_restarted(const base::EndpointId& peer) {
     for (const auto& [connection, session] : sessions_)
         if (session.peer == peer && has_isolated_streams(connection)) endpoint_.ping(connection);
 }
 
-// The new session is closed when it has been idle. Until then, its handshake vouches for the path.
+// Resumes a parked session in place of the new one, whose handshake proved the path. The new one closes when idle.
 quic::ConnectionRef MeshSessions::unpark_for(quic::ConnectionRef greeted, base::TimePoint now) {
     Session& fresh = sessions_.at(greeted);
     for (auto& [connection, session] : sessions_) {

@@ -36,7 +36,7 @@ OpenSpan MeshSpans::hello_came(quic::ConnectionRef connection, const base::Endpo
 wire::Hello MeshSpans::hello_back(const wire::Hello& own, const wire::Hello& theirs, const OpenSpan& span) const {
     wire::Hello hello = own;
     if (span.context().is_valid()) hello.context = recorder_->outgoing(span);
-    // Only who greeted in a trace is told the times: an untraced frame stays what it was.
+    // Timestamps are added only to the answer to a traced hello.
     if (recorder_ != nullptr && theirs.context.is_valid())
         hello.times = wire::AnswerTimes{came_unix_ns_, recorder_->unix_ns()};
     return hello;

@@ -44,7 +44,7 @@ private:
     node::Node& node_;
     const quic::Endpoint& endpoint_;
     const ConnectionSpans& connections_;
-    std::uint64_t came_unix_ns_ = 0;  // The frame that is being answered.
+    std::uint64_t came_unix_ns_ = 0;  // When the frame being answered arrived.
 };
 
 }  // namespace grapevine::transport

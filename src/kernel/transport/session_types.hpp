@@ -23,10 +23,11 @@ namespace grapevine::transport {
 inline constexpr base::Duration kMeshIdle = std::chrono::seconds(10);
 inline constexpr base::Duration kMeshStreamMax = std::chrono::seconds(10);
 inline constexpr base::Duration kMeshTurnsMax = std::chrono::seconds(60);        // For all turns of one exchange.
-inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);  // Twice that is a link's detection.
+inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);  // Half a link's detection time.
 inline constexpr base::Duration kHelloMax = std::chrono::seconds(5);
 inline constexpr std::size_t kMeshRequestsMax = 32;
-inline constexpr std::size_t kMeshConnectionsMax = 256;  // That this node dialled, and as many of peers that greeted.
+// Applies separately to outgoing and greeted incoming sessions.
+inline constexpr std::size_t kMeshConnectionsMax = 256;
 inline constexpr std::string_view kDeadlinePassed = "deadline passed";  // The error of a request without an answer.
 
 // Codes with which sessions and their streams are closed.
@@ -35,16 +36,16 @@ inline constexpr std::uint64_t kCloseViolation = 1;
 inline constexpr std::uint64_t kCloseRefused = 2;
 
 using node::PeerRole;
-// What the node says of peers.
+// The node's admission callbacks.
 struct PeerPolicy {
     std::function<node::Judgement(const base::EndpointId&, const wire::Hello&, node::Caller, base::TimePoint)> judge;
     std::function<base::Bytes(const base::EndpointId&)> ticket_for;  // What our hello to the peer shows.
 };
-// Both hellos are said, whoever dialled.
+// Hellos were exchanged on an incoming or outgoing session.
 struct SessionBegan {
     node::Peer peer;
 };
-// A hello was not good enough.
+// We refused a peer's hello.
 struct SessionDenied {
     base::EndpointId peer;
     std::string why;
@@ -60,7 +61,7 @@ struct FrameCame {
     node::ExchangeId exchange;
     wire::MeshFrame frame;
 };
-struct ExchangeOver {  // Once for each; `error` is empty where both sides had said all.
+struct ExchangeOver {  // Emitted once per exchange. `error` is empty if both sides finished.
     base::EndpointId peer;
     node::ExchangeId exchange;
     std::string error;
@@ -79,7 +80,7 @@ struct SessionUp {
 };
 // lost: it was up, or might have been. unreachable: it could not be made. refused: the peer does not admit us.
 enum class SessionEnd : std::uint8_t { lost, unreachable, refused };
-// It came to nothing, or ended.
+// The wanted session ended or could not be established.
 struct SessionDown {
     base::EndpointId peer;
     SessionEnd end = SessionEnd::lost;

@@ -167,7 +167,7 @@ void StreamTable::close(StreamId id) {
     if (StreamService* owner = streams_.extract(id).mapped().owner) owner->on_closed(id);
 }
 
-// A session that nobody holds any more was asked for just before another one ended.
+// The session may have no holders, if it was requested just before another one ended.
 void StreamTable::on_session_up(const SessionUp& session, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     Dialled& dialled = dialled_[session.peer];
@@ -205,7 +205,7 @@ void StreamTable::on_session_ended(quic::ConnectionRef connection, base::TimePoi
         close(it->first);
 }
 
-// What was written to the other streams must not arrive a minute later.
+// Resets the streams that are not isolated, so that their data does not arrive long after the outage.
 void StreamTable::on_session_parked(quic::ConnectionRef connection, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     for (StreamService* service : services_)

@@ -29,7 +29,7 @@
 namespace grapevine::transport {
 
 inline constexpr std::uint8_t kFirstServiceTag = 0x60;
-// Of these 100, whoever opens many streams leaves so many to the kernel and to other services.
+// A service that opens many streams leaves this many of a session's 100 for the kernel and other services.
 inline constexpr std::uint64_t kStreamsReserved = 32;
 
 // Never used twice. Calls with the id of a stream that is closed do nothing, or fail, except for consume().
@@ -83,15 +83,15 @@ class StreamTable;
 // One service's access to the table. Call it from a function of Service, or while holding a node::Kernel::Input.
 class Streams {
 public:
-    // Both outlive this.
+    // Arguments passed by reference must outlive this object.
     Streams(StreamTable& table, StreamService& owner) : table_(table), owner_(owner) {}
 
-    // Dials the peer if need be, and keeps the session until release(). on_session_up() follows, unless this service
-    // was told of the session before; or on_session_down(). The peer must not be this node itself. Calls are not
-    // counted: one release() undoes all of this service.
+    // Dials the peer if necessary and keeps the session until release(). Either on_session_down() follows, or
+    // on_session_up() unless it was already called for this session. The peer must not be this node. Calls do not nest:
+    // one release() undoes all of this service's calls for the peer.
     void connect(const base::EndpointId& peer);
     void release(const base::EndpointId& peer);
-    // The session that on_session_up() has told of, while it lasts.
+    // The session reported by on_session_up(), if it is still up.
     [[nodiscard]] std::optional<quic::ConnectionRef> session_to(const base::EndpointId& peer) const;
     // Closes a session whose peer has broken this rule.
     void disconnect(quic::ConnectionRef connection, std::string_view rule);

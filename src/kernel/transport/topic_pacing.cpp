@@ -10,7 +10,7 @@ void TopicPacing::on_written(const TopicStream& stream, std::size_t taken, std::
     if (full.taken >= kProgressBytes) full = {now};
 }
 
-// Also where the queue overflows before the time is over.
+// A queue overflow marks the stream as behind, even before kStallMax has passed.
 void TopicPacing::on_missed(const TopicStream& stream) {
     fall_behind(stream);
     ++behind_[stream];

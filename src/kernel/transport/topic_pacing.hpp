@@ -32,9 +32,9 @@
 
 namespace grapevine::transport {
 
-// How the application's topics flow. Room: a topic whose broadcast was refused as `exhausted` takes
-// messages again. Behind: a neighbour takes so little that the others no longer wait for it. Missed: it takes
-// everything again, or is gone, and has lost so many messages.
+// Flow-control events for the application's topics. TopicRoom: a topic that refused a broadcast as `exhausted` accepts
+// messages again. TopicPeerBehind: a neighbour is too slow, and the topic no longer waits for it. TopicPeerMissed: that
+// neighbour has caught up or is gone, having missed `messages` messages.
 struct TopicRoom {
     base::TopicId topic;
 };
@@ -49,12 +49,12 @@ struct TopicPeerMissed {
 };
 using TopicFlow = std::variant<TopicRoom, TopicPeerBehind, TopicPeerMissed>;
 
-// Together 50 KiB/s: a link that carries less is no use to a topic that fills it. A guess.
+// Together these require about 50 KiB/s. A slower link is of no use to a topic that saturates it. A guess.
 inline constexpr base::Duration kStallMax = std::chrono::seconds(5);
 inline constexpr std::size_t kProgressBytes = 256 * 1024;
 
-// 8 MiB/s, 4,096 messages a second: half of what is stored, or less, in more time than an announced message takes to be
-// asked for over a slow link.
+// 8 MiB/s and 4,096 messages a second. A burst fills at most half the message store, and kBurstTime is longer than a
+// peer on a slow link needs to request an announced message.
 inline constexpr std::size_t kBurstBytes = 2 * 1024 * 1024;
 inline constexpr std::size_t kBurstMessages = 1024;
 inline constexpr base::Duration kBurstTime = std::chrono::milliseconds(250);
@@ -69,7 +69,7 @@ struct TopicStream {
 
 class TopicPacing {
 public:
-    // QUIC took so many bytes, and so many still wait.
+    // QUIC accepted `taken` bytes, and `waiting` bytes remain queued.
     void on_written(const TopicStream& stream, std::size_t taken, std::size_t waiting, base::TimePoint now);
     // A message did not fit.
     void on_missed(const TopicStream& stream);
@@ -77,14 +77,14 @@ public:
     void forget(quic::ConnectionRef connection);
 
     [[nodiscard]] bool has_room(const base::TopicId& topic) const;
-    // For what this neighbour sends: it does not wait for itself, or two could wait for each other.
+    // Like has_room(), but ignores the stream back to `sender`. Otherwise two neighbours could deadlock.
     [[nodiscard]] bool has_room_for(const base::TopicId& topic, const base::EndpointId& sender) const;
 
     [[nodiscard]] bool may_broadcast(const base::TopicId& topic, base::TimePoint now) const;
     void on_broadcast(const base::TopicId& topic, std::size_t bytes, base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> burst_end(const base::TopicId& topic) const;
 
-    // Received bytes that are credited later. release() has those whose time has come.
+    // Received bytes whose flow-control credit is withheld. release() returns those that can now be credited.
     struct Held {
         quic::ConnectionRef connection;
         quic::StreamRef stream;

@@ -121,7 +121,7 @@ std::vector<base::EndpointId> read_neighbors(Reader& in) {
     return out;
 }
 
-// What can be wrong besides the form; the Reader holds the form's error.
+// Holds the first validation error. Parse errors are held by the Reader.
 struct Check {
     std::optional<SignedMessageError> error;
     void refuse(SignedMessageFault fault, std::string message) {
@@ -198,7 +198,7 @@ tl::expected<Claim, SignedMessageError> read_claim(std::uint8_t kind, base::Byte
         claim = read_digest(in, check);
     else
         claim = read_accusation(in, check);
-    // A later version may have another form, and a refused name is no broken form: what was found first is the cause.
+    // Report a bad version or name before any parse error, since a later version may have a different format.
     if (check.error) return tl::unexpected(*check.error);
     if (!in.ok()) return refuse(SignedMessageFault::malformed, in.error().message);
     return claim;

@@ -47,11 +47,11 @@ inline constexpr std::uint8_t kAccusationKind = 2;
 inline constexpr std::size_t kNameMax = 63;  // [a-z0-9][a-z0-9-]{0,62}: meshes and node types.
 inline constexpr std::size_t kDigestAddrsMax = 8;
 inline constexpr std::size_t kDigestNeighborsMax = 16;
-inline constexpr std::size_t kDigestServiceBytesMax = 256;  // Of all names, with one more for each.
+inline constexpr std::size_t kDigestServiceBytesMax = 256;  // Total length of all names, plus one byte for each.
 // Bytes of one envelope. Target for a digest: 512 with seven neighbours.
 inline constexpr std::size_t kSignedMessageMax = 2048;
 inline constexpr std::size_t kAdmissionTicketMax = 726;  // Bytes: enough for the longest names, and eight types.
-inline constexpr std::string_view kGatewayType = "gateway";
+inline constexpr std::string_view kGatewayType = "gateway";  // The node type that represents a mesh to other meshes.
 
 // [a-z0-9][a-z0-9-]{0,62}; the error names `what` ("mesh", "type") and the rule.
 base::Result<std::string> parse_name(std::string_view what, std::string_view text);
@@ -64,11 +64,10 @@ struct Sequence {
     friend auto operator<=>(const Sequence&, const Sequence&) = default;
 };
 
-// What a later release adds reads as `present`.
+// Unknown values from later releases decode as `present`.
 enum class Presence : std::uint8_t { present = 0, leaving = 1 };
 
-// How others know that the author is still there (kernel/directory/overlay.hpp). What a later release adds reads as
-// `by_links`.
+// How peers know that the author is alive (kernel/directory/overlay.hpp). Unknown values decode as `by_links`.
 enum class Upkeep : std::uint8_t {
     refresh = 0,   // It repeats its digest.
     by_links = 1,  // It sends a digest only after a change. Its neighbours name it for as long as they hear it.
@@ -88,7 +87,7 @@ struct Digest {
     std::string type;
     Sequence sequence;
     Presence presence = Presence::present;
-    std::uint64_t started_unix_ms = 0;        // Tells lives apart, and is shown.
+    std::uint64_t started_unix_ms = 0;        // Distinguishes incarnations; also displayed.
     std::vector<TransportAddr> addrs;         // At most kDigestAddrsMax.
     std::vector<base::EndpointId> neighbors;  // Active view, at most kDigestNeighborsMax.
     std::uint64_t messages_sent = 0;
@@ -105,7 +104,7 @@ struct Digest {
 };
 
 enum class AccusationPhase : std::uint8_t { suspected = 0, confirmed = 1 };
-// What a later release adds reads as `silent`.
+// Unknown values from later releases decode as `silent`.
 enum class AccusationReason : std::uint8_t { silent = 0, unreachable = 1, connection_lost = 2 };
 
 // "I, the signer, can no longer hear `accused`, whose sequence I know to be `sequence`."
@@ -156,8 +155,8 @@ struct SignedMessageError {
 tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView envelope,
                                                                     base::VerificationMemo* memo = nullptr);
 
-// Who says a signed message, and in which span: for tracing only, since the signature is not verified. Nothing for what
-// has not the form of a signed message.
+// The signer and span of a signed message. For tracing only, because the signature is not verified. origin_of() returns
+// nothing for malformed input.
 struct SignedMessageOrigin {
     base::EndpointId signer;
     base::TraceContext context;

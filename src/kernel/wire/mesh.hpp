@@ -50,7 +50,7 @@ namespace grapevine::wire {
 
 inline constexpr std::string_view kMeshAlpn = "grapevine/mesh/1";
 inline constexpr std::size_t kMeshFrameMax = 64U * 1024U;  // Bytes of one payload.
-inline constexpr std::size_t kMeshSmallFrameMax = 1024;    // The same for those that have no limit of their own.
+inline constexpr std::size_t kMeshSmallFrameMax = 1024;    // The limit for frame types that have no specific one.
 // All that an outsider is told, whatever was wrong, so that guessing reveals nothing.
 inline constexpr std::string_view kDenialText = "not admitted";
 inline constexpr std::size_t kAdmissionMessageMax = 60U * 1024U;
@@ -63,17 +63,17 @@ inline constexpr std::size_t kSyncItemsMax = 512;          // (id, sequence) pai
 inline constexpr std::size_t kSyncSignedMessagesMax = 64;  // Signed messages of one frame.
 
 struct Hello {                 // Tag 0x01.
-    std::uint8_t version = 1;  // Of how sessions are begun. Who greets with a higher one speaks this one, too.
+    std::uint8_t version = 1;  // Handshake version. A peer that sends a higher one also supports this one.
     std::string mesh;
     std::string type;
-    std::uint64_t incarnation = 0;  // Drawn anew at each start of a node; zero: not told.
-    base::Bytes ticket{};           // An admission ticket for the mesh of the one that is greeted; empty: none.
+    std::uint64_t incarnation = 0;  // Random for each start of a node; zero if not given.
+    base::Bytes ticket{};           // An admission ticket for the receiver's mesh; empty if none.
     base::TraceContext context{};
-    std::optional<AnswerTimes> times{};  // Only of the one that answers.
+    std::optional<AnswerTimes> times{};  // Only in the reply.
     Release release{};
     friend bool operator==(const Hello&, const Hello&) = default;
 };
-// `protocol` is also what the codes of later releases read as.
+// Unknown codes from later releases decode as `protocol`.
 enum class RefusalCode : std::uint8_t { wrong_mesh = 0, bad_version = 1, busy = 2, not_admitted = 3, protocol = 4 };
 struct Refused {  // Tag 0x02.
     RefusalCode code = RefusalCode::protocol;
@@ -131,26 +131,26 @@ struct AdmissionFrame {   // Tag 0x04.
     friend bool operator==(const AdmissionFrame&, const AdmissionFrame&) = default;
 };
 
-// Where the sender sees the one to whom it is said: behind a NAT, nobody knows that of itself. Said once on a new
-// session; nothing answers it. After QUIC's OBSERVED_ADDRESS (draft-ietf-quic-address-discovery).
+// The receiver's address as the sender sees it, which a node behind a NAT cannot otherwise know. Sent once per new
+// session, with no reply. Modelled on QUIC's OBSERVED_ADDRESS (draft-ietf-quic-address-discovery).
 struct ObservedAddress {  // Tag 0x13.
     base::SocketAddr address;
     friend bool operator==(const ObservedAddress&, const ObservedAddress&) = default;
 };
 
-// "`who` waits for datagrams of yours at these addresses, now." Where both sides are behind a NAT, each must send to
-// the other before anything gets in. Said by `who` itself on a connection through a relay, and answered by the same; or
-// by a common neighbour, to which it was said by Introduce. After PUNCH_ME_NOW (draft-seemann-quic-nat-traversal).
-// With `ports`, it is ready to guess now, if the other one is as well (net/paths/birthday_traversal.hpp).
+// Asks the receiver to send datagrams to `who` at these addresses now. If both are behind NATs, each must send before
+// it can receive. Either `who` sends it over a relayed connection and gets a PunchMe back, or a common neighbour sends
+// it after an Introduce. Modelled on PUNCH_ME_NOW (draft-seemann-quic-nat-traversal). If `ports` is set, `who` is ready
+// for birthday-paradox traversal (net/paths/birthday_traversal.hpp).
 struct PunchMe {  // Tag 0x14.
     base::EndpointId who;
     std::vector<base::SocketAddr> addresses;  // At most kPunchAddrsMax.
     OuterPorts ports = OuterPorts::untold;
-    // A port that `who` has just opened for the receiver, as its router will show it.
+    // The expected external address of a port that `who` has just opened for the receiver.
     std::optional<base::SocketAddr> fresh{};
     friend bool operator==(const PunchMe&, const PunchMe&) = default;
 };
-// "Say PunchMe to `to`, in my name." Nothing answers it.
+// Asks the receiver to send PunchMe to `to` on the sender's behalf. There is no reply.
 struct Introduce {  // Tag 0x15.
     base::EndpointId to;
     std::vector<base::SocketAddr> addresses;  // Of the sender, at most kPunchAddrsMax.
@@ -164,22 +164,20 @@ struct Locate {  // Tag 0x16.
 };
 struct Located {                              // Tag 0x17.
     std::optional<base::SocketAddr> address;  // Absent: it is not connected, or only through a relay.
-    // If the asker asked for itself: for some seconds, the sender answers path probes at this UDP port, too. By what it
-    // says there, the asker learns whether its NAT shows each peer another port. 0: there is none. As the alternate
-    // port of a STUN server (RFC 5780, section 4.3).
+    // If the asker located itself: a second UDP port on which the sender answers path probes for a few seconds, or 0.
+    // It lets the asker detect a symmetric NAT, like a STUN server's alternate port (RFC 5780, section 4.3).
     std::uint16_t other_port = 0;
     friend bool operator==(const Located&, const Located&) = default;
 };
 
-// Resolve has tag 0x21, Resolved 0x22.
-// Of a Ping that no user has asked for: it only makes two nodes exchange their hellos.
+// The nonce of an internal Ping, whose only purpose is to make two nodes exchange hellos.
 inline constexpr std::uint64_t kGreetingNonce = 0;
 
 using MeshFrame = std::variant<Hello, Refused, Ping, Pong, Echo, SyncTurn, Resolve, Resolved, ObservedAddress, PunchMe,
                                Introduce, Locate, Located, AdmissionFrame>;
 
-// A caller keeps to the limits above. The lists of a SyncTurn at their limits together may pass kMeshFrameMax, which
-// the peer refuses: whoever fills one keeps payload_size() within it.
+// The caller must respect the limits above. A SyncTurn can exceed kMeshFrameMax even with each list within its limit,
+// and the peer would refuse it, so check payload_size() too.
 base::Bytes encode(const MeshFrame& frame);
 [[nodiscard]] std::size_t payload_size(const SyncTurn& turn);
 // One frame's tag and payload.
@@ -194,7 +192,7 @@ public:
     // True when the stream may end here: no half frame is held.
     [[nodiscard]] bool at_boundary() const { return splitter_.at_boundary(); }
     [[nodiscard]] std::size_t allocated_bytes() const { return splitter_.allocated_bytes(); }
-    // How many frames of later releases were passed over since this was last asked.
+    // Returns the number of unknown frames skipped since the last call.
     std::size_t take_unknown() { return splitter_.take_unknown(); }
 
 private:

@@ -11,7 +11,7 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kNameDigits = 6;  // The least that a name has.
+inline constexpr std::size_t kNameDigits = 6;  // The minimum number of hex digits in a name.
 
 // The parts of "mesh.type" or "mesh.type.digits", as views of the name.
 struct NameParts {
@@ -29,8 +29,7 @@ struct ServiceName {
 };
 ServiceName split_service(std::string_view name);
 
-// The entry of `handlers` that takes what was sent to this name: that of "/service" if it names one, or else that of
-// the name itself, or else that of the empty name.
+// Finds the handler for `name`: "/service" if the name has a service, otherwise the exact name or else the empty name.
 template <typename Map>
 auto find_handler(Map& handlers, std::string_view name) {
     if (const std::size_t slash = name.find('/'); slash != std::string_view::npos)

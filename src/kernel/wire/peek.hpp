@@ -21,8 +21,7 @@ struct HeaderPeek {
     std::uint64_t started_unix_ms = 0;  // Of a digest.
 };
 
-// Nothing when the bytes have not the form of kernel/wire/digest.hpp, version 1; open_signed_message then says what is
-// wrong.
+// Returns nothing unless the bytes are in version 1 of the format in digest.hpp. open_signed_message() gives the error.
 std::optional<HeaderPeek> peek_header(base::ByteView envelope);
 
 }  // namespace grapevine::wire

@@ -17,10 +17,10 @@
 namespace grapevine::wire {
 
 struct Release {
-    std::array<std::uint32_t, 3> numbers{};  // As in "0.2.0". All zero: not told.
+    std::array<std::uint32_t, 3> numbers{};  // As in "0.2.0". All zero if unknown.
 
     [[nodiscard]] bool is_told() const { return *this != Release{}; }
-    [[nodiscard]] std::string text() const;  // "0.2.0"; empty when not told.
+    [[nodiscard]] std::string text() const;  // "0.2.0"; empty if unknown.
     // Three numbers with points between them, and nothing else.
     static std::optional<Release> parse(std::string_view text);
     friend auto operator<=>(const Release&, const Release&) = default;

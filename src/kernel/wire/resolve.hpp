@@ -46,8 +46,7 @@ enum class ResolveCode : std::uint8_t {
     ambiguous = 3,
     refused = 4,
     busy = 5,
-    // The mesh is known, but none of its gateways that were asked gave an answer that counts. Also what the codes of
-    // later releases read as.
+    // The mesh is known, but no gateway gave a valid answer. Unknown codes from later releases also decode as this.
     unreachable = 6,
 };
 inline constexpr std::size_t kResolveCodes = 7;
@@ -68,7 +67,7 @@ struct Resolved {
     friend bool operator==(const Resolved&, const Resolved&) = default;
 };
 
-// Payloads. A caller keeps to the limits above; then a payload is within kMeshFrameMax.
+// Payload codecs. The caller must respect the limits above, which keep a payload within kMeshFrameMax.
 void write(Writer& out, const Resolve& resolve);
 void write(Writer& out, const Resolved& resolved);
 Resolve read_resolve(Reader& in);

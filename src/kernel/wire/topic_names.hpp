@@ -63,7 +63,7 @@ struct Holdings {
     // Of a gateway: changes whenever the holders in other meshes do, and is 0 if there are none.
     std::uint32_t elsewhere = 0;
     TenantSet retired{};  // It serves copies of these from an earlier run, and takes no new ones.
-    TenantSet sole{};     // Of the retired ones: no keeper is known to have all of its copies.
+    TenantSet sole{};     // Retired tenants for which no keeper is known to have all of this node's copies.
     [[nodiscard]] TenantSet all() const { return {publishes.bits | keeps.bits | retired.bits}; }
     friend bool operator==(const Holdings&, const Holdings&) = default;
 };

@@ -190,7 +190,7 @@ Candidate AddressBook::rank(const Address& address, base::TimePoint now) {
     return Candidate{address.addr, source, address.last_success};
 }
 
-// Drops what nobody vouches for, unless that is all there is, then the worst beyond the bound.
+// Drops expired addresses, unless all have expired. Then drops the worst ones beyond addresses_max.
 void AddressBook::trim(Endpoint& endpoint, base::TimePoint now) {
     auto& addresses = endpoint.addresses;
     const auto vouched = [&](const Address& address) { return is_vouched(address.vouched_until, now); };

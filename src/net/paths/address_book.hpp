@@ -55,7 +55,7 @@ struct AddressBookConfig {
 
 struct Candidate {
     wire::TransportAddr addr;
-    AddressSource source = AddressSource::peer_data;  // The best that vouches for it, or did last.
+    AddressSource source = AddressSource::peer_data;  // The best current source, or else the last one.
     std::optional<base::TimePoint> last_success;
     friend bool operator==(const Candidate&, const Candidate&) = default;
 };
@@ -63,8 +63,8 @@ struct Candidate {
 struct AddressBookCounters {
     std::uint64_t endpoints_displaced = 0;
     std::uint64_t addresses_displaced = 0;
-    std::uint64_t addresses_refused = 0;   // No node can be there, or it stands for a relay here.
-    std::uint64_t addresses_left_out = 0;  // Of a dial, because of dialled_max.
+    std::uint64_t addresses_refused = 0;   // Invalid for a node, or a synthetic relay address.
+    std::uint64_t addresses_left_out = 0;  // Omitted from a dial because of dialled_max.
     friend bool operator==(const AddressBookCounters&, const AddressBookCounters&) = default;
 };
 
@@ -85,7 +85,7 @@ public:
         own_.set(own);
         if (!own.empty()) family_ = own.front().family;
     }
-    // By which this machine reaches others best: that of its first address.
+    // The preferred IP version: that of this machine's first address.
     [[nodiscard]] base::IpFamily family() const { return family_; }
     // Addresses that this machine had before the node started.
     void add_former(std::span<const base::SocketAddr> former) { own_.add_former(former); }
@@ -97,9 +97,9 @@ public:
     [[nodiscard]] bool vouches(AddressSource source, const base::EndpointId& id, const base::SocketAddr& addr,
                                base::TimePoint now) const;
     [[nodiscard]] bool knows(const base::EndpointId& id) const { return endpoints_.contains(id); }
-    // Whether it vouches for any.
+    // Whether this source vouches for any address of the endpoint.
     [[nodiscard]] bool vouches(AddressSource source, const base::EndpointId& id, base::TimePoint now) const;
-    // Those to dial: at most dialled_max.
+    // Returns the addresses to dial, at most dialled_max.
     [[nodiscard]] std::vector<base::SocketAddr> to_dial(const base::EndpointId& id, base::TimePoint now);
 
     [[nodiscard]] RelayAddrs& relays() { return relays_; }

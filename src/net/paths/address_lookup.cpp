@@ -7,7 +7,7 @@ namespace grapevine::paths {
 
 namespace {
 
-// Removes the entry that `until_of` says ends first.
+// Removes the entry that expires first.
 template <typename Map>
 void displace_first_to_end(Map& map) {
     map.erase(std::min_element(map.begin(), map.end(),
@@ -36,7 +36,7 @@ void AddressLookup::on_hint(const Hint& hint, base::TimePoint now) {
     if (known == hints_.end() && !has_room_for(hint)) return;
     Known& entry = known == hints_.end() ? hints_[hint.addr.id] : known->second;
     if (known == hints_.end()) entry.heard = now;
-    // A node of the mesh may be heard of in other ways, too, which say nothing of the mesh.
+    // Keep an earlier claim of membership, because some discovery mechanisms do not report the mesh.
     const MeshClaim claim = hint.mesh == MeshClaim::ours ? hint.mesh : entry.hint.mesh;
     entry.hint = hint;
     entry.hint.mesh = claim;
@@ -73,7 +73,7 @@ void AddressLookup::set_connectivity(Connectivity connectivity, base::TimePoint 
     connectivity_ = connectivity;
 }
 
-// When an address of it may be tried.
+// Returns the earliest time at which one of the hint's addresses may be tried.
 std::optional<base::TimePoint> AddressLookup::awake_at(const Known& known) const {
     std::optional<base::TimePoint> first;
     for (const wire::TransportAddr& addr : known.hint.addr.addrs) {
@@ -83,7 +83,7 @@ std::optional<base::TimePoint> AddressLookup::awake_at(const Known& known) const
     return first;
 }
 
-// Absent: not before something changes, or never.
+// Returns when the hint should be tried, or nullopt if no attempt is needed or possible before it expires.
 std::optional<base::TimePoint> AddressLookup::due(const Known& known) const {
     const auto awake = awake_at(known);
     if (!awake) return std::nullopt;
@@ -106,7 +106,7 @@ const AddressLookup::Known* AddressLookup::choose(base::TimePoint now) {
         const bool is_ripe = at && *at <= now;
         const bool is_wanted = wanted_.contains(id);
         if (is_ripe && !is_wanted && !is_lonely && (mesh_.is_member(id) || !mesh_.speaks())) {
-            entry = hints_.erase(entry);  // Nobody needs it. It comes again if it is still true.
+            entry = hints_.erase(entry);  // Not needed. A hint that is still valid will be received again.
             continue;
         }
         if (is_ripe && (chosen == nullptr || (is_wanted && !wanted_.contains(chosen->hint.addr.id)))) chosen = &known;
@@ -132,7 +132,7 @@ void AddressLookup::on_attempt_over(const base::EndpointId& id, Answer answer, b
     const Attempt over = *std::exchange(attempt_, std::nullopt);
     if (answer == Answer::came) {
         ++counters_.answered;
-        hints_.erase(id);  // From here on the address book knows better.
+        hints_.erase(id);  // The address book tracks the peer from now on.
     }
     for (const wire::TransportAddr& addr : over.peer.addrs) {
         if (answer == Answer::came) {

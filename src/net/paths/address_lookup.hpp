@@ -38,7 +38,7 @@ enum class MeshClaim : std::uint8_t { none, ours };  // Whether a hint says that
 struct Hint {
     wire::EndpointAddr addr;
     MeshClaim mesh = MeshClaim::none;
-    std::optional<base::SocketAddr> sender{};  // Who said so, without a port, if that was a single machine.
+    std::optional<base::SocketAddr> sender{};  // The host that sent the hint, if any. No port.
     base::Duration lifetime = std::chrono::minutes(2);
     friend bool operator==(const Hint&, const Hint&) = default;
 };
@@ -46,7 +46,7 @@ struct Hint {
 struct AddressLookupConfig {
     std::size_t hints_max = 128;
     std::size_t hints_of_sender_max = 16;  // Nodes on one machine.
-    std::size_t addrs_max = 4;             // Of a hint; the first ones.
+    std::size_t addrs_max = 4;             // Per hint; the first ones are kept.
     std::size_t wanted_max = 64;           // As many as there can be seeds.
     std::size_t silent_max = 512;          // Addresses that did not answer.
     base::Duration gather = std::chrono::milliseconds(150);
@@ -55,7 +55,7 @@ struct AddressLookupConfig {
     base::Duration settle = std::chrono::seconds(5);
     base::Duration retry_first = std::chrono::minutes(1);
     base::Duration retry_max = std::chrono::hours(4);
-    base::Duration ask_first = std::chrono::seconds(2);  // Between two challenges for one node; doubles.
+    base::Duration ask_first = std::chrono::seconds(2);  // Initial interval between lookups of a node; doubles.
     base::Duration ask_max = std::chrono::minutes(5);
 };
 
@@ -65,7 +65,7 @@ struct MeshView {
     std::function<bool()> speaks;  // This node has the smallest id of all members.
 };
 
-// All ways of finding are to look for this node.
+// Look this node up with every discovery mechanism.
 struct LookUp {
     base::EndpointId id;
     friend bool operator==(const LookUp&, const LookUp&) = default;
@@ -75,7 +75,7 @@ struct TryFound {
     wire::EndpointAddr peer;
     friend bool operator==(const TryFound&, const TryFound&) = default;
 };
-// The time is over: unless there is a connection, send nothing more. on_attempt_over() is to follow.
+// The attempt has timed out. Stop sending unless connected, and then call on_attempt_over().
 struct EndAttempt {
     base::EndpointId id;
     friend bool operator==(const EndAttempt&, const EndAttempt&) = default;
@@ -85,8 +85,8 @@ using LookupEffects = std::vector<LookupEffect>;
 
 struct LookupCounters {
     std::uint64_t hints = 0, tried = 0, answered = 0;
-    std::uint64_t refused_sender = 0;  // hints_of_sender_max.
-    std::uint64_t displaced = 0;       // From any of the tables.
+    std::uint64_t refused_sender = 0;  // Hints refused because of hints_of_sender_max.
+    std::uint64_t displaced = 0;       // Entries evicted from any table.
     friend bool operator==(const LookupCounters&, const LookupCounters&) = default;
 };
 
@@ -96,14 +96,14 @@ public:
         : self_(self), config_(config), mesh_(std::move(mesh)) {}
 
     void on_hint(const Hint& hint, base::TimePoint now);
-    // A node is looked for, until it is found.
+    // Keeps looking the node up until it is found.
     void want(const base::EndpointId& id, base::TimePoint now);
     void unwant(const base::EndpointId& id) { wanted_.erase(id); }
     [[nodiscard]] bool wants_any() const { return !wanted_.empty(); }
     void set_connectivity(Connectivity connectivity, base::TimePoint now);
     enum class Answer : std::uint8_t { none, came };
     void on_attempt_over(const base::EndpointId& id, Answer answer, base::TimePoint now);
-    // This machine is in another network: what was silent may answer now.
+    // Clears the backoffs after a network change, because unresponsive addresses may work now.
     void on_new_address() { silent_.clear(); }
 
     void on_deadline(base::TimePoint now, LookupEffects& out);
@@ -115,7 +115,7 @@ public:
 private:
     struct Known {
         Hint hint;
-        base::TimePoint heard;  // First.
+        base::TimePoint heard;  // When the hint was first received.
         base::TimePoint until;
     };
     struct Silent {
@@ -129,7 +129,7 @@ private:
     struct Attempt {
         wire::EndpointAddr peer;
         base::TimePoint until;
-        bool is_ended = false;  // EndAttempt was said.
+        bool is_ended = false;  // EndAttempt was emitted.
     };
 
     void forget_old(base::TimePoint now);

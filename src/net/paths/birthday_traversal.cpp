@@ -11,7 +11,7 @@ namespace grapevine::paths {
 namespace {
 
 constexpr base::Duration kHour = std::chrono::hours(1);
-constexpr std::uint16_t kOuterPortMin = 1024;  // The others are for services: no router draws them.
+constexpr std::uint16_t kOuterPortMin = 1024;  // NATs do not allocate the well-known ports below this.
 constexpr std::uint16_t kSidePortMin = 49152;  // Dynamic ports (RFC 6335 section 6).
 
 base::SocketAddr host_of(base::SocketAddr addr) {
@@ -21,10 +21,10 @@ base::SocketAddr host_of(base::SocketAddr addr) {
 
 wire::OuterPorts ports_of(NatMapping own) {
     switch (own) {
-        case NatMapping::none:  // A firewall lets in only whom was sent to, as a NAT does.
+        case NatMapping::none:  // A stateful firewall filters incoming packets as a NAT does.
         case NatMapping::endpoint_independent: return wire::OuterPorts::fixed;
         case NatMapping::random: return wire::OuterPorts::random;
-        case NatMapping::counted:  // The next ports are told in a hole punch.
+        case NatMapping::counted:  // Ordinary hole punching predicts these ports.
         case NatMapping::unknown: break;
     }
     return wire::OuterPorts::untold;
@@ -38,7 +38,7 @@ std::string_view name(GuessState state) {
     return index < kNames.size() ? kNames[index] : "unknown";
 }
 
-// Where the table is full, the oldest entry goes that nothing waits for.
+// Finds or creates the peer's entry. A full table evicts its oldest idle entry; returns null if none is idle.
 BirthdayTraversal::Peer* BirthdayTraversal::entry_of(const base::EndpointId& id, base::TimePoint now) {
     if (peers_.full() && peers_.find(id) == nullptr) {
         ++counters_.refused_full;
@@ -78,7 +78,7 @@ void BirthdayTraversal::on_punch(const base::EndpointId& id, base::TimePoint now
 void BirthdayTraversal::on_witnessed(const base::EndpointId& id, const base::SocketAddr& at, NatMapping own,
                                      base::TimePoint now, GuessEffects& out) {
     Peer* peer = peers_.find(id);
-    // A witness in the peer's own network sees an address that leads nowhere from here.
+    // A witness in the peer's own network reports a private address, which we cannot reach.
     const bool is_outside = can_be_a_node(at) && !is_private(at) && !at.is_loopback();
     if (peer == nullptr || !peer->asked_at || !is_outside || at.family != base::IpFamily::v4) return;
     const bool is_first = !peer->seen || peer->seen_at < *peer->asked_at;
@@ -111,7 +111,7 @@ bool BirthdayTraversal::on_offer(const base::EndpointId& id, wire::OuterPorts th
                                  base::TimePoint now) {
     Peer* peer = peers_.find(id);
     if (peer == nullptr || theirs == wire::OuterPorts::untold || running_) return false;
-    if (!is_witnessed(*peer, now)) {  // It may have another address than last time.
+    if (!is_witnessed(*peer, now)) {  // The peer's address may have changed.
         const bool was_asked = peer->asked_at && now - *peer->asked_at < config_.witness_wait;
         if (!was_asked && !peer->prepare_at) peer->prepare_at = now;
         return false;
@@ -141,7 +141,7 @@ void BirthdayTraversal::begin(const base::EndpointId& id, NatMapping own, base::
     send_batch(now, out);
 }
 
-// Different ones, and none that is a side port.
+// Returns distinct random ports, excluding the current side ports.
 std::vector<std::uint16_t> BirthdayTraversal::draw(std::size_t count, std::uint16_t lowest) const {
     std::vector<std::uint16_t> ports;
     std::set<std::uint16_t> taken = side_ports_;
@@ -186,8 +186,8 @@ void BirthdayTraversal::end(GuessState state, const std::optional<std::uint16_t>
     running_.reset();
 }
 
-// The easy side learns by it that it has hit. A late offer can begin a second attempt just after the hard side's hit;
-// that one has not missed, which would put off the next for missed_wait.
+// This is how the easy side learns of a hit. A late offer can start a second attempt just after the hard side's hit.
+// That attempt must not count as a miss, which would delay the next one by missed_wait.
 void BirthdayTraversal::on_direct(const base::EndpointId& id) {
     if (running_ && running_->peer == id)
         end(running_->from_side_ports && !kept_path(id) ? GuessState::missed : GuessState::hit);
@@ -268,7 +268,7 @@ void BirthdayTraversal::review(const std::function<bool(const base::EndpointId&,
 
 std::optional<std::uint16_t> BirthdayTraversal::lend_port(base::TimePoint now) {
     if (lent_.size() >= config_.lent_max) {
-        // All members ask their hub at once after its restart, and one port can answer many.
+        // Share a port that is already lent. After a hub restarts, all its members ask at once.
         for (auto& [port, lent] : lent_) {
             if (lent.fresh_for) continue;
             lent.until = now + config_.lent_for;

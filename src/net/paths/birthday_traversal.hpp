@@ -63,18 +63,17 @@ struct BirthdayTraversalConfig {
     base::Duration punch_time = std::chrono::milliseconds(500);  // Some round trips.
     base::Duration attempt_max = std::chrono::seconds(6);        // All guesses take 2.6 s.
     base::Duration missed_wait = std::chrono::hours(2);
-    std::size_t hourly_max = 12;  // 1 MB, if all miss.
-    std::size_t peers_max = 256;  // Of which something is remembered. The one not used for longest makes room.
+    std::size_t hourly_max = 12;                              // 1 MB, if all miss.
+    std::size_t peers_max = 256;                              // Peers tracked. The least recently used is evicted.
     base::Duration witness_wait = std::chrono::seconds(5);    // Least time between two queries to witnesses for a peer.
-    base::Duration witnessed_for = std::chrono::seconds(10);  // Later, somebody else may have the address.
-    std::size_t kept_max = 16;                                // Paths by side ports.
+    base::Duration witnessed_for = std::chrono::seconds(10);  // How long a witness's report is valid.
+    std::size_t kept_max = 16;                                // Paths that use side ports.
     base::Duration kept_unused = std::chrono::minutes(2);
-    std::size_t lent_max = 8;  // Each for one peer that connects through a relay: few at a time.
+    std::size_t lent_max = 8;                           // Ports opened briefly for relayed peers.
     base::Duration lent_for = std::chrono::seconds(5);  // Some round trips.
 };
 
-// Ask members that this node chooses where they see the peer; and, as long as that is not known, how this node's
-// router maps.
+// Ask members of this node's choice for the peer's public address. Also determine our NAT type if it is unknown.
 struct FindWitness {
     base::EndpointId peer;
     friend bool operator==(const FindWitness&, const FindWitness&) = default;
@@ -84,13 +83,13 @@ struct OfferGuessing {
     base::EndpointId peer;
     friend bool operator==(const OfferGuessing&, const OfferGuessing&) = default;
 };
-// No path may use it any more.
+// A side port was closed, and no path may use it any more.
 struct SidePortClosed {
     base::EndpointId peer;
     std::uint16_t port = 0;
     friend bool operator==(const SidePortClosed&, const SidePortClosed&) = default;
 };
-// Ask the peer by the path that is in use; on_answered() follows.
+// Probe the peer on the active path, and call on_answered() when it answers.
 struct AskPeer {
     base::EndpointId peer;
     friend bool operator==(const AskPeer&, const AskPeer&) = default;
@@ -98,7 +97,7 @@ struct AskPeer {
 using GuessEffect = std::variant<SendProbe, AskPeer, FindWitness, OfferGuessing, SidePortClosed>;
 using GuessEffects = std::vector<GuessEffect>;
 
-enum class GuessState : std::uint8_t { running, hit, missed, hopeless };  // hopeless: both routers draw random ports.
+enum class GuessState : std::uint8_t { running, hit, missed, hopeless };  // hopeless: both NATs use random ports.
 std::string_view name(GuessState state);
 
 struct GuessRow {
@@ -106,13 +105,13 @@ struct GuessRow {
     GuessState state = GuessState::running;
     base::TimePoint begun_at;
     std::size_t sent = 0;
-    bool from_side_ports = false;  // This node's router is the hard one.
+    bool from_side_ports = false;  // This node is the hard side.
     friend bool operator==(const GuessRow&, const GuessRow&) = default;
 };
 
 struct BirthdayTraversalCounters {
     std::uint64_t begun = 0, hit = 0, missed = 0, challenges = 0, ports_opened = 0, ports_lent = 0;
-    std::uint64_t refused_full = 0;      // Of peers, paths or lent ports; and peers that were forgotten for others.
+    std::uint64_t refused_full = 0;      // Refusals and evictions at the limits on peers, paths and lent ports.
     std::uint64_t refused_disputed = 0;  // Witnesses disagreed.
     friend bool operator==(const BirthdayTraversalCounters&, const BirthdayTraversalCounters&) = default;
 };
@@ -122,41 +121,42 @@ public:
     BirthdayTraversal(const BirthdayTraversalConfig& config, base::Rng& rng)
         : config_(config), rng_(rng), peers_(config.peers_max) {}
 
-    // A thorough search begins for a peer to which only a relay leads.
+    // Called when a thorough search begins for a relayed peer.
     void on_punch(const base::EndpointId& peer, base::TimePoint now);
-    // A witness sees it there. `own`: how this node's router maps, here and below.
+    // A witness reports the peer's address. Here and below, `own` is this node's NAT type.
     void on_witnessed(const base::EndpointId& peer, const base::SocketAddr& at, NatMapping own, base::TimePoint now,
                       GuessEffects& out);
-    // That was found out.
+    // Called when this node's NAT type has been determined.
     void on_mapping(NatMapping own, base::TimePoint now, GuessEffects& out);
-    // What the peer is to hear.
+    // Returns the NAT behaviour to report to the peer.
     [[nodiscard]] wire::OuterPorts offer(const base::EndpointId& peer, NatMapping own, base::TimePoint now) const;
-    // What the peer said. True: begin().
+    // Handles the peer's offer. Returns true if the caller should call begin().
     [[nodiscard]] bool on_offer(const base::EndpointId& peer, wire::OuterPorts theirs, NatMapping own,
                                 base::TimePoint now);
-    // `challenge`: one that the peer answers, wherever it comes in (PeerPaths::open_challenge).
+    // Starts an attempt. `challenge` must be valid on any path (PeerPaths::open_challenge).
     void begin(const base::EndpointId& peer, NatMapping own, base::Bytes challenge, base::TimePoint now,
                GuessEffects& out);
     // The peer has answered a challenge that was sent at `asked_at`.
     void on_answered(const base::EndpointId& peer, base::TimePoint asked_at, base::TimePoint now);
     // A direct path is in use.
     void on_direct(const base::EndpointId& peer);
-    void on_closed(const base::EndpointId& peer);  // Its last connection.
-    // Past attempts say nothing of another network. Its IP address as peers see it tells that, too.
+    void on_closed(const base::EndpointId& peer);  // The last connection to the peer has closed.
+    // Past attempts do not apply after a network change. A new public IP address also indicates such a change.
     void on_network_changed();
     void on_outer_ip(const std::optional<base::SocketAddr>& ip);
 
-    // Which UDP ports are to be open beside that of the node. One that cannot be opened is no error.
+    // The UDP ports to keep open besides the node's own. Failure to open one is not an error.
     [[nodiscard]] const std::set<std::uint16_t>& side_ports() const { return side_ports_; }
     // What the port is for, if it is a side port.
     [[nodiscard]] PortUse use_of(std::uint16_t port) const;
-    // The peer's challenge or answer came in there.
+    // Called when a challenge or answer from the peer arrives on `port`.
     void on_hit(const base::EndpointId& peer, std::uint16_t port, const base::SocketAddr& remote, GuessEffects& out);
-    // By which path a peer was reached last that is not connected now, or by a relay.
+    // Returns the side-port path that last reached the peer, for use when it is disconnected or relayed.
     [[nodiscard]] std::optional<Route> kept_path(const base::EndpointId& peer) const;
-    // Closes in time what is not in use any more.
+    // Schedules unused side ports to be closed after kept_unused.
     void review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used, base::TimePoint now);
-    // The fresh port for this peer, which stays open for lent_for; and a new one in its place.
+    // fresh_port() returns the peer's fresh port (rule 7), which stays open for lent_for. open_fresh_port() replaces
+    // it.
     [[nodiscard]] std::optional<std::uint16_t> fresh_port(const base::EndpointId& peer) const;
     std::optional<std::uint16_t> open_fresh_port(const base::EndpointId& peer, base::TimePoint now);
     [[nodiscard]] std::optional<std::uint16_t> lend_port(base::TimePoint now);
@@ -169,13 +169,13 @@ public:
 
 private:
     struct Peer {
-        base::TimePoint used_at;  // A hole punch began.
+        base::TimePoint used_at;  // When the last hole punch began.
         std::optional<base::TimePoint> prepare_at;
-        std::optional<base::TimePoint> asked_at;  // Witnesses.
-        std::optional<base::SocketAddr> seen;     // By them.
+        std::optional<base::TimePoint> asked_at;  // When witnesses were last asked.
+        std::optional<base::SocketAddr> seen;     // The address that they reported.
         base::TimePoint seen_at;
         bool is_disputed = false;
-        std::uint32_t rounds = 0;  // Of asking witnesses, since the last direct path or change of network.
+        std::uint32_t rounds = 0;  // Witness queries since the last direct path or network change.
         std::optional<GuessRow> last;
     };
     struct Attempt {
@@ -183,11 +183,11 @@ private:
         base::SocketAddr target;
         bool from_side_ports = false;  // This is the hard side.
         base::Bytes challenge;
-        std::vector<std::uint16_t> ports;  // To ask from, or to ask; in this order.
+        std::vector<std::uint16_t> ports;  // In order: source ports (hard side) or destination ports (easy side).
         std::size_t sent = 0;
         base::TimePoint next_at;
         base::TimePoint ends_at;
-        std::optional<base::TimePoint> asked_at;  // While it waits for an answer.
+        std::optional<base::TimePoint> asked_at;  // Set while waiting for the peer's answer.
     };
     struct Kept {
         base::EndpointId peer;
@@ -213,7 +213,7 @@ private:
     base::BoundedMap<base::EndpointId, Peer> peers_;
     std::optional<Attempt> running_;
     std::optional<base::SocketAddr> outer_ip_;
-    std::deque<base::TimePoint> begun_;  // In the last hour.
+    std::deque<base::TimePoint> begun_;  // Start times of the last hour's attempts.
     std::set<std::uint16_t> side_ports_;
     std::map<std::uint16_t, Kept> kept_;
     std::map<std::uint16_t, Lent> lent_;

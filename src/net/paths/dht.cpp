@@ -30,7 +30,8 @@ void DhtSearch::add(const wire::DhtId& distance, const base::SocketAddr& addr) {
     if (nodes_.size() > config_.nodes_max) nodes_.pop_back();
 }
 
-// Their ids are not known yet; as the closest ones they are asked first, and on_message() puts them where they belong.
+// The ids of bootstrap nodes are unknown. They get distance zero, so that they are queried first, and on_message()
+// moves them to their real position.
 void DhtSearch::start(const std::vector<base::SocketAddr>& bootstrap, base::TimePoint now, DhtEffects& out) {
     for (const base::SocketAddr& addr : bootstrap)
         add(wire::DhtId{}, addr);

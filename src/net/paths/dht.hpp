@@ -25,7 +25,7 @@ struct DhtConfig {
     std::size_t parallel = 3;
     std::size_t closest = 8;
     std::size_t queries_max = 64;
-    std::size_t nodes_max = 128;  // Known at a time; the farthest go.
+    std::size_t nodes_max = 128;  // Nodes tracked at a time; the farthest are dropped.
     base::Duration answer_in = std::chrono::seconds(2);
 };
 
@@ -33,11 +33,11 @@ struct SendDht {
     base::SocketAddr to;
     base::Bytes message;
 };
-// Signed by the key; newer than what was found before.
+// An item that is signed by the key and newer than any found before.
 struct DhtItem {
     wire::PkarrPacket packet;
 };
-// The search is over. So many nodes were given the item to keep.
+// The search has ended. `stored` is the number of nodes to which the item was sent.
 struct DhtDone {
     std::size_t stored = 0;
 };
@@ -73,7 +73,7 @@ private:
     void go_on(base::TimePoint now, DhtEffects& out);
     void finish(DhtEffects& out);
     [[nodiscard]] wire::DhtId distance_of(const wire::DhtId& id) const;
-    // Of the `closest` ones that live, the first that was not asked; null: the search is over, or waits.
+    // Returns the first unqueried node among the `closest` live ones, or null if the search is finished or waiting.
     [[nodiscard]] Node* next_to_ask();
 
     base::EndpointId key_;

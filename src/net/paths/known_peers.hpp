@@ -25,11 +25,11 @@ enum class Parting : std::uint8_t { lost, left };  // left: on purpose.
 struct KnownPeer {
     wire::EndpointAddr addr;
     base::Duration ago{};             // Since it was last known to be alive.
-    Parting parting = Parting::lost;  // Or still there.
+    Parting parting = Parting::lost;  // Also `lost` for a peer that is still alive.
     friend bool operator==(const KnownPeer&, const KnownPeer&) = default;
 };
 
-// `past` has who was alive last first, and nobody of `alive`.
+// `past` must be ordered most recently alive first, and must not overlap with `alive`.
 std::vector<KnownPeer> choose_known(const base::EndpointId& self, std::vector<wire::EndpointAddr> alive,
                                     const std::vector<KnownPeer>& past, std::size_t max = kKnownPeersMax);
 

@@ -23,25 +23,25 @@ enum class Likelihood : std::uint8_t {
     loopback,       // On this machine only.
 };
 
-// Of a private network, or of one that a carrier or a link has for itself: it leads nowhere from outside.
+// Whether the address is private, carrier-grade NAT or link-local, and so unreachable from the internet.
 [[nodiscard]] bool is_private(const base::SocketAddr& addr);
 
-// Whether a node can be there, whoever says so: not at port 0, nor at an unspecified or a multicast address.
+// False for port 0 and for unspecified or multicast addresses.
 [[nodiscard]] bool can_be_a_node(const base::SocketAddr& addr);
 
 // Where this node listens on this machine, now and before.
 class OwnAddresses {
 public:
-    static constexpr std::size_t kFormerMax = 32;  // The oldest go.
+    static constexpr std::size_t kFormerMax = 32;  // The oldest are dropped.
 
-    // With ports, and with loopback if it can be reached there.
+    // Sets the listening addresses, with ports. They include loopback if the node is reachable there.
     void set(std::span<const base::SocketAddr> addrs);
     void add_former(std::span<const base::SocketAddr> addrs);
 
-    // What this machine has and had, without ports and loopback.
+    // Returns this machine's current and former IP addresses, without ports and excluding loopback.
     [[nodiscard]] std::vector<base::SocketAddr> machine() const;
     [[nodiscard]] bool is_here(const base::SocketAddr& addr) const { return present_.contains(addr); }
-    // Whether it has an address of this IP version beside loopback; or nothing is known.
+    // True if this machine has a non-loopback address of this IP version, or if its addresses are unknown.
     [[nodiscard]] bool has(base::IpFamily family) const;
     // This machine had the IP address, and does not have it any more.
     [[nodiscard]] bool was_here(const base::SocketAddr& addr) const;

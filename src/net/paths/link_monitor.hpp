@@ -75,7 +75,7 @@ class LinkMonitor {
 public:
     explicit LinkMonitor(const LinkMonitorConfig& config) : config_(config), links_(config.links_max) {}
 
-    // A link counts as heard when it comes up. Repeating it renews that and nothing else.
+    // Adds a link and counts it as just heard. For a known link, only that time is updated.
     base::Admitted link_up(const base::EndpointId& peer, base::TimePoint now);
     void link_down(const base::EndpointId& peer);
     // A packet from the peer came at `at`. Older reports than the last are ignored.

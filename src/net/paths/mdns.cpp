@@ -12,7 +12,7 @@ namespace {
 
 constexpr base::Duration kFirstQueryMin = std::chrono::milliseconds(20);  // RFC 6762, section 5.2.
 constexpr base::Duration kFirstQueryMax = std::chrono::milliseconds(120);
-constexpr std::uint32_t kTtlSeconds = 120;  // RFC 6762, section 10: of records with a host's name.
+constexpr std::uint32_t kTtlSeconds = 120;  // For records with a host name (RFC 6762, section 10).
 
 wire::DnsName dns_name(std::string_view text) {
     return wire::DnsName::parse(text).value_or(wire::DnsName{});
@@ -24,7 +24,7 @@ bool asks_for(const wire::DnsMessage& query, const wire::DnsName& name) {
     });
 }
 
-// RFC 6762, section 7.1: who knows the answer says so.
+// Known-answer suppression (RFC 6762, section 7.1).
 bool is_known(const wire::DnsMessage& query, const wire::DnsName& instance) {
     return std::any_of(query.answers.begin(), query.answers.end(), [&](const wire::DnsRecord& record) {
         const auto* pointer = std::get_if<wire::DnsPointer>(&record.data);
@@ -127,7 +127,7 @@ bool Mdns::is_of_mesh(const wire::DnsMessage& answer, const wire::DnsName& insta
     });
 }
 
-// An answer is about its sender, so it is read up to the first node that it names.
+// An answer describes its sender, so it may name only one node.
 void Mdns::on_answer(const wire::DnsMessage& answer, const base::SocketAddr& from, Service& service,
                      base::TimePoint now, MdnsEffects& out) {
     Hint hint;

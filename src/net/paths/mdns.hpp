@@ -40,8 +40,8 @@
 namespace grapevine::paths {
 
 struct MdnsConfig {
-    std::size_t addrs_max = 16;      // Published.
-    std::size_t answerers_max = 64;  // Nodes whose answers are counted, of each service.
+    std::size_t addrs_max = 16;      // Addresses published.
+    std::size_t answerers_max = 64;  // Responders tracked per service.
     std::size_t enough_iroh = 2;     // As in iroh, where everybody asks every 0.7 s.
     std::size_t enough_mesh = 4;
     base::Duration query_first = std::chrono::seconds(1);
@@ -62,7 +62,7 @@ using MdnsEffects = std::vector<MdnsEffect>;
 struct MdnsCounters {
     std::uint64_t messages = 0, undecodable = 0;
     std::uint64_t queries_sent = 0, answers_sent = 0, answers_withheld = 0;
-    std::uint64_t foreign_addresses = 0;  // Answers without their sender.
+    std::uint64_t foreign_addresses = 0;  // Answers that do not list their sender's address.
     friend bool operator==(const MdnsCounters&, const MdnsCounters&) = default;
 };
 
@@ -72,17 +72,16 @@ public:
     Mdns(const base::EndpointId& self, const base::TopicId& topic, const MdnsConfig& config, MeshView mesh,
          base::Rng& rng);
 
-    // What is published. Nothing: no question is answered.
+    // Sets the addresses to publish. With none, no query is answered.
     void set_addrs(std::vector<base::SocketAddr> addrs) { addrs_ = std::move(addrs); }
     enum class Search : std::uint8_t { nodes, splits };
-    // Begins anew, with short intervals.
+    // Restarts the queries at their initial interval.
     void search(Search search, base::TimePoint now);
     void search_again(base::TimePoint now) { search(search_, now); }
 
-    // Asks soon who is there, whatever the mesh.
+    // Schedules a query for all nodes, of any mesh.
     void look_up(base::TimePoint now);
 
-    // `from` is the sender's address.
     void on_message(base::ByteView bytes, const base::SocketAddr& from, base::TimePoint now, MdnsEffects& out);
     void on_deadline(base::TimePoint now, MdnsEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -94,8 +93,8 @@ private:
         wire::DnsName name;
         std::size_t enough = 0;
         std::optional<base::TimePoint> answer_at{};
-        std::size_t answers = 0;                              // By others, since the question.
-        std::map<base::EndpointId, base::TimePoint> heard{};  // Who answers, and until when that counts.
+        std::size_t answers = 0;                              // Answers from other nodes since the query.
+        std::map<base::EndpointId, base::TimePoint> heard{};  // Responders, with expiry times.
     };
 
     void on_query(const wire::DnsMessage& query, base::TimePoint now);
@@ -118,7 +117,7 @@ private:
     Search search_ = Search::nodes;
     std::optional<base::TimePoint> query_at_;
     base::Duration interval_{};
-    bool asks_ids_ = false;  // With the next query.
+    bool asks_ids_ = false;  // The next query also asks for iroh's service.
     std::uint16_t own_query_ = 0;
     MdnsCounters counters_;
 };

@@ -45,28 +45,28 @@ inline constexpr NatBehavior kSymmetricCounted{NatScope::address_and_port_depend
 
 class Nat {
 public:
-    // `outer`: its address outside, without port. `rng` outlives it.
+    // `outer` is the external address, without a port. `rng` must outlive this object.
     Nat(const NatBehavior& behavior, const base::SocketAddr& outer, base::Rng& rng)
         : behavior_(behavior), outer_(outer), rng_(rng) {}
 
-    // As which address a datagram from `inner` to `to` is seen outside.
+    // Returns the external source address of a datagram from `inner` to `to`.
     base::SocketAddr leave(const base::SocketAddr& inner, const base::SocketAddr& to, base::TimePoint now);
-    // To whom inside a datagram goes; absent: it is dropped.
+    // Returns the internal destination of an incoming datagram, or nullopt if it is dropped.
     std::optional<base::SocketAddr> enter(const base::SocketAddr& outer, const base::SocketAddr& from,
                                           base::TimePoint now) const;
-    // All mappings are lost, as when the router restarts; with another address, if one is given.
+    // Drops all mappings, as a router restart does. Changes the external address if one is given.
     void forget(const std::optional<base::SocketAddr>& outer = std::nullopt);
     [[nodiscard]] const base::SocketAddr& outer() const { return outer_; }
 
 private:
     struct Key {
         base::SocketAddr inner;
-        base::SocketAddr to;  // As far as the mapping depends on it.
+        base::SocketAddr to;  // Only the parts that the mapping depends on.
         friend auto operator<=>(const Key&, const Key&) = default;
     };
     struct Mapping {
         base::SocketAddr inner;
-        std::set<base::SocketAddr> sent_to;  // As far as filtering depends on it.
+        std::set<base::SocketAddr> sent_to;  // Only the parts that filtering depends on.
         base::TimePoint used;
     };
     [[nodiscard]] static base::SocketAddr scoped(base::SocketAddr addr, NatScope scope);

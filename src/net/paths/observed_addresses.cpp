@@ -17,7 +17,7 @@ base::SocketAddr ip_of(base::SocketAddr addr) {
     return addr;
 }
 
-constexpr base::EndpointId kSeenByRelay{};  // A relay proves no key.
+constexpr base::EndpointId kSeenByRelay{};  // Placeholder id: a relay does not authenticate with a key.
 
 bool is_inside(const base::SocketAddr& addr) {
     return addr.is_loopback() || is_private(addr);
@@ -51,7 +51,7 @@ void ObservedAddresses::set_local(std::span<const base::SocketAddr> local) {
 
 void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAddr& address, Vantage vantage) {
     if (!can_be_a_node(address) || is_relayed(address) || std::ranges::count(lost_, ip_of(address)) != 0) return;
-    // The relay may be this very peer, and one vantage point must not count as two. Nor does the relay tell of changes.
+    // Drop the relay's report. The relay may be this same peer, which must not count twice, and it reports no changes.
     if (by != kSeenByRelay && !is_inside(address))
         std::erase_if(observations_, [](const Observation& old) { return old.by == kSeenByRelay; });
     const Observation word{by, address, vantage};
@@ -60,9 +60,9 @@ void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAd
     const bool is_of_two = std::any_of(observations_.begin(), observations_.end(), [&](const Observation& other) {
         return is_alike(other) && other.vantage != vantage;
     });
-    // Of two reports of one peer, the order is that in which the NAT chose the ports: it shows whether it counts.
+    // Keep a peer's two reports in the order in which the NAT allocated the ports. That reveals sequential allocation.
     if (is_known && is_of_two) return;
-    // Where the peer sees this node elsewhere than before, what it saw at the other port is outdated as well.
+    // A new report from the peer's main port also invalidates the report from its other port.
     std::erase_if(observations_, [&](const Observation& old) {
         return is_alike(old) && (old.vantage == vantage || vantage == Vantage::node_port);
     });
@@ -98,7 +98,7 @@ void ObservedAddresses::forget(const base::EndpointId& by) {
     observations_ = std::move(kept);
 }
 
-// Reports from outside count before those from the own network, and those of members before others.
+// Prefers reports of public addresses to private ones, and then reports from members to those from other peers.
 std::vector<ObservedAddresses::Observation> ObservedAddresses::believed(base::IpFamily family) const {
     std::vector<Observation> words;
     for (const Observation& observation : observations_)
@@ -178,7 +178,7 @@ std::vector<base::SocketAddr> ObservedAddresses::to_punch() const {
         if (seen.ports.empty()) continue;
         base::SocketAddr addr = seen.ip;
         addr.port = seen.ports.back();
-        // Of several addresses, this machine may send from one that it does not announce.
+        // A multihomed machine may send from an address that it does not announce.
         if (kind == NatMapping::none && !addr.is_loopback() && std::ranges::count(own_, addr) == 0) out.push_back(addr);
         if (is_told) continue;
         if (std::ranges::count(out, addr) == 0) out.push_back(addr);

@@ -38,7 +38,7 @@ namespace grapevine::paths {
 inline constexpr std::size_t kObserversMax = 4;
 inline constexpr std::uint16_t kPredictedPorts = 4;
 inline constexpr std::size_t kPunchAddrsMax = 16;
-inline constexpr std::uint16_t kCountedStepMax = 16;  // Ports between two mappings of a NAT that is taken to count.
+inline constexpr std::uint16_t kCountedStepMax = 16;  // Largest port step that counts as sequential allocation.
 
 // At which port of the peer this node was seen.
 enum class Vantage : std::uint8_t { node_port, other_port };
@@ -59,29 +59,29 @@ public:
     explicit ObservedAddresses(IsMember is_member = [](const auto&) { return false; })
         : is_member_(std::move(is_member)) {}
 
-    // An address at which no node can be is passed over.
+    // Records a peer's report. Addresses that cannot belong to a node are ignored.
     void observe(const base::EndpointId& by, const base::SocketAddr& address, Vantage vantage = Vantage::node_port);
-    // The peer is not connected any more. What the last peer saw stays, and what the last one outside saw.
+    // Drops a disconnected peer's reports, unless it is the last observer or the last external one.
     void forget(const base::EndpointId& by);
-    // Where this node listens: as it announces it, and on this machine.
+    // set_own() sets the announced listening addresses, and set_local() those on this machine's interfaces.
     void set_own(std::span<const base::SocketAddr> own) { own_.assign(own.begin(), own.end()); }
     void set_local(std::span<const base::SocketAddr> local);
-    // The network changed: what was seen before does not hold any more.
+    // Discards all reports, after a network change.
     void clear() { observations_.clear(); }
 
     [[nodiscard]] NatMapping mapping(base::IpFamily family = base::IpFamily::v4) const;
     [[nodiscard]] bool is_symmetric() const { return mapping() == NatMapping::random; }
-    // The IPv4 address that counts, without port; absent: nobody has said any.
+    // Returns the IPv4 address chosen by rule 1, without a port, or nullopt if none was reported.
     [[nodiscard]] std::optional<base::SocketAddr> outer_ip() const;
-    // Without those that this machine has anyway.
+    // Returns the observed addresses to announce, excluding this machine's own.
     [[nodiscard]] std::vector<base::SocketAddr> to_announce() const;
     [[nodiscard]] bool is_unsteady(const base::SocketAddr& addr) const {
         return is_unsteady_ && addr.family == last_.family && addr.ip == last_.ip;
     }
-    // The own ones as well: the peer may be in the same network. At most kPunchAddrsMax.
+    // Returns up to kPunchAddrsMax addresses for hole punching, including our own, as the peer may share our network.
     [[nodiscard]] std::vector<base::SocketAddr> to_punch() const;
-    // A peer sees an address that this machine does not have. So there is a NAT, also if it forwards a port, and the
-    // address is announced as an own one.
+    // Whether a peer sees an address that this machine does not have. This detects a NAT even if it forwards a port and
+    // its address is announced as our own.
     [[nodiscard]] bool is_translated() const {
         return std::any_of(observations_.begin(), observations_.end(), [&](const Observation& seen) {
             return !seen.address.is_loopback() && std::none_of(local_.begin(), local_.end(), [&](const auto& local) {
@@ -91,7 +91,7 @@ public:
     }
     // Some peer sees a public address, so it is not in the same private network.
     [[nodiscard]] bool is_seen_from_outside() const;
-    // Peers see an address that is not announced as an own one.
+    // Whether peers see an address that is not one of our own announced addresses.
     [[nodiscard]] bool is_behind_nat() const {
         return std::any_of(kFamilies.begin(), kFamilies.end(), [&](base::IpFamily family) {
             const Seen seen = this->seen(family);
@@ -102,7 +102,7 @@ public:
 
 private:
     static constexpr std::array<base::IpFamily, 2> kFamilies{base::IpFamily::v4, base::IpFamily::v6};
-    // Ports at which the address that counts was seen, in the order of the reports; empty: none counts.
+    // The chosen IP address and its reported ports, in order of report. `ports` is empty if no address was chosen.
     struct Seen {
         base::SocketAddr ip;  // Port 0.
         std::vector<std::uint16_t> ports;
@@ -116,11 +116,11 @@ private:
     IsMember is_member_;
     base::SocketAddr last_;  // The newest report of the public IPv4 address.
     bool is_unsteady_ = false;
-    bool was_random_ = false;               // Since it is unsteady.
+    bool was_random_ = false;               // Random ports were seen since the port became unsteady.
     std::deque<Observation> observations_;  // Newest last.
     std::vector<base::SocketAddr> own_;
     std::vector<base::SocketAddr> local_;
-    std::vector<base::SocketAddr> lost_;  // Without ports; of the last change that took any away.
+    std::vector<base::SocketAddr> lost_;  // The IP addresses most recently lost, without ports.
 };
 
 }  // namespace grapevine::paths

@@ -28,7 +28,7 @@ inline constexpr std::uint32_t kSearchesBeforeGivingUp = 4;
 enum class SearchEffort : std::uint8_t { none, light, thorough };
 enum class RouterPair : std::uint8_t { unknown, both_symmetric };
 
-// The pause after so many searches in vain.
+// Returns the backoff after this many failed searches.
 base::Duration search_pause(std::uint32_t searches);
 
 class PathSearch {
@@ -54,7 +54,7 @@ private:
     std::optional<base::TimePoint> next_at_;
     std::optional<base::TimePoint> data_since_;
     std::optional<base::TimePoint> data_at_;
-    SearchEffort for_data_ = SearchEffort::none;  // For what has flowed since the last search.
+    SearchEffort for_data_ = SearchEffort::none;  // The effort warranted by data since the last search.
     RouterPair routers_ = RouterPair::unknown;
     std::uint32_t searches_ = 0;
     bool is_linked_ = false;

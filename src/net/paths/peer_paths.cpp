@@ -30,7 +30,7 @@ void PeerPaths::on_connected(Session session, const base::EndpointId& id, const 
     path->answered_at = path->proven_at = now;
     path->unanswered = 0;
     path->is_narrow = false;
-    // On the first path, QUIC finds out by itself what it carries.
+    // On the first path, QUIC does its own path MTU discovery.
     path->packet_max = std::max(path->packet_max, is_first ? kPacketMax : kPacketMin);
     if (is_first) {
         peer->active = route.remote;
@@ -40,10 +40,10 @@ void PeerPaths::on_connected(Session session, const base::EndpointId& id, const 
         if (active == nullptr || (active != path && (peer->doubted_at || replaces(*peer, *path, *active, now))))
             move(id, *peer, *path, PathCause::better, now, out);
         else
-            out.push_back(use(id, *active));                       // The new connection joins the others.
-        if (peer->active != route.remote) doubt(*peer, now, out);  // Has the peer come back elsewhere?
+            out.push_back(use(id, *active));                       // Steer the new connection to the active path.
+        if (peer->active != route.remote) doubt(*peer, now, out);  // The peer may have a new address.
     } else if (is_relayed(route.remote) && !is_relayed(peer->active)) {
-        doubt(*peer, now, out);  // Once it speaks, both take the same way.
+        doubt(*peer, now, out);  // Once the peer answers a probe, both connections use the same path.
     }
     schedule(id, *peer);
 }
@@ -77,7 +77,7 @@ PeerPaths::Path* PeerPaths::find(Peer& peer, const base::SocketAddr& remote) {
     return found == peer.paths.end() ? nullptr : &*found;
 }
 
-// References to other paths of the peer do not hold any more.
+// Invalidates references to the peer's other paths.
 PeerPaths::Path* PeerPaths::add(Peer& peer, const Route& route) {
     if (peer.paths.size() >= config_.paths_max) {
         auto oldest = std::find_if(peer.paths.begin(), peer.paths.end(), [&](const Path& path) {
@@ -165,7 +165,7 @@ void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
             out.push_back(SendProbe{path.route, wire::encode(probe, session.keys.ours)});
         }
     };
-    if (Path* active = find(peer, peer.active)) verify(*active, kDoubtCopies);  // A lost datagram is no broken path.
+    if (Path* active = find(peer, peer.active)) verify(*active, kDoubtCopies);  // Several copies, to tolerate loss.
     for (Path& path : peer.paths)
         if (path.route.remote != peer.active && (path.answered_at || is_relayed(path.route.remote))) verify(path, 1);
 }
@@ -257,7 +257,7 @@ void PeerPaths::on_network_changed(base::TimePoint now, PathEffects& out) {
     for (auto& [id, peer] : peers_) {
         for (Path& path : peer.paths)
             path.route.local.ip = {};  // The kernel chooses; the socket stays the same.
-        // At once: the kernel sends nothing from an address that is gone.
+        // Steer immediately, because the kernel cannot send from an address that is gone.
         if (const Path* active = find(peer, peer.active); active != nullptr && peer.speaks)
             out.push_back(use(id, *active));
         doubt(peer, now, out);
@@ -308,9 +308,9 @@ void PeerPaths::on_challenge(Peer& peer, const Keys& keys, const Route& from, co
     if (from.remote == peer.active || port == PortUse::lent) return;
     Path* path = find(peer, from.remote);
     if (path == nullptr) path = add(peer, from);
-    if (path->is_narrow && bytes < kPacketMin) return;  // Or each side's measurement would begin the other's, for ever.
+    if (path->is_narrow && bytes < kPacketMin) return;  // Avoids an endless loop of mutual measurements.
     const bool is_other = port == PortUse::side && path->route.local.port != from.local.port;
-    // A path that has just answered is not asked again: else each challenge would cause the next, on a long round trip.
+    // Do not probe a path again too soon. With a long round trip, each challenge would otherwise trigger another.
     const base::Duration lately = std::max(path->challenge ? config_.again : config_.seek_first, 2 * path->rtt);
     const bool was_asked = !is_other && path->asked_at && now - *path->asked_at < lately;
     path->route.local = from.local;
@@ -324,7 +324,7 @@ void PeerPaths::on_challenge(Peer& peer, const Keys& keys, const Route& from, co
     if (!peer.doubted_at && !was_verified) doubt(peer, now, out);
 }
 
-// When it was asked is not known, so this measures nothing.
+// The send time of an open challenge is unknown, so its answer gives no RTT sample.
 void PeerPaths::on_open_answer(const base::EndpointId& id, Peer& peer, const Route& from, const wire::PathProbe& probe,
                                base::TimePoint now, PathEffects& out) {
     ++counters_.answers_received;
@@ -406,7 +406,7 @@ void PeerPaths::decide(const base::EndpointId& id, Peer& peer, base::TimePoint n
         if (best == nullptr ? path.packet_max > 0 : is_better(path, *best)) best = &path;
     }
     if (best != nullptr) return move(id, peer, *best, PathCause::lost, now, out);
-    // The routers of both sides may have other addresses, which the others see.
+    // Both NATs may have new public addresses, which other peers can report.
     if (!is_relayed(peer.active)) ask_observers(now, out);
 }
 

@@ -64,32 +64,32 @@ inline constexpr std::size_t kPacketMin = 1200;  // What QUIC demands of every p
 inline constexpr std::size_t kPacketMax = wire::kProbeBytesMax;
 inline constexpr std::uint8_t kUnverifiedChallenges = 2;
 inline constexpr std::uint32_t kDeafChallenges = 48;
-// Datagrams with one challenge to a path in doubt: if a fifth of all is lost, one of sixty good paths is left in vain.
+// Copies of a challenge sent on a suspect path. At 20 % loss, one working path in sixty is wrongly abandoned.
 inline constexpr std::size_t kDoubtCopies = 4;
 inline constexpr std::size_t kObserversAsked = 2;
 inline constexpr base::RateLimit kKnocksAnswered{20, 20};
 // A packet with this time to live passes the first router, and ends at the next one.
 inline constexpr std::uint8_t kFirstRouterOnly = 2;
 
-// Of the UDP port at which a datagram came in.
+// The purpose of the UDP port on which a datagram arrived.
 enum class PortUse : std::uint8_t {
     own,   // This node listens there.
     side,  // Opened for one peer: it is part of the path.
-    lent,  // Opened for a peer that wants to know how it is seen there: its challenges are answered, and no more.
+    lent,  // Opened for a peer to classify its NAT. It only answers challenges.
 };
-// What the answer to an open challenge is to tell.
+// The purpose of an open challenge.
 enum class OpenUse : std::uint8_t {
-    path,  // By which path the peer is reached.
-    view,  // Where the peer sees this node, above all from a port that is none of its paths.
+    path,  // To find a path to the peer.
+    view,  // To learn our address as the peer sees it, mainly from a port that is not on one of its paths.
 };
 
 struct PeerPathsConfig {
     std::size_t peers_max = 4096;
     std::size_t paths_max = 24;
     base::RateLimit unverified{10, 40};
-    // What one peer may cause: two hole punches at once, each with paths_max / 2 addresses, and one every few seconds.
+    // Per-peer limit: a burst of two hole punches with paths_max / 2 addresses each, then one every few seconds.
     base::RateLimit unverified_of_peer{10, 60};
-    std::size_t unverified_ips_max = 1024;  // Whose budget is known. The fullest one is forgotten first.
+    std::size_t unverified_ips_max = 1024;  // IP addresses tracked. The fullest token bucket is evicted first.
     base::Duration again = std::chrono::milliseconds(150);  // Until a challenge is repeated.
     base::Duration patience_min = std::chrono::milliseconds(20);
     base::Duration patience_max = std::chrono::milliseconds(300);
@@ -108,21 +108,21 @@ struct Route {
 struct SendProbe {
     Route route;
     base::Bytes datagram;
-    std::uint8_t hop_limit = 0;  // 0: the usual one.
+    std::uint8_t hop_limit = 0;  // 0 means the default.
     friend bool operator==(const SendProbe&, const SendProbe&) = default;
 };
-// All connections with the peer send there from now on, packets of at most `packet_max` bytes.
+// Steer all connections with the peer to `route`, with packets of at most `packet_max` bytes.
 struct UsePath {
     base::EndpointId peer;
     Route route;
     std::size_t packet_max = kPacketMin;
     friend bool operator==(const UsePath&, const UsePath&) = default;
 };
-// suggest() what is known of the peer, and do what `effort` says.
+// Pass the peer's known addresses to suggest(), and search with the given effort.
 struct SeekPaths {
     base::EndpointId peer;
     SearchEffort effort = SearchEffort::none;
-    bool is_repeated = false;  // A search was in vain before: no direct path has answered.
+    bool is_repeated = false;  // An earlier search failed: no direct path has answered.
     friend bool operator==(const SeekPaths&, const SeekPaths&) = default;
 };
 enum class PathCause : std::uint8_t { better, lost, narrow };
@@ -130,11 +130,11 @@ struct PathChanged {
     base::EndpointId peer;
     base::SocketAddr from, to;
     PathCause cause = PathCause::better;
-    base::Duration silence{};  // Of the path that was lost, since it was in doubt.
+    base::Duration silence{};  // How long the lost path had been in doubt.
     friend bool operator==(const PathChanged&, const PathChanged&) = default;
 };
-// Where the peer sees this node's own port, by the active path or as OpenUse::view asked. Other paths can have other
-// mappings: the announced address would change with each of them, and each change would begin another search.
+// Our address as the peer sees it, on the active path or in answer to OpenUse::view. Other paths are not reported:
+// their NAT mappings may differ, and each change of the announced address would start another search.
 struct SeenAt {
     base::EndpointId by;
     base::SocketAddr address;
@@ -168,7 +168,7 @@ struct PeerPathsCounters {
 
 class PeerPaths {
 public:
-    using Session = std::uint64_t;  // A connection with the peer; never used again.
+    using Session = std::uint64_t;  // Identifies a connection; never reused.
 
     PeerPaths(const PeerPathsConfig& config, base::Rng& rng)
         : config_(config), rng_(rng), peers_(config.peers_max), unverified_(config.unverified_ips_max) {}
@@ -176,65 +176,66 @@ public:
     // A handshake over `route` is complete, so that path is proven.
     void on_connected(Session session, const base::EndpointId& peer, const wire::ProbeKeys& keys, const Route& route,
                       base::TimePoint now, PathEffects& out);
-    // The peer, if this was its last connection.
+    // Returns the peer's id if this was its last connection.
     std::optional<base::EndpointId> on_closed(Session session);
-    // QUIC itself followed the peer to another address: one that does not know probes.
+    // Called when QUIC has migrated to a new address of a peer that does not support probes.
     void on_moved(const base::EndpointId& peer, const Route& route);
-    // The transport waits in vain for an acknowledgement of the peer.
+    // Called when an acknowledgement from the peer is overdue.
     void on_quiet(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
-    // The peer is known to answer probes, though it may never have got one.
+    // Marks the peer as supporting probes, even if none has been exchanged yet.
     void expect_probes(const base::EndpointId& peer, PathEffects& out);
-    // Somebody who is not connected waits there: an empty datagram to each, within the budget for unverified addresses,
-    // makes the NATs in front of us take what comes from there for an answer.
+    // Opens our NATs for a peer that is not yet connected, by sending an empty datagram to each address. The budget for
+    // unverified addresses applies.
     void open_nats(std::span<const base::SocketAddr> addrs, base::TimePoint now, PathEffects& out);
-    // The same from a port of ours, for the first router alone.
+    // Like open_nats(), but from a given local port and with a TTL that passes only the first router.
     void open_first_router(const Route& route, base::TimePoint now, PathEffects& out);
-    // Sends a probe there, within the budget for unverified addresses. KnockAnswered may follow.
+    // Sends a knock to `remote`, within the budget for unverified addresses. KnockAnswered may follow.
     void knock(const base::SocketAddr& remote, base::TimePoint now, PathEffects& out);
-    // This node is seen at another address than before. A new port alone concerns only the paths in doubt: behind a
-    // symmetric NAT, each new peer sees one.
+    // Our observed address has changed. A change of port alone affects only paths in doubt, because behind a symmetric
+    // NAT each new peer sees a new port.
     enum class AddressChange : std::uint8_t { port, ip };
     void on_own_address(AddressChange change, base::TimePoint now);
-    // The peer is a neighbour, which is probed all the time; and an application has sent or received something.
+    // on_linked(): the peer is a neighbour, and so is probed constantly. on_data(): application data was sent or
+    // received.
     void on_linked(const base::EndpointId& peer, base::TimePoint now);
     void on_data(const base::EndpointId& peer, base::TimePoint now);
-    // What the last hole punch has told of both routers.
+    // Records what the last hole punch revealed about the two NATs.
     void on_routers(const base::EndpointId& peer, RouterPair routers);
     [[nodiscard]] const PathSearch* search(const base::EndpointId& peer) const;
-    // Addresses that may lead to a connected peer. Those that stand for a relay are of this node's own making.
+    // Suggests candidate addresses for a connected peer. Synthetic relay addresses must be locally generated.
     void suggest(const base::EndpointId& peer, std::span<const base::SocketAddr> addrs, base::TimePoint now,
                  PathEffects& out);
     void suggest(const base::EndpointId& peer, const Route& route, base::TimePoint now, PathEffects& out);
-    // Asks the active path alone. And when the last challenge was sent that it has answered.
+    // ask_active() probes only the active path. proven_at() returns the send time of its last answered challenge.
     void ask_active(const base::EndpointId& peer, base::TimePoint now, PathEffects& out);
     [[nodiscard]] base::TimePoint proven_at(const base::EndpointId& peer) const;
-    // Absent: the peer is not connected. The next one takes the place of this one.
+    // Creates an open challenge, replacing the previous one. Returns nullopt if the peer is not connected.
     [[nodiscard]] std::optional<base::Bytes> open_challenge(const base::EndpointId& peer, OpenUse use);
     // Whether a path by this port of ours works, or did when it was used last.
     [[nodiscard]] bool uses_port(const base::EndpointId& peer, std::uint16_t port) const;
     void on_port_closed(const base::EndpointId& peer, std::uint16_t port);
-    // This machine has other addresses than before: every path is in doubt.
+    // Called when this machine's addresses change. Puts every path in doubt.
     void on_network_changed(base::TimePoint now, PathEffects& out);
-    // A datagram that is_path_probe(). Returns whose it is, if it is authentic.
+    // Handles a datagram for which is_path_probe() is true. Returns the sender if it is authentic.
     std::optional<base::EndpointId> on_datagram(const Route& from, base::ByteView datagram, base::TimePoint now,
                                                 PathEffects& out, PortUse port = PortUse::own);
 
     void on_deadline(base::TimePoint now, PathEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Absent: there is no connection with it.
+    // Returns the active path's address, or nullopt if the peer is not connected.
     [[nodiscard]] std::optional<base::SocketAddr> active(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<PathRow> rows(const base::EndpointId& peer) const;
     // The relay is kept because a direct path has failed repeatedly.
     [[nodiscard]] bool is_damped(const base::EndpointId& peer, base::TimePoint now) const;
-    // Whether it knows probes: it has sent one.
+    // Whether the peer is known to support probes.
     [[nodiscard]] bool speaks(const base::EndpointId& peer) const;
     [[nodiscard]] std::size_t size() const { return peers_.size(); }
     [[nodiscard]] const PeerPathsCounters& counters() const { return counters_; }
 
 private:
-    // When it is repeated, the time since `at` is added to its nonce. So an answer counts however long it waited in the
-    // queue of a slow link, and tells its own round trip.
+    // A retransmission adds the time since `at` to the nonce. So an answer is valid however long it was queued on a
+    // slow link, and gives an unambiguous RTT sample.
     struct Challenge {
         std::uint64_t nonce = 0;
         base::TimePoint at;
@@ -251,13 +252,13 @@ private:
     };
     struct Path {
         Route route;
-        std::size_t packet_max = 0;  // That it is known to carry.
+        std::size_t packet_max = 0;  // The largest validated packet size.
         std::optional<Measurement> measurement;
         bool is_narrow = false;
         base::Duration rtt{};
         std::optional<base::TimePoint> answered_at;
-        base::TimePoint proven_at;           // When the challenge was sent that was answered last.
-        std::optional<Challenge> challenge;  // While it is open.
+        base::TimePoint proven_at;           // Send time of the last answered challenge.
+        std::optional<Challenge> challenge;  // Set while it is unanswered.
         std::optional<base::TimePoint> asked_at;
         std::optional<base::TimePoint> again_at;
         std::uint8_t unanswered = 0;
@@ -270,15 +271,15 @@ private:
         std::vector<Keys> sessions;  // Newest last.
         std::vector<Path> paths;
         base::SocketAddr active;
-        std::optional<base::TimePoint> doubted_at;  // The active one.
+        std::optional<base::TimePoint> doubted_at;  // Since when the active path is in doubt.
         std::optional<base::TimePoint> decide_at;
         PathSearch search;
         base::TimePoint moved_at;
-        base::Duration damping{};  // For so long after moved_at, a relay is not left for a better path.
+        base::Duration damping{};  // How long after moved_at the relay is kept despite a better path.
         std::optional<OpenChallenge> open;
         base::TokenBucket unverified;
-        std::uint32_t deaf = 0;              // Challenges before it ever said something.
-        bool speaks = false;                 // It did.
+        std::uint32_t deaf = 0;              // Challenges sent before the peer's first probe.
+        bool speaks = false;                 // The peer supports probes.
         std::optional<base::TimePoint> due;  // Its entry in due_.
     };
     struct Owner {

@@ -43,7 +43,7 @@ void PeerPaths::on_own_address(AddressChange change, base::TimePoint now) {
 }
 
 void PeerPaths::seek(const base::EndpointId& id, Peer& peer, base::TimePoint now, PathEffects& out) {
-    // All direct paths may be closed, so only the active one can show whether the peer knows probes.
+    // All direct paths may be blocked, so only the active path can show whether the peer supports probes.
     Path* active = peer.speaks ? nullptr : find(peer, peer.active);
     if (active != nullptr) ask(peer, *active, now, out);
     if (!peer.speaks && peer.deaf >= kDeafChallenges) return peer.search.stop();

@@ -1,4 +1,4 @@
-// How large a packet a path carries.
+// Path MTU discovery.
 
 #include <algorithm>
 #include <array>
@@ -10,8 +10,8 @@ namespace grapevine::paths {
 
 namespace {
 
-// Of Ethernet, of a tunnel or PPPoE on it, and of a tunnel within a tunnel. The last one is tried three times (RFC 8899
-// section 5.1.2), because a mistake there costs the path.
+// Packet sizes for Ethernet, for a tunnel or PPPoE over it, and for nested tunnels. The minimum is tried three times
+// (RFC 8899 section 5.1.2), because a path that fails it is marked narrow.
 constexpr std::array<std::size_t, 6> kSizes{kPacketMax, 1392, 1280, kPacketMin, kPacketMin, kPacketMin};
 
 }  // namespace
@@ -29,7 +29,7 @@ void PeerPaths::try_size(Peer& peer, Path& path, std::size_t step, base::TimePoi
     path.measurement->at = now;
     const wire::PathProbe probe{wire::ProbeKind::challenge, path.measurement->nonce + kSizes[step], {}};
     out.push_back(SendProbe{path.route, wire::encode(probe, peer.sessions.back().keys.ours, kSizes[step])});
-    path.challenge.reset();  // Answers to earlier ones say nothing of this size.
+    path.challenge.reset();  // Answers to earlier challenges must not count for this size.
     ask(peer, path, now, out);
 }
 
@@ -51,7 +51,7 @@ void PeerPaths::on_too_large(const base::EndpointId& id, Peer& peer, Path& path,
     out.push_back(SeekPaths{id});
 }
 
-// False: the answer is to no large challenge.
+// Returns false if the nonce does not belong to a large challenge.
 bool PeerPaths::take_size(const base::EndpointId& id, Peer& peer, Path& path, std::uint64_t nonce, base::TimePoint now,
                           PathEffects& out) {
     if (!path.measurement || std::ranges::count(kSizes, nonce - path.measurement->nonce) == 0) return false;

@@ -1,4 +1,4 @@
-// What PeerPaths tells of the paths to a peer.
+// Read-only accessors of PeerPaths.
 
 #include <algorithm>
 

@@ -130,7 +130,7 @@ void PortMapper::on_answer(const wire::NatPmpMapping& answer, base::TimePoint no
 }
 
 void PortMapper::on_answer(const wire::PcpAnnouncement&, base::TimePoint, PortMapperEffects&) {
-    ++counters_.ignored;  // They are sent to another port.
+    ++counters_.ignored;  // Real announcements arrive on another port.
 }
 
 void PortMapper::on_answer(const wire::MappingRefusal& answer, base::TimePoint now, PortMapperEffects& out) {
@@ -162,7 +162,7 @@ void PortMapper::on_announcement(base::ByteView datagram, base::TimePoint now) {
 
 void PortMapper::on_port_unreachable(base::TimePoint now, PortMapperEffects& out) {
     if (phase_ != Phase::pcp && phase_ != Phase::nat_pmp) return;
-    phase_ = Phase::nat_pmp;  // Both use this port, so that there is only UPnP left.
+    phase_ = Phase::nat_pmp;  // PCP and NAT-PMP share the port, so skip to UPnP.
     next_protocol(now, out);
 }
 
@@ -209,7 +209,7 @@ std::optional<base::TimePoint> PortMapper::next_deadline() const {
     return phase_ == Phase::upnp ? upnp_.next_deadline() : deadline_;
 }
 
-// The router may have granted what was asked for, though its answer has not come yet.
+// Also deletes a requested mapping, because the router may have granted it although no answer has arrived.
 void PortMapper::end(PortMapperEffects& out) {
     if (mapping_)
         remove(mapping_->protocol, out);

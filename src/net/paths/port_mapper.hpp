@@ -34,7 +34,7 @@
 namespace grapevine::paths {
 
 struct PortMapperConfig {
-    std::uint32_t lifetime = 7200;                          // Seconds, asked for: RFC 6886, section 3.3.
+    std::uint32_t lifetime = 7200;                          // Requested lifetime in seconds (RFC 6886, section 3.3).
     base::Duration lifetime_min = std::chrono::minutes(1);  // A shorter one is no use (RFC 6887, section 15: 2 min).
     base::Duration lifetime_max = std::chrono::hours(24);
     base::Duration pcp_timeout = std::chrono::seconds(3);
@@ -59,9 +59,9 @@ struct MappedPort {
 struct PortMapperCounters {
     std::uint64_t asked = 0;     // Attempts by any protocol.
     std::uint64_t granted = 0;   // Mappings and renewals.
-    std::uint64_t refused = 0;   // By the router, or because of what it offered.
-    std::uint64_t ignored = 0;   // Answers that cannot be read, or fit to no challenge.
-    std::uint64_t restarts = 0;  // Of the router.
+    std::uint64_t refused = 0;   // The router refused, or its offer was unacceptable.
+    std::uint64_t ignored = 0;   // Answers that are malformed or match no request.
+    std::uint64_t restarts = 0;  // Router restarts.
     friend bool operator==(const PortMapperCounters&, const PortMapperCounters&) = default;
 };
 
@@ -79,14 +79,14 @@ public:
     void on_router_answer(base::ByteView datagram, base::TimePoint now, PortMapperEffects& out);
     // From the gateway, to wire::kAnnouncementPort of all hosts.
     void on_announcement(base::ByteView datagram, base::TimePoint now);
-    // That port is closed.
+    // Called on an ICMP port unreachable for wire::kRouterPort.
     void on_port_unreachable(base::TimePoint now, PortMapperEffects& out);
     // From any port of the gateway.
     void on_search_answer(std::string_view datagram, base::TimePoint now, PortMapperEffects& out);
     void on_reply(const RouterReply& reply, base::TimePoint now, PortMapperEffects& out);
     void on_deadline(base::TimePoint now, PortMapperEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Deletes the mapping, also one that has only been asked for. Nothing else follows until the network changes.
+    // Deletes the mapping, even one that was only requested. The mapper then stays idle until the network changes.
     void end(PortMapperEffects& out);
 
     [[nodiscard]] const std::optional<MappedPort>& mapping() const { return mapping_; }
@@ -131,15 +131,15 @@ private:
     std::optional<Gateway> gateway_;
     Phase phase_ = Phase::resting;
     int attempts_ = 0;              // In this phase.
-    bool returned_to_pcp_ = false;  // Only once.
+    bool returned_to_pcp_ = false;  // Falling back from NAT-PMP to PCP is allowed only once.
     std::optional<base::TimePoint> deadline_;
-    std::optional<base::TimePoint> last_asked_;  // When the first protocol was begun with.
+    std::optional<base::TimePoint> last_asked_;  // When the last round of protocols began.
     base::Duration gateway_wait_{};
     std::optional<wire::Ipv4> nat_pmp_address_;  // The first of the two answers that NAT-PMP takes.
     UpnpMapper upnp_;
     RouterEpoch epoch_;
     std::optional<MappedPort> mapping_;
-    std::string refusal_;  // The first since it was begun with the first protocol.
+    std::string refusal_;  // The first refusal in this round of protocols.
     std::string why_not_;
     PortMapperCounters counters_;
 };

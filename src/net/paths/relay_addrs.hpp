@@ -30,12 +30,12 @@ struct RelayedPeer {
     friend auto operator<=>(const RelayedPeer&, const RelayedPeer&) = default;
 };
 
-// Whether an address has the form of those that stand for relayed peers.
+// Whether this is a synthetic address of a relayed peer.
 [[nodiscard]] bool is_relayed(const base::SocketAddr& addr);
-// For people, where it does not matter which relay it is: "192.0.2.1:4433", or "a relay".
+// Formats an address for display without naming the relay: "192.0.2.1:4433", or "a relay".
 [[nodiscard]] std::string text_of(const base::SocketAddr& addr);
 
-// Where a relay is whose URL has an IP address; absent: it has a name.
+// Returns the IP address and port in a relay's URL, or nullopt if the URL has a host name.
 [[nodiscard]] std::optional<base::SocketAddr> address_of(const wire::RelayUrl& relay);
 // The URL of the relay that a node serves at this address.
 [[nodiscard]] wire::RelayUrl relay_at(const base::SocketAddr& addr);
@@ -43,19 +43,19 @@ struct RelayedPeer {
 // enough: so if any of these has an address of the `preferred` version, those of the other version are left out.
 [[nodiscard]] std::vector<wire::RelayUrl> one_version_of(std::vector<wire::RelayUrl> relays, base::IpFamily preferred);
 
-// A relay tells the key of its client, and not its address. So for the limits of base/strangers.hpp each relay is two
-// networks of one host each: members, and all others. This is the address of that host.
+// A relay reveals a client's key but not its address. So the limits of base/strangers.hpp treat each relay as two
+// single-host networks, one for members and one for all others. source_behind() returns that host's address.
 enum class RelayClient : std::uint8_t { stranger, member };
 [[nodiscard]] base::SocketAddr source_behind(const wire::RelayUrl& relay, RelayClient client);
 
 class RelayAddrs {
 public:
-    // The same one each time, as long as it is known.
+    // Returns the peer's synthetic address, which is stable until it is evicted.
     base::SocketAddr of(const RelayedPeer& peer);
     [[nodiscard]] const RelayedPeer* find(const base::SocketAddr& addr) const;
-    // What an address of this node's own making stands for, as others understand it. Absent: it is not known any more.
+    // Converts a synthetic address to the form that other nodes understand. Returns nullopt if it was evicted.
     [[nodiscard]] std::optional<wire::TransportAddr> transport_addr(const base::SocketAddr& addr) const;
-    // For people: "192.0.2.1:4433", or "relay https://relay.example/".
+    // Formats an address for display: "192.0.2.1:4433", or "relay https://relay.example/".
     [[nodiscard]] std::string text(const base::SocketAddr& addr) const;
 
 private:
@@ -67,7 +67,7 @@ private:
 
     std::map<RelayedPeer, Known> peers_;
     std::map<base::SocketAddr, RelayedPeer> by_addr_;
-    ByUse by_use_;  // The one that was not used for longest first.
+    ByUse by_use_;  // Least recently used first.
     std::uint64_t last_ = 0;
 };
 

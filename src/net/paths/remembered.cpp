@@ -70,7 +70,7 @@ bool RememberedPeers::takes_turn(base::Now now) {
 
 void RememberedPeers::on_deadline(base::Now now, std::vector<TryRemembered>& out) {
     if (peers_.empty() || now < due_) return;
-    if (Peer* peer = choose(now); peer == nullptr) {  // Those who were sought are found or forgotten.
+    if (Peer* peer = choose(now); peer == nullptr) {  // No peer is left to search for.
         sought_until_ = now;
     } else if (takes_turn(now)) {
         ++counters_.tried;

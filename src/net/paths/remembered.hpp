@@ -44,9 +44,9 @@ struct RememberedConfig {
     base::Duration period_first = std::chrono::milliseconds(200);
     base::Duration period_min = std::chrono::seconds(2);
     base::Duration period_max = std::chrono::seconds(30);
-    double jitter = 0.25;          // Of the period, either way.
-    double growth = 0.5;           // Of the time since the last loss.
-    double growth_isolated = 0.1;  // Of the time without a neighbour.
+    double jitter = 0.25;          // Fraction of the period, plus or minus.
+    double growth = 0.5;           // The period as a fraction of the time since the last loss.
+    double growth_isolated = 0.1;  // The period as a fraction of the time without a neighbour.
     std::size_t choice = 8;
     std::size_t seekers = 8;  // Our own choice. Serf has one, but not every member can reach a peer behind a NAT.
 };
@@ -59,7 +59,7 @@ struct TryRemembered {
 
 struct RememberedCounters {
     std::uint64_t tried = 0;
-    std::uint64_t displaced = 0;  // Gone because peers_max was reached.
+    std::uint64_t displaced = 0;  // Evicted because of peers_max.
     friend bool operator==(const RememberedCounters&, const RememberedCounters&) = default;
 };
 
@@ -67,24 +67,24 @@ class RememberedPeers {
 public:
     RememberedPeers(const RememberedConfig& config, base::Rng& rng, telemetry::Ledger& ledger);
 
-    // Without addresses there is nothing to try, and the peer is not taken.
+    // Ignores a peer that has no addresses.
     void remember(const wire::EndpointAddr& peer, base::TimePoint now, Parting parting = Parting::lost);
-    // At the start: whom a former incarnation of this node knew.
+    // Restores, at startup, the peers that a previous incarnation saved.
     void restore(std::span<const KnownPeer> peers, base::TimePoint now);
     // The peer is alive again, or must not be in the mesh any more.
     void forget(const base::EndpointId& id);
     void set_connectivity(Connectivity connectivity, base::TimePoint now);
-    // This machine has another address: a node without neighbours tries everybody anew, as after a restart.
+    // Called when this machine's address changes. An isolated node then retries all peers, as after a restart.
     void on_new_address(base::TimePoint now);
 
     void set_members(std::size_t members) { members_ = members; }
     void on_deadline(base::Now now, std::vector<TryRemembered>& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Everybody, who was alive last first.
+    // Returns all peers, most recently alive first.
     [[nodiscard]] std::vector<KnownPeer> peers(base::TimePoint now) const;
     [[nodiscard]] std::size_t size() const { return peers_.size(); }
-    // How many of them this node misses: they were lost, or known before its start, within `sought_for`.
+    // Returns the number of peers that were lost or restored within the last `sought_for`.
     [[nodiscard]] std::size_t missed(base::TimePoint now) const;
     [[nodiscard]] bool contains(const base::EndpointId& id) const { return peers_.contains(id); }
     [[nodiscard]] const RememberedCounters& counters() const { return counters_; }
@@ -93,7 +93,7 @@ private:
     struct Peer {
         wire::EndpointAddr addr;
         base::TimePoint since;         // Last known alive.
-        base::TimePoint sought_until;  // Not later than `since`: it left on purpose.
+        base::TimePoint sought_until;  // At or before `since` if the peer left on purpose.
         bool hurried = false;          // Tried at once.
         std::uint32_t tries = 0;
         telemetry::LedgerEntry ledger_entry;
@@ -111,11 +111,11 @@ private:
     base::Rng& rng_;
     telemetry::Ledger& ledger_;
     Connectivity connectivity_ = Connectivity::isolated;
-    std::size_t members_ = 1;  // Of the mesh.
+    std::size_t members_ = 1;  // The size of the mesh.
     std::map<base::EndpointId, Peer> peers_;
-    base::TimePoint lost_at_;       // The last time that somebody was lost, or the start.
+    base::TimePoint lost_at_;       // When a peer was last lost, or the start time.
     base::TimePoint isolated_at_;   // Since when there is no neighbour.
-    base::TimePoint sought_until_;  // At least the latest of all peers.
+    base::TimePoint sought_until_;  // Upper bound on every Peer::sought_until.
     base::TimePoint due_;
     RememberedCounters counters_;
 };

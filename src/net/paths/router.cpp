@@ -7,7 +7,7 @@ namespace {
 constexpr std::uint16_t kFirstUserPort = 1024;
 
 bool pcp_epoch_goes_on(std::int64_t server_delta, std::int64_t client_delta) {
-    if (server_delta < -1) return false;  // One second back: datagrams overtook each other.
+    if (server_delta < -1) return false;  // Allow one second backwards for reordered datagrams.
     return client_delta + 2 >= server_delta - server_delta / 16 && server_delta + 2 >= client_delta - client_delta / 16;
 }
 

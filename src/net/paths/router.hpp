@@ -15,7 +15,7 @@
 
 namespace grapevine::paths {
 
-// The route from this machine to everybody: its next hop, and the source address of what goes there.
+// The default route: its next hop and this machine's source address.
 struct Gateway {
     wire::Ipv4 router{};
     wire::Ipv4 self{};
@@ -44,7 +44,7 @@ struct CallRouter {
     std::string body;
     friend bool operator==(const CallRouter&, const CallRouter&) = default;
 };
-// PortMapper::mapping() is another one, or none.
+// PortMapper::mapping() has changed, and may be empty.
 struct MappingChanged {
     friend bool operator==(const MappingChanged&, const MappingChanged&) = default;
 };
@@ -54,7 +54,7 @@ using PortMapperEffects = std::vector<PortMapperEffect>;
 inline constexpr base::Duration kCallTimeout = std::chrono::seconds(3);
 
 struct RouterReply {
-    unsigned status = 0;  // Of HTTP; 0: there was no answer.
+    unsigned status = 0;  // HTTP status, or 0 if there was no response.
     std::string body;
 };
 
@@ -65,15 +65,15 @@ bool is_public(const wire::Ipv4& address);
 // "10.0.0.1"
 std::string text(const wire::Ipv4& address);
 
-// Why peers should not be told of such an external address; nothing if it will do. A router that lies can name the
-// address of somebody else, whom peers would then try to reach. It gets no port of a well-known service for that.
+// Returns why an external address must not be announced, or nullopt if it is acceptable. A hostile router could direct
+// peers at a third party, so it is not allowed to pick a well-known port.
 std::optional<std::string> fault_of_external(const wire::Ipv4& address, std::uint16_t port, std::uint16_t local_port);
 
-// Notices that a router has lost its mappings: then its epoch does not go on as time does.
+// Detects that a router has lost its mappings, by checking that its epoch advances in step with our clock.
 class RouterEpoch {
 public:
-    // Records the epoch of an answer. False: the router has started anew since the last one (RFC 6886, section 3.6, and
-    // RFC 6887, section 8.5).
+    // Records the epoch of an answer. Returns false if the router has restarted since the previous one (RFC 6886,
+    // section 3.6, and RFC 6887, section 8.5).
     bool goes_on(wire::MappingProtocol protocol, std::uint32_t epoch, base::TimePoint now);
     void forget() { last_.reset(); }
 

@@ -70,10 +70,10 @@ struct SeedCounters {
 
 enum class Connectivity : std::uint8_t { isolated, connected };
 
-// Where a seed stands.
+// The status of a seed.
 struct SeedProgress {
     wire::EndpointAddr addr;
-    std::optional<base::TimePoint> missed_since;  // It was named, or lost; absent: it is live.
+    std::optional<base::TimePoint> missed_since;  // When the seed was added or lost; absent while it is live.
 };
 
 class SeedDialer {
@@ -107,7 +107,7 @@ private:
         std::uint32_t backoff_step = 0;
         base::TimePoint due;  // Waiting: the next attempt. Dialing: when the attempt counts as failed.
         base::TimePoint last_attempt;
-        base::TimePoint missed_since;  // Unless it is live.
+        base::TimePoint missed_since;  // Not meaningful while the seed is live.
     };
 
     void hurry(base::TimePoint now, SeedEffects& out);

@@ -80,7 +80,7 @@ void UpnpMapper::on_mapping(const RouterReply& reply, PortMapperEffects& out) {
         return;
     }
     const unsigned error = wire::decode_upnp_error(reply.body).value_or(0);
-    if (error == wire::kUpnpConflict) deletion_.reset();  // The router has restarted, and given our port to another.
+    if (error == wire::kUpnpConflict) deletion_.reset();  // The router restarted and reassigned our port.
     if (error == wire::kUpnpPermanentOnly && lifetime_ != 0) {
         lifetime_ = 0;
         ask_mapping(out);

@@ -44,18 +44,18 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // Deletes the mapping that was granted last, also while it is being renewed. The reply changes nothing.
     void remove(PortMapperEffects& out);
-    // Asks nothing more. A mapping that has been asked for is deleted when the reply says that it was granted, and no
-    // sooner: the port may be another host's.
+    // Stops making requests. A pending mapping is deleted only after the reply confirms it, because the port may belong
+    // to another host.
     void withdraw();
 
     [[nodiscard]] State state() const;
     [[nodiscard]] bool is_withdrawing() const { return step_ == Step::withdrawing; }
-    // After `mapped`.
+    // Valid in state `mapped`.
     [[nodiscard]] const wire::Ipv4& external() const { return external_; }
     [[nodiscard]] std::uint16_t external_port() const { return port_; }
-    // Seconds. A permanent mapping counts as one of a day, so that it is looked after.
+    // In seconds. A permanent mapping is reported as one day, so that it is still renewed.
     [[nodiscard]] std::uint32_t lifetime() const { return lifetime_ == 0 ? 24 * 3600 : lifetime_; }
-    // After `failed`; empty if the router does not speak UPnP.
+    // Valid in state `failed`. Empty if the router does not support UPnP.
     [[nodiscard]] const std::string& why_not() const { return why_not_; }
 
 private:
@@ -93,7 +93,7 @@ private:
     wire::Ipv4 external_{};
     std::uint16_t port_ = 0;
     std::uint32_t lifetime_ = 0;
-    std::optional<CallRouter> deletion_;  // Of the mapping that was granted last.
+    std::optional<CallRouter> deletion_;  // The call that deletes the last granted mapping.
     std::string why_not_;
 };
 

@@ -18,18 +18,18 @@
 namespace grapevine::quic {
 namespace {
 
-// Below this a short packet is no packet of a live connection: header, number and AEAD tag with our eight-byte ids.
+// The smallest valid short-header packet: header with our eight-byte id, packet number and AEAD tag.
 constexpr std::size_t kShortPacketBytesMin = 1 + kCidBytes + 4 + 16;
 constexpr std::size_t kResetBytesMin = NGTCP2_MIN_STATELESS_RESET_RANDLEN + NGTCP2_STATELESS_RESET_TOKENLEN;
-// A reset looks like an ordinary short packet; more bytes would hide nothing better.
+// Large enough for a reset to look like an ordinary short-header packet.
 constexpr std::size_t kResetBytesMax = 43;
 constexpr base::Duration kTokenLifetime = base::Duration(std::chrono::seconds(10));
-constexpr std::size_t kKeptForDials = 16;  // One in so many of Limits::connections_max.
+constexpr std::size_t kKeptForDials = 16;  // 1/n of Limits::connections_max is reserved for dials.
 constexpr base::RateLimit kAnswerRate{100, 100};
 constexpr base::RateLimit kRetryRate{5000, 256};
 
-// RFC 9000 section 17.2.4. Such a client has our reset token. Without a reset it would take the connection for a good
-// one until its idle timeout: it is ready when it has heard us, and we may have ended before we heard it.
+// Whether this is a Handshake packet (RFC 9000 section 17.2.4). Its sender has our reset token, and may have completed
+// the handshake after we dropped the connection. Without a reset it would wait for its idle timeout.
 bool is_handshake(base::ByteView packet) {
     return (packet.front() & 0xF0U) == 0xE0U;
 }
@@ -84,7 +84,7 @@ bool Endpoint::Impl::make_room_for_handshake(const base::SocketAddr& source, bas
     return other.has_value();
 }
 
-// A client that stayed at one host has received the handshake there.
+// The handshake validates the client's address only if the client did not change hosts during it.
 void Endpoint::Impl::on_established(Connection& connection, base::TimePoint now) {
     unproven_.on_established(connection.ref(), connection.has_moved() ? Validated::no : Validated::yes, now);
     if (!shared_.config.awaits_proof) (void)unproven_.on_proven(connection.ref(), Proof::application);
@@ -102,7 +102,7 @@ void Endpoint::Impl::limit_gaps(const Connection& grown, base::TimePoint now) {
     if (grown.peer_heap_bytes() <= base::strangers::kGapBytesUsual) return;
     if (shared_.peer_heap_bytes <= base::strangers::kGapBytesMax) return;
     base::Holdings<ConnectionRef> holdings;
-    // Behind one lost packet, a fast stream has a whole window out of order. That is no attack.
+    // After one lost packet, a fast stream legitimately has a whole window of out-of-order data.
     std::uint64_t excusable = shared_.config.limits.stream_memory_bytes / 2;
     for (const auto& [ref, connection] : connections_) {
         const std::uint64_t usual =
@@ -153,7 +153,7 @@ bool Endpoint::Impl::may_accept(const base::SocketAddr& source, base::TimePoint 
 bool Endpoint::Impl::check_token(const ReceivedPacket& packet, Accepting& accepting, base::TimePoint now) {
     const ngtcp2_pkt_hd& header = accepting.header;
     if (header.tokenlen == 0 || header.token[0] != NGTCP2_CRYPTO_TOKEN_MAGIC_RETRY2)
-        return true;  // None, or one of another kind, which is as good as none.
+        return true;  // No Retry token. Other kinds of token are ignored.
     const NativeAddr remote(packet.remote);
     const Secret& secret = shared_.secrets.retry_secret();
     const ngtcp2_addr addr = remote.view();

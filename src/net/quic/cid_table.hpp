@@ -40,7 +40,7 @@ struct Cid {
     }
 };
 
-// The entries of one connection, to be taken out when it ends.
+// One connection's entries, to be removed when it ends.
 struct CidOwner {
     std::vector<Cid> cids;
     std::vector<ResetToken> tokens;  // Digests (Secrets::token_digest) of the peer's reset tokens in use.
@@ -48,7 +48,7 @@ struct CidOwner {
 
 class CidTable {
 public:
-    // `no` when the id is somebody else's already or the owner is full.
+    // Returns `no` if the id belongs to another connection or the owner is full.
     base::Admitted add(CidOwner& owner, const Cid& cid, ConnectionRef connection);
     void remove(CidOwner& owner, const Cid& cid);
     base::Admitted add_token(CidOwner& owner, const ResetToken& digest, ConnectionRef connection);
@@ -62,12 +62,12 @@ public:
 
 private:
     struct Recent {
-        std::uint64_t word = 0;      // All of an id of eight bytes.
+        std::uint64_t word = 0;      // A complete eight-byte id.
         ConnectionRef connection{};  // Zero: none.
     };
     void forget(const Cid& cid);
 
-    mutable std::array<Recent, 32> recent_{};  // By the id's last bits.
+    mutable std::array<Recent, 32> recent_{};  // Indexed by the id's last bits.
     std::map<Cid, ConnectionRef> cids_;
     std::map<ResetToken, ConnectionRef> tokens_;
 };

@@ -19,7 +19,7 @@ inline constexpr std::size_t kClosedConnectionsMax = 1024;
 struct ClosedConnection {
     CidOwner cids;
     Armed armed;
-    std::vector<base::Bytes> packets;  // As Ending's.
+    std::vector<base::Bytes> packets;  // See Ending::packets.
     Destination destination;
     std::uint64_t received = 0;
     bool send_wanted = false;

@@ -28,7 +28,7 @@ Connection::~Connection() {
     if (conn_ != nullptr) ngtcp2_conn_del(conn_);
 }
 
-// Time as ngtcp2 wants it: never before what it has seen.
+// Converts `now` to an ngtcp2 timestamp, which must never decrease.
 ngtcp2_tstamp Connection::stamp(base::TimePoint now) {
     if (suspended_until_) ahead_ = to_time(last_stamp_) - now;
     last_stamp_ = std::max(last_stamp_, to_native(now + ahead_));
@@ -81,7 +81,7 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
             shared_.recent_rtt = std::min(rtt, (shared_.recent_rtt + rtt) / 2);
             flight_limit_.on_acknowledged(before.bytes_in_flight - after.bytes_in_flight, rtt);
         }
-        // A congestion window that shrinks tells of a loss, which is to be repaired at once.
+        // A shrinking congestion window indicates loss, and retransmission must not be delayed.
         may_wait = is_plain && after.cwnd >= before.cwnd && (got_data_ || (ack_due_ && has_acknowledged));
         if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
         if (!also_.empty()) settle_on(packet.remote);
@@ -111,7 +111,7 @@ void Connection::follow_handshake(const ReceivedPacket& packet, base::TimePoint 
 void Connection::expire(base::TimePoint now) {
     if (ending_ || waits_out_outage(now)) return;
     if (const Armed over = telling_deadline(); over && *over <= now) return end_unanswered();
-    const bool is_timer = expiry_ > last_stamp_;  // A PING that was asked for leaves an expiry at its own time.
+    const bool is_timer = expiry_ > last_stamp_;  // A requested PING leaves an expiry that is not a timeout.
     stir();
     const int rv = ngtcp2_conn_handle_expiry(conn_, stamp(now));
     if (rv != 0) return fail(rv, now);
@@ -161,7 +161,7 @@ bool Connection::steer(const Steering& steering) {
     steering_ = steering;
     also_.clear();
     remote_ = steering.remote;
-    ping_wanted_ = ping_wanted_ || is_elsewhere;  // What the old path lost is found missing at once.
+    ping_wanted_ = ping_wanted_ || is_elsewhere;  // Detects losses on the old path quickly.
     is_elsewhere_ = is_elsewhere_ || is_elsewhere;
     if (is_elsewhere) flight_limit_ = {};
     return true;
@@ -212,8 +212,8 @@ void Connection::close(CloseCause cause, std::uint64_t code, std::string_view re
     ending_->packets = std::move(packets);
 }
 
-// ngtcp2 writes CONNECTION_CLOSE alone. An application that closes as soon as it has read the end of a stream would
-// leave that end unacknowledged, and a peer that waits for the acknowledgement would take everything for lost.
+// Writes pending acknowledgements, which ngtcp2 does not send with CONNECTION_CLOSE. Otherwise, if the application
+// closes right after reading the end of a stream, a peer that awaits the acknowledgement would assume the data lost.
 std::vector<base::Bytes> Connection::write_last_words(base::TimePoint now) {
     std::vector<base::Bytes> packets;
     std::array<std::uint8_t, kPacketBytesMax> room;
@@ -230,7 +230,7 @@ std::vector<base::Bytes> Connection::write_last_words(base::TimePoint now) {
 
 // Callbacks.
 
-// False if the peer proved no key, or has too many connections already.
+// Returns false if the peer did not authenticate, or already has too many connections.
 bool Connection::admit_peer() {
     const base::EndpointId* seen = tls_->establish_peer();
     if (seen == nullptr) return false;
@@ -350,7 +350,7 @@ void Connection::fail_tls(base::TimePoint now) {
     blame_candidate();
 }
 
-// The candidate that answered is not the peer or not fit: the dial goes on with the others, if there are any.
+// Drops the candidate that answered, as the wrong peer or unusable. The dial continues with any remaining ones.
 void Connection::blame_candidate() {
     if (dialing_ && dialing_->candidates.strike(remote_)) ending_->retry_dial = !dialing_->candidates.empty();
 }

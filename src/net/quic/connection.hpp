@@ -46,49 +46,48 @@
 
 namespace grapevine::quic {
 
-// How long a handshake waits for its first answer before it tries again is three times this (RFC 9002 section 6.2.2).
-// The RFC's and iroh's 333 ms cost a full second for one lost packet; 100 ms makes it 0.3 s, and is above the round
-// trip of almost every path, so that it seldom repeats a packet in vain.
+// The first handshake retransmission comes after three times this (RFC 9002 section 6.2.2). With the 333 ms of the RFC
+// and iroh, one lost packet costs a second. 100 ms cuts that to 0.3 s, and still exceeds most paths' RTT, so spurious
+// retransmissions are rare.
 inline constexpr base::Duration kInitialRtt = base::Duration(std::chrono::milliseconds(100));
-// While all round trips of the endpoint are longer, its own link is slow or full, and repeated handshakes would keep it
-// so. Then a handshake begins with Shared::recent_rtt, up to this.
+// If all of the endpoint's RTTs exceed kInitialRtt, its own link is slow or congested, and retransmissions would make
+// that worse. A handshake then starts with Shared::recent_rtt, capped at this value.
 inline constexpr base::Duration kInitialRttMax = base::Duration(std::chrono::seconds(1));
 // Bytes of a packet that are not DATAGRAM payload: short header with a 20-byte id, 4-byte number, frame header, AEAD
 // tag.
 inline constexpr std::size_t kDatagramOverhead = 1 + 20 + 4 + 3 + 16;
 inline constexpr std::size_t kAmplificationMax = 3;  // RFC 9000 section 8.1.
 inline constexpr std::size_t kReasonBytesMax = 256;
-// Of acknowledgements, while packets come: more than most full queues of slow links hold back.
+// How long a peer may send packets but acknowledge nothing. Longer than the queueing delay of most slow links.
 inline constexpr base::Duration kDeafAfter = base::Duration(std::chrono::seconds(3));
 inline constexpr base::Duration kDeafAtClose = base::Duration(std::chrono::seconds(1));  // CloseReason::was_deaf.
 inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));     // Some five probe timeouts.
-// Well below the 25 ms that we promise (max_ack_delay), since timers are late at times.
+// Well below our advertised max_ack_delay of 25 ms, because timers can fire late.
 inline constexpr base::Duration kAckWait = base::Duration(std::chrono::milliseconds(10));
-// Less than a full packet: the smallest congestion window holds two, so the peer never waits for what waits here.
+// Less than a full packet. The minimum congestion window is two packets, so a delayed ACK never blocks the peer.
 inline constexpr std::size_t kAckWaitBytesMax = 1200;
 // A datagram with an Initial packet is at least this long (RFC 9000 section 14.1).
 inline constexpr std::size_t kInitialBytesMin = 1200;
-// A client that hears from the server this long after the handshake without having got a ticket expects none.
+// How long after the handshake a client waits for a session ticket. Checked when a packet arrives.
 inline constexpr base::Duration kTicketWait = base::Duration(std::chrono::seconds(1));
 
-// Until then, the first flight of a dial is repeated quickly anyway.
+// Minimum age of a dial for dial_again(). A younger dial retransmits quickly anyway.
 inline constexpr base::Duration kDialAgainAfter = base::Duration(std::chrono::seconds(1));
 // Probe timeouts without an acknowledgement of data, as for persistent congestion (RFC 9002 section 7.6.1).
 inline constexpr int kStalledAfter = 3;
 
-// Packets in front of a CONNECTION_CLOSE: one is a probe of the path's MTU at times, and the acknowledgement follows
-// it.
+// Maximum packets written before CONNECTION_CLOSE. An MTU probe may precede the acknowledgement.
 inline constexpr std::size_t kLastWordsMax = 3;
 
-// How a connection ended and what remains to be said.
+// How a connection ended, and the packets that remain to be sent.
 struct Ending {
     CloseReason reason;
-    // What the peer should still hear, in this order: acknowledgements that are due, then CONNECTION_CLOSE.
+    // Pending acknowledgements, followed by CONNECTION_CLOSE.
     std::vector<base::Bytes> packets;
-    Destination destination;  // Where to.
+    Destination destination;
     base::Duration linger{};  // Three PTO; zero: forget at once.
-    bool silent = false;      // It never amounted to a connection (an Initial that did not decrypt): no event.
-    bool retry_dial = false;  // The candidate that answered would not do, and others are left.
+    bool silent = false;      // Emit no event: there never was a connection (the Initial did not decrypt).
+    bool retry_dial = false;  // The candidate that answered was unusable, and others remain.
 };
 
 // What the first datagram of an incoming connection told the endpoint.
@@ -101,7 +100,7 @@ struct Accepting {
 };
 
 enum class Attempt : std::uint8_t { first, again };
-// address_discovery: the server is a relay, which only tells where it sees the client. Neither proves a key.
+// address_discovery: the server is a relay that only reports the client's address. Neither side authenticates.
 enum class Purpose : std::uint8_t { peer, address_discovery };
 
 // What a dial needs; kept to start again with fewer candidates.
@@ -112,7 +111,7 @@ struct Dialing {
     base::TimePoint started;
     Attempt attempt = Attempt::first;  // Only the first carries early data.
     Purpose purpose = Purpose::peer;
-    std::vector<base::SocketAddr> unverified_sent{};  // Of DialBudget.
+    std::vector<base::SocketAddr> unverified_sent{};  // State for DialBudget::choose().
 };
 
 struct ReceivedPacket {
@@ -152,7 +151,7 @@ public:
     [[nodiscard]] SendState send_state(StreamRef ref) const;
     [[nodiscard]] std::size_t unacknowledged_answers() const;
     [[nodiscard]] std::size_t peer_heap_bytes() const { return heap_.bytes(); }
-    // Gives the peer the whole window, of which an unproven one has a part.
+    // Grants the full flow control window. An unproven peer gets only part of it.
     void open_window();
     [[nodiscard]] base::Duration smoothed_rtt() const;
     void ping() { ping_wanted_ = is_stirred_ = true; }
@@ -161,16 +160,16 @@ public:
     // ngtcp2 may have something to send that must not wait.
     void stir() { is_stirred_ = true; }
     [[nodiscard]] bool is_unanswered_dial() const { return dialing_ && !answered_ && !ending_; }
-    // True: the dial has ended, to start again with the new ones among them.
+    // Returns true if this attempt was ended so that the dial restarts with the new candidates included.
     bool add_candidates(const std::vector<base::SocketAddr>& candidates, base::TimePoint now);
-    // The same with the candidates that it has, if it has waited for kDialAgainAfter.
+    // Restarts an unanswered dial with the same candidates, if it has waited for kDialAgainAfter.
     bool dial_again(base::TimePoint now);
     void try_also(const std::vector<base::SocketAddr>& addresses);
-    // False: nothing changes by it.
+    // Returns false if nothing changed.
     bool steer(const Steering& steering);
-    // This endpoint has other addresses than before.
+    // Restarts NAT traversal after this endpoint's addresses have changed.
     void seek_direct_path(base::TimePoint now);
-    // For a dial that starts again: what was written so far goes over to the new attempt.
+    // These move the streams written so far to the new attempt when a dial restarts.
     [[nodiscard]] StreamTable take_streams();
     void adopt_streams(StreamTable streams);
 
@@ -178,7 +177,7 @@ public:
     [[nodiscard]] ConnectionRef ref() const { return ref_; }
     [[nodiscard]] Origin origin() const { return origin_; }
     [[nodiscard]] bool established() const { return established_; }
-    // Incoming, for address discovery. Once it is established, it has done its work.
+    // Whether this is an incoming address discovery connection. It is finished as soon as it is established.
     [[nodiscard]] bool tells_address() const {
         return origin_ == Origin::incoming && purpose_ == Purpose::address_discovery;
     }
@@ -188,10 +187,10 @@ public:
     // Incoming: the handshake has followed the client to another host.
     [[nodiscard]] bool has_moved() const { return has_moved_; }
     [[nodiscard]] const base::SocketAddr& remote() const { return remote_; }
-    [[nodiscard]] bool announced() const { return announced_; }  // Connected was told.
-    // Something that the application wants sent, and may be.
+    [[nodiscard]] bool announced() const { return announced_; }  // Connected was emitted.
+    // Whether application data is ready to send.
     [[nodiscard]] bool has_data() const { return established_ && (!datagrams_.empty() || streams_.any_ready()); }
-    // An echo changes nothing but when the peer was heard, and write() sends nothing but its answer.
+    // Whether an echo would only update last_heard(), and write() would send only its answer.
     [[nodiscard]] bool needs_only_echoes() const {
         return !is_stirred_ && !ending_ && !suspended_until_ && echoes_ && echoes_->are_known();
     }
@@ -241,14 +240,14 @@ private:
     void on_server_hello();
     void on_path_validated(const ngtcp2_path& path);
 
-    // ngtcp2 1.11 may count lost probes of a path as in flight for ever: where the congestion window is as small as
-    // they are, nothing more is sent, and its timers do not run. A peer that is heard, and to which nothing could be
-    // written for kStuckMax, needs another connection.
+    // Closes the connection if the peer is heard but nothing could be written for kStuckMax. ngtcp2 1.11 may count lost
+    // path probes as in flight for ever. If they fill the congestion window, it stops sending and its timers do not
+    // run.
     void end_if_stuck(base::TimePoint now);
     [[nodiscard]] bool is_found_again(base::TimePoint now);
     void jump_to_probe(PacketBatch& batch, base::TimePoint now);
     [[nodiscard]] std::uint64_t bytes_in_flight() const;
-    // Whether an acknowledgement is overdue; and what that is judged by, after each write.
+    // Whether an acknowledgement is overdue. note_in_flight() updates the state for this after each write.
     [[nodiscard]] bool is_unanswered(base::TimePoint now) const;
     void note_in_flight(base::TimePoint now);
     [[nodiscard]] bool is_flight_full(base::TimePoint now);
@@ -262,7 +261,7 @@ private:
     Echoes* echoes();  // Null until the handshake is complete.
     void receive_echo(const ReceivedPacket& packet, base::TimePoint now);
     void write_echoes(PacketBatch& batch, base::TimePoint now);
-    // Sends a PING in place of an echo that is overdue. True: nothing else has come either.
+    // Sends a PING if an echo is overdue. Returns true if nothing else was received since the echo either.
     bool misses_echo(base::TimePoint now);
     [[nodiscard]] base::Duration idle_timeout() const;
     void set_keep_alive();
@@ -274,7 +273,7 @@ private:
     void take_news(ExtensionNews& news, base::TimePoint now);
     void follow_to_direct_path(const base::SocketAddr& from);
     void traverse(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now);
-    // Those that are tried besides remote_, for an iroh endpoint.
+    // Sends a padded PING through the relays in also_, for an iroh endpoint.
     void knock_at_relays(PacketBatch& batch, ngtcp2_tstamp ts);
     enum class Written : std::uint8_t { yes, not_now, never };
     Written write_frames(PacketBatch& batch, base::ByteView frames, std::span<const base::SocketAddr> to,
@@ -313,7 +312,7 @@ private:
     [[nodiscard]] ngtcp2_ssize fill_up_initial(std::span<std::uint8_t> room, std::size_t bytes) const;
     // In place, since a Destination is large and each packet needs one.
     void fill_destination(Destination& to, const ngtcp2_path& path, std::uint8_t ecn) const;
-    // Takes those addresses out that have not answered, and must not get so many bytes more.
+    // Removes from `to` the unvalidated addresses for which this packet would exceed the amplification limit.
     void limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now);
     [[nodiscard]] std::uint64_t first_window() const;
 
@@ -332,7 +331,7 @@ private:
 
     // Outages.
     [[nodiscard]] Armed suspension_due() const;
-    // True: the connection is suspended, or has ended.
+    // Returns true if the connection is suspended or has ended.
     bool waits_out_outage(base::TimePoint now);
 
     Shared& shared_;
@@ -350,7 +349,7 @@ private:
     bool peer_counted_ = false;
     bool refused_ = false;  // Too many connections with this peer.
     bool established_ = false;
-    bool announced_ = false;      // Connected was said.
+    bool announced_ = false;      // Connected was emitted.
     bool early_offered_ = false;  // Outgoing: a ticket is at hand, so streams may be used before the handshake is over.
     EarlyData early_data_ = EarlyData::none;
     base::TimePoint established_at_{};
@@ -358,12 +357,12 @@ private:
     bool winner_known_ = false;  // Outgoing: remote_ is the address that answered, for good.
     bool ping_wanted_ = false;
     bool is_stirred_ = true;
-    bool got_data_ = false;  // The packet that is being read has brought bytes of a stream.
+    bool got_data_ = false;  // The packet being read contained stream data.
     bool echo_wanted_ = false;
-    bool was_echo_off_ = false;         // The round trip of the last one was not QUIC's.
-    std::uint8_t measuring_pings_ = 0;  // Probes that are not to be echoes.
+    bool was_echo_off_ = false;         // The last echo's RTT differed from QUIC's estimate.
+    std::uint8_t measuring_pings_ = 0;  // Upcoming probes to send as PINGs, to measure the RTT.
     bool is_elsewhere_ = false;         // Steered to another address since the peer was quiet.
-    bool is_resumed_ = false;           // After an outage, and nothing was written since.
+    bool is_resumed_ = false;           // Resumed after an outage, with nothing written since.
     bool has_moved_ = false;
     bool reset_seen_ = false;
     bool pacing_ = false;  // The last write stopped with more to send.
@@ -373,44 +372,44 @@ private:
     base::SocketAddr remote_;
     base::SocketAddr local_;  // Incoming, during the handshake.
     StreamTable streams_;
-    std::uint64_t data_in_flight_ = 0;  // Bytes of streams.
+    std::uint64_t data_in_flight_ = 0;  // Stream bytes in flight.
     std::uint64_t in_budget_ = 0;       // The sum of Stream::in_budget.
     base::BoundedQueue<base::Bytes> datagrams_;
     std::optional<Ending> ending_;
 
     ngtcp2_tstamp last_stamp_ = 0;
-    base::Duration ahead_{};  // By which ngtcp2's clock is ahead (jump_to_probe), or behind after an outage.
-    Armed suspended_until_;   // The next challenge.
-    Armed outage_ends_;       // From the first suspension until a packet comes.
+    base::Duration ahead_{};  // Offset of ngtcp2's clock: ahead after jump_to_probe(), behind after an outage.
+    Armed suspended_until_;   // While suspended: when the next echo challenge is due.
+    Armed outage_ends_;       // Set from the first suspension until a packet arrives.
     ngtcp2_tstamp expiry_ = UINT64_MAX;
     base::TimePoint created_;
     Armed ack_due_;
-    std::size_t ack_bytes_ = 0;  // Of the packets that wait for it.
+    std::size_t ack_bytes_ = 0;  // Size of the packets that await our delayed ACK.
     std::optional<Echoes> echoes_;
     std::uint8_t echo_multiplier_ = 1;
-    Armed echo_due_;  // The answer to our challenge.
+    Armed echo_due_;  // Deadline for the answer to our challenge.
     base::TimePoint echo_sent_;
-    base::Duration echo_rtt_{};  // QUIC's, when the challenge was sent.
+    base::Duration echo_rtt_{};  // QUIC's RTT estimate when the challenge was sent.
     base::TimePoint echoed_at_;
-    base::TimePoint last_received_;  // By QUIC.
+    base::TimePoint last_received_;  // The last QUIC packet; echoes do not count.
     base::TimePoint last_answered_;
-    base::TimePoint acknowledged_at_;          // Or nothing waited for that.
-    std::optional<base::TimePoint> quiet_at_;  // When the peer was first said to be so.
+    base::TimePoint acknowledged_at_;          // Also advanced while nothing awaits an acknowledgement.
+    std::optional<base::TimePoint> quiet_at_;  // When PeerQuiet was first emitted for this silence.
     std::optional<base::TimePoint> stuck_since_;
-    std::optional<base::TimePoint> waiting_since_;         // For an acknowledgement.
+    std::optional<base::TimePoint> waiting_since_;         // Start of the wait for an acknowledgement.
     std::optional<base::TimePoint> unacknowledged_since_;  // Data is in flight, and none was acknowledged since.
-    std::uint8_t stalls_ = 0;                              // In a row.
-    bool is_narrow_ = false;       // Large packets seem to be lost, and nobody steers: only the smallest are sent.
+    std::uint8_t stalls_ = 0;                              // Consecutive stalls.
+    bool is_narrow_ = false;       // Large packets seem to be lost. Unless steered, send only minimum-size packets.
     bool has_progressed_ = false;  // Data was acknowledged since the last write.
     FlightLimit flight_limit_;
     std::optional<ExportedSecret> secret_;
     std::optional<Steering> steering_;
     std::vector<base::SocketAddr> also_;  // Tried besides remote_.
     Purpose purpose_ = Purpose::peer;
-    bool address_due_ = false;               // The client is to be told its address.
+    bool address_due_ = false;               // OBSERVED_ADDRESS still has to be sent.
     bool has_extensions_ = false;            // Frames are translated.
     std::unique_ptr<Traversal> traversal_;   // Outgoing to an iroh endpoint, through a relay at first.
-    std::optional<std::uint64_t> may_send_;  // Incoming, while remote_ is not validated: bytes.
+    std::optional<std::uint64_t> may_send_;  // Incoming: bytes that may be sent until remote_ is validated.
     std::uint64_t bytes_sent_ = 0;
     std::uint64_t bytes_received_ = 0;
     std::uint64_t frames_lost_ = 0;

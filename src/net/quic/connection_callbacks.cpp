@@ -15,7 +15,7 @@ namespace {
 // there.
 alignas(16) thread_local bool authenticated = false;
 
-// Likewise what Translation says.
+// Set by Translation. Thread-local and aligned for the same reasons.
 alignas(16) thread_local ExtensionNews* translated = nullptr;
 alignas(16) thread_local base::ByteView wrapped{};
 
@@ -70,7 +70,7 @@ struct Callbacks {
     static int recv_crypto(ngtcp2_conn* conn, ngtcp2_encryption_level level, std::uint64_t offset,
                            const std::uint8_t* data, std::size_t bytes, void* user) {
         Connection& connection = self(user);
-        // Followed from the start, also while the session reads along, which may go in the midst of a message.
+        // Parse from the start, even while the TLS session exists, because the session may be freed in mid-message.
         if (level == NGTCP2_ENCRYPTION_LEVEL_1RTT && !connection.post_handshake_.accept({data, bytes})) {
             ngtcp2_conn_set_tls_alert(conn, GNUTLS_A_UNEXPECTED_MESSAGE);
             return NGTCP2_ERR_CRYPTO;
@@ -179,7 +179,7 @@ struct Callbacks {
         if (type == NGTCP2_CONNECTION_ID_STATUS_TYPE_DEACTIVATE) {
             connection.shared_.cids.remove_token(connection.cids, digest);
         } else {
-            // A token that is somebody else's already can only cost this peer its own reset.
+            // If another connection has this token, the only harm is that this peer's stateless reset is missed.
             static_cast<void>(connection.shared_.cids.add_token(connection.cids, digest, connection.ref_));
         }
         return 0;

@@ -21,8 +21,8 @@ void Connection::offer_early_data() {
     early_offered_ = ngtcp2_conn_decode_and_set_0rtt_transport_params(conn_, parameters.data(), parameters.size()) == 0;
 }
 
-// At the end of the handshake. Also when GnuTLS in the end offered no early data (the ticket was too old): then nothing
-// was sent, which comes to the same.
+// Called at the end of the handshake. If GnuTLS offered no early data after all (the ticket was too old), nothing was
+// sent, which is handled like a rejection.
 void Connection::settle_early_data() {
     if (origin_ != Origin::outgoing) return;
     const bool used = !streams_.ordinary().empty();
@@ -96,8 +96,8 @@ void Connection::collect_tickets() {
 
 // Server.
 
-// With the first early data: the connection is announced, for otherwise the data would have to wait for the end of the
-// handshake, and nothing would be gained. The key is that of the session that was resumed.
+// Announces the connection when the first early data arrives, so that the data need not wait for the handshake to end.
+// The peer's key comes from the resumed session.
 int Connection::announce_early() {
     if (origin_ == Origin::incoming && tls_ && tls_->alpn() == kAddressDiscoveryAlpn)
         return NGTCP2_ERR_CALLBACK_FAILURE;

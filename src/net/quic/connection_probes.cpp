@@ -30,7 +30,7 @@ Echoes* Connection::echoes() {
 
 void Connection::probe(base::Now now) {
     echo_multiplier_ = static_cast<std::uint8_t>(now.multiplier);
-    if (echo_due_ && echo_multiplier_ > 1) return;  // Its answer, or the PING in its place, is still to come.
+    if (echo_due_ && echo_multiplier_ > 1) return;  // The previous echo is still pending.
     const bool measures = measuring_pings_ > 0;
     if (measures) --measuring_pings_;
     const bool is_calm = !waiting_since_ && !echo_due_ && !measures && now - last_received_ < idle_timeout() * 3 / 10;
@@ -95,7 +95,7 @@ bool Connection::misses_echo(base::TimePoint now) {
     return last_heard() < echo_sent_;
 }
 
-// RFC 9000, section 10.1: the shorter of both ends' wishes.
+// The smaller of the two ends' idle timeouts (RFC 9000, section 10.1).
 base::Duration Connection::idle_timeout() const {
     const ngtcp2_transport_params* peer = ngtcp2_conn_get_remote_transport_params(conn_);
     const ngtcp2_duration ours = to_native(shared_.config.idle_timeout);

@@ -5,11 +5,11 @@
 namespace grapevine::quic {
 namespace {
 
-// What iroh tells its peers that it takes in one datagram.
+// The maximum UDP payload size that iroh advertises.
 constexpr std::uint64_t kReceiveBytesMax = 1472;
 constexpr std::uint64_t kActiveCids = 5;              // As iroh.
 constexpr std::uint64_t kDatagramFrameBytes = 65535;  // As iroh.
-constexpr std::size_t kFirstCidBytes = 20;            // A client's choice for the server, unpredictable; as iroh.
+constexpr std::size_t kFirstCidBytes = 20;            // Length of a client's random first destination id, as in iroh.
 
 }  // namespace
 
@@ -131,7 +131,7 @@ base::Status Connection::start_accept(const Accepting& accepting, base::TimePoin
     const int rv = ngtcp2_conn_server_new(&conn_, &header.scid, &own, &path, header.version, &callbacks(origin_),
                                           &settings, &params, heap_.allocator(), this);
     if (rv != 0) return base::fail(std::string("QUIC: ") + ngtcp2_strerror(rv));
-    // The client uses its own first choice until it has heard ours; duplicates of its Initial carry it, too.
+    // The client uses its original destination id until it learns ours. Duplicates of its Initial also carry that id.
     if (shared_.cids.add(cids, Cid(own), ref_) != base::Admitted::yes ||
         shared_.cids.add(cids, Cid(header.dcid), ref_) != base::Admitted::yes) {
         return base::fail("QUIC: a connection id occurred twice");

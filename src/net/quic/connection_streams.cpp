@@ -56,18 +56,18 @@ std::uint64_t Connection::first_stream_window(Direction direction) const {
     return direction == Direction::bidirectional ? std::min(fixed, kFirstStreamWindow) : fixed;
 }
 
-// ngtcp2 tells the peer of credit only when it has a quarter of the first window, so none may be much smaller.
+// ngtcp2 sends credit only once a quarter of the initial window has accumulated, so no window may be much smaller.
 std::uint64_t Connection::window_of(const Stream& stream) const {
     if (!stream.isolated) return shared_.config.limits.stream_window_bytes;
     return std::min(stream.in.wanted(), std::max(shared_.budget.share(), kFirstStreamWindow));
 }
 
-// Of sent and unsent bytes together.
+// The limit on sent and unsent bytes together.
 std::uint64_t Connection::buffer_max(const Stream& stream) const {
     return stream.isolated ? shared_.budget.share() : shared_.config.limits.send_buffer_bytes;
 }
 
-// As TCP_NOTSENT_LOWAT: congestion control decides how much is in flight, and little waits behind that.
+// Like TCP_NOTSENT_LOWAT: limits only the unsent bytes, and leaves the bytes in flight to congestion control.
 std::uint64_t Connection::unsent_max(const Stream& stream) const {
     const std::uint64_t fixed = shared_.config.limits.send_buffer_bytes;
     if (!stream.isolated) return fixed;
@@ -86,7 +86,8 @@ void Connection::offer_room(Stream& stream) {
     shared_.events.push(StreamWritable{ref_, stream.ref});
 }
 
-// After each change of what a stream holds. The connection's window takes what the budget has no room for.
+// Call whenever a stream's buffered bytes change. Bytes that the budget cannot cover count against the connection's
+// window.
 void Connection::account(Stream& stream) {
     if (stream.isolated) {
         const std::uint64_t held = stream.in.unconsumed() + stream.out.size();
@@ -189,7 +190,7 @@ int Connection::on_stream_data(StreamRef ref, base::ByteView data, bool fin) {
     stream->in_window += data.size();
     account(*stream);
     got_data_ = true;
-    if (fin) stir();  // The peer may wait to hear that its stream has arrived.
+    if (fin) stir();  // The peer may be waiting for the stream's acknowledgement.
     shared_.events.push_data(ref_, ref, data, fin);
     return 0;
 }
@@ -197,7 +198,7 @@ int Connection::on_stream_data(StreamRef ref, base::ByteView data, bool fin) {
 void Connection::on_stream_reset(StreamRef ref, std::uint64_t code) {
     Stream* stream = streams_.find(ref);
     if (stream != nullptr) {
-        // What the application holds of a stream that the peer gave up is worth nothing: it need not consume it.
+        // Release the unconsumed data of a reset stream, so that the application need not consume it.
         stream->in = ReceiveWindow();
         account(*stream);
     }

@@ -1,4 +1,4 @@
-// NAT traversal with iroh endpoints, and what relays tell of our own address. See traversal.hpp.
+// NAT traversal with iroh endpoints, and address discovery through relays. See traversal.hpp.
 
 #include <algorithm>
 #include <array>
@@ -9,11 +9,11 @@
 namespace grapevine::quic {
 namespace {
 
-// A PING, which a server takes for a move of the client, and padding by which it is found in its packet. It goes to
-// addresses that the peer has told, and may name a third party: so it is small.
+// A PING, which the server treats as a client migration, plus padding to locate it in its packet. It is small because
+// it goes to peer-supplied addresses, which may belong to a third party.
 constexpr std::array<std::uint8_t, 8> kKnock{1};
-// To an address that is new to it, a server may send three times as much as came from there (RFC 9000 section 8), and
-// needs 1200 bytes to validate it. Without this, it took 12 s to return to a relay.
+// A server may send a new address only three times the bytes received from it (RFC 9000 section 8), and needs 1200
+// bytes to validate it. Without this padding, returning to a relay takes 12 s.
 constexpr std::array<std::uint8_t, 1100> kLongKnock{1};
 
 }  // namespace
@@ -22,7 +22,7 @@ bool Connection::is_relayed(const base::SocketAddr& address) const {
     return shared_.config.is_relayed != nullptr && shared_.config.is_relayed(address);
 }
 
-// For a dial.
+// Returns the extensions that a dial offers.
 std::optional<OfferedExtensions> Connection::extensions() const {
     if (purpose_ == Purpose::address_discovery) return OfferedExtensions::address_discovery;
     const auto& candidates = dialing_->candidates.left();
@@ -41,7 +41,7 @@ void Connection::take_news(ExtensionNews& news, base::TimePoint now) {
         if (news.observed) shared_.observed = news.observed;
         return;
     }
-    // Those that stand for relays are of this node's own making.
+    // Synthetic relay addresses are local to this node, and are never accepted from a peer.
     std::erase_if(news.added, [this](const auto& added) { return is_relayed(added.address); });
     if (!traversal_ && !news.added.empty()) traversal_ = std::make_unique<Traversal>();
     if (traversal_) shared_.counters.dropped_peer_addresses += traversal_->learn(news, now);
@@ -55,7 +55,7 @@ void Connection::follow_to_direct_path(const base::SocketAddr& from) {
     if (!traversal_ || steering_ || !is_relayed(remote_) || !traversal_->is_told(from)) return;
     traversal_->stop();
     settle_on(from);
-    ping_wanted_ = true;  // The server follows at once.
+    ping_wanted_ = true;  // Makes the server migrate immediately.
 }
 
 void Connection::traverse(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now) {
@@ -90,8 +90,8 @@ void Connection::knock_at_relays(PacketBatch& batch, ngtcp2_tstamp ts) {
     if (!relays.empty()) write_frames(batch, kLongKnock, relays, ts);
 }
 
-// In a packet of their own, which is not repeated if it is lost. not_now: pacing or congestion control forbids it.
-// never: the peer takes no datagrams, in whose place they travel.
+// Sends the frames in a packet of their own, without retransmission. Returns not_now if pacing or congestion control
+// forbids it, and never if the peer does not accept DATAGRAM frames, in which they are wrapped.
 Connection::Written Connection::write_frames(PacketBatch& batch, base::ByteView frames,
                                              std::span<const base::SocketAddr> to, ngtcp2_tstamp ts) {
     const std::span<std::uint8_t> room = batch.room();

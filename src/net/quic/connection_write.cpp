@@ -17,11 +17,11 @@ constexpr std::uint8_t kInitialType = 0x80;
 constexpr int kBurstsPerWrite = 16;  // Then other connections have their turn.
 constexpr base::Duration kSpinGuard = base::Duration(std::chrono::milliseconds(1));
 constexpr base::Duration kPacingGuard = base::Duration(std::chrono::microseconds(10));
-constexpr int kTimersMax = 4;  // Of ngtcp2 that may be due before its probe: an acknowledgement, pacing, a key update.
-// Above most waits for a probe, and so little that the idle timeout does not matter.
+constexpr int kTimersMax = 4;  // ngtcp2 timers that may precede its probe: ACK, pacing, key update.
+// Longer than most probe timeouts, but too short to matter for the idle timeout.
 constexpr base::Duration kJumpMax = base::Duration(std::chrono::seconds(5));
 constexpr base::Duration kSilenceMax =
-    base::Duration(std::chrono::seconds(5));  // A path taken later is for a better one.
+    base::Duration(std::chrono::seconds(5));  // Later path changes are not recoveries.
 
 }  // namespace
 
@@ -47,7 +47,7 @@ void Connection::fill_destination(Destination& out, const ngtcp2_path& path, std
     }
 }
 
-// ngtcp2 counts what a client sent from any address, and knows nothing of a dial's candidates.
+// ngtcp2's own limit is not enough: it counts a client's bytes from any address, and is unaware of a dial's candidates.
 void Connection::limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now) {
     const std::size_t wanted = to.count;
     if (may_send_) {
@@ -118,7 +118,8 @@ bool Connection::is_flight_full(base::TimePoint now) {
     return true;
 }
 
-// Black hole detection (RFC 8899 section 4.3), which ngtcp2 lacks. Whoever steers measures the path anew on PeerQuiet.
+// Black hole detection (RFC 8899 section 4.3), which ngtcp2 lacks. On PeerQuiet, an owner that steers the connection
+// measures the path again.
 void Connection::note_stall(base::TimePoint now) {
     const bool has_progressed = std::exchange(has_progressed_, false);
     if (has_progressed) stalls_ = 0;
@@ -137,8 +138,8 @@ std::uint64_t Connection::bytes_in_flight() const {
     return info.bytes_in_flight;
 }
 
-// The peer was silent and is heard again, but on another path or without an acknowledgement: once after each silence.
-// Before it is heard, it may still acknowledge by the old path, since each side finds the new one by itself.
+// Returns true, once per silence, when the peer is heard again on another path or without acknowledging anything. Until
+// then it may still send acknowledgements on the old path, because each side switches paths independently.
 bool Connection::is_found_again(base::TimePoint now) {
     if (quiet_at_ && now - *quiet_at_ > kSilenceMax) quiet_at_.reset();
     if (!quiet_at_ || last_received_ <= *quiet_at_) return false;
@@ -148,10 +149,10 @@ bool Connection::is_found_again(base::TimePoint now) {
     return established_;
 }
 
-// If lost packets fill a window, ngtcp2 finds that out only by its probe (RFC 9002 section 6.2.4), and waits for that
-// twice as long each time that one is lost. A PING is no substitute: it is left out beside an acknowledgement. Once the
-// peer is heard, the wait makes no sense, but nothing shortens it. So the clock of this connection jumps to its end,
-// and is ahead from then on.
+// Advances this connection's clock, permanently, to ngtcp2's next probe timeout. If lost packets fill the window, only
+// that probe detects it (RFC 9002 section 6.2.4), and the timeout doubles with each lost probe. Waiting is pointless
+// once the peer is heard, but there is no other way to shorten it. A PING does not help, because ngtcp2 omits it when
+// it sends an acknowledgement.
 void Connection::jump_to_probe(PacketBatch& batch, base::TimePoint now) {
     const std::uint64_t before = bytes_in_flight();
     for (int timer = 0; timer < kTimersMax && bytes_in_flight() == before; ++timer) {
@@ -176,7 +177,7 @@ void Connection::note_in_flight(base::TimePoint now) {
 
 void Connection::end_if_stuck(base::TimePoint now) {
     const bool waits = established_ && streams_.next_ready() != nullptr && ngtcp2_conn_get_cwnd_left(conn_) == 0;
-    // It may only wait for a retransmission, after several short outages.
+    // After several short outages, the connection may just be waiting for a retransmission.
     const base::Duration limit = has_isolated_streams() ? std::max(kStuckMax, shared_.config.outage_max) : kStuckMax;
     if (!waits)
         stuck_since_.reset();
@@ -186,8 +187,8 @@ void Connection::end_if_stuck(base::TimePoint now) {
         close(CloseCause::transport_local, 0, "nothing could be sent", now);
 }
 
-// One send quantum. True if there may be more to send now. `tries_also`: the next packet goes to also_ as well, and no
-// other does, since these addresses are unverified.
+// Writes one send quantum. Returns true if there may be more to send now. If `tries_also` is set, the next packet is
+// also sent to also_; only one, because those addresses are unverified.
 bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoint now, bool& tries_also) {
     const std::size_t quantum = ngtcp2_conn_get_send_quantum(conn_);
     std::size_t written = 0;
@@ -245,7 +246,8 @@ bool Connection::early_data_must_wait() const {
     return early_offered_ && ngtcp2_conn_get_cwnd_left(conn_) < kPacketBytesMax;
 }
 
-// For what early_data_must_wait() does not foresee: receivers skip what follows the last packet (section 12.2).
+// Pads a short Initial datagram that early_data_must_wait() did not prevent. Receivers ignore the bytes after the last
+// packet (RFC 9000 section 12.2).
 ngtcp2_ssize Connection::fill_up_initial(std::span<std::uint8_t> room, std::size_t bytes) const {
     const bool initial = origin_ == Origin::outgoing && (room[0] & kTypeMask) == kInitialType;
     if (initial && bytes < kInitialBytesMin) {
@@ -259,13 +261,13 @@ ngtcp2_ssize Connection::write_datagram(std::span<std::uint8_t> room, ngtcp2_tst
                                         ngtcp2_pkt_info* info) {
     base::Bytes& data = datagrams_.front();
     if (data.size() + kDatagramOverhead > std::min(ngtcp2_conn_get_path_max_tx_udp_payload_size(conn_), room.size())) {
-        // The path became narrower since the datagram was taken.
+        // The path MTU has shrunk since the datagram was queued.
         ++shared_.counters.dropped_datagram_queue;
         static_cast<void>(datagrams_.pop());
         return NGTCP2_ERR_WRITE_MORE;
     }
     int accepted = 0;
-    const ngtcp2_vec vector{data.data(), data.size()};  // ngtcp2 takes none that is empty.
+    const ngtcp2_vec vector{data.data(), data.size()};  // ngtcp2 rejects an empty vector.
     const ngtcp2_ssize rv =
         ngtcp2_conn_writev_datagram(conn_, path, info, room.data(), room.size(), &accepted,
                                     NGTCP2_WRITE_DATAGRAM_FLAG_MORE, 0, &vector, data.empty() ? 0 : 1, ts);
@@ -273,7 +275,7 @@ ngtcp2_ssize Connection::write_datagram(std::span<std::uint8_t> room, ngtcp2_tst
     return rv;
 }
 
-// `stream` null: what ngtcp2 itself has to send, and the end of a packet that is being filled.
+// With a null `stream`, writes only ngtcp2's own frames and finishes the current packet.
 ngtcp2_ssize Connection::write_stream_frame(Stream* stream, std::span<std::uint8_t> room, ngtcp2_tstamp ts,
                                             ngtcp2_path* path, ngtcp2_pkt_info* info) {
     if (stream == nullptr) {
@@ -301,7 +303,7 @@ ngtcp2_ssize Connection::write_stream_frame(Stream* stream, std::span<std::uint8
     return rv;
 }
 
-// True if `rv` concerns this stream alone, which then leaves the turn.
+// Returns true if `rv` affects only this stream, which is then removed from the round robin.
 bool Connection::skip_stream(Stream& stream, ngtcp2_ssize rv) {
     switch (rv) {
         case NGTCP2_ERR_STREAM_DATA_BLOCKED: streams_.leave(stream); return true;

@@ -18,7 +18,7 @@ class Deadlines {
 public:
     void set(ConnectionRef connection, Armed& armed, Armed next) {
         if (armed == next) return;
-        if (armed && next) {  // As with each packet: the node of the tree moves, without an allocation.
+        if (armed && next) {  // The per-packet case: reuse the tree node to avoid an allocation.
             auto node = order_.extract({*armed, connection});
             node.value().first = *next;
             order_.insert(std::move(node));

@@ -27,7 +27,7 @@ public:
     Candidates() = default;
     // Duplicates are left out; the order stays.
     explicit Candidates(const std::vector<base::SocketAddr>& addresses) { static_cast<void>(add(addresses)); }
-    // True if one is new. One that was struck off stays so.
+    // Returns true if any address was new. An address that was struck off is not added again.
     bool add(const std::vector<base::SocketAddr>& addresses) {
         const std::size_t before = all_.size();
         for (const base::SocketAddr& address : addresses) {

@@ -34,7 +34,7 @@ public:
 
 private:
     base::SourceBudget packets_{base::strangers::kDialPackets};
-    std::set<base::SocketAddr> answered_;  // Hosts. Beyond kSourcesMax all are forgotten.
+    std::set<base::SocketAddr> answered_;  // Hosts that have answered. Cleared beyond kSourcesMax.
 };
 
 }  // namespace grapevine::quic

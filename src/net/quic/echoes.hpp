@@ -42,15 +42,15 @@ public:
 
     Echoes(const ExportedSecret& secret, Origin origin);
 
-    // The peer has sent an echo.
+    // Whether the peer has sent an echo, and so supports them.
     [[nodiscard]] bool are_known() const { return are_known_; }
     [[nodiscard]] bool may_ask() const { return asked_ < (are_known_ ? UINT32_MAX : kEchoesInVainMax); }
-    // Takes the place of the open challenge.
+    // Creates a challenge, which replaces the pending one.
     [[nodiscard]] Packet ask(PeerCid to);
     [[nodiscard]] bool owes_answer() const { return owes_answer_; }
-    // To the last challenge.
+    // Creates the answer to the peer's last challenge.
     [[nodiscard]] Packet answer(PeerCid to);
-    // `nothing`: it is no echo of the peer, or an old one.
+    // Returns `nothing` if the datagram is not an authentic echo from the peer, or is stale.
     Heard take(base::ByteView datagram);
 
 private:
@@ -59,7 +59,7 @@ private:
 
     base::Blake3Hash key_;
     std::uint32_t asked_ = 0;  // The number of our last challenge.
-    std::uint32_t heard_ = 0;  // Of the peer's.
+    std::uint32_t heard_ = 0;  // The number of the peer's last challenge.
     bool dialled_;
     bool is_open_ = false;
     bool owes_answer_ = false;

@@ -130,7 +130,7 @@ void Endpoint::shutdown(std::uint64_t code, std::string_view reason, base::TimeP
 
 base::Result<ConnectionRef> Endpoint::discover_address(const std::vector<base::SocketAddr>& relay,
                                                        base::TimePoint now) {
-    const base::EndpointId nobody;  // A relay proves no key.
+    const base::EndpointId nobody;  // A relay does not authenticate with a key.
     return impl_->connect(nobody, relay, kAddressDiscoveryAlpn, now, Purpose::address_discovery);
 }
 

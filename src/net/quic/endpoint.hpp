@@ -44,20 +44,21 @@ public:
     base::Result<ConnectionRef> connect(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                                         std::string_view alpn, base::TimePoint now);
 
-    // Asks a relay (QUIC address discovery) at which address it sees this endpoint. `relay` has the addresses at
-    // which it may answer that. Errors: as connect().
+    // Asks a relay for this endpoint's public address (QUIC address discovery). `relay` lists the relay's candidate
+    // addresses. Errors: as connect().
     base::Result<ConnectionRef> discover_address(const std::vector<base::SocketAddr>& relay, base::TimePoint now);
-    // What a relay has said since the last call.
+    // Returns the address that a relay has reported since the last call, if any.
     [[nodiscard]] std::optional<base::SocketAddr> take_observed();
-    // Where this endpoint may be reached, best first: named to iroh endpoints to which only a relay leads.
+    // Sets this endpoint's addresses, best first. They are sent to iroh endpoints that are reached only through a
+    // relay.
     void set_own_addresses(std::vector<base::SocketAddr> addresses, base::TimePoint now);
 
-    // A dial to the peer is under way that nobody has answered.
+    // Whether an unanswered dial to the peer is in progress.
     [[nodiscard]] bool is_dialling(const base::EndpointId& peer) const;
-    // More addresses for such dials: if one is new, they start again, under the same ref.
+    // Adds addresses to the unanswered dials to the peer. If any is new, the dials restart under the same ref.
     void add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                         base::TimePoint now);
-    // A path may have opened: unanswered dials that have waited for long start again, instead of waiting even longer.
+    // Restarts dials that have been unanswered for a while. Call it when a path may have opened.
     void dial_again(base::TimePoint now);
 
     void on_datagram(const ReceivedDatagram& datagram, base::TimePoint now);
@@ -70,14 +71,13 @@ public:
     using TransmitSink = std::function<void(const Transmit&)>;
     // Writes what congestion control and pacing allow.
     void flush(base::TimePoint now, const TransmitSink& sink);
-    // Only for connections with stream data or datagrams to send. What else there is to say (acknowledgements, credit,
-    // retransmissions, handshakes) is left to the next flush(), which must come within a millisecond or so: peers
-    // count on our acknowledgements within 25 ms (RFC 9000 section 13.2.1).
+    // Flushes only connections with stream data or datagrams to send. Other output (acknowledgements, credit,
+    // retransmissions, handshakes) is left to the next flush(), which must follow within about a millisecond: peers
+    // expect our acknowledgements within 25 ms (RFC 9000 section 13.2.1).
     void flush_data(base::TimePoint now, const TransmitSink& sink);
     [[nodiscard]] std::optional<Event> poll_event();
-    // In place of on_datagram() and flush(), for an echo (echoes.hpp) to a connection that has nothing else to do. It
-    // is answered at once, makes no event, and no deadline comes nearer by it. False: it is no such datagram, and
-    // nothing was done.
+    // A fast path that replaces on_datagram() and flush() for an echo (echoes.hpp) on an idle connection. It answers at
+    // once, emits no event, and moves no deadline earlier. For any other datagram it does nothing and returns false.
     [[nodiscard]] bool take_echo(const ReceivedDatagram& datagram, base::TimePoint now, const TransmitSink& sink);
 
     // Errors: unknown or closing connection, or no stream credit (code exhausted; StreamsAvailable follows).
@@ -106,15 +106,15 @@ public:
     // The unacknowledged bytes of all streams that the peer opened, and that are not isolated.
     [[nodiscard]] std::size_t unacknowledged_answers(ConnectionRef connection) const;
 
-    // With Config::awaits_proof: this incoming connection is worth its place (unproven.hpp). No effect on others.
+    // With Config::awaits_proof, marks an incoming connection as proven (unproven.hpp). No effect on other connections.
     void prove(ConnectionRef connection, Proof proof);
-    // The peer has abused the connection, which costs its host as much as one that never proved anything.
+    // Penalizes the peer's host for abusing the connection, by the cost of a connection that was never proven.
     void fine(ConnectionRef connection, base::TimePoint now);
 
     // An ack-eliciting PING now. An answer shows as last_answered().
     void ping(ConnectionRef connection);
-    // The same for whoever asks again and again, as the failure detector does: most are echoes, which cost less
-    // (connection_probes.cpp). They are repeated if they are lost, as a PING is.
+    // Like ping(), for periodic callers such as the failure detector. Most probes are sent as cheaper echoes
+    // (connection_probes.cpp). A lost probe is retried, as a PING is.
     void probe(ConnectionRef connection, base::Now now);
     // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. What was received until now is
     // acknowledged first. Stream data that the peer has not acknowledged may be lost: wait for StreamClosed.
@@ -122,31 +122,31 @@ public:
     // Closes everything and refuses new connections.
     void shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
 
-    // For a connection that this side dialled, and whose peer is quiet: one packet goes to these addresses as well.
-    // If something comes from one of them, that is the peer's from then on. All that RFC 9000 has for that (section 9):
-    // the server follows a client that migrates.
+    // Also sends one packet to these addresses, for an outgoing connection whose peer is quiet. An address that answers
+    // becomes the peer's address. This relies on client migration, the only kind in RFC 9000 (section 9).
     void try_also(ConnectionRef connection, const std::vector<base::SocketAddr>& addresses);
-    // From now on all connections with the peer whose handshake is complete send there, and take packets from wherever
-    // they come: the caller knows by which path the peer is reached, and QUIC sees one path that never changes.
+    // Makes all established connections with the peer send on the given path, and accept packets from any address. The
+    // caller chooses the path; QUIC sees a single path that never changes.
     void steer(const base::EndpointId& peer, const Steering& steering);
     // Absent until the handshake is complete.
     [[nodiscard]] std::optional<ExportedSecret> exported_secret(ConnectionRef connection) const;
 
     [[nodiscard]] std::optional<ConnectionStats> stats(ConnectionRef connection) const;
-    // The one of stats() that is asked for often.
+    // A shortcut for the most frequently needed field of stats().
     [[nodiscard]] std::optional<base::TimePoint> last_received(ConnectionRef connection) const;
-    // The same, but a peer that has acknowledged nothing for 3 s though something waited for that is not heard: a
-    // firewall lets its packets out, and none in.
+    // Like last_received(), but ignores packets from a peer that has owed an acknowledgement for 3 s. This detects a
+    // firewall that lets the peer's packets out and none in.
     [[nodiscard]] std::optional<base::TimePoint> last_answered(ConnectionRef connection) const;
     [[nodiscard]] std::vector<ConnectionRef> connections() const;
     [[nodiscard]] std::vector<ConnectionRef> connections_with(const base::EndpointId& peer) const;
     [[nodiscard]] const Counters& counters() const;
 
-    // The connection is being used for this (traffic.hpp). Call it for each use.
+    // Records what the connection is used for (traffic.hpp). Call it for each use.
     void note_use(ConnectionRef connection, TrafficClass use);
     // The peers with which TrafficClass::data has gone through a relay since the last call.
     [[nodiscard]] std::set<base::EndpointId> take_relayed_users();
-    // Since the endpoint was made. A connection is missing until it is used, or ends. Visits all connections.
+    // Returns the totals since the endpoint was created. A connection counts only once it is used or ends. Visits all
+    // connections.
     [[nodiscard]] Traffic traffic() const;
     [[nodiscard]] const base::EndpointId& id() const;
 

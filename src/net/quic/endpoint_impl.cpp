@@ -11,10 +11,10 @@ Endpoint::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng
     : shared_(config, key, rng, ledger) {}
 
 Endpoint::Impl::~Impl() {
-    connections_.clear();  // Before what they share.
+    connections_.clear();  // Connections must be destroyed before shared_.
 }
 
-// Time never runs backwards inside: ngtcp2 asserts it, and a caller's mistake must not reach that.
+// Keeps time monotonic, so that a caller's mistake cannot trigger ngtcp2's assertion.
 base::TimePoint Endpoint::Impl::clamp(base::TimePoint now) {
     now_ = std::max(now_, now);
     return now_;
@@ -121,7 +121,7 @@ bool Endpoint::Impl::take_echo(const ReceivedDatagram& echo, base::TimePoint now
     PacketBatch batch(sink, shared_.counters);
     connection.write(batch, now);
     batch.send();
-    // What is overdue stays so: the owner's timer is about to run.
+    // An overdue deadline stays overdue, because the owner's timer is about to fire.
     if (const Armed due = connection.deadline(base::TimePoint::min()); connection.armed && due > connection.armed)
         deadlines_.set(*ref, connection.armed, due);
     return true;
@@ -277,7 +277,7 @@ void Endpoint::Impl::retire(ConnectionRef ref, base::TimePoint now) {
     shared_.events.push(std::move(closed));
 }
 
-// Starts again under the same ref. The failed attempt leaves nothing behind; its packets find a stranger.
+// Restarts the dial under the same ref. The failed attempt keeps no state, so its late packets are treated as unknown.
 bool Endpoint::Impl::redial(Connection& connection, base::TimePoint now) {
     Dialing dialing = connection.dialing();
     dialing.attempt = Attempt::again;
@@ -317,7 +317,7 @@ void Endpoint::Impl::flush(base::TimePoint now, const TransmitSink& sink) {
     PacketBatch batch(sink, shared_.counters);
     for (const Answer& answer : std::exchange(answers_, {}))
         batch.add(answer.packet, answer.destination);
-    // By index: a connection that ends here is marked again, as what lingers of it.
+    // Iterate by index: a connection that ends here is appended to dirty_ again, as a ClosedConnection.
     for (std::size_t i = 0; i < dirty_.size(); ++i)
         flush_one(dirty_[i], batch, now);
     dirty_.clear();

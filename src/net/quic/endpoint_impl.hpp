@@ -19,7 +19,7 @@
 
 namespace grapevine::quic {
 
-// Answers that wait for flush(); beyond, they are not sent.
+// The most stateless answers queued for flush(). Further ones are dropped.
 inline constexpr std::size_t kAnswersMax = 256;
 
 class Endpoint::Impl {
@@ -51,7 +51,7 @@ public:
 
     // The live connection, marked for flush() and stirred, or null.
     [[nodiscard]] Connection* touch(ConnectionRef ref);
-    // The same for inputs by which it stirs itself if it must.
+    // Like touch(), but leaves it to the connection to call stir() if needed.
     [[nodiscard]] Connection* visit(ConnectionRef ref);
     void probe(ConnectionRef ref, base::Now now);
     [[nodiscard]] const Connection* find(ConnectionRef ref) const;
@@ -59,7 +59,7 @@ public:
     [[nodiscard]] Shared& shared() { return shared_; }
     [[nodiscard]] const Shared& shared() const { return shared_; }
 
-    // Of the latest input.
+    // The time of the latest input.
     [[nodiscard]] base::TimePoint now() const { return now_; }
 
     // endpoint_traffic.cpp

@@ -9,7 +9,7 @@ void EventQueue::push_data(ConnectionRef connection, StreamRef stream, base::Byt
         auto* last = std::get_if<StreamData>(&events_.back());
         if (last != nullptr && last->connection == connection && last->stream == stream && !last->fin &&
             last->data.size() + data.size() <= kDataEventBytes) {
-            // Faster than a vector grows by itself, which would copy each byte of a bulk transfer twice more.
+            // Grow faster than std::vector's default, which would copy each byte of a bulk transfer twice more.
             if (const std::size_t size = last->data.size() + data.size(); size > last->data.capacity())
                 last->data.reserve(std::min(size * 4, kDataEventBytes));
             last->data.insert(last->data.end(), data.begin(), data.end());

@@ -15,9 +15,9 @@ constexpr std::array<std::uint8_t, 13> kNatTraversalParameters{
     0x3e, 1,    0,                                                          // initial_max_path_id: 0
     0xc0, 0x00, 0x3d, 0x7f, 0x91, 0x12, 0x04, 0x01, 1, kPeerAddressesMax};  // n0's NAT traversal
 constexpr std::array<std::uint8_t, 10> kAddressDiscoveryParameters{0xc0, 0x00, 0x00, 0x00, 0x9f,
-                                                                   0x81, 0xa1, 0x76, 1,    1};  // We listen.
+                                                                   0x81, 0xa1, 0x76, 1,    1};  // Receive only.
 constexpr std::array<std::uint8_t, 10> kAddressReportParameters{0xc0, 0x00, 0x00, 0x00, 0x9f,
-                                                                0x81, 0xa1, 0x76, 1,    0};  // We tell.
+                                                                0x81, 0xa1, 0x76, 1,    0};  // Send only.
 
 enum Frame : std::uint64_t {
     kPadding = 0x00,
@@ -71,7 +71,7 @@ constexpr std::uint64_t kStreamHasOffset = 0x04;
 constexpr std::size_t kResetTokenBytes = 16;
 constexpr std::size_t kPathDataBytes = 8;
 
-// Once something is missing, everything else is, too.
+// After one read runs past the end, all later reads fail too.
 class FrameReader {
 public:
     explicit FrameReader(base::ByteView all) : all_(all) {}
@@ -136,7 +136,7 @@ void skip_new_connection_id(FrameReader& in) {
     if (!length.empty()) in.skip_bytes(length[0] + kResetTokenBytes);
 }
 
-// One of RFC 9000 or RFC 9221, after its type. False: it is none.
+// Skips the body of an RFC 9000 or RFC 9221 frame. Returns false for any other type.
 bool skip_known(FrameReader& in, std::uint64_t type) {
     if (type >= kStream && type <= kStreamLast) {
         skip_stream(in, type);
@@ -176,7 +176,7 @@ bool skip_known(FrameReader& in, std::uint64_t type) {
     return true;
 }
 
-// The form that a frame of path 0 has without multipath; none for other types.
+// Returns the plain QUIC frame type for a multipath frame of path 0, or nullopt for other types.
 std::optional<std::uint8_t> plain_form(std::uint64_t type) {
     switch (type) {
         case kPathAck: return static_cast<std::uint8_t>(kAck);
@@ -191,7 +191,7 @@ base::IpFamily family_of(std::uint64_t type) {
     return type == kAddIpv4Address || type == kObservedIpv4 ? base::IpFamily::v4 : base::IpFamily::v6;
 }
 
-// One of the extensions that has nothing for ngtcp2, after its type. False: it is none.
+// Consumes the body of an extension frame that ngtcp2 does not need. Returns false for any other type.
 bool take_extension(FrameReader& in, std::uint64_t type, ExtensionNews& news) {
     switch (type) {
         case kPathAbandon:
@@ -253,7 +253,7 @@ bool asks_for_address(base::ByteView parameters) {
         const base::ByteView value = in.take(in.number());
         if (id != kAddressDiscovery) continue;
         const std::uint64_t role = FrameReader(value).number();
-        return role == 1 || role == 2;  // It listens; it listens and tells.
+        return role == 1 || role == 2;  // 1: receives reports. 2: receives and sends them.
     }
     return false;
 }

@@ -27,8 +27,8 @@
 
 namespace grapevine::quic {
 
-inline constexpr std::size_t kPeerAddressesMax = 32;     // Those of one peer; we tell it that we take so many.
-inline constexpr std::size_t kReachOutAddressesMax = 8;  // Of ours in one round: they share a packet.
+inline constexpr std::size_t kPeerAddressesMax = 32;     // Per peer; advertised in our transport parameters.
+inline constexpr std::size_t kReachOutAddressesMax = 8;  // Our addresses per round; they share one packet.
 
 // Which extensions a client offers; the last one is a server's.
 enum class OfferedExtensions : std::uint8_t { nat_traversal, address_discovery, address_reports };
@@ -40,7 +40,7 @@ enum class OfferedExtensions : std::uint8_t { nat_traversal, address_discovery, 
 // Whether a client's transport parameters ask for its address.
 [[nodiscard]] bool asks_for_address(base::ByteView parameters);
 
-// What frames said that ngtcp2 does not know.
+// The contents of the extension frames that ngtcp2 does not support.
 struct ExtensionNews {
     struct Added {
         std::uint64_t sequence = 0;
@@ -59,8 +59,8 @@ void translate_frames(std::span<std::uint8_t> packet, ExtensionNews& news);
 [[nodiscard]] base::Bytes reach_out_frames(std::uint64_t round, std::span<const base::SocketAddr> addresses);
 // The first and only OBSERVED_ADDRESS of a connection.
 [[nodiscard]] base::Bytes observed_address_frame(const base::SocketAddr& address);
-// ngtcp2 writes no frames but its own, so ours travel as a DATAGRAM frame (RFC 9221) until the packet is encrypted.
-// This takes the head of the last such frame away, and leaves its content as frames. False: they are not in the packet.
+// ngtcp2 cannot write custom frames, so ours are wrapped in a DATAGRAM frame (RFC 9221) until the packet is encrypted.
+// This replaces the header of the last such frame with padding. Returns false if `frames` is not in the packet.
 bool unwrap_frames(std::span<std::uint8_t> packet, base::ByteView frames);
 
 // While it lives, the frames of 1-RTT packets that are decrypted are translated, and those that are encrypted have

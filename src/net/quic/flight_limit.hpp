@@ -24,7 +24,7 @@ inline constexpr base::Duration kFlightQueueing = base::Duration(std::chrono::mi
 // The round trip by a geostationary satellite. Anything longer is taken for a queue that was there before the
 // connection began. Without this bound, the connection would keep that queue full, and never see a shorter round trip.
 inline constexpr base::Duration kFlightRttMax = base::Duration(std::chrono::milliseconds(700));
-// With a round trip, the pause after which the limit begins again: the shortest retransmission timeout of Linux's TCP.
+// The limit is reset after an idle time of this plus one RTT. The value is Linux TCP's minimum retransmission timeout.
 inline constexpr base::Duration kFlightPause = base::Duration(std::chrono::milliseconds(200));
 
 class FlightLimit {
@@ -35,10 +35,10 @@ public:
     void on_sending(std::uint64_t in_flight, base::TimePoint now);
     // How many bytes may be in flight before no more data is sent.
     [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
-    // Whether the path carries less than kFlightFirst in the target time, and it is time to say so: at first, and then
-    // whenever twice as much has been sent on it. What follows costs the path a few probes.
+    // Whether to report now that the path is slow, meaning that it carries less than kFlightFirst in the target time.
+    // True at first, and then each time the bytes sent on it double, because each report causes a few probes.
     [[nodiscard]] bool tells_slow();
-    // Data had to wait for that.
+    // Called when the limit has blocked data.
     void on_reached() { may_grow_ = bytes_; }
 
 private:
@@ -48,7 +48,7 @@ private:
     std::uint64_t bytes_ = kFlightFirst;
     std::uint64_t may_grow_ = 0;    // What was in flight when data last had to wait, and is not acknowledged yet.
     std::uint64_t slow_bytes_ = 0;  // Acknowledged while the path was slow.
-    std::uint64_t tell_at_ = 0;     // Of these.
+    std::uint64_t tell_at_ = 0;     // The value of slow_bytes_ at which to report next.
 };
 
 }  // namespace grapevine::quic

@@ -11,14 +11,14 @@
 
 namespace grapevine::quic {
 
-// Of a bidirectional stream. Linux's TCP begins with the same, and the largest frame of a session fits.
+// The initial window of a bidirectional stream. It equals Linux TCP's, and fits the largest frame of a session.
 inline constexpr std::uint64_t kFirstStreamWindow = 64U << 10U;
-// What write() takes of an isolated stream beyond the peer's credit, and the smallest share of the budget.
+// The bytes that write() accepts on an isolated stream beyond the peer's credit. Also the smallest share of the budget.
 inline constexpr std::uint64_t kStreamShareMin = 16U << 10U;
 
 class StreamBudget {
 public:
-    // `used` is where it counts, and outlives this.
+    // `used` is the counter of bytes in use, and must outlive this object.
     StreamBudget(std::uint64_t bytes, std::uint64_t& used) : limit_(bytes), used_(used) {}
 
     // A holder had `before` bytes, and now has `after`.
@@ -39,12 +39,12 @@ class ReceiveWindow {
 public:
     explicit ReceiveWindow(std::uint64_t first = 0) : granted_(first), wanted_(first) {}
 
-    // `rtt` is asked for only when a round trip is over.
+    // `rtt` is called only when a round trip has ended.
     void on_received(std::uint64_t bytes, base::TimePoint now, const auto& rtt) {
         if (now >= round_ends_) begin_round(now, rtt());
         received_ += bytes;
     }
-    // At most unconsumed().
+    // `bytes` must not exceed unconsumed().
     void on_consumed(std::uint64_t bytes, base::TimePoint now);
     [[nodiscard]] std::uint64_t unconsumed() const { return received_ - consumed_; }
     // The window with which the reader would never have had to wait.

@@ -10,7 +10,7 @@ namespace grapevine::quic {
 
 namespace {
 
-// In front of each block.
+// The header that precedes each allocated block.
 struct alignas(std::max_align_t) BlockHead {
     std::size_t counted = 0;
 };

@@ -17,7 +17,7 @@ public:
     PeerHeap(const PeerHeap&) = delete;
     PeerHeap& operator=(const PeerHeap&) = delete;
 
-    // For a ngtcp2_conn that this outlives.
+    // This object must outlive the ngtcp2_conn that uses the allocator.
     [[nodiscard]] const ngtcp2_mem* allocator() const { return &allocator_; }
     // What is allocated while this is set counts until it is freed.
     void set_counting(bool is_counting) { is_counting_ = is_counting; }

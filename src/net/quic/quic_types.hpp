@@ -23,8 +23,8 @@ struct gnutls_certificate_credentials_st;
 
 namespace grapevine::quic {
 
-// Of relays that tell at which address they see a client (QUIC address discovery), by iroh's name for it.
-// An endpoint with this among Config::alpns answers by itself, to anybody (connection_discovery.cpp).
+// iroh's ALPN for QUIC address discovery, by which a relay reports a client's address. An endpoint that lists it in
+// Config::alpns answers any client automatically (connection_discovery.cpp).
 inline constexpr std::string_view kAddressDiscoveryAlpn = "/iroh-qad/0";
 inline constexpr std::uint16_t kAddressDiscoveryPort = 7842;  // iroh's default.
 
@@ -96,16 +96,16 @@ struct CloseReason {
 // What became of early data (0-RTT) on a connection.
 enum class EarlyData : std::uint8_t {
     none,      // Not offered, or not used.
-    accepted,  // Incoming: the connection was announced for it, see Connected.
-    rejected,  // Outgoing: the server did not take it; what had been written was sent again, in order, after all.
+    accepted,  // Incoming: Connected was emitted early for it.
+    rejected,  // Outgoing: the server refused it, and the data was sent again in order.
 };
 
-// Events, in the order in which they happened on a connection. Connected is the first for a connection that reached
-// the end of its handshake; Closed is the last for each connection, and comes exactly once, connected or not.
+// Events, in the order in which they happened on a connection. Connected is the first for a connection that completes
+// its handshake. Closed is always the last, and comes exactly once, connected or not.
 //
-// An incoming connection whose early data is accepted is Connected with the first of that data, before the end of its
-// handshake. The peer's key is proven by the session that is resumed, but what comes until ConnectionStats says
-// handshake_complete may be a recording that somebody else plays: do nothing for it that must not be done twice.
+// If an incoming connection's early data is accepted, Connected comes with the first of that data, before the handshake
+// ends. The resumed session authenticates the peer's key, but data may be a replay until
+// ConnectionStats::handshake_complete is set. Perform only idempotent actions for it.
 struct Connected {
     ConnectionRef connection;
     base::EndpointId peer;
@@ -113,7 +113,7 @@ struct Connected {
     Origin origin = Origin::outgoing;
     base::SocketAddr remote;
     EarlyData early_data = EarlyData::none;
-    // Whose budgets the peer uses (Config::source_of). Unspecified: it is not known to receive at `remote`.
+    // The host whose budgets the peer uses (Config::source_of). Unspecified if `remote` is not validated.
     base::SocketAddr source{};
 };
 struct StreamOpened {  // By the peer.
@@ -135,8 +135,8 @@ struct StreamReset {  // The peer gave up sending (RESET_STREAM).
     StreamRef stream;
     std::uint64_t code = 0;
 };
-// The peer does not want more (STOP_SENDING). ngtcp2 tells of it late: with code 0 when more is written, else with the
-// peer's code just before StreamClosed.
+// The peer sent STOP_SENDING. ngtcp2 reveals this late: with code 0 when more is written, or else with the peer's code
+// just before StreamClosed.
 struct StreamStopped {
     ConnectionRef connection;
     StreamRef stream;
@@ -160,15 +160,14 @@ struct PathChanged {  // The peer's address moved and was validated.
     ConnectionRef connection;
     base::SocketAddr remote;
 };
-// An acknowledgement is overdue by a probe timeout (RFC 9002 section 6.2): a packet was lost, or the path is dead. Said
-// at each timeout until the peer is heard. Also if the peer is heard, but acknowledges no data: the path may drop
-// large packets only. And now and then on a path that is slow (flight_limit.hpp).
+// An acknowledgement is overdue by a probe timeout (RFC 9002 section 6.2): a packet was lost, or the path is dead.
+// Emitted at each timeout until the peer is heard. It is also emitted if the peer is heard but acknowledges no data
+// (the path may drop large packets), and occasionally on a slow path (flight_limit.hpp).
 struct PeerQuiet {
     ConnectionRef connection;
-    bool is_outage = false;  // The connection is suspended (connection_outage.cpp). Said once a second.
+    bool is_outage = false;  // The connection is suspended (connection_outage.cpp). Emitted once a second.
 };
-// A handshake that somebody else began and that came to nothing. Until it is over nobody has proven who they are, and
-// often not even that `remote` is theirs.
+// An incoming handshake that failed. The client is unauthenticated, and `remote` may be spoofed.
 struct FailedHandshake {
     base::SocketAddr remote;
     base::TimePoint began;
@@ -182,24 +181,24 @@ struct Closed {
 using Event = std::variant<Connected, StreamOpened, StreamData, StreamWritable, StreamReset, StreamStopped,
                            StreamClosed, StreamsAvailable, DatagramReceived, PathChanged, PeerQuiet, Closed>;
 
-// What shows that an incoming connection is worth its place.
+// The evidence that an incoming connection should be kept.
 enum class Proof : std::uint8_t {
     protocol,     // The peer takes part in a protocol of the node. Any stranger may be able to do that.
-    application,  // The application answers for it from now on.
+    application,  // The application takes responsibility for the connection.
 };
 
 // Every limit of the endpoint, with its default and reason.
 struct Limits {
     std::size_t connections_max = 4096;
     std::size_t connections_per_peer_max = 16;
-    std::size_t handshakes_max = 256;         // Incoming, not yet finished. Beyond it one makes room (unproven.hpp).
+    std::size_t handshakes_max = 256;         // Incoming handshakes in progress; see unproven.hpp for eviction.
     std::size_t retry_above_handshakes = 64;  // From here on every new Initial must first prove its address (Retry).
     std::uint64_t streams_bidi_max = 100;     // As iroh grants.
     std::uint64_t streams_uni_max = 100;
     std::uint64_t stream_window_bytes = 1'250'000;  // As iroh. A bidirectional stream begins with less.
     std::uint64_t connection_window_bytes = 16U << 20U;
     std::size_t send_buffer_bytes = 1U << 20U;  // Per stream: unacknowledged and unsent bytes that write() accepts.
-    // For all isolated streams: room for 8,192 that nobody reads, or for some tens at 1 Gbit/s and 100 ms.
+    // Shared by all isolated streams. Enough for 8,192 unread ones, or for a few dozen at 1 Gbit/s and 100 ms.
     std::uint64_t stream_memory_bytes = 512U << 20U;
     std::size_t datagram_queue_max = 64;  // Outgoing RFC 9221 datagrams per connection; drop-oldest beyond.
     std::size_t events_max = 65536;       // Undelivered events; beyond it reading stops (flow control).
@@ -208,7 +207,7 @@ struct Limits {
 // Who named an address that is dialled. It decides how much is sent there without an answer (dial_budget.hpp).
 enum class Trust : std::uint8_t {
     given,       // The user, or it has worked before.
-    claimed,     // The peer itself, or a way of finding peers.
+    claimed,     // The peer itself, or a discovery mechanism.
     unverified,  // Another peer.
 };
 
@@ -216,26 +215,26 @@ struct Config {
     std::vector<std::string> alpns;  // Served, in order of preference. None: no connection is accepted. See check().
     base::Duration idle_timeout = base::Duration(std::chrono::seconds(30));  // As iroh.
     base::Duration keep_alive = base::Duration(std::chrono::seconds(5));     // As iroh; zero switches it off.
-    // For so long, a connection with an isolated stream waits for a silent peer (connection_outage.cpp).
+    // How long a connection with an isolated stream waits for a silent peer (connection_outage.cpp).
     base::Duration outage_max = base::Duration(std::chrono::seconds(60));
     base::Duration handshake_timeout = base::Duration(std::chrono::seconds(10));
-    // Gives out and keeps session tickets (session_tickets.hpp), accepts early data, and lets a dial with a ticket at
-    // hand carry some: open_stream() and write() then work at once after connect(). Early data lacks forward secrecy
-    // with respect to the ticket's key, and may be replayed: one process takes the same ticket once only, but a copy
-    // that overtakes the original is taken in its place, and the original's data then comes again after its handshake.
+    // Enables session tickets (session_tickets.hpp) and early data. If a dial has a session ticket, open_stream() and
+    // write() work immediately after connect(). Early data lacks forward secrecy with respect to the ticket's key, and
+    // may be replayed. A process accepts each ticket only once, but if a copy overtakes the original, the data is
+    // delivered again after the original's handshake.
     bool zero_rtt = false;
-    // Whether an address stands for a peer behind a relay: a connection that was dialled there looks for a direct path
-    // by itself, if the peer is an iroh endpoint (traversal.hpp). Null: none does.
+    // Whether an address is the synthetic address of a relayed peer. A connection dialled there seeks a direct path by
+    // itself if the peer is an iroh endpoint (traversal.hpp). If null, no address is relayed.
     bool (*is_relayed)(const base::SocketAddr& address) = nullptr;
     // True: an incoming connection is unproven until the owner calls Endpoint::prove (unproven.hpp). False: its
     // handshake is proof enough.
     bool awaits_proof = false;
-    // Asked for each packet of a dial that nobody has answered. Empty: all addresses are given.
+    // Called for each packet of an unanswered dial. If empty, all addresses count as Trust::given.
     std::function<Trust(const base::EndpointId& peer, const base::SocketAddr& address)> trust_in{};
     // The host whose budgets a peer at this address uses (base/strangers.hpp). Empty: that of the address itself.
     std::function<base::SocketAddr(const base::SocketAddr& remote)> source_of{};
-    // For an endpoint that serves address discovery alone: an X.509 chain and its key, which iroh wants to see there in
-    // place of a raw key. It outlives the endpoint.
+    // An X.509 chain and its key, for an endpoint that serves only address discovery. iroh expects it there instead of
+    // a raw key. It must outlive the endpoint.
     gnutls_certificate_credentials_st* certificate = nullptr;
     Limits limits;
 };
@@ -243,7 +242,7 @@ struct Config {
 // Error (invalid): an ALPN that GnuTLS cannot serve (not 1 to 31 bytes), or more than 8 of them.
 base::Status check(const Config& config);
 
-// 32 bytes that nobody but the two ends of a connection knows: of the TLS exporter (RFC 8446 section 7.5).
+// A secret shared by the two ends of a connection, from the TLS exporter (RFC 8446 section 7.5).
 using ExportedSecret = std::array<std::uint8_t, 32>;
 
 // Where the packets of a connection go, whatever QUIC thinks its path is.
@@ -256,7 +255,7 @@ struct Steering {
 
 // The sending side of a stream, in bytes.
 struct SendState {
-    std::size_t room = 0;            // That write() would take.
+    std::size_t room = 0;            // What write() would accept now.
     std::size_t unacknowledged = 0;  // Written, and not acknowledged by the peer.
 };
 
@@ -264,7 +263,7 @@ struct SendState {
 struct Counters {
     std::uint64_t datagrams_received = 0, datagrams_sent = 0, bytes_received = 0, bytes_sent = 0;
     std::uint64_t stream_bytes_written = 0;  // Taken by write().
-    std::uint64_t stream_memory_bytes = 0;   // That isolated streams hold now.
+    std::uint64_t stream_memory_bytes = 0;   // Currently held by isolated streams.
     std::uint64_t handshakes_started = 0, handshakes_completed = 0, handshakes_failed = 0;
     std::uint64_t retries_sent = 0, version_negotiations_sent = 0, stateless_resets_sent = 0, resets_received = 0;
     std::uint64_t dropped_malformed = 0, dropped_unknown_connection = 0, dropped_bad_token = 0;
@@ -273,15 +272,15 @@ struct Counters {
     std::uint64_t dropped_event_queue = 0;     // Datagrams (UDP or RFC 9221) refused because events wait to be polled.
     std::uint64_t dropped_wrong_path = 0;      // From an address that is not the one the dial settled on.
     std::uint64_t dropped_rate_limit = 0;      // Answers (reset, version negotiation, Retry) not sent: too many.
-    std::uint64_t dropped_peer_addresses = 0;  // Told by an iroh endpoint beyond the 32 that are kept of one.
+    std::uint64_t dropped_peer_addresses = 0;  // An iroh endpoint's addresses beyond the limit of 32.
     std::uint64_t dropped_shutdown = 0;        // New connections refused after shutdown().
     std::uint64_t dropped_source_limit = 0;    // New connections of a host that has used up its budget.
-    std::uint64_t dropped_unproven = 0;        // Connections that made room, or proved nothing in time.
+    std::uint64_t dropped_unproven = 0;        // Unproven connections that were evicted or timed out.
     std::uint64_t dropped_amplification = 0;   // Packets not sent to an address that has not answered.
     std::uint64_t dropped_gaps = 0;            // Connections whose peers left too many gaps in their streams.
     std::uint64_t dials_retried = 0;           // Started again because a wrong candidate had answered.
     std::uint64_t tickets_received = 0;        // Session tickets kept for the next dial.
-    std::uint64_t tickets_dropped = 0;         // Received or given out, and pushed out by newer ones; or too large.
+    std::uint64_t tickets_dropped = 0;         // Received or issued tickets that were evicted or too large.
     std::uint64_t early_data_accepted = 0, early_data_rejected = 0;  // Connections, both origins.
 };
 
@@ -297,8 +296,8 @@ struct ConnectionStats {
     base::Duration smoothed_rtt{};
     std::uint64_t bytes_sent = 0, bytes_received = 0, packets_lost = 0;
     std::size_t streams_open = 0;
-    std::size_t streams_isolated = 0;  // Among these.
-    bool handshake_complete = false;   // The peer is here and now, and nothing is a replay.
+    std::size_t streams_isolated = 0;  // Included in streams_open.
+    bool handshake_complete = false;   // Once set, received data cannot be a replay.
     EarlyData early_data = EarlyData::none;
 };
 

@@ -13,7 +13,7 @@ namespace {
 constexpr unsigned kAlpnExtension = 16;
 constexpr unsigned kPreSharedKeyExtension = 41;
 
-// Reads from the front of a view; anything missing makes it bad for good, and what is read then is empty or zero.
+// Reads from the front of a view. After a read past the end, good() stays false and all reads return empty or zero.
 class Reader {
 public:
     explicit Reader(base::ByteView view) : view_(view) {}
@@ -54,7 +54,7 @@ void read_tickets(base::ByteView body, Extensions& out) {
     Reader list(extension.vector(2));
     while (list.good() && !list.at_end()) {
         out.tickets.push_back(list.vector(2));
-        static_cast<void>(list.number(4));  // The ticket's age is GnuTLS's business.
+        static_cast<void>(list.number(4));  // The ticket's age, which GnuTLS checks.
     }
     out.good = out.good && extension.good() && list.good();
 }

@@ -38,13 +38,13 @@ struct SessionTicket {
     base::Bytes parameters;  // The server's transport parameters, which early data must respect (RFC 9000, 7.4.1).
 };
 
-// How many tickets had to go for others, or were not taken.
+// The number of tickets that were evicted or refused.
 using Dropped = std::size_t;
 
 class RememberedTickets {
 public:
     [[nodiscard]] Dropped put(const base::EndpointId& peer, SessionTicket ticket);
-    // The newest for this peer and ALPN, which is then forgotten.
+    // Removes and returns the newest ticket for this peer and ALPN.
     [[nodiscard]] std::optional<SessionTicket> take(const base::EndpointId& peer, std::string_view alpn);
     [[nodiscard]] std::size_t size() const;
 
@@ -53,7 +53,7 @@ private:
         base::EndpointId id;
         std::deque<SessionTicket> tickets;  // Oldest first.
     };
-    std::deque<Peer> peers_;  // The one heard from longest ago first.
+    std::deque<Peer> peers_;  // Least recently updated first.
 };
 
 class IssuedTickets {
@@ -73,7 +73,7 @@ private:
     std::deque<Issued> issued_;  // Oldest first.
 };
 
-// What of a ClientHello decides on resumption; empty if it cannot resume.
+// The parts of a ClientHello that matter for resumption.
 struct ResumptionOffer {
     base::Bytes ticket;
     std::string alpn;

@@ -47,10 +47,10 @@ struct Shared {
     StreamBudget budget;
     DialBudget dial_budget;
     std::size_t peer_heap_bytes = 0;  // See PeerHeap.
-    base::Duration recent_rtt{};      // Of all connections. It follows a shorter sample at once, a longer one halfway.
+    base::Duration recent_rtt{};  // Across all connections. Drops to a shorter sample; moves halfway to a longer one.
     telemetry::Ledger& ledger;
-    std::vector<base::SocketAddr> own_addresses;       // Named to iroh endpoints, for NAT traversal.
-    std::optional<base::SocketAddr> observed;          // What a relay said last, until somebody takes it.
+    std::vector<base::SocketAddr> own_addresses;       // Sent to iroh endpoints for NAT traversal.
+    std::optional<base::SocketAddr> observed;          // The latest address from a relay, until take_observed().
     std::map<base::EndpointId, std::size_t> per_peer;  // Dialled or authenticated connections; no zero entries.
 };
 

@@ -35,15 +35,14 @@ inline constexpr std::size_t kSparseBytesMax = 1200;
 class SendBuffer {
 public:
     void append(base::ByteView data);
-    // The unsent bytes, as far as kVectorsPerWrite pieces go, and until there are `enough`. Returns the number of
-    // pieces.
+    // Fills `out` with unsent data, stopping once it covers `enough` bytes. Returns the number of vectors used.
     std::size_t unsent(std::array<ngtcp2_vec, kVectorsPerWrite>& out, std::size_t enough = SIZE_MAX) const;
     void sent(std::size_t bytes);
     void acknowledged(std::size_t bytes);
     [[nodiscard]] std::size_t size() const { return size_; }
     [[nodiscard]] std::size_t unsent_bytes() const { return unsent_; }
     [[nodiscard]] std::size_t in_flight() const { return size_ - unsent_; }
-    // All of it is unsent again. Only while nothing was acknowledged or given up.
+    // Marks all data as unsent. Allowed only if nothing was acknowledged or discarded.
     void rewind();
     // Gives up what is unsent; nothing may be appended afterwards.
     void discard_unsent();
@@ -51,7 +50,7 @@ public:
 
 private:
     std::vector<base::Bytes> chunks_;  // Oldest first.
-    std::size_t acknowledged_ = 0;     // Of the first chunk.
+    std::size_t acknowledged_ = 0;     // Bytes of the first chunk.
     std::size_t cursor_chunk_ = 0;     // The first unsent byte.
     std::size_t cursor_offset_ = 0;
     std::size_t size_ = 0;  // Not yet acknowledged.
@@ -75,12 +74,11 @@ struct Stream {
     bool fin_wanted = false;
     bool fin_sent = false;
     std::optional<StreamQueue> queue;
-    std::list<Stream*>::iterator place;  // In that queue.
-    bool want_writable = false;          // The application waits for StreamWritable.
-    bool closed = false;                 // Over on the wire; kept until everything is consumed.
-    std::optional<std::uint64_t>
-        reset_code;  // Of reset_stream() and stop_sending() before the handshake was over, to be
-    std::optional<std::uint64_t> stop_code;  // said again if early data is rejected.
+    std::list<Stream*>::iterator place;       // In that queue.
+    bool want_writable = false;               // The application waits for StreamWritable.
+    bool closed = false;                      // Over on the wire; kept until everything is consumed.
+    std::optional<std::uint64_t> reset_code;  // From reset_stream(); reapplied if early data is rejected.
+    std::optional<std::uint64_t> stop_code;   // From stop_sending(); likewise.
     [[nodiscard]] bool has_output() const { return out.unsent_bytes() > 0 || (fin_wanted && !fin_sent); }
 };
 
@@ -92,7 +90,7 @@ public:
     void erase(StreamRef ref);
     void isolate(Stream& stream);
     [[nodiscard]] std::size_t isolated() const { return isolated_.size(); }
-    // Those that are not isolated.
+    // The streams that are not isolated.
     [[nodiscard]] const std::map<StreamRef, Stream>& ordinary() const { return streams_; }
     [[nodiscard]] std::map<StreamRef, Stream>& ordinary() { return streams_; }
 
@@ -100,13 +98,13 @@ public:
     // The stream whose turn it is, or null.
     [[nodiscard]] Stream* next_ready();
     [[nodiscard]] bool any_ready() const { return !sparse_.empty() || !bulk_.empty(); }
-    // Ends the turn of `stream`, the one next_ready() gave: to the end of the queue if it has more, else out of it.
+    // Ends the turn of the stream that next_ready() returned. Requeues it if it has more to send.
     void end_turn(Stream& stream);
-    // Out of the queue; it will send nothing more.
+    // Dequeues a stream that will send nothing more.
     void retire(Stream& stream);
-    // Out of the queue until make_ready().
+    // Dequeues a stream until the next make_ready().
     void leave(Stream& stream);
-    // Nothing was sent and no stream has its turn: as before the first packet.
+    // Marks all data as unsent and dequeues the streams, as before the first packet.
     void park();
 
 private:

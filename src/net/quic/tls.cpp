@@ -24,7 +24,7 @@ constexpr std::size_t kSpkiBytes = kSpkiPrefix.size() + base::kIdBytes;
 constexpr std::uint8_t kNewSessionTicket = 4;
 constexpr std::size_t kEarlyDataBytes = 0xffffffff;  // The only value that QUIC allows (RFC 9001 section 4.6.1).
 
-// GnuTLS leaves signing to the key itself: libsodium is several times faster at it than Nettle.
+// The signing callback for GnuTLS. It uses libsodium, which is several times faster than Nettle.
 int sign_with_key(gnutls_privkey_t, gnutls_sign_algorithm_t, void* key, unsigned, const gnutls_datum_t* message,
                   gnutls_datum_t* out) {
     const base::Signature signature = static_cast<const base::SecretKey*>(key)->sign({message->data, message->size});
@@ -58,7 +58,7 @@ gnutls_certificate_credentials_t make_credentials(base::SecretKey& key) {
         gnutls_pcert_import_rawpk_raw(&public_part, &public_der, GNUTLS_X509_FMT_DER, GNUTLS_KEY_DIGITAL_SIGNATURE,
                                       0) == 0;
     GRAPEVINE_ASSERT(is_made, "GnuTLS refused an Ed25519 key pair");
-    gnutls_certificate_set_flags(credentials, GNUTLS_CERTIFICATE_SKIP_KEY_CERT_MATCH);  // They are one key.
+    gnutls_certificate_set_flags(credentials, GNUTLS_CERTIFICATE_SKIP_KEY_CERT_MATCH);  // They always match.
     // The credentials own both parts from here on.
     GRAPEVINE_ASSERT(gnutls_certificate_set_key(credentials, nullptr, 0, &public_part, 1, secret_part) == 0,
                      "out of memory");
@@ -91,9 +91,8 @@ TlsContext::TlsContext(const base::SecretKey& key, const std::vector<std::string
     if (resumption_ == Resumption::on) start_resumption();
 }
 
-// GnuTLS asks its replay filter before it accepts early data, and without one accepts none. It would be filled with the
-// binders of the last ten seconds; instead it says what on_client_hello has found, which is stricter. GnuTLS's check
-// that the client's and our idea of the ticket's age agree stays in force.
+// GnuTLS accepts early data only if an anti-replay filter approves it. The usual filter stores the binders of the last
+// ten seconds. Ours returns the stricter verdict of on_client_hello(). GnuTLS still checks the ticket's age.
 void TlsContext::start_resumption() {
     gnutls_anti_replay_t anti_replay = nullptr;
     GRAPEVINE_ASSERT(gnutls_session_ticket_key_generate(&ticket_key_) == 0, "GnuTLS gave no ticket key");
@@ -240,8 +239,8 @@ int TlsSession::on_message(gnutls_session_t session, unsigned type, unsigned whe
     return 0;
 }
 
-// GnuTLS opens any ticket of ours, however often it comes and whatever the ALPN. That may resume the session; whether
-// its early data may be taken, the replay filter will ask in the course of this same message.
+// GnuTLS resumes a session with any of our tickets, even if it is reused or the ALPN differs. So decide here whether to
+// accept early data. The replay filter reads the verdict while this same message is processed.
 void TlsSession::on_client_hello(base::ByteView hello) {
     if (issued_ != nullptr) {
         const auto offer = parse_offer(hello);
@@ -252,7 +251,7 @@ void TlsSession::on_client_hello(base::ByteView hello) {
 
 void TlsSession::send_tickets() {
     if (issued_ != nullptr) {
-        // What cannot be sent is no loss but of a round trip later.
+        // If the tickets cannot be sent, a later handshake takes one more round trip.
         static_cast<void>(gnutls_session_ticket_send(session_, kTicketsPerConnection, 0));
     }
 }

@@ -96,15 +96,15 @@ inline constexpr const char* kAnyCertificate =
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CTYPE-ALL:+CTYPE-CLI-X509:+CTYPE-SRV-X509:+CTYPE-SRV-RAWPK:%DISABLE_TLS13_COMPAT_"
     "MODE";
 
-// Which key must answer, and which did.
+// The expected peer key and the one that was presented.
 struct PeerCheck {
     std::optional<base::EndpointId> expected;  // Set when dialling.
     std::optional<base::EndpointId> seen;
     bool wrong = false;
 };
 
-// The TLS side of one connection, alive during the handshake and until its tickets have come or gone. Not movable:
-// GnuTLS and ngtcp2 point to it.
+// The TLS side of one connection. It lives through the handshake, until session tickets are sent or received. Not
+// movable, because GnuTLS and ngtcp2 point to it.
 class TlsSession {
 public:
     TlsSession() = default;
@@ -114,18 +114,19 @@ public:
 
     base::Status start_client(const TlsContext& context, ngtcp2_conn* conn, const base::EndpointId& expected,
                               std::string_view alpn, std::optional<OfferedExtensions> extensions);
-    // Whether both sides have them, as far as it is known.
+    // Whether both sides are known to support the offered extensions.
     [[nodiscard]] bool has_extensions() const { return has_extensions_; }
     // Offers early data. False if GnuTLS cannot use this session data any more; then the handshake will be a full one.
     [[nodiscard]] bool resume(base::ByteView session_data);
     // `issued` outlives the session; it is used only with Resumption::on.
     base::Status start_server(const TlsContext& context, ngtcp2_conn* conn, IssuedTickets& issued);
 
-    // Once the handshake is complete, or a server has opened early data: the key that was proven, or null.
+    // Returns the peer's authenticated key, or null. Call after the handshake, or once a server has decrypted early
+    // data.
     [[nodiscard]] const base::EndpointId* establish_peer();
     [[nodiscard]] const PeerCheck& peer() const { return check_; }
     [[nodiscard]] std::string alpn() const;
-    // When the handshake is complete. Absent: GnuTLS failed.
+    // Call after the handshake. Returns nullopt if GnuTLS fails.
     [[nodiscard]] std::optional<ExportedSecret> export_secret() const;
     // Whether the server took the early data that was offered; known when the handshake is complete.
     [[nodiscard]] bool early_data_accepted() const;
@@ -166,17 +167,17 @@ private:
     bool has_extensions_ = false;
     gnutls_certificate_credentials_t no_credentials_ = nullptr;  // For address discovery.
     PeerCheck check_;
-    const TlsContext* context_ = nullptr;  // With Resumption::on only, as what follows.
+    const TlsContext* context_ = nullptr;  // This and the following members are for Resumption::on only.
     IssuedTickets* issued_ = nullptr;      // Server.
     Dropped displaced_ = 0;
     std::vector<base::Bytes> received_;  // Client.
 };
 
-// Follows the TLS messages that arrive after the handshake, when the session is gone. Session tickets are read over;
-// anything else, KeyUpdate above all, is forbidden in QUIC (RFC 9001 section 6) and ends the connection.
+// Parses TLS messages that arrive after the handshake, when the session is gone. Session tickets are skipped. Anything
+// else, notably KeyUpdate, is forbidden in QUIC (RFC 9001 section 6) and ends the connection.
 class PostHandshake {
 public:
-    // False at the first message that may not come.
+    // Returns false at the first forbidden message.
     [[nodiscard]] bool accept(base::ByteView data);
 
 private:

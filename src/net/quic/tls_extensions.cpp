@@ -1,5 +1,5 @@
-// Sessions that offer extensions. ngtcp2's own glue between GnuTLS and QUIC sends only transport parameters
-// that ngtcp2 knows, so here is another one. RFC 9001 section 4 has what goes over between the two.
+// TLS sessions that offer QUIC extensions. This replaces ngtcp2's glue between GnuTLS and QUIC, which sends only the
+// transport parameters that ngtcp2 knows. RFC 9001 section 4 describes the interface.
 
 #include <array>
 
@@ -13,7 +13,7 @@ namespace {
 constexpr unsigned kInHellos = GNUTLS_EXT_FLAG_TLS | GNUTLS_EXT_FLAG_CLIENT_HELLO | GNUTLS_EXT_FLAG_EE;
 constexpr std::size_t kOwnParametersMax = 256;
 // max_datagram_frame_size 63. ngtcp2 writes the client's address as a DATAGRAM frame (extensions.hpp), which iroh's
-// client does not allow. The client never sees that frame, so ngtcp2 is told that it does.
+// client does not allow. The frame is unwrapped before it is sent, so we can tell ngtcp2 that the client allows it.
 constexpr std::array<std::uint8_t, 3> kTakesDatagrams{0x20, 1, 63};
 
 ngtcp2_conn* connection_of(gnutls_session_t session) {

@@ -42,7 +42,7 @@ struct Traffic {
     void add(TrafficClass which, const Usage& more) {
         classes[static_cast<std::size_t>(which)] = (*this)[which] + more;
     }
-    // What a mesh spends on itself.
+    // The mesh's own overhead.
     [[nodiscard]] Usage upkeep() const { return (*this)[TrafficClass::membership] + (*this)[TrafficClass::paths]; }
 };
 

@@ -30,14 +30,14 @@ class Traversal {
 public:
     static constexpr int kRoundsMax = 4;
     static constexpr base::Duration kRoundFirst = base::Duration(std::chrono::seconds(1));
-    static constexpr base::Duration kGrace = base::Duration(std::chrono::milliseconds(20));  // Beside the round trip.
-    static constexpr base::Duration kReturn = base::Duration(std::chrono::seconds(5));  // The path has just failed.
+    static constexpr base::Duration kGrace = base::Duration(std::chrono::milliseconds(20));  // Added to the round trip.
+    static constexpr base::Duration kReturn = base::Duration(std::chrono::seconds(5));       // Wait after a path fails.
     static constexpr base::Duration kGap = base::Duration(std::chrono::milliseconds(50));
     static constexpr base::Duration kLongGap = base::Duration(std::chrono::seconds(5));
     static constexpr std::uint64_t kQuickRounds = 16;
     static constexpr base::Duration kPause = base::Duration(std::chrono::milliseconds(5));
 
-    // How many of the addresses were not taken: there are kPeerAddressesMax.
+    // Applies the server's address updates. Returns the number of addresses refused because of kPeerAddressesMax.
     std::size_t learn(const ExtensionNews& news, base::TimePoint now) {
         std::size_t refused = 0;
         for (const std::uint64_t sequence : news.removed)
@@ -59,13 +59,13 @@ public:
         reach_out_at_ = std::max(now, not_before_);
         knock_at_.reset();
     }
-    // The connection has a direct path,
+    // Called when the connection has a direct path.
     void stop() {
         has_moved_ = true;
         reach_out_at_.reset();
         knock_at_.reset();
     }
-    // or only the relay again.
+    // Called while the connection is relayed. Restarts traversal if it had a direct path before.
     void resume(base::TimePoint now) {
         if (std::exchange(has_moved_, false)) restart(now + kReturn);
     }
@@ -83,7 +83,7 @@ public:
         reach_out_at_.reset();
         if (++rounds_ < kRoundsMax) reach_out_at_ = *knock_at_ + kRoundFirst * (1 << (rounds_ - 1));
     }
-    // What is due could not be sent.
+    // Postpones the due steps by kPause, because their packets could not be sent.
     void wait(base::TimePoint now) {
         for (auto* at : {&reach_out_at_, &knock_at_})
             if (*at && **at <= now) *at = now + kPause;

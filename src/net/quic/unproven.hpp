@@ -23,7 +23,7 @@
 
 namespace grapevine::quic {
 
-inline constexpr base::Duration kHandshakeStalled = std::chrono::seconds(2);  // After three repetitions.
+inline constexpr base::Duration kHandshakeStalled = std::chrono::seconds(2);  // After three retransmissions.
 
 // Whether the client is known to receive at the address from which it came (RFC 9000 section 8.1).
 enum class Validated : std::uint8_t { no, yes };
@@ -33,17 +33,17 @@ public:
     [[nodiscard]] std::size_t handshakes() const { return handshakes_.size(); }
     [[nodiscard]] bool can_pay(const base::SocketAddr& source, base::TimePoint now) const;
     [[nodiscard]] bool takes_unvalidated(base::TimePoint now) const;
-    // There is a handshake. Absent: none makes room.
+    // Returns the handshake to evict for `newcomer`, or nullopt if none may be. Requires at least one handshake.
     [[nodiscard]] std::optional<ConnectionRef> handshake_to_go(const base::SocketAddr& newcomer,
                                                                base::TimePoint now) const;
-    // One that is too many, or too old.
+    // Returns an unproven connection to close, if there are too many or one is too old.
     [[nodiscard]] std::optional<ConnectionRef> connection_to_go(base::TimePoint now) const;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     void on_accepted(ConnectionRef connection, const base::SocketAddr& source, Validated validated,
                      base::TimePoint now);
     void on_established(ConnectionRef connection, Validated validated, base::TimePoint now);
-    // With early data, the proof may come before the handshake is complete. False: it was not unproven.
+    // Returns false if the connection was not unproven. With early data, this may precede the end of the handshake.
     bool on_proven(ConnectionRef connection, Proof proof);
     void on_closed(ConnectionRef connection);
     // The host pays another deposit, which it does not get back.

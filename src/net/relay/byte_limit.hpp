@@ -23,7 +23,7 @@ public:
         if (rate.per_second == 0) return;
         paid_at_ = std::max(paid_at_, now) + time_for(rate, bytes);
     }
-    // Nothing more should be taken before.
+    // Returns the time at which reading may resume.
     [[nodiscard]] base::TimePoint clear_at(const ByteRate& rate) const {
         if (rate.per_second == 0) return {};
         return paid_at_ - time_for(rate, rate.burst != 0 ? rate.burst : rate.per_second / 10);

@@ -24,20 +24,20 @@ inline constexpr std::size_t kRelaysKept = 2;
 
 struct RelayCandidate {
     enum class State : std::uint8_t {
-        unknown,    // Nobody tried, or somebody tries.
+        unknown,    // Not tried yet, or an attempt is in progress.
         answering,  // Connected, and it answered a ping.
         failed,     // The last attempt or connection failed.
     };
     State state = State::unknown;
-    bool measured = false;                  // Whether it was asked for its latency, and answered or did not.
-    std::optional<base::Duration> latency;  // Of one round trip.
+    bool measured = false;                  // A latency measurement has finished, successfully or not.
+    std::optional<base::Duration> latency;  // Round-trip time.
 };
 
 struct HomeChoice {
     std::optional<std::size_t> home;  // Index of the candidate.
-    std::vector<std::size_t> keep;    // To be connected to, at most kRelaysKept; the home is the first.
+    std::vector<std::size_t> keep;    // Relays to stay connected to: at most kRelaysKept, home first.
 };
-// `home` is the present one.
+// `home` is the index of the current home relay.
 HomeChoice choose_home(const std::vector<RelayCandidate>& candidates, std::optional<std::size_t> home);
 
 }  // namespace grapevine::relay

@@ -18,8 +18,8 @@ class HostShares {
 public:
     void add(const base::SocketAddr& from, RelayClientRef client);
     void remove(const base::SocketAddr& from, RelayClientRef client);
-    // Who makes room for one more from there: the newest connection of the host with the most. Nothing if `from` would
-    // then have as many as that host.
+    // Returns the connection to evict for a new one from `from`: the newest of the host with the most. Returns nullopt
+    // if `from` would then have as many as that host.
     [[nodiscard]] std::optional<RelayClientRef> newest_of_largest(const base::SocketAddr& from) const;
 
 private:

@@ -13,7 +13,8 @@ namespace {
 
 constexpr base::Duration kCheckMin = std::chrono::milliseconds(500);
 constexpr std::size_t kReasonMax = 200;  // Characters of a relay's text that are kept.
-// Before the random bytes of the ping. No QUIC packet of ours begins so: the bit 0x40 is not set (RFC 9000).
+// The prefix of an echo datagram, before the ping's random bytes. It cannot be confused with our QUIC packets, because
+// the fixed bit 0x40 is clear (RFC 9000).
 constexpr std::array<std::uint8_t, 8> kEchoMark{0x00, 'g', 'v', ' ', 'e', 'c', 'h', 'o'};
 
 base::Bytes echo_of(const wire::RelayPing& ping) {
@@ -176,7 +177,7 @@ std::optional<RelayClientEvent> RelayClient::take_datagrams(const wire::RelayDat
 }
 
 void RelayClient::take_pong(const wire::RelayPong& pong) {
-    if (ping_ && pong.bytes == ping_->frame.bytes) ping_->round_trip = now_ - ping_->sent;  // Else of an earlier one.
+    if (ping_ && pong.bytes == ping_->frame.bytes) ping_->round_trip = now_ - ping_->sent;  // Ignore stale pongs.
 }
 
 std::optional<RelayClientEvent> RelayClient::finish_ping() {
@@ -215,7 +216,7 @@ void RelayClient::on_deadline(base::TimePoint now) {
         failure_ = (ping_->round_trip ? "answers, but forwards no datagram within " : "no pong within ") +
                    base::written(waited);
     } else {
-        if (outgoing().empty()) base::release(outgoing_);  // What a burst left.
+        if (outgoing().empty()) base::release(outgoing_);  // Free the memory left by a burst.
         ping();
     }
 }
@@ -302,7 +303,7 @@ WebSocketMask RelayClient::mask() {
 void RelayClient::sent(std::size_t bytes) {
     written_ += bytes;
     if (written_ < outgoing_.size()) {
-        // Keeps what is written from growing in front of what waits: each byte moves at most once on average.
+        // Compact the buffer once half of it is written, so that each byte moves at most once on average.
         if (written_ < outgoing_.size() / 2) return;
         outgoing_.erase(outgoing_.begin(), outgoing_.begin() + static_cast<std::ptrdiff_t>(written_));
     } else {

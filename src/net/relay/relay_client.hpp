@@ -46,13 +46,13 @@ struct RelayClientConfig {
 };
 
 struct RelayAccepted {};  // Datagrams may be sent now.
-struct RelayAnswered {    // A ping, in every way that it has to.
+struct RelayAnswered {    // A ping succeeded, including the forwarding check if required.
     base::Duration round_trip{};
 };
 struct RelayFailed {           // The last event.
     std::string why;           // "no pong within 5 s": the caller knows which relay it was.
     base::Duration silence{};  // For how long an answer has been missing.
-    bool is_refusal = false;   // Somebody answered the request, and would answer the next one in the same way.
+    bool is_refusal = false;   // The server refused the request, and would refuse a retry too.
 };
 // Views are valid until next() is called again.
 using RelayClientEvent = std::variant<RelayAccepted, wire::RelayDatagrams, RelayAnswered, wire::RelayPeerGone,
@@ -60,7 +60,7 @@ using RelayClientEvent = std::variant<RelayAccepted, wire::RelayDatagrams, Relay
 
 struct RelayClientCounters {
     std::uint64_t datagrams_sent = 0, datagrams_received = 0;  // A batch counts each of its datagrams.
-    std::uint64_t bytes_sent = 0, bytes_received = 0;          // Of datagrams.
+    std::uint64_t bytes_sent = 0, bytes_received = 0;          // Datagram payloads only.
     std::uint64_t dropped_full = 0;                            // A batch may be dropped in part.
     std::uint64_t dropped_too_large = 0;                       // Longer than a frame can hold.
     std::uint64_t dropped_pongs = 0;
@@ -81,10 +81,10 @@ public:
     // `input` is what the relay sent. It is changed, and must stay valid until next() returned nothing.
     void put(std::span<std::uint8_t> input, base::TimePoint now);
     std::optional<RelayClientEvent> next();
-    void on_deadline(base::TimePoint now);  // What comes of it is told by next().
+    void on_deadline(base::TimePoint now);  // Any resulting event is returned by next().
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Once accepted; before, datagrams are dropped.
+    // Datagrams are dropped until the relay has accepted the client.
     void send(const wire::RelayDatagrams& datagrams);
     // Called after each send(). True: a ping went out, so next_deadline() has changed.
     [[nodiscard]] bool note_sent(base::TimePoint now);
@@ -104,7 +104,7 @@ private:
         base::TimePoint sent;
         base::Duration timeout;
         std::optional<base::Duration> round_trip = std::nullopt;  // Once the pong came.
-        bool forwards = false;                                    // Or it need not prove that.
+        bool forwards = false;  // The relay has forwarded a datagram, or that check is off.
     };
 
     std::optional<RelayClientEvent> finish_upgrade();
@@ -132,17 +132,17 @@ private:
     wire::RelayVersion version_ = wire::RelayVersion::v2;
     base::TimePoint now_;
     base::TimePoint heard_;      // When the relay sent something last.
-    base::TimePoint next_ping_;  // Before the client is accepted: the end of its patience.
+    base::TimePoint next_ping_;  // Until the client is accepted, the handshake deadline.
     std::optional<Ping> ping_;
-    std::size_t unanswered_ = 0;        // Sends since `heard_`,
-    base::TimePoint unanswered_since_;  // and when the first one was.
-    bool displaced_ = false;            // Another connection gets what is for our key.
+    std::size_t unanswered_ = 0;        // Sends since heard_.
+    base::TimePoint unanswered_since_;  // The time of the first of those sends.
+    bool displaced_ = false;            // Another connection with our key receives our datagrams.
     std::optional<base::Duration> round_trip_;
-    std::optional<std::string> failure_;  // Not told yet.
-    base::Bytes head_;                    // Of the answer to the upgrade, and what came with it.
+    std::optional<std::string> failure_;  // Not yet returned by next().
+    base::Bytes head_;                    // The upgrade response's head, and any bytes that came with it.
     WebSocketReader reader_{WebSocketReads::servers, wire::kRelayFrameMax};
     base::Bytes outgoing_;
-    std::size_t written_ = 0;  // Of outgoing_.
+    std::size_t written_ = 0;  // Bytes of outgoing_ already written.
     RelayClientCounters counters_;
 };
 

@@ -205,7 +205,7 @@ void RelayServer::note_recipient(Client& from, const Client& to) {
         from.recipients.insert(at, to.ref);
         return;
     }
-    // Those who are gone make room; if nobody is, the newest is not told.
+    // The list is full, so purge disconnected recipients. If there are none, count a dropped notice.
     if (std::erase_if(from.recipients, [this](RelayClientRef ref) { return find(ref) == nullptr; }) == 0)
         ++counters_.notices_dropped;
 }
@@ -243,7 +243,7 @@ void RelayServer::write(Client& client, const wire::RelayFrame& frame) {
     write_raw(client, message);
 }
 
-// Frames of the relay itself pass the limit by a little, and so does what came before them and has to be sent first.
+// The relay's own frames may exceed the queue limit by kOwnBytesMax, and so may the frames queued ahead of them.
 void RelayServer::write_raw(Client& client, base::ByteView bytes) {
     SendQueue& queue = queue_of(client);
     const std::size_t room = limit_of(client) + kOwnBytesMax;
@@ -284,7 +284,7 @@ void RelayServer::end(Client& client) {
     if (client.phase == Phase::ended) return;
     if (!client.queue || client.queue->empty()) return end_now(client);
     client.phase = Phase::ending;
-    enter(greeting_, client, now_);  // It has as long as one that begins.
+    enter(greeting_, client, now_);  // It gets greeting_timeout to drain its queue.
 }
 
 void RelayServer::end_now(Client& client) {
@@ -299,7 +299,7 @@ void RelayServer::end_now(Client& client) {
     leave_key(client);
 }
 
-// Out of the chain of the connections with its key, if it is there.
+// Unlinks the client from the list of connections with its key, if it is in it.
 void RelayServer::leave_key(Client& client) {
     const auto it = by_id_.find(client.id);
     if (it == by_id_.end()) return;
@@ -359,7 +359,7 @@ void RelayServer::on_deadline(base::TimePoint now) {
     }
     while (silent_.first != nullptr && silent_.first->since + config_.silent_for <= now) {
         Client& client = *silent_.first;
-        if (client.paused && takes_what_waits(client)) {  // It may have said something that nobody read.
+        if (client.paused && takes_what_waits(client)) {  // A paused client may have unread input.
             enter(silent_, client, now);
             continue;
         }

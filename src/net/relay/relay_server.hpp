@@ -57,17 +57,17 @@
 
 namespace grapevine::relay {
 
-// Who may use the relay: everyone if all of it is empty, else whom one of the three lets in.
+// Who may use the relay. If all three fields are empty, everyone may; otherwise a client must match one of them.
 struct RelayAccess {
-    std::vector<std::string> tokens;    // Brought by the client.
+    std::vector<std::string> tokens;    // Presented by the client.
     std::vector<base::EndpointId> ids;  // Sorted.
-    // For those of a closed mesh; the error is told to the client. May be empty.
+    // Optional check for members of a closed mesh. Its error is sent to the client.
     std::function<base::Status(const base::EndpointId& id, std::string_view token)> judge;
     [[nodiscard]] bool everyone() const { return tokens.empty() && ids.empty() && !judge; }
 };
 
 struct RelayServerConfig {
-    std::vector<wire::RelayUrl> urls;  // By which clients know this relay. Without any, it speaks version 2 only.
+    std::vector<wire::RelayUrl> urls;  // The relay's public URLs. Without any, it supports only version 2.
     RelayAccess access;
     std::size_t clients_max = 16384;        // All connections together.
     std::optional<base::EndpointId> owner;  // The node that serves the relay, if one does.
@@ -85,15 +85,15 @@ struct RelayServerConfig {
 
 struct RelayServerCounters {
     std::uint64_t connections = 0, accepted = 0, denied = 0;
-    std::uint64_t wrong_signatures = 0;   // Of version 3, among `denied`: the client may know the relay by another URL.
+    std::uint64_t wrong_signatures = 0;   // Version 3; included in `denied`. The client may use an unknown URL.
     std::uint64_t lost_upgrades = 0;      // Among `greetings_failed`: see has_lost_upgrade().
-    std::uint64_t greetings_failed = 0;   // Too late, broken, or no relay client.
-    std::uint64_t greetings_dropped = 0;  // Made room.
+    std::uint64_t greetings_failed = 0;   // Timed out, malformed, or not a relay client.
+    std::uint64_t greetings_dropped = 0;  // Evicted because of greeting_max.
     std::uint64_t refused_full = 0;       // Beyond clients_max.
-    std::uint64_t crowded_out = 0;        // Made room.
+    std::uint64_t crowded_out = 0;        // Evicted because of clients_max.
     std::uint64_t broken = 0;             // Clients that broke the protocol.
     std::uint64_t silent = 0;
-    std::uint64_t stuck = 0;  // Took nothing while all memory was taken.
+    std::uint64_t stuck = 0;  // Closed for reading nothing while memory was exhausted.
     std::uint64_t unfinished = 0;
     std::uint64_t displaced = 0;
     std::uint64_t pauses = 0;
@@ -101,8 +101,7 @@ struct RelayServerCounters {
     std::uint64_t bytes_for_others = 0;  // Forwarded, and neither from the owner nor to it.
     std::uint64_t dropped_unknown = 0;
     std::uint64_t dropped_full = 0;
-    std::uint64_t notices_dropped =
-        0;  // That a peer is gone: beyond kRecipientsMax, or of a client that does not read.
+    std::uint64_t notices_dropped = 0;  // Beyond kRecipientsMax, or for a client that does not read.
 };
 
 // What /healthz and /metrics say of the certificate that the owner serves.
@@ -122,21 +121,21 @@ public:
     RelayServer(const RelayServer&) = delete;
     RelayServer& operator=(const RelayServer&) = delete;
 
-    // In place of RelayServerConfig::urls, for clients that come from now on. If those were empty, these count as
-    // guesses: a client that offers version 2 gets that, because a reverse proxy hides which URL the client uses.
+    // Replaces RelayServerConfig::urls for new clients. If none were configured, these URLs count as guesses, and a
+    // client that offers version 2 gets it, because a reverse proxy hides which URL the client uses.
     void set_urls(const std::vector<wire::RelayUrl>& urls);
 
-    // A connection that is open; nothing if there are too many. Until those that make room are disconnected,
-    // there may be more than `clients_max`.
+    // Registers an open connection, or returns nullopt if there are too many. The total may exceed `clients_max` until
+    // evicted clients are disconnected.
     std::optional<RelayClientRef> connect(base::TimePoint now, const base::SocketAddr& from = {});
-    // Its socket is closed, or will be now. Others with the same ref find nothing from here on.
+    // Call when the client's socket is closed or about to be. Later lookups of the ref find nothing.
     void disconnect(RelayClientRef client, base::TimePoint now);
 
     // `input` is changed, and must stay valid until settle().
     void put(RelayClientRef client, std::span<std::uint8_t> input, base::TimePoint now);
-    // Clients that the last put() had frames for, which lie in its input.
+    // The clients for which the last put() queued frames. Those frames still point into its input.
     [[nodiscard]] const std::vector<RelayClientRef>& fresh() const { return fresh_; }
-    // settle() would drop some of what waits for it.
+    // Whether settle() would drop some of the client's queued frames.
     [[nodiscard]] bool lacks_room(RelayClientRef client) const;
     void settle();
 
@@ -148,7 +147,7 @@ public:
     // Clients whose connection is to be closed now.
     [[nodiscard]] std::vector<RelayClientRef> take_ended() { return std::exchange(ended_, {}); }
 
-    // Also when only its last frames are to be sent.
+    // Whether to stop reading from the client. Also true while a closing client drains its queue.
     [[nodiscard]] bool is_paused(RelayClientRef client) const;
     [[nodiscard]] std::vector<RelayClientRef> take_resumed() { return std::exchange(resumed_, {}); }
 
@@ -178,7 +177,7 @@ private:
         std::string host;  // As in the field `Host` of a client that uses it.
     };
 
-    // Clients in the order in which their time comes; each is in one such list at most.
+    // An intrusive list of clients in deadline order. A client is in at most one such list.
     struct Line {
         Client* first = nullptr;
         Client* last = nullptr;
@@ -222,7 +221,7 @@ private:
     void on_unfinished(Client& client);
     void end_oldest_unfinished();
     void sweep();
-    // Once all that waits for it is sent.
+    // Ends the connection once its queue has been sent.
     void end(Client& client);
     void end_now(Client& client);
     void fail(Client& client, const std::string& why);
@@ -237,11 +236,11 @@ private:
         std::uint64_t seed = 0;  // So that nobody can choose keys that collide.
         std::size_t operator()(const base::EndpointId& id) const;
     };
-    std::vector<std::unique_ptr<Client>> slots_;  // Null where no connection has it.
+    std::vector<std::unique_ptr<Client>> slots_;  // Null for a free slot.
     std::vector<std::uint32_t> free_;
     std::uint64_t serial_ = 0;  // Of the newest connection.
     std::size_t connections_ = 0;
-    RelayClientRef reading_;                                     // Whose input the fresh frames lie in.
+    RelayClientRef reading_;                                     // The client whose input the fresh frames point into.
     std::unordered_map<base::EndpointId, Client*, Hash> by_id_;  // The newest connection of each key.
     HostShares hosts_;
     Line greeting_, silent_, pinged_;
@@ -249,8 +248,8 @@ private:
     ByteLimit total_;
     std::set<std::pair<base::TimePoint, RelayClientRef>> paused_;
     std::size_t queued_bytes_ = 0;
-    std::optional<base::TimePoint> sweep_at_;                          // While they are more than all may have.
-    std::set<std::pair<base::TimePoint, RelayClientRef>> unfinished_;  // When the message began.
+    std::optional<base::TimePoint> sweep_at_;                          // Set while queued_bytes_ exceeds its limit.
+    std::set<std::pair<base::TimePoint, RelayClientRef>> unfinished_;  // Partial messages, by start time.
     std::size_t unfinished_bytes_ = 0;
     std::vector<std::unique_ptr<SendQueue>> spare_queues_;
     std::vector<RelayClientRef> fresh_, waiting_, ended_, resumed_;

@@ -34,22 +34,22 @@ struct RelayServer::Client {
     bool is_fresh = false;
     bool paused = false;
     bool got_message = false;  // In the last input.
-    bool stuck = false;        // Took none of its queue since the last sweep().
-    bool moved = false;        // Took some of its queue since it last counted as alive.
+    bool stuck = false;        // Has read none of its queue since the last sweep().
+    bool moved = false;        // Has read some of its queue since it last counted as alive.
     base::EndpointId id;
     std::string token;
     WebSocketReader reader{WebSocketReads::clients, kGreetingMax};
     std::unique_ptr<Greeting> greeting;
-    std::unique_ptr<SendQueue> queue;        // While something waits.
-    std::size_t counted_bytes = 0;           // Of the queue, in queued_bytes_.
-    std::size_t unfinished_bytes = 0;        // Of the reader, in unfinished_bytes_.
+    std::unique_ptr<SendQueue> queue;        // Exists while frames are queued.
+    std::size_t counted_bytes = 0;           // This client's part of queued_bytes_.
+    std::size_t unfinished_bytes = 0;        // This client's part of unfinished_bytes_.
     std::vector<RelayClientRef> recipients;  // Sorted.
     Client* older = nullptr;                 // The former connection with this key.
     Line* line = nullptr;
     Client* before = nullptr;
     Client* after = nullptr;
     base::TimePoint since;          // When it entered its line.
-    base::TimePoint message_since;  // When the message began of which a part is here.
+    base::TimePoint message_since;  // When the current partial message began.
     ByteLimit sent;
 };
 

@@ -13,7 +13,7 @@ constexpr std::string_view kMetricsType =
     "Content-Type: application/openmetrics-text; version=1.0.0; charset=utf-8\r\n";
 constexpr std::size_t kCaptiveChallengeMax = 64;
 
-// Takes as long for every token of the same length.
+// Compares in constant time for tokens of the same length.
 bool same_secret(std::string_view a, std::string_view b) {
     if (a.size() != b.size()) return false;
     unsigned difference = 0;
@@ -22,7 +22,7 @@ bool same_secret(std::string_view a, std::string_view b) {
     return difference == 0;
 }
 
-// For clients that look whether a portal answers in place of the internet.
+// Answers a client's captive portal check.
 std::string captive_answer(const wire::HttpHead& head) {
     const std::string_view challenge = head.field("x-iroh-challenge");
     const bool plain = std::all_of(challenge.begin(), challenge.end(), [](char c) {

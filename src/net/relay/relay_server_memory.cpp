@@ -1,4 +1,4 @@
-// RelayServer: the memory for what waits for clients, and for half messages.
+// RelayServer: memory limits for send queues and partial messages.
 
 #include <algorithm>
 
@@ -34,12 +34,12 @@ void RelayServer::keep(Client& client, std::size_t bytes_max) {
 
 void RelayServer::count_queued(Client& client) {
     const std::size_t bytes = client.queue ? client.queue->bytes() - client.queue->fresh_bytes() : 0;
-    queued_bytes_ += bytes - client.counted_bytes;  // Wraps back.
+    queued_bytes_ += bytes - client.counted_bytes;  // Unsigned wraparound handles a decrease.
     client.counted_bytes = bytes;
     if (queued_bytes_ > config_.queued_bytes_max && !sweep_at_) sweep_at_ = now_ + kStuckFor;
 }
 
-// Ends those who took nothing since the last time.
+// If memory is still exhausted, closes the clients that have read nothing since the last sweep.
 void RelayServer::sweep() {
     sweep_at_.reset();
     if (queued_bytes_ <= config_.queued_bytes_max) return;
@@ -69,7 +69,7 @@ void RelayServer::drop_queue(Client& client) {
     count_queued(client);
 }
 
-// Control frames may come between the parts of a message, and do not make it younger.
+// Control frames between the fragments of a message do not reset its timeout.
 void RelayServer::count_unfinished(Client& client) {
     if (client.phase == Phase::ended) return;
     const std::size_t bytes = client.reader.held_bytes();
@@ -80,7 +80,7 @@ void RelayServer::count_unfinished(Client& client) {
         client.message_since = now_;
         unfinished_.emplace(now_, client.ref);
     }
-    unfinished_bytes_ += bytes - client.unfinished_bytes;  // Wraps back.
+    unfinished_bytes_ += bytes - client.unfinished_bytes;  // Unsigned wraparound handles a decrease.
     client.unfinished_bytes = bytes;
     while (unfinished_bytes_ > config_.queued_bytes_max / 2 && unfinished_.size() > 1)
         end_oldest_unfinished();
@@ -92,10 +92,10 @@ void RelayServer::forget_unfinished(Client& client) {
     unfinished_bytes_ -= std::exchange(client.unfinished_bytes, 0);
 }
 
-// Its time is over.
+// Called when the client's partial message times out.
 void RelayServer::on_unfinished(Client& client) {
     if (!client.paused) return end_oldest_unfinished();
-    unfinished_.erase({client.message_since, client.ref});  // The rest may have come, but nobody read it.
+    unfinished_.erase({client.message_since, client.ref});  // The client is paused, so the rest may be unread.
     client.message_since = now_;
     unfinished_.emplace(now_, client.ref);
 }

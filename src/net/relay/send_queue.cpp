@@ -6,7 +6,7 @@
 namespace grapevine::relay {
 
 void SendQueue::add_copy(base::ByteView frame) {
-    if (fresh_bytes_ > 0) keep(std::numeric_limits<std::size_t>::max());  // The order stays.
+    if (fresh_bytes_ > 0) keep(std::numeric_limits<std::size_t>::max());  // Preserves the order of frames.
     kept_.insert(kept_.end(), frame.begin(), frame.end());
 }
 

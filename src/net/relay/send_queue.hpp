@@ -21,8 +21,8 @@ public:
     }
     // Copies the frame at once.
     void add_copy(base::ByteView frame);
-    // Copies new frames as long as at most `bytes_max` wait in all; returns how many had no room. The rest of a frame
-    // of which a part was sent always has.
+    // Copies new frames while the queue stays within `bytes_max`, and returns the number dropped. The rest of a partly
+    // sent frame is always kept.
     std::size_t keep(std::size_t bytes_max);
 
     // The next pieces to send, in order; returns how many were filled in.
@@ -37,10 +37,10 @@ public:
 private:
     base::Bytes kept_;
     std::size_t kept_sent_ = 0;
-    std::vector<base::ByteView> fresh_;  // After what is kept. Those before fresh_next_ were sent.
+    std::vector<base::ByteView> fresh_;  // Sent after kept_. Entries before fresh_next_ were sent.
     std::size_t fresh_next_ = 0;
-    std::size_t fresh_bytes_ = 0;  // Not sent.
-    bool partly_sent_ = false;     // The first of fresh_ that is left.
+    std::size_t fresh_bytes_ = 0;  // Unsent bytes in fresh_.
+    bool partly_sent_ = false;     // Applies to fresh_[fresh_next_].
 };
 
 }  // namespace grapevine::relay

@@ -32,7 +32,7 @@ public:
     explicit TrialBudget(const TrialBudgetConfig& config = {}) : config_(config) {}
 
     [[nodiscard]] bool may_try(const wire::RelayUrl& relay, base::TimePoint now);
-    // It accepted this node and answered.
+    // Records that the relay accepted this node and answered.
     void worked(const wire::RelayUrl& relay, base::TimePoint now);
 
 private:

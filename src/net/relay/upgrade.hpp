@@ -17,11 +17,11 @@ namespace grapevine::relay {
 
 using WebSocketNonce = std::array<std::uint8_t, 16>;
 
-// What a client offers and accepts. Its proof of the key names the relay's URL in version 3 only: a malicious relay
-// that speaks version 2 can pass on the challenge of another relay, and take the client's place there with the answer.
+// The protocol versions that a client offers and accepts. Only in version 3 does its signature cover the relay's URL.
+// With version 2, a malicious relay can forward another relay's challenge and impersonate the client there.
 enum class ClientVersions : std::uint8_t { only_v3, v3_and_v2 };
 
-// `token` may be empty; else it is proof that we may use the relay. One that is not visible ASCII is left out.
+// `token` is an optional access token. It is omitted unless it is visible ASCII.
 std::string upgrade_request(const wire::RelayPlace& place, const WebSocketNonce& nonce, std::string_view token,
                             ClientVersions versions);
 // The version that the relay chose, or what is wrong with its answer.
@@ -29,7 +29,7 @@ base::Result<wire::RelayVersion> check_upgrade_answer(const wire::HttpHead& answ
                                                       ClientVersions versions);
 // A reverse proxy says that the relay behind it does not answer.
 bool is_gateway_error(const wire::HttpHead& answer);
-// The field `Host` of requests to this place.
+// Returns the value of the `Host` header for requests to this relay.
 std::string authority_of(const wire::RelayPlace& place);
 
 // "HTTP/1.1 200 OK" and the like, with a body, after which the connection ends.
@@ -47,7 +47,7 @@ bool has_lost_upgrade(const wire::HttpHead& request);
 inline constexpr std::string_view kPassUpgrade =
     "a reverse proxy in front of the relay must pass WebSockets on (nginx: proxy_http_version 1.1; proxy_set_header "
     "Upgrade $http_upgrade; proxy_set_header Connection upgrade;)";
-// What a client brought in `Authorization: Bearer` or in `?token=`; empty if it brought none.
+// Returns the token from `Authorization: Bearer` or `?token=`, or an empty string.
 std::string_view token_of(const wire::HttpHead& request);
 
 base::Bytes sha1(base::ByteView input);  // FIPS 180-4. Only because RFC 6455 wants it; it protects nothing.

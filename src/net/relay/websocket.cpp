@@ -99,17 +99,17 @@ base::Result<std::optional<WebSocketMessage>> WebSocketReader::next() {
     }
 }
 
-// Moves input to what is held, until `wanted` bytes are there.
+// Moves input into held_ until that has `wanted` bytes.
 void WebSocketReader::hold(std::size_t wanted) {
     const std::size_t taken = std::min(wanted - held_.size(), input_.size());
-    // Grows with what came, not with what was announced.
+    // Allocate for the bytes received, not for the announced length.
     if (held_.capacity() < held_.size() + taken)
         held_.reserve(std::min(wanted, std::max<std::size_t>(2 * (held_.size() + taken), 64)));
     held_.insert(held_.end(), input_.begin(), input_.begin() + static_cast<std::ptrdiff_t>(taken));
     input_ = input_.subspan(taken);
 }
 
-// Nothing for a fragment that is not the last.
+// Returns nullopt for a non-final fragment.
 base::Result<std::optional<WebSocketMessage>> WebSocketReader::take(std::span<std::uint8_t> frame, const Head& head) {
     const std::span<std::uint8_t> payload = frame.subspan(head.bytes);
     if (from_ == WebSocketReads::clients) {

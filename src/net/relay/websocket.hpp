@@ -30,12 +30,12 @@ struct WebSocketMessage {
     std::span<std::uint8_t> payload;                   // Without its mask. May be changed.
 };
 
-// Who reads: frames of clients must be masked, those of servers must not.
+// Whose frames are read. Frames from clients must be masked, and those from servers must not.
 enum class WebSocketReads : std::uint8_t { clients, servers };
 
 class WebSocketReader {
 public:
-    // Messages with a longer payload are errors, before the payload came.
+    // A payload longer than `payload_max` is an error as soon as its header is read.
     WebSocketReader(WebSocketReads from, std::size_t payload_max) : from_(from), payload_max_(payload_max) {}
     void set_payload_max(std::size_t payload_max) { payload_max_ = payload_max; }
 
@@ -46,14 +46,14 @@ public:
     // After next() returned nothing: forgets the messages, and frees the memory that they needed.
     void finish();
 
-    // Of the parts of messages that it waits for.
+    // Returns the memory held for incomplete messages.
     [[nodiscard]] std::size_t held_bytes() const { return held_.capacity() + fragments_.capacity(); }
 
 private:
     struct Head {
         WebSocketOpcode opcode = WebSocketOpcode::binary;
         bool fin = false;
-        std::size_t bytes = 0;    // Of the head. If there are fewer, the rest is not known.
+        std::size_t bytes = 0;    // Header size. The other fields are unknown until that many bytes have arrived.
         std::size_t payload = 0;  // Bytes of the payload.
     };
     [[nodiscard]] base::Result<Head> read_head(base::ByteView from) const;
@@ -68,13 +68,13 @@ private:
     base::Bytes held_;                 // The beginning of a frame.
     base::Bytes whole_;                // A frame that had been held and was handed out.
     base::Bytes fragments_;            // Room for a head, and the payloads of a message that came in several frames.
-    std::vector<base::Bytes> joined_;  // The same of messages that are whole and were handed out.
+    std::vector<base::Bytes> joined_;  // Reassembled messages that were handed out.
 };
 
 // Applies a mask, or removes it.
 void apply_mask(std::span<std::uint8_t> bytes, const WebSocketMask& mask);
 
-// The head of a whole message; with `mask`, of a client. Returns its bytes.
+// Writes the header of an unfragmented message and returns its size. A client passes `mask`.
 std::size_t write_websocket_head(WebSocketOpcode opcode, std::size_t payload_bytes, const WebSocketMask* mask,
                                  std::span<std::uint8_t, kWebSocketHeadMax> out);
 // Writes the head of a server's frame in front of the payload of a message that a WebSocketReader gave, and returns
@@ -84,7 +84,7 @@ base::ByteView frame_in_place(const WebSocketMessage& message);
 // Appends a message whose payload is `head` and `body`, masked.
 void append_masked(WebSocketOpcode opcode, base::ByteView head, base::ByteView body, const WebSocketMask& mask,
                    base::Bytes& out);
-// The same of a server.
+// Appends an unmasked message, as a server sends it.
 void append_unmasked(WebSocketOpcode opcode, base::ByteView payload, base::Bytes& out);
 
 }  // namespace grapevine::relay

@@ -37,7 +37,7 @@ struct AddressOffer {
 }
 base::Bytes encode(const AddressOffer& offer, const ProbeKey& key, base::Rng& rng);
 base::Result<AddressOffer> decode_address_offer(base::ByteView datagram, const ProbeKey& key);
-// What is in the box.
+// Decodes the decrypted content of the box.
 base::Result<AddressOffer> decode_address_offer_content(base::ByteView content);
 
 }  // namespace grapevine::wire

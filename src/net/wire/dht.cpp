@@ -41,7 +41,7 @@ std::vector<DhtNode> read_nodes(std::string_view text) {
     return nodes;
 }
 
-// Only if it is complete.
+// Returns nullopt unless the reply contains a complete item.
 std::optional<PkarrPacket> read_item(const Bencode& reply) {
     const auto* signature = reply.get<std::string>("sig");
     const auto* sequence = reply.get<std::int64_t>("seq");

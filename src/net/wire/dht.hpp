@@ -22,7 +22,7 @@ inline constexpr std::size_t kDhtMessageMax = 1500;
 inline constexpr std::size_t kDhtNodesMax = 32;       // Of one answer; BEP 5 has 8.
 inline constexpr std::size_t kDhtTokenBytesMax = 64;  // BEP 5 leaves its size to the node.
 
-using DhtId = std::array<std::uint8_t, 20>;  // Of a node; and SHA-1(public key), under which its item is.
+using DhtId = std::array<std::uint8_t, 20>;  // A node id, or an item's target: SHA-1(public key).
 
 struct DhtNode {
     DhtId id{};
@@ -34,7 +34,7 @@ struct DhtAnswer {
     std::uint16_t transaction = 0;
     DhtId id{};
     std::vector<DhtNode> nodes;       // Closer ones. IPv4 only.
-    std::string token;                // Empty: the node takes no item.
+    std::string token;                // Empty if the node does not accept puts.
     std::optional<PkarrPacket> item;  // Not verified: decode_pkarr does that.
     friend bool operator==(const DhtAnswer&, const DhtAnswer&) = default;
 };
@@ -42,7 +42,7 @@ struct DhtAnswer {
 base::Bytes encode_dht_get(std::uint16_t transaction, const DhtId& self, const DhtId& target);
 base::Bytes encode_dht_put(std::uint16_t transaction, const DhtId& self, const base::EndpointId& key,
                            const PkarrPacket& item, const std::string& token);
-// Errors: no answer, but a query or an error of the node; a rule of bencoding; a size.
+// Fails for a query, an error reply, invalid bencoding, or a wrong size.
 base::Result<DhtAnswer> decode_dht_answer(base::ByteView bytes);
 
 }  // namespace grapevine::wire

@@ -54,7 +54,7 @@ public:
     }
 
 private:
-    // A length with another mark than a pointer's is refused by add_label, and nothing is read for it.
+    // Returns 0 for a reserved label type, so that nothing is read. add_label() then rejects it.
     static std::size_t checked(std::uint8_t length) { return length <= kDnsLabelBytesMax ? length : 0; }
 
     static bool add_label(Reader& in, std::string_view field, std::uint8_t length, base::ByteView label,
@@ -66,7 +66,7 @@ private:
         return in.ok();
     }
 
-    // `in` stays behind the first pointer; it only keeps the error.
+    // Follows compression pointers. `in` stays just after the first pointer, and is used only to record errors.
     void follow(Reader& in, std::string_view field, std::size_t before, std::size_t at, std::size_t& size,
                 DnsName& name) const {
         for (std::size_t pointers = 1; in.ok(); ++pointers) {
@@ -126,7 +126,7 @@ DnsService read_service(Reader& in, NameReader& names) {
     return service;
 }
 
-// Reads one record; appends it to `out` unless it is one to pass over, or `out` is null.
+// Reads one record, and appends it to `out` unless it is unsupported or `out` is null.
 void read_record(Reader& in, NameReader& names, std::vector<DnsRecord>* out) {
     DnsRecord record;
     record.name = names.read(in, "name of record");

@@ -24,13 +24,13 @@ struct EndpointTxt {
     friend bool operator==(const EndpointTxt&, const EndpointTxt&) = default;
 };
 
-// One for each address that fits a string of DNS, in their order; none for a CustomAddr.
+// Returns a TXT string for each address that fits in one, in order. A CustomAddr is skipped.
 std::vector<std::string> txt_strings(const EndpointTxt& txt);
 EndpointTxt parse_txt_strings(std::span<const std::string> strings);
 
 // `_iroh.<z-base-32 of the id>`, then the origin if there is one.
 DnsName endpoint_txt_name(const base::EndpointId& id, const DnsName& origin = {});
-// Of the TXT records at `name` among the answers.
+// Parses the TXT records for `name` in the answer section.
 EndpointTxt endpoint_txt_in(const DnsMessage& message, const DnsName& name);
 
 }  // namespace grapevine::wire

@@ -21,17 +21,17 @@ struct HttpHead {
     // The three parts of the first line: method, target and version, or version, status and reason.
     std::string_view first, second, third;
     std::vector<std::pair<std::string_view, std::string_view>> fields;
-    std::size_t bytes = 0;  // Of the head: what follows is body, or frames.
+    std::size_t bytes = 0;  // Size of the head. The body or frames follow.
 
-    // The first field of that name, in any case; empty if there is none.
+    // Returns the first field with this name, ignoring case, or an empty string.
     [[nodiscard]] std::string_view field(std::string_view name) const;
-    // Whether a list, maybe in several fields of that name, has `token`, in any case.
+    // Whether the list in any field with this name contains `token`, ignoring case.
     [[nodiscard]] bool has_token(std::string_view name, std::string_view token) const;
 };
 
-// Nothing while the end of the head is missing.
+// Returns nullopt while the head is incomplete.
 base::Result<std::optional<HttpHead>> parse_http_head(std::string_view input);
 
-bool same_letters(std::string_view a, std::string_view b);  // ASCII letters in any case.
+bool same_letters(std::string_view a, std::string_view b);  // ASCII case-insensitive comparison.
 
 }  // namespace grapevine::wire

@@ -28,7 +28,7 @@ base::Blake3Hash mac_of(base::ByteView content, const ProbeKey& key) {
     return base::blake3_keyed(key.key, content);
 }
 
-// In a time that does not depend on where the first difference is.
+// Compares in constant time.
 bool same_mac(base::ByteView mac, const base::Blake3Hash& expected) {
     std::uint8_t difference = 0;
     for (std::size_t i = 0; i < kMacBytes; ++i)
@@ -88,7 +88,7 @@ base::Result<PathProbe> decode_path_probe(base::ByteView datagram, const ProbeKe
     for (std::size_t i = 1 + sizeof(ProbeTag::bytes); i < kHeadBytes; ++i)
         probe.nonce = probe.nonce << 8U | content[i];
     if (probe.kind == ProbeKind::challenge) {
-        // An answer must not be longer than what it answers.
+        // Prevents amplification: an answer must not be longer than its challenge.
         if (datagram.size() < kProbeBytesMin) return base::invalid("path probe: a challenge that is too short");
         return probe;
     }

@@ -29,7 +29,7 @@ inline constexpr std::size_t kProbeBytesMin = 56;    // Of a challenge. An answe
 inline constexpr std::size_t kProbeBytesMax = 1452;  // As the largest packet of QUIC.
 inline constexpr std::size_t kPathSecretBytes = 32;
 
-using PathSecret = std::array<std::uint8_t, kPathSecretBytes>;  // Of the TLS exporter.
+using PathSecret = std::array<std::uint8_t, kPathSecretBytes>;  // From the TLS exporter.
 
 struct ProbeTag {
     std::array<std::uint8_t, 8> bytes{};
@@ -41,10 +41,10 @@ struct ProbeKey {
     friend bool operator==(const ProbeKey&, const ProbeKey&) = default;
 };
 struct ProbeKeys {
-    ProbeKey ours;    // Of what this side sends.
-    ProbeKey theirs;  // Of what the peer sends.
+    ProbeKey ours;    // For probes that this side sends.
+    ProbeKey theirs;  // For probes that the peer sends.
 };
-enum class ProbeSide : std::uint8_t { dialled, accepted };  // What this node did with the connection.
+enum class ProbeSide : std::uint8_t { dialled, accepted };  // This node's role in the connection.
 ProbeKeys probe_keys(const PathSecret& secret, ProbeSide side);
 
 enum class ProbeKind : std::uint8_t { challenge = 0, answer = 1 };
@@ -55,16 +55,16 @@ struct PathProbe {
     friend bool operator==(const PathProbe&, const PathProbe&) = default;
 };
 
-// `size`: to which a challenge is filled up, between the two limits above.
+// A challenge is padded to `size`, between kProbeBytesMin and kProbeBytesMax.
 base::Bytes encode(const PathProbe& probe, const ProbeKey& key, std::size_t size = kProbeBytesMin);
 
 // Whether a datagram may be a probe. QUIC version 1 never begins like this.
 [[nodiscard]] inline bool is_path_probe(base::ByteView datagram) {
     return !datagram.empty() && (datagram[0] & 0xfeU) == 0x30U;
 }
-// A datagram that says nothing, and is dropped by whoever gets it: it only opens the NATs on its way.
+// Returns a datagram that only opens NAT mappings. Its receiver drops it.
 base::Bytes empty_path_probe();
-// By which key it claims to be. Absent: too short.
+// Returns the datagram's unverified key tag, or nullopt if it is too short.
 std::optional<ProbeTag> tag_of(base::ByteView datagram);
 base::Result<PathProbe> decode_path_probe(base::ByteView datagram, const ProbeKey& key);
 

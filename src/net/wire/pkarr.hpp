@@ -21,7 +21,7 @@ namespace grapevine::wire {
 
 inline constexpr std::size_t kPkarrDnsMax = 1000;
 inline constexpr std::size_t kPkarrBodyMax = 64 + 8 + kPkarrDnsMax;
-inline constexpr std::uint32_t kPkarrTtlSeconds = 30;  // As iroh's publisher says.
+inline constexpr std::uint32_t kPkarrTtlSeconds = 30;  // The same as iroh's publisher.
 
 struct PkarrPacket {
     base::Signature signature{};
@@ -37,7 +37,7 @@ PkarrPacket make_pkarr(const base::SecretKey& key, EndpointTxt txt, std::uint64_
 base::Bytes encode(const PkarrPacket& packet);
 // Errors: sizes, and a signature that is not `signer`'s.
 base::Result<PkarrPacket> decode_pkarr(const base::EndpointId& signer, base::ByteView body);
-// Errors: the DNS message.
+// Fails if the DNS message is malformed.
 base::Result<EndpointTxt> endpoint_txt_in(const PkarrPacket& packet, const base::EndpointId& signer);
 
 }  // namespace grapevine::wire

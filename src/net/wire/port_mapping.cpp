@@ -62,7 +62,7 @@ Ipv4 get_mapped_address(Reader& in, std::string_view field) {
 
 RouterAnswer read_nat_pmp_answer(Reader& in, std::uint8_t opcode) {
     const auto result = get_big<std::uint16_t>(in, "result");
-    // To a request of another version the answer has opcode 0, without the bit (RFC 6886, section 3.5).
+    // An "unsupported version" answer has opcode 0, without kAnswerBit (RFC 6886, section 3.5).
     if (result != 0) return MappingRefusal{MappingProtocol::nat_pmp, result};
     const auto epoch = get_big<std::uint32_t>(in, "epoch");
     if (opcode == (kAnswerBit | kOpcodeAddress)) return NatPmpAddress{epoch, in.array<4>("external address")};

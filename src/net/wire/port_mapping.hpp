@@ -82,12 +82,12 @@ using RouterAnswer = std::variant<NatPmpAddress, NatPmpMapping, PcpMapping, PcpA
 base::Result<RouterAnswer> decode_router_answer(base::ByteView bytes);
 
 struct PcpRequest {
-    Ipv4 client{};  // The source address of the datagram, or the router refuses it.
+    Ipv4 client{};  // Must be the datagram's source address, or the router refuses the request.
     std::uint32_t lifetime = 0;
     MappingNonce nonce{};  // Whoever knows it may change the mapping.
     std::uint16_t internal_port = 0;
-    std::uint16_t external_port = 0;  // Wished for; 0: any.
-    Ipv4 external{};                  // Wished for; zeros: any.
+    std::uint16_t external_port = 0;  // Preferred port, or 0 for any.
+    Ipv4 external{};                  // Preferred address, or zeros for any.
 };
 base::Bytes encode(const PcpRequest& request);
 

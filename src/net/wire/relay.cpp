@@ -82,7 +82,7 @@ RelayStatus read_status(Reader& in) {
                                                                         : RelayStatus::unknown;
 }
 
-// Frames of this size, of which nothing may follow.
+// Rejects trailing bytes in a fixed-size frame.
 void end(Reader& in) {
     if (in.ok() && in.remaining() != 0) in.fail("end", "has bytes after the last field");
 }

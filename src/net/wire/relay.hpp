@@ -29,7 +29,7 @@
 namespace grapevine::wire {
 
 inline constexpr std::size_t kRelayFrameMax = 65536;          // With its type byte, both ways: iroh's limit.
-inline constexpr std::size_t kRelayHeadMax = 1 + 32 + 1 + 2;  // Of datagrams: all before the payload.
+inline constexpr std::size_t kRelayHeadMax = 1 + 32 + 1 + 2;  // The header of a datagram frame.
 inline constexpr std::size_t kRelayPayloadMax = kRelayFrameMax - kRelayHeadMax;
 inline constexpr std::size_t kRelayChallengeBytes = 16;
 inline constexpr std::size_t kRelayPingBytes = 8;
@@ -56,7 +56,7 @@ struct RelayDenied {
     friend bool operator==(const RelayDenied&, const RelayDenied&) = default;
 };
 struct RelayDatagrams {
-    base::EndpointId peer;            // To the relay: for whom. To a client: from whom.
+    base::EndpointId peer;            // The destination when sent to the relay; the source when sent to a client.
     std::uint8_t ecn = 0;             // The two bits of the IP header: 0 none, 1 ECT(1), 2 ECT(0), 3 CE.
     std::uint16_t segment_bytes = 0;  // 0: the payload is one datagram, which may be empty.
     base::ByteView payload;
@@ -86,14 +86,14 @@ bool operator==(const RelayDatagrams& a, const RelayDatagrams& b);
 using RelayFrame = std::variant<RelayChallenge, RelayClientAuth, RelayConfirmed, RelayDenied, RelayDatagrams,
                                 RelayPeerGone, RelayPing, RelayPong, RelayRestarting, RelayStatus>;
 
-// `from` wrote the frame: what only the other side may write is an error.
+// `from` is the sender. A frame type that only the other side may send is an error.
 base::Result<RelayFrame> decode_relay_frame(base::ByteView frame, RelaySide from);
 void append_relay_frame(const RelayFrame& frame, RelaySide from, base::Bytes& out);
 
-// All before the payload of `datagrams`; returns how many bytes that are.
+// Writes the frame header for `datagrams` and returns its size.
 std::size_t write_relay_head(const RelayDatagrams& datagrams, RelaySide from,
                              std::span<std::uint8_t, kRelayHeadMax> out);
-// Changes a client's frame of datagrams, which was decoded before, into the one that the receiver gets.
+// Rewrites a client's datagram frame in place into the frame for its receiver. It must have been decoded before.
 void readdress_relay_frame(std::span<std::uint8_t> frame, const base::EndpointId& source);
 
 // What a client signs to prove its key. `url` is empty in version 2, else canonical_relay_url() of the relay.
@@ -107,7 +107,7 @@ struct RelayPlace {
     std::string host;  // Without brackets.
     std::uint16_t port = 0;
     std::string path;   // Begins and ends with a slash.
-    std::string query;  // Without its query mark.
+    std::string query;  // Without the '?'.
     friend bool operator==(const RelayPlace&, const RelayPlace&) = default;
 };
 RelayPlace relay_place(const RelayUrl& url);

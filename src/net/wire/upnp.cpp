@@ -87,7 +87,7 @@ std::optional<UpnpUrl> parse_http_url(std::string_view text) {
     return url;
 }
 
-// RFC 3986, section 5.2, for what routers write: a URL, a path, or a name beside the document.
+// Resolves the references that routers use: a URL, an absolute path or a relative path (RFC 3986, section 5.2).
 std::optional<UpnpUrl> resolve_reference(std::string_view reference, const UpnpUrl& base) {
     if (reference.empty()) return std::nullopt;
     if (reference.find("://") != std::string_view::npos) return parse_http_url(reference);
@@ -111,7 +111,7 @@ UpnpCall soap_call(std::string_view service, std::string_view action, std::strin
                 "></s:Body></s:Envelope>\r\n"};
 }
 
-// What names a mapping in both calls.
+// The arguments that identify a mapping when it is added or deleted.
 std::string mapping_key(std::uint16_t external_port) {
     return "<NewRemoteHost></NewRemoteHost><NewExternalPort>" + std::to_string(external_port) +
            "</NewExternalPort><NewProtocol>UDP</NewProtocol>";

@@ -44,7 +44,7 @@ struct UpnpService {
 std::string upnp_search();
 // The URL of the description. Errors: not an answer to a search, no URL, another kind of device.
 base::Result<UpnpUrl> decode_upnp_search_answer(std::string_view text);
-// Those that can forward ports, in their order; at least one. `from` is where the description came from.
+// Returns the services that can forward ports, in order; at least one. `from` is the description's URL.
 base::Result<std::vector<UpnpService>> decode_upnp_description(std::string_view xml, const UpnpUrl& from);
 
 struct UpnpCall {
@@ -62,10 +62,10 @@ UpnpCall upnp_external_address(std::string_view service);
 UpnpCall upnp_add_mapping(std::string_view service, const UpnpMapping& mapping);
 UpnpCall upnp_delete_mapping(std::string_view service, std::uint16_t external_port);
 
-// Of the answer to upnp_external_address().
+// Decodes the response to upnp_external_address().
 base::Result<Ipv4> decode_upnp_address(std::string_view xml);
 
-// Errors of the service that somebody reacts to.
+// UPnP error codes that get special handling.
 inline constexpr unsigned kUpnpConflict = 718;       // Another host has the external port.
 inline constexpr unsigned kUpnpPermanentOnly = 725;  // Lifetimes other than 0 are refused.
 // The code of a refused call (UPnP Device Architecture 1.1, section 3), if the answer has one.

@@ -32,7 +32,7 @@ base::ErrorCode code_of(int error) {
 
 }  // namespace
 
-// errno is what the caller looks at next when `fd` is none.
+// Must leave errno unchanged for a negative `fd`, because the caller reads it next.
 Fd::Fd(int fd) : fd_(fd) {
     if (fd >= 0) note_opened(fd);
 }

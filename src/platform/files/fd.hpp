@@ -18,7 +18,7 @@ class Fd {
 public:
     Fd() = default;
     explicit Fd(int fd);
-    // Counted as `what` besides.
+    // Also counts the descriptor as `what` in the ledger.
     Fd(int fd, telemetry::Kind what);
     Fd(Fd&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
     Fd& operator=(Fd&& other) noexcept;
@@ -41,8 +41,8 @@ std::string errno_text(int error);
 // busy for EADDRINUSE, exhausted for ENOSPC, EDQUOT, EMFILE and ENFILE, else failed.
 base::Error system_error(std::string_view subject, std::string_view action, int error);
 
-// That this process may open kDescriptorsMin at least: raises its soft limit if need be. Error: the hard limit is
-// lower.
+// ensure_descriptors() raises the soft limit of open files if it is below kDescriptorsMin. It fails if the hard limit
+// is lower.
 inline constexpr unsigned kDescriptorsMin = 64;
 base::Status ensure_descriptors();
 // Raises the soft limit of open files to the hard one. For programs: the library leaves its process alone.
@@ -53,7 +53,7 @@ int write_fully(int fd, std::string_view data);
 
 // Fills `out` from the kernel's randomness.
 void fill_random(std::uint8_t* out, std::size_t size);
-// A generator seeded by it.
+// Returns a generator seeded from the kernel's randomness.
 base::Rng seeded_rng();
 
 }  // namespace grapevine::io

@@ -43,7 +43,7 @@ base::Status check_file(const std::string& subject, const struct stat& info, std
     return {};
 }
 
-// Nobody may have opened the other end of a pipe yet. Then it looks like an empty file, but poll(2) knows better.
+// A pipe that no writer has opened yet reads as an empty file, so wait with poll(2).
 bool wait_for_pipe(int fd, std::chrono::steady_clock::time_point until) {
     for (;;) {
         const auto left =
@@ -54,8 +54,8 @@ bool wait_for_pipe(int fd, std::chrono::steady_clock::time_point until) {
     }
 }
 
-// Reads one byte beyond the limit, so that a file that grew meanwhile is noticed. `expected` is the file's length as
-// the kernel says it, which files that are made up as they are read do not have.
+// Reads one byte beyond the limit, to detect a file that has grown. The size in `info` is only a hint, because files
+// that are generated as they are read have none.
 base::Result<std::string> read_all(const std::string& subject, int fd, const struct stat& info, std::size_t bytes_max) {
     const auto expected = static_cast<std::size_t>(std::max<off_t>(info.st_size, 0));
     const auto until = std::chrono::steady_clock::now() + kPipePatience;
@@ -108,7 +108,7 @@ std::string file_subject(std::string_view what, const std::filesystem::path& pat
 base::Result<std::string> read_file(std::string_view what, const std::filesystem::path& path, std::size_t bytes_max,
                                     Privacy privacy, Links links) {
     const std::string subject = file_subject(what, path);
-    // O_NONBLOCK: a pipe must not hang us before fstat() tells.
+    // O_NONBLOCK keeps open() from blocking on a pipe.
     const int nofollow = links == Links::refuse ? O_NOFOLLOW : 0;
     const Fd fd(::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC | nofollow));
     if (!fd.valid()) {
@@ -131,7 +131,7 @@ base::Status write_file_atomically(std::string_view what, const std::filesystem:
                                    mode_t mode, Durability durability) {
     const std::string subject = file_subject(what, path);
     std::error_code ignored;
-    if (std::filesystem::is_other(path, ignored))  // Or root would replace /dev/null.
+    if (std::filesystem::is_other(path, ignored))  // Otherwise root could replace /dev/null.
         return refuse(subject, "is a device, a pipe or a socket, and is not replaced", base::ErrorCode::invalid);
     std::string temporary = path.native() + ".XXXXXX";
     const Fd fd(::mkostemp(temporary.data(), O_CLOEXEC));
@@ -161,7 +161,8 @@ base::Status make_private_dir(std::string_view what, const std::filesystem::path
     if (::lstat(path.c_str(), &name) != 0 || ::stat(path.c_str(), &info) != 0)
         return tl::unexpected(system_error(subject, "cannot be examined", errno));
     if (!S_ISDIR(info.st_mode)) return refuse(subject, "is not a directory", base::ErrorCode::invalid);
-    // In /tmp anybody can plant a link to a directory of ours. Links of root are followed: systemd makes such.
+    // In /tmp anybody can plant a link to our directory. Links owned by root are followed, because systemd creates
+    // them.
     const bool is_planted = name.st_uid != ::geteuid() && name.st_uid != 0;
     if (is_planted || info.st_uid != ::geteuid())
         return refuse(subject, "belongs to another user", base::ErrorCode::denied);

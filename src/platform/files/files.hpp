@@ -20,14 +20,13 @@ std::string file_subject(std::string_view what, const std::filesystem::path& pat
 // Who may have touched a file that we are about to trust.
 enum class Privacy { anyone, owner_only };
 
-// Whether a symbolic link stands for the file that it leads to. A user who names a file means what `cat` would show:
-// Kubernetes mounts secrets as links, and `<(...)` is one. Where others choose the names, as in a served folder, a link
-// could lead out of it.
+// Whether to follow a symbolic link. Follow it for a file that the user names: Kubernetes mounts secrets as links, and
+// `<(...)` is one. Refuse it where others choose the names, as in a served folder, which a link could escape.
 enum class Links { follow, refuse };
 
-// A file, or a pipe that is written to its end within kPipePatience, of at most `bytes_max`. With owner_only it must be
-// ours and closed to group and others, or root's and closed to others. A link that leads nowhere is an error of its
-// own, not an absent file.
+// read_file() reads a file of at most `bytes_max`, or a pipe that reaches its end within kPipePatience. With
+// owner_only, it must be ours and closed to group and others, or root's and closed to others. A dangling link gives a
+// different error than a missing file.
 inline constexpr std::chrono::seconds kPipePatience{10};
 base::Result<std::string> read_file(std::string_view what, const std::filesystem::path& path, std::size_t bytes_max,
                                     Privacy privacy, Links links = Links::follow);
@@ -40,12 +39,12 @@ enum class Durability { synced, process };
 base::Status write_file_atomically(std::string_view what, const std::filesystem::path& path, std::string_view content,
                                    mode_t mode, Durability durability);
 
-// Makes `path` with mode 0700 if it is absent, and what leads to it with the usual mode. An existing one must be a
-// directory that is ours and that nobody else can write.
+// Creates `path` with mode 0700, and its parents with the default mode. If it exists, it must be a directory that we
+// own and that nobody else can write.
 base::Status make_private_dir(std::string_view what, const std::filesystem::path& path);
 
-// Makes the folder of `file` as above if it is absent, for a file that a user names and that is about to be written.
-// An existing folder is the user's business.
+// Creates the parent of a user-named `file` with make_private_dir() if it is missing. An existing folder is not
+// checked.
 base::Status make_folder_of(std::string_view what, const std::filesystem::path& file);
 
 }  // namespace grapevine::io

@@ -12,7 +12,7 @@ namespace grapevine::io {
 namespace {
 
 constexpr std::string_view kKeyFile = "key file";
-constexpr std::size_t kKeyReadMax = 4096;  // Enough to say "wrong length" of what is plainly not a key.
+constexpr std::size_t kKeyReadMax = 4096;  // Large enough to report "wrong length" for a file that is not a key.
 
 // Erases a secret that passed through memory.
 template <typename Container>

@@ -15,7 +15,7 @@ namespace grapevine::io {
 
 inline constexpr std::size_t kKeyFileBytes = 65;
 
-// The text of a key file. `subject` begins the error message. Never quotes the text.
+// Parses the text of a key file. Error messages begin with `subject`, and never quote the text.
 base::Result<base::SecretKey> decode_key(std::string_view subject, std::string_view text);
 
 base::Result<base::SecretKey> read_key_file(const std::filesystem::path& path);

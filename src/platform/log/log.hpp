@@ -38,8 +38,8 @@ public:
 
     explicit Log(const telemetry::Filter& filter = telemetry::Filter(), LogFormat format = LogFormat::human,
                  int fd = 2);
-    // From MESH_LOG and MESH_LOG_FORMAT; info and human where they are unset or make no sense (who must refuse that
-    // does so before: the settings of a node).
+    // Configures a log from MESH_LOG and MESH_LOG_FORMAT. Unset or invalid values mean info and human. A node's
+    // settings reject invalid values earlier.
     static Log from_environment();
 
     void set_format(LogFormat format) { format_ = format; }
@@ -47,20 +47,20 @@ public:
     void set_sink(std::function<void(const telemetry::LogRecord&)> sink) { sink_ = std::move(sink); }
     void set_filter(const telemetry::Filter& filter);
     [[nodiscard]] const telemetry::Filter& filter() const { return filter_; }
-    // It gets every record that is printed, and the log's filter, until it is dropped or another one comes.
+    // The recorder gets the log's filter and every printed record, until it is dropped or replaced.
     void set_recorder(telemetry::Recorder& recorder);
-    // No effect if another one has come meanwhile.
+    // No effect if the recorder has been replaced.
     void drop_recorder(const telemetry::Recorder& recorder);
 
     [[nodiscard]] bool enabled(telemetry::Target target, LogLevel level) const { return filter_.wants(target, level); }
-    // For any target.
+    // Whether the level is enabled for any target.
     [[nodiscard]] bool enabled(LogLevel level) const { return level <= loudest_; }
 
     // `site` must be a string literal.
     [[gnu::format(printf, 4, 5)]] void write(LogLevel level, const char* site, const char* format, ...);
     [[gnu::format(printf, 5, 6)]] void write(LogLevel level, const char* site, const base::TraceContext& context,
                                              const char* format, ...);
-    // The record's own target counts. Its time is filled in if it is zero.
+    // Filters by the record's own target. Fills in its time if that is zero.
     void write(telemetry::LogRecord record);
 
     // Lines left out by the rate limit, and lost because they could not be written.

@@ -18,7 +18,7 @@ using telemetry::LogRecord;
 
 constexpr std::size_t kSiteBytesMax = 64;
 constexpr std::size_t kKeyBytesMax = 128;
-constexpr std::size_t kTailBytesMax = 64;  // What closes a line.
+constexpr std::size_t kTailBytesMax = 64;  // Reserved for the end of a line.
 constexpr std::string_view kCut = "...";
 
 enum class Quote { json, human };
@@ -44,7 +44,7 @@ std::string escape_of(char c, Quote quote) {
 
 // Appends `text`, escaped, as far as it fits into `room` bytes; true if all did.
 bool append_escaped(std::string& out, std::string_view text, std::size_t room, Quote quote) {
-    // A byte is never written in less than one: what is beyond `room` cannot fit, and need not be looked at.
+    // Escaping never shortens text, so input beyond `room` cannot fit and is skipped.
     const base::SafeText safe(text.substr(0, room + 4));
     const std::size_t end = out.size() + room;
     std::string_view rest = safe.view();
@@ -97,7 +97,7 @@ void append_value(std::string& out, const telemetry::Value& value, Quote quote) 
                value);
 }
 
-// Each attribute whole or not at all; false if one is missing.
+// Appends each attribute that fits completely. Returns false if any was omitted.
 bool append_attributes(std::string& out, const telemetry::Attributes& attributes, Quote quote) {
     bool all = true;
     bool first = true;

@@ -14,8 +14,7 @@
 
 namespace grapevine::io {
 
-// Writes what there is room for, and keeps the rest until the reader goes on: for a program whose output must arrive
-// whole. What is kept is bounded by whoever looks at pending().
+// Writes what it can without blocking, and buffers the rest. The caller must bound the buffer by checking pending().
 class Output {
 public:
     // `runtime` outlives this.
@@ -25,15 +24,15 @@ public:
     Output& operator=(const Output&) = delete;
 
     void write(std::string_view data);
-    // Bytes kept.
+    // The number of buffered bytes.
     [[nodiscard]] std::size_t pending() const { return buffer_.size() - sent_; }
     // The reader has gone away, or the disk is full; what is written is thrown away. error() is the errno.
     [[nodiscard]] bool broken() const { return error_ != 0; }
     [[nodiscard]] int error() const { return error_; }
-    // Called after each write that followed a full one, and when the reader goes away.
+    // `progress` is called after each attempt to write buffered data, and when the reader goes away.
     void on_progress(std::function<void()> progress) { progress_ = std::move(progress); }
-    // Writes what is left, waiting for the reader: for the end of a program. Once that was asked to end by a signal, a
-    // reader that takes nothing for a second is left alone.
+    // Blocks until the buffer is written; for use at exit. After a termination signal, it gives up if the reader
+    // accepts nothing for a second.
     void finish();
 
 private:
@@ -50,7 +49,7 @@ private:
     std::optional<WatchId> watch_;
     std::optional<TaskId> retry_;
     bool waiting_ = false;
-    int error_ = 0;  // The first one: what follows would come after a hole.
+    int error_ = 0;  // The first error. It is permanent, because later output would follow a gap.
 };
 
 }  // namespace grapevine::io

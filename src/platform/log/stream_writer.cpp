@@ -19,7 +19,7 @@ namespace {
 
 bool has_room(int fd) {
     pollfd asked{.fd = fd, .events = POLLOUT, .revents = 0};
-    return ::poll(&asked, 1, 0) > 0;  // An error counts as room: write(2) then says which.
+    return ::poll(&asked, 1, 0) > 0;  // An error counts as room, so that write(2) reports it.
 }
 
 }  // namespace
@@ -27,7 +27,7 @@ bool has_room(int fd) {
 void occupy_standard_streams() {
     for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
         if (::fcntl(fd, F_GETFD) < 0 && errno == EBADF) {
-            // The lowest free number is this one. It stays open, and is inherited as others are.
+            // open() returns the lowest free number, which is `fd`. It stays open, and children inherit it.
             static_cast<void>(::open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY));
         }
     }
@@ -52,7 +52,7 @@ void StreamWriter::choose_way() {
     own_ = open_again(fd_, O_WRONLY);
     if (!own_.valid() && (pipe || ::isatty(fd_) == 1)) {
         way_ = Mode::shared;
-        // A pipe is writable when PIPE_BUF bytes fit (pipe(7)); of a terminal nothing but one byte is certain.
+        // A writable pipe has room for PIPE_BUF bytes (pipe(7)). A terminal guarantees only one byte.
         piece_ = pipe ? PIPE_BUF : 1;
     }
 }

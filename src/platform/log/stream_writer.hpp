@@ -21,13 +21,12 @@
 
 namespace grapevine::io {
 
-// First thing in a program: where standard input, output or error is closed, the next file or socket would get its
-// number, and what is written there would land in it. /dev/null takes the number, opened so that using it is still an
-// error.
+// Opens /dev/null in place of a closed stdin, stdout or stderr, in a mode in which using it still fails. Call this
+// first in a program. Otherwise the next file or socket would get that number, and receive the stream's output.
 void occupy_standard_streams();
 
-// The same pipe or terminal as `fd`, opened for reading or writing (O_RDONLY, O_WRONLY) without O_NONBLOCK changing it
-// for others. Invalid for anything else, and where the system refuses.
+// Reopens a pipe or terminal as a private, non-blocking open file. `access` is O_RDONLY or O_WRONLY. Returns an invalid
+// Fd for other kinds of file, or on failure.
 Fd open_again(int fd, int access);
 
 class StreamWriter {
@@ -35,11 +34,11 @@ public:
     // `fd` stays open while this lives. Nothing is opened before the first write.
     explicit StreamWriter(int fd) : fd_(fd) {}
 
-    // Bytes taken. Fewer than given: the rest has to wait for room, or error() says why it can never be written.
+    // Returns the number of bytes written. After a short write, wait for room, unless error() is set.
     [[nodiscard]] std::size_t write(std::string_view data);
-    [[nodiscard]] int error() const { return error_; }  // errno of the last write; 0 if there was or will be room.
-    // A descriptor that is readable while there is room (epoll(7)): to wait for it on a loop, which would make the one
-    // that is written non-blocking. Invalid for files, which never lack room.
+    [[nodiscard]] int error() const { return error_; }  // errno of the last write; 0 if it only lacked room.
+    // Returns an epoll(7) descriptor that is readable while there is room. A loop watches this instead of the output,
+    // which it would make non-blocking. Invalid for regular files, which never lack room.
     [[nodiscard]] Fd watch_room() const;
     // Waits until there may be room, or until `limit` has passed.
     void wait(base::Duration limit) const;
@@ -52,7 +51,7 @@ private:
     int fd_;
     Fd own_;
     Mode way_ = Mode::unknown;
-    std::size_t piece_ = 0;  // What surely fits where there is room at all; for Way::shared.
+    std::size_t piece_ = 0;  // For Mode::shared: the bytes that surely fit when the descriptor is writable.
     int error_ = 0;
 };
 
@@ -60,7 +59,7 @@ private:
 class LineWriter {
 public:
     explicit LineWriter(int fd) : writer_(fd) {}
-    // Of a line that was taken in part the rest is kept, and goes out before the next.
+    // The rest of a partly written line is buffered, and written before the next line.
     [[nodiscard]] bool write(std::string_view line);
 
 private:

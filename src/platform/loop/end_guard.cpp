@@ -19,10 +19,10 @@ constexpr base::Duration kImpatience = base::Duration(std::chrono::milliseconds(
 
 using PlainHandler = void (*)(int);
 
-// All of it is read by a signal handler.
+// These variables are read by a signal handler.
 std::atomic<PlainHandler> next_handler[NSIG];
 std::atomic<bool> is_end_asked{false};
-std::atomic<bool> noted{false};  // By a loop, since it was asked.
+std::atomic<bool> noted{false};  // A loop has noticed the request to end.
 std::atomic<std::int64_t> asked_at{0};
 std::atomic<int> strikes{0};
 std::atomic<timer_t> clock_of_end{nullptr};
@@ -36,7 +36,8 @@ std::int64_t now_ns() {
     return std::int64_t{time.tv_sec} * 1'000'000'000 + time.tv_nsec;
 }
 
-// Zero stops it. It runs out twice before it counts: a process that was stopped meanwhile sees only the first.
+// Arms the watchdog; zero disarms it. It must expire twice, so that a stopped process, which sees only one expiry on
+// resuming, is not killed.
 void set_clock(base::Duration patience) {
     if (!has_clock) return;
     strikes = 0;
@@ -46,7 +47,7 @@ void set_clock(base::Duration patience) {
     ::timer_settime(clock_of_end.load(), 0, &spec, nullptr);
 }
 
-// The default action of SIGTERM, and a moment later the clock, end the process even if stderr takes nothing.
+// Kills the process by SIGTERM's default action. If writing to stderr blocks, the watchdog sends the signal instead.
 void end_now(std::string_view words) {
     std::signal(SIGTERM, SIG_DFL);
     sigset_t term;
@@ -58,7 +59,7 @@ void end_now(std::string_view words) {
     if (::poll(&room, 1, 0) > 0) [[maybe_unused]]
         const ssize_t written = ::write(STDERR_FILENO, words.data(), words.size());
     ::kill(::getpid(), SIGTERM);
-    if (::getpid() == 1) ::_exit(128 + SIGTERM);  // No default action ends process 1 of a container.
+    if (::getpid() == 1) ::_exit(128 + SIGTERM);  // PID 1 of a container is immune to default actions.
 }
 
 void on_clock() {

@@ -21,12 +21,12 @@ namespace grapevine::io {
 
 inline constexpr base::Duration kEndPatience = base::Duration(std::chrono::seconds(5));
 
-// SIGINT and SIGHUP come from a terminal. Who started this process to ignore them (nohup, a script's background job)
-// said that it does not belong to that terminal.
+// Whether this is a SIGINT or SIGHUP that the process was started to ignore (nohup, a script's background job). Such a
+// process is meant to be detached from its terminal.
 [[nodiscard]] bool stays_ignored(int signal);
 
-// Puts the guard before the handler that `signal` has now, which is called as before. Nothing for other signals than
-// SIGINT and SIGTERM; the latter has to be handled, too.
+// Installs the guard in front of the signal's current handler, which is still called. Does nothing except for SIGINT
+// and SIGTERM. The process must always handle SIGTERM.
 void guard_end(int signal);
 
 // One request to end often comes twice: timeout(1) and others send it to a process and to its group.
@@ -40,14 +40,14 @@ private:
     std::optional<base::TimePoint> last_;
 };
 
-// What loops tell, at the cost of reading a flag as long as nobody asked the process to end.
+// Loops report their progress here. Until termination is requested, each call only reads a flag.
 void end_guard_turn_begins();
 void end_guard_turn_ends();
 void end_guard_loop_ends();
 
-// By a signal that is not guarded, because it may mean something else: SIGHUP, where it means to leave.
+// Records a termination request by an unguarded signal: SIGHUP, in programs where it means to exit.
 void note_end_asked();
-// Whether a guarded signal has come, or that was noted.
+// Whether a guarded signal has arrived, or note_end_asked() was called.
 [[nodiscard]] bool end_was_asked();
 
 }  // namespace grapevine::io

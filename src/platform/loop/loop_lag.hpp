@@ -16,7 +16,7 @@
 
 namespace grapevine::io {
 
-// Of the thread that calls it, since its start. Costs a system call.
+// Returns the calling thread's total CPU time. Costs a system call.
 [[nodiscard]] base::Duration thread_processor_time();
 
 class LoopLag {
@@ -31,24 +31,23 @@ public:
     struct Delay {
         base::TimePoint ended;
         base::Duration length{};
-        base::Duration processor{};  // Used in it, up to kNoticed more than it really was.
+        base::Duration processor{};  // CPU time during the delay; overestimated by up to kNoticed.
     };
     struct Count {
-        std::uint64_t seen = 0;  // Of kNoticed or more.
+        std::uint64_t seen = 0;  // Delays of kNoticed or more.
         base::Duration longest{};
-        std::optional<Delay> harmful;  // The last of kHarmful or more.
+        std::optional<Delay> harmful;  // The last delay of kHarmful or more.
     };
 
-    // The loop begins to run; what came before was no lag.
+    // Called when the loop starts. Earlier time does not count as lag.
     void start(base::TimePoint now);
-    // A turn begins. `due`: by when the loop had to wake up, if it waited for a time. True if there was a harmful
-    // pause.
+    // `due` is when the loop should have woken, if it had a timer. Returns true if there was a harmful pause.
     bool begin_turn(base::TimePoint now, std::optional<base::TimePoint> due);
     void end_turn(base::TimePoint now);
 
     [[nodiscard]] const Count& slow_turns() const { return slow_turns_; }
     [[nodiscard]] const Count& pauses() const { return pauses_; }
-    // The last harmful one of each as text, if there was one.
+    // These describe the last harmful slow turn or pause, if there was one.
     [[nodiscard]] std::string describe_slow_turn() const;
     [[nodiscard]] std::string describe_pause() const;
 

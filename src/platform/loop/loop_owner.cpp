@@ -9,7 +9,8 @@ namespace grapevine::io {
 
 namespace {
 
-// Ends with the calling thread, which alone owns it; what watches it needs the form.
+// Returns a pointer that expires when the calling thread ends. The thread is the only owner; the shared_ptr exists for
+// the weak_ptr.
 std::weak_ptr<const bool> alive_of_this_thread() {
     thread_local const std::shared_ptr<const bool> alive = std::make_shared<const bool>(true);
     return alive;

@@ -19,7 +19,7 @@ class LoopOwner {
 public:
     enum class After : std::uint8_t { free, kept };
 
-    // Around each run of the loop. To run it while another thread does is a bug of the application.
+    // Call these around each run of the loop. Running it on two threads at once is an application bug.
     void begin_run();
     void end_run(After after);
 
@@ -31,10 +31,10 @@ public:
 private:
     [[nodiscard]] bool has_ended() const;
 
-    std::atomic<std::thread::id> thread_{};  // None: free.
-    std::atomic<std::uint32_t> runs_{0};     // Under way; a callback may run the loop again.
+    std::atomic<std::thread::id> thread_{};  // The owner; a default id if there is none.
+    std::atomic<std::uint32_t> runs_{0};     // Runs in progress; a callback may re-enter the loop.
     mutable std::mutex mutex_;
-    std::weak_ptr<const bool> alive_;  // While the thread is.
+    std::weak_ptr<const bool> alive_;  // Expires when the owning thread ends.
 };
 
 }  // namespace grapevine::io

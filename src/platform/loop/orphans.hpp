@@ -17,14 +17,13 @@ namespace grapevine::io {
 
 class OrphanReaper {
 public:
-    // Does nothing, and costs nothing, where this process is nobody's parent by default: not process 1, and no
-    // subreaper (prctl(2)).
+    // Does nothing unless this process inherits orphans, as PID 1 or as a subreaper (prctl(2)).
     explicit OrphanReaper(Runtime& runtime);
 
 private:
     void look();
 
-    std::set<pid_t> dead_;  // At the last look.
+    std::set<pid_t> dead_;  // The children that were dead at the last check.
     std::optional<Upkeep> upkeep_;
 };
 

@@ -15,7 +15,7 @@ namespace grapevine::io {
 class PageMemory {
 public:
     PageMemory() = default;
-    // Not filled: pages that nobody touches cost nothing.
+    // The memory is uninitialized, so untouched pages cost nothing.
     explicit PageMemory(std::size_t bytes)
         : memory_(static_cast<std::uint8_t*>(::operator new(bytes, kPage))), bytes_(bytes) {}
     [[nodiscard]] std::span<std::uint8_t> all() const { return {memory_.get(), bytes_}; }

@@ -31,7 +31,7 @@ bool is_socket(int fd) {
 
 enum class Socket : std::uint8_t { no, maybe };
 
-// The numbers that name the entries of a directory of /proc; of file descriptors, without that of the reading itself.
+// Returns the numeric entries of a /proc directory, excluding the descriptor that is used to read it.
 std::optional<std::vector<int>> numbers_in(const char* path) {
     DIR* dir = ::opendir(path);
     if (dir == nullptr) return std::nullopt;
@@ -55,7 +55,7 @@ std::size_t threads() {
     return tasks ? tasks->size() : 1;
 }
 
-// Of the kinds that the loop's library opens for itself.
+// Whether the descriptor is of a kind that Asio opens internally.
 bool is_loop_fd(int fd) {
     const std::string path = "/proc/self/fd/" + std::to_string(fd);
     std::array<char, 64> text{};
@@ -116,7 +116,7 @@ public:
 
 private:
     std::map<int, OpenDescriptor> fds_;
-    std::uint64_t inherited_fds_ = 0;  // Counted ahead: each node of the process asks, and each has a descriptor.
+    std::uint64_t inherited_fds_ = 0;  // A running count, because every node in the process queries it.
     std::vector<LedgerEntry> threads_;
 };
 
@@ -167,12 +167,12 @@ void HeldFd::release() {
 }
 
 LibraryFds::LibraryFds() {
-    table();  // What it finds when it is made counts as inherited.
+    table();  // Create the table first: descriptors open at its creation count as inherited.
     before_ = open_fds();
     std::ranges::sort(before_);
 }
 
-// Another thread may have opened one meanwhile, and may close it any moment. So they are not looked at again.
+// Adopted descriptors are not inspected again, because another thread may own one and close it at any moment.
 void LibraryFds::adopt() {
     for (const int fd : open_fds()) {
         if (std::ranges::binary_search(before_, fd) || !is_loop_fd(fd)) continue;

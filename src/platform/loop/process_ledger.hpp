@@ -16,17 +16,16 @@
 
 namespace grapevine::io {
 
-// A descriptor was opened, or is about to be closed. Nothing happens to the descriptor itself. It counts as `what`,
-// too.
+// These record that a descriptor was opened or is about to be closed, without changing it. It also counts as `what`.
 void note_opened(int fd, std::optional<telemetry::Kind> what = std::nullopt);
 void note_closing(int fd);
 
-// A descriptor that a library opens and closes, for as long as this lives.
+// Keeps a library-owned descriptor in the ledger while this object lives.
 class HeldFd {
 public:
     HeldFd() = default;
     explicit HeldFd(int fd);
-    // Empty where somebody has told of it already.
+    // Returns an empty HeldFd if the descriptor is already registered.
     static HeldFd if_unknown(int fd);
     HeldFd(HeldFd&& other) noexcept;
     HeldFd& operator=(HeldFd&& other) noexcept;
@@ -39,8 +38,8 @@ private:
     int fd_ = -1;
 };
 
-// Descriptors that a library opened without saying so: those of the loop (epoll, its timer and its event, the pipe of
-// its signals). adopt() takes those that were opened since the construction, and that nobody has told of.
+// Registers the descriptors that the loop's library opens internally (epoll, timerfd, eventfd, the signal pipe).
+// adopt() takes the unregistered ones that were opened since construction.
 class LibraryFds {
 public:
     LibraryFds();
@@ -53,7 +52,7 @@ private:
     std::vector<int> before_, held_;
 };
 
-// What is no descriptor, for as long as this lives.
+// Counts a resource other than a descriptor while this object lives.
 class ProcessLedgerEntry {
 public:
     explicit ProcessLedgerEntry(telemetry::Kind kind);
@@ -67,8 +66,8 @@ private:
     telemetry::LedgerEntry ledger_entry_;
 };
 
-// Connections that the program has beside its nodes, at most so many while this lives, each with a descriptor, a
-// socket, a watch and a timer: the invariants of its nodes leave room for them (host/telemetry/leak_watch.hpp).
+// While it lives, raises the nodes' leak limits (host/telemetry/leak_watch.hpp) for up to `most` other connections of
+// the program, each with a descriptor, a socket, a watch and a timer.
 class ConnectionRoom {
 public:
     explicit ConnectionRoom(std::uint64_t most);
@@ -80,8 +79,8 @@ private:
     std::uint64_t most_;
 };
 
-// For pthread_atfork(3), in a process whose nodes run on threads that a child does not have. The child closes their
-// sockets and the locks of their data directories, so that it cannot keep these from the parent's next node.
+// Handlers for pthread_atfork(3), for a process whose nodes run on threads that a child does not inherit. The child
+// closes their sockets and data directory locks, so that it cannot block a node that the parent starts later.
 void before_fork();
 void after_fork_in_parent();
 void after_fork_in_child();
@@ -89,12 +88,12 @@ void after_fork_in_child();
 struct ProcessCensus {
     telemetry::Census census;
     std::uint64_t connection_room = 0;
-    std::uint64_t inherited_fds = 0;  // Of those alive.
+    std::uint64_t inherited_fds = 0;  // Only those still open.
     std::uint64_t inherited_threads = 0;
 };
 ProcessCensus process_census();
 
-// What the kernel says at this moment; nothing where it does not say.
+// The kernel's current counts. kernel_counts() returns nullopt if they are unavailable.
 struct KernelCounts {
     std::uint64_t descriptors = 0, sockets = 0, threads = 0;
     friend bool operator==(const KernelCounts&, const KernelCounts&) = default;

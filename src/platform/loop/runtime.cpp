@@ -45,7 +45,7 @@ struct Watch {
           held(HeldFd::if_unknown(descriptor.native_handle())),
           ledger_entry(ledger, telemetry::Kind::watch) {}
     Descriptor descriptor;
-    HeldFd held;  // Of a library that does not tell.
+    HeldFd held;  // Registers the descriptor if its owner has not.
     telemetry::LedgerEntry ledger_entry;
     Runtime::Work readable;
     Runtime::Work writable, failed;
@@ -107,7 +107,7 @@ private:
     base::TimePoint now_{};
     std::uint64_t last_id_ = 0;
     Tasks deferred_;
-    Tasks running_;  // The batch that runs now; what is cancelled in it stays where it is, empty.
+    Tasks running_;  // The batch being run. Cancelled tasks stay in it as empty entries.
     Tasks quiet_;
     base::TimePoint quiet_since_{};  // When quiet_ was empty last.
     TimerTable timers_;
@@ -160,11 +160,11 @@ void Runtime::Impl::turn(Callback&& callback) {
     run_at_once(std::forward<Callback>(callback));
 }
 
-// All of it at one time.
+// Runs the callback and its deferred work with one value of now().
 template <typename Callback>
 void Runtime::Impl::run_at_once(Callback&& callback) {
     now_ = read_clock();
-    if (signals_) end_guard_turn_begins();  // Another loop of the process says nothing of the one that must end it.
+    if (signals_) end_guard_turn_begins();  // Only the loop that handles signals feeds the watchdog.
     if (lag_.begin_turn(now_, armed_)) log_.write(LogLevel::warn, "io.loop", "%s", lag_.describe_pause().c_str());
     in_turn_ = true;
     callback();
@@ -175,7 +175,7 @@ void Runtime::Impl::run_at_once(Callback&& callback) {
     if (signals_) end_guard_turn_ends();
 }
 
-// Work that deferred work defers runs in the same turn; what runs is bounded by what was there when a round began.
+// Work deferred by deferred work runs in the same turn, for up to kRounds rounds.
 void Runtime::Impl::run_deferred() {
     constexpr int kRounds = 4;
     for (int round = 0; round < kRounds && !deferred_.empty(); ++round) {
@@ -283,7 +283,7 @@ void Runtime::Impl::arm_read(WatchId id, Watch& watch) {
     });
 }
 
-// The callback leaves the table while it runs, because it may unwatch itself.
+// The callback is moved out of the table while it runs, because it may unwatch itself.
 void Runtime::Impl::on_readable(WatchId id) {
     Watch* watch = find(id);
     if (watch == nullptr) return;
@@ -394,7 +394,7 @@ bool Runtime::run_ready() {
 }
 
 void Runtime::note_exception(std::string_view callback, std::string_view what) {
-    constexpr std::uint64_t kToldAll = 10;  // Of more, the 16th, the 32nd, the 64th, ... are told.
+    constexpr std::uint64_t kToldAll = 10;  // After these, only the 16th, 32nd, 64th, ... are logged.
     ++exceptions_;
     if (exceptions_ <= kToldAll || std::has_single_bit(exceptions_)) {
         log().write(LogLevel::error, "app.exception", "%.*s let an exception escape: %.*s (%llu so far)",

@@ -62,16 +62,16 @@ public:
     Runtime(const Runtime&) = delete;
     Runtime& operator=(const Runtime&) = delete;
 
-    // Runs until stop(); a stop() that came first counts. May be called again.
+    // Runs until stop(), which may also have been called beforehand. May be called again.
     void run();
     // Ends run() when the present turn is over. Safe from any thread.
     void stop();
     // Runs `work` in a turn of its own, in order. Safe from any thread.
     void post(Work work);
 
-    // For a loop of somebody else: run_ready() runs what is ready and never waits; poll() finds descriptor() readable
-    // when there is more. Under load it returns after some turns, and the descriptor is readable then. False: stop()
-    // was called.
+    // For embedding in another event loop. descriptor() is readable when there is work, and run_ready() runs it without
+    // blocking. Under load, run_ready() returns after some turns and leaves the descriptor readable. It returns false
+    // if stop() was called.
     base::Result<int> descriptor();
     bool run_ready();
 
@@ -79,7 +79,7 @@ public:
     void check_thread(const std::source_location& where) const { owner_.check(where); }
     [[nodiscard]] bool allows_this_thread() const { return owner_.allows_this_thread(); }
 
-    // A callback of the application let an exception escape: told in the log, and counted.
+    // Logs and counts an exception that escaped from an application callback.
     void note_exception(std::string_view callback, std::string_view what);
     [[nodiscard]] std::uint64_t exceptions() const { return exceptions_; }
 
@@ -113,16 +113,16 @@ public:
     // The time at which this turn began; outside a turn, the time now.
     [[nodiscard]] base::TimePoint now() const;
     [[nodiscard]] base::WallTime wall_now() const;
-    // For tests on a running process: from now on its wall clock is ahead by so much more, or less. The log keeps the
-    // machine's time, so that it can be compared with others.
+    // Shifts the wall clock by `by`, for tests on a running process. The log keeps the machine's time, so that it can
+    // be compared with other logs.
     void skew_wall(base::Duration by) { wall_skew_ += by; }
     [[nodiscard]] base::Duration wall_skew() const { return wall_skew_; }
-    // Turns so far: what an idle process should have few of.
+    // The number of turns so far. It should grow slowly in an idle process.
     [[nodiscard]] std::uint64_t turns() const;
     [[nodiscard]] const LoopLag& lag() const;
 
     [[nodiscard]] Log& log();
-    // Timers and watches of this loop, all nodes' on it.
+    // Counts the timers and watches of all nodes on this loop.
     [[nodiscard]] const telemetry::Ledger& ledger() const;
     // Scratch memory for reading sockets, `bytes` long at least, shared by all that read in this runtime, valid until
     // the turn ends. Untouched pages cost nothing.
@@ -134,7 +134,7 @@ public:
 
 private:
     class Impl;
-    Fd wake_;                       // An event that descriptor() watches, once it was asked for; outlives the watch.
+    Fd wake_;                       // An eventfd that descriptor() creates on first use; outlives its watch.
     std::atomic<int> wake_fd_{-1};  // The same, for other threads.
     std::unique_ptr<Impl> impl_;
     LoopOwner owner_;

@@ -27,7 +27,7 @@ std::optional<base::TimePoint> TimerTable::next() const {
     return by_latest_.empty() ? std::nullopt : std::optional(by_latest_.begin()->first.first);
 }
 
-// The slacks of all others are alike, so the first of them that is not yet due ends the search.
+// Timers outside patient_ have similar slacks, so the search ends at the first one that is not yet due.
 std::optional<TimerTable::Work> TimerTable::take_due(base::TimePoint now, std::uint64_t newest) {
     if (const auto it = by_latest_.begin();
         it != by_latest_.end() && it->second.when <= now && it->first.second <= newest) {

@@ -28,12 +28,12 @@ public:
     // `id` is larger than all before.
     void add(std::uint64_t id, base::TimePoint when, base::Duration slack, Work work,
              telemetry::LedgerEntry ledger_entry);
-    // False if there is none.
+    // Returns false if there is no such timer.
     bool cancel(std::uint64_t id);
     // By when the loop has to wake up.
     [[nodiscard]] std::optional<base::TimePoint> next() const;
-    // Takes out one that may run at `now`, among those up to `newest`, so that a timer that re-arms itself cannot keep
-    // the loop.
+    // Removes and returns a timer that may run at `now`. Only ids up to `newest` qualify, so that a timer that re-arms
+    // itself cannot starve the loop.
     std::optional<Work> take_due(base::TimePoint now, std::uint64_t newest);
 
 private:

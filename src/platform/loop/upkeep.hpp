@@ -14,7 +14,7 @@ class Upkeep {
 public:
     static constexpr base::Duration kEvery = base::Duration(std::chrono::seconds(5));  // At least; at most twice that.
 
-    // `runtime` outlives this. The first look is after kEvery.
+    // `runtime` must outlive this object. `look` is first called after kEvery.
     Upkeep(Runtime& runtime, std::function<void()> look) : runtime_(runtime), look_(std::move(look)) { wait(); }
     ~Upkeep() { runtime_.cancel(timer_); }
     Upkeep(const Upkeep&) = delete;

@@ -17,9 +17,9 @@ class WallClock final : public telemetry::Clock {
 public:
     explicit WallClock(base::Duration offset = {});
     [[nodiscard]] std::uint64_t unix_ns() const override;
-    // Smaller differences are the drift between the two readings.
+    // Smaller differences are noise from reading the two clocks one after the other.
     static constexpr base::Duration kRealignMin = std::chrono::milliseconds(1);
-    // `skew`: the system's clock counts as so far ahead.
+    // `skew` is added to the system's clock.
     void realign(base::Duration skew = {});
 
 private:

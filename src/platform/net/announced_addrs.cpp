@@ -20,7 +20,7 @@ std::vector<Reachable> reachable(std::span<const SocketAddr> sockets, std::span<
     std::set<Reachable> all;
     for (const SocketAddr& socket : sockets) {
         if (!socket.is_unspecified()) {
-            all.insert({InterfaceUse::default_route, socket});  // It was asked for.
+            all.insert({InterfaceUse::default_route, socket});  // An explicitly bound address ranks first.
             continue;
         }
         for (const InterfaceAddr& interface : interfaces) {

@@ -27,14 +27,14 @@ std::vector<base::SocketAddr> announced_addrs(std::span<const base::SocketAddr> 
                                               std::span<const InterfaceAddr> interfaces,
                                               std::span<const base::SocketAddr> before);
 
-// From which addresses datagrams leave in place of the kernel's choice, at most one of each IP version. Peers open
-// their firewalls for the address that was advertised. It is taken only if it is on the interface with the default
-// route: routers may drop what has the address of another one.
+// Returns source addresses that override the kernel's choice, at most one per IP version, because peers open their
+// firewalls for the advertised address. An address is used only if it is on the interface with the default route;
+// routers may drop packets with another interface's address.
 std::vector<base::SocketAddr> source_addrs(std::span<const base::SocketAddr> sockets,
                                            std::span<const base::SocketAddr> advertise,
                                            std::span<const InterfaceAddr> interfaces);
 
-// All at which the sockets can be reached from this machine, loopback included.
+// Returns all addresses at which the sockets can be reached from this machine, including loopback.
 std::vector<base::SocketAddr> local_addrs(std::span<const base::SocketAddr> sockets,
                                           std::span<const InterfaceAddr> interfaces);
 

@@ -15,7 +15,7 @@ namespace grapevine::io {
 
 namespace {
 
-// Stands for any address of the internet: one for documentation (RFC 5737), which has no route of its own.
+// A stand-in for any internet address. It is a documentation address (RFC 5737), which has no route of its own.
 constexpr wire::Ipv4 kAnyPublic{192, 0, 2, 1};
 
 struct RouteQuestion {
@@ -37,7 +37,7 @@ RouteQuestion route_question() {
     return question;
 }
 
-// The attributes of one RTM_NEWROUTE. What the kernel says is trusted, but not to fit.
+// Parses the attributes of one RTM_NEWROUTE. The values are trusted, but the lengths are checked.
 std::optional<paths::Gateway> read_route(const std::uint8_t* bytes, std::size_t size) {
     std::optional<wire::Ipv4> router, self;
     while (size >= sizeof(rtattr)) {
@@ -71,7 +71,7 @@ std::optional<paths::Gateway> default_gateway() {
     if (length < static_cast<ssize_t>(kHead)) return std::nullopt;
     nlmsghdr header;
     std::memcpy(&header, answer.data(), sizeof header);
-    if (header.nlmsg_type != RTM_NEWROUTE) return std::nullopt;  // An error: there is no way.
+    if (header.nlmsg_type != RTM_NEWROUTE) return std::nullopt;  // An error: there is no route.
     return read_route(answer.data() + kHead, static_cast<std::size_t>(length) - kHead);
 }
 

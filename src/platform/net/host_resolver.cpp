@@ -46,7 +46,7 @@ Addresses localhost(std::uint16_t port) {
 
 struct Answer {
     Addresses addresses{};
-    base::Bytes message{};  // Of a question for TXT records.
+    base::Bytes message{};  // The response to a TXT query.
 };
 
 Addresses addresses(const ares_addrinfo& info) {
@@ -80,7 +80,7 @@ private:
         HeldFd held;  // c-ares opens and closes it.
         bool writing = false;
     };
-    // False: there is an outcome already.
+    // Returns false if the lookup already has its result.
     bool begin(const std::string& host, Settled done);
     bool open(base::TimePoint deadline);
     base::Status open_channel();
@@ -134,7 +134,7 @@ void Resolver::Impl::lookup(const std::string& host, std::uint16_t port, base::T
     if (open(deadline)) ask(port);
 }
 
-// c-ares 1.28 and later want another function, which 1.18 does not have.
+// c-ares 1.28 deprecates ares_query(), but 1.18 lacks its replacement.
 void Resolver::Impl::lookup_txt(const std::string& name, base::TimePoint deadline, Settled done) {
     constexpr int kClassIn = 1, kTypeTxt = 16;
     if (!begin(name, std::move(done)) || !open(deadline)) return;
@@ -157,7 +157,7 @@ void Resolver::Impl::cancel() {
     close_channel();
 }
 
-// Closing calls on_answer() for the open question and on_socket() for the sockets.
+// Closing calls on_answer() for the pending query, and on_socket() for the sockets.
 void Resolver::Impl::close_channel() {
     runtime_.cancel(timer_);
     runtime_.cancel(deadline_);
@@ -196,7 +196,7 @@ void Resolver::Impl::ask(std::uint16_t port) {
     settle();
 }
 
-// After close_channel() took the channel, this is its last callback, and is ignored.
+// The final callback during close_channel(), when channel_ is null, is ignored.
 void Resolver::Impl::on_answer(int status, ares_addrinfo* info) {
     if (channel_ != nullptr && !outcome_) {
         if (status != ARES_SUCCESS || info == nullptr)
@@ -228,7 +228,7 @@ void Resolver::Impl::on_socket(int fd, bool reads, bool writes) {
     }
     if (it == sockets_.end()) {
         const auto watch = runtime_.watch(fd, [this, fd] { process(fd, ARES_SOCKET_BAD); });
-        if (!watch) return;  // The question ends by its timeout.
+        if (!watch) return;  // The query will time out.
         sockets_.emplace(fd, Socket{*watch, HeldFd(fd), false});
     }
     sockets_.find(fd)->second.writing = writes;

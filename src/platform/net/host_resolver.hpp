@@ -43,7 +43,7 @@ public:
     using DoneText = std::function<void(base::Result<base::Bytes>)>;
 
     explicit Resolver(Runtime& runtime, ResolverOptions options = {});
-    // `done` is not called any more.
+    // Cancels any pending lookup without calling `done`.
     ~Resolver();
     Resolver(const Resolver&) = delete;
     Resolver& operator=(const Resolver&) = delete;

@@ -25,7 +25,7 @@ namespace grapevine::io {
 
 namespace {
 
-constexpr std::size_t kRoutesMax = 4096;  // Looked at: a router may have all of the internet's.
+constexpr std::size_t kRoutesMax = 4096;  // Routes scanned; a router may hold the full internet table.
 
 bool is_link_local(const base::SocketAddr& addr) {
     if (addr.family == base::IpFamily::v4) return addr.ip[0] == 169 && addr.ip[1] == 254;
@@ -55,7 +55,7 @@ std::set<std::string> default_routes() {
     return names;
 }
 
-// As ethtool -i says it; empty where the kernel does not.
+// Returns the driver's name as `ethtool -i` shows it, or an empty string if it is unavailable.
 std::string driver_of(int fd, const char* interface) {
     ethtool_drvinfo info{};
     info.cmd = ETHTOOL_GDRVINFO;

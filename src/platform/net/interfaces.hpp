@@ -25,8 +25,8 @@ namespace grapevine::io {
 //    exist on many machines at once, and lead from one to itself.
 enum class InterfaceUse : std::uint8_t { default_route, device, tunnel, container, loopback };
 
-// By the name of the kernel's driver ("bridge", "veth", "tun"; empty if unknown), which does not change when somebody
-// names an interface as he likes.
+// Classifies an interface by its kernel driver ("bridge", "veth", "tun"; empty if unknown), because interface names are
+// arbitrary.
 InterfaceUse judge_interface(std::string_view driver, bool has_default_route, bool is_point_to_point);
 
 struct InterfaceAddr {
@@ -35,13 +35,13 @@ struct InterfaceAddr {
     friend auto operator<=>(const InterfaceAddr&, const InterfaceAddr&) = default;
 };
 
-// Of the interfaces that are up, best first. No link-local addresses, which mean nothing elsewhere.
+// Returns the addresses of the interfaces that are up, best first. Link-local addresses are omitted.
 std::vector<InterfaceAddr> interface_addrs();
 
 // Whether an interface has this IP address now.
 bool is_on_this_machine(base::SocketAddr addr);
 
-// Calls `changed` when addresses or links change (rtnetlink), without a timer. Quiet where the kernel refuses the
+// Calls `changed` when addresses or links change (rtnetlink), without polling. Does nothing if the kernel refuses the
 // socket.
 class InterfaceWatch {
 public:

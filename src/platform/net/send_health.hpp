@@ -17,7 +17,7 @@ class SendHealth {
 public:
     static constexpr base::Duration kRefusedFor = std::chrono::seconds(3);
 
-    // For each socket, before each judge().
+    // Call for each socket before each judge().
     void add(const UdpSocket& socket);
     void judge(bool has_neighbor, telemetry::HealthBoard& board, base::TimePoint now);
 
@@ -26,7 +26,7 @@ private:
         std::uint64_t sent = 0, refused = 0;
     };
     Sum sum_, before_;
-    int error_ = 0;  // Of the first socket that has one.
+    int error_ = 0;  // The send errno of the first socket that has one.
     std::optional<base::TimePoint> refused_since_;
 };
 

@@ -29,14 +29,15 @@ public:
     SideSockets(const SideSockets&) = delete;
     SideSockets& operator=(const SideSockets&) = delete;
 
-    // On the IP address of `like`. Not while a socket is being read.
+    // Opens `ports` on the IP address of `like`, and closes all others. Must not be called while a socket is being
+    // read.
     void open_only(const std::set<std::uint16_t>& ports, const base::SocketAddr& like);
     // False: there is no such socket.
     bool send(std::uint16_t port, const quic::Transmit& batch);
 
     [[nodiscard]] std::size_t size() const { return sockets_.size(); }
     [[nodiscard]] std::uint64_t refused() const { return refused_; }
-    [[nodiscard]] UdpCounters counters() const;  // Of those that were closed, too.
+    [[nodiscard]] UdpCounters counters() const;  // Includes closed sockets.
 
 private:
     struct Socket {

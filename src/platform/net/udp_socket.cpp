@@ -139,7 +139,7 @@ void UdpSocket::receive(std::span<std::uint8_t> scratch, const ReceiveSink& sink
             continue;
         }
         total += deliver(batch, count, sink);
-        // Fewer than asked for means that the socket is empty: no second call to be told so.
+        // A short batch means that the socket is empty, which saves another system call.
         if (count < kReadsPerCall) return;
     }
 }
@@ -319,7 +319,7 @@ void UdpSocket::on_writable() {
     while (!waiting.empty() && !blocked()) {
         const Pending& next = waiting.front();
         send_chunk(quic::Transmit{next.local, next.remote, next.ecn, next.payload, next.segment_bytes, next.hop_limit});
-        // A batch that was blocked again is the last of the queue, and must be its first.
+        // A batch that blocked again is already in pending_, and must stay ahead of the rest.
         waiting.pop_front();
     }
     for (Pending& rest : waiting) {

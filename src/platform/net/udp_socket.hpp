@@ -31,7 +31,7 @@ struct UdpCounters {
     std::uint64_t reads = 0, sends = 0;     // System calls.
     std::uint64_t deferred = 0;             // Batches that waited for the socket to become writable.
     std::uint64_t dropped_queue = 0;        // Datagrams beyond the bounded queue, or that the device dropped.
-    std::uint64_t dropped_too_large = 0;    // Larger than the path: lost probes of the path's size, mostly.
+    std::uint64_t dropped_too_large = 0;    // Larger than the path MTU; mostly MTU probes.
     std::uint64_t dropped_unreachable = 0;  // No route, no permission, network down.
     std::uint64_t dropped_kernel = 0;       // Received by the kernel but lost for want of buffer.
     std::uint64_t dropped_truncated = 0;
@@ -81,10 +81,10 @@ public:
     [[nodiscard]] int fd() const { return fd_.get(); }
     // With the port that the kernel chose.
     [[nodiscard]] const base::SocketAddr& local() const { return local_; }
-    // As when a NAT in front has made a new mapping: datagrams leave from where `fresh` is bound and come in there, and
-    // the former port leads nowhere. local() stays, so that connections go on without knowing. Nobody may watch fd().
+    // Simulates NAT rebinding: datagrams now use the address of `fresh`, and the old port stops working. local() is
+    // unchanged, so connections do not notice. fd() must not be watched during the call.
     void move_to(UdpSocket& fresh);
-    // Where it is bound: local(), but after move_to().
+    // The address actually bound. It differs from local() only after move_to().
     [[nodiscard]] const base::SocketAddr& bound() const { return bound_; }
     [[nodiscard]] const UdpCounters& counters() const { return counters_; }
     [[nodiscard]] int send_error() const { return send_error_; }  // The errno of the last refused send.
@@ -109,7 +109,7 @@ private:
     void set_kernel_buffers();
     std::size_t read_batch(ReadBatch& batch, std::span<std::uint8_t> scratch);
     std::size_t deliver(ReadBatch& batch, std::size_t count, const ReceiveSink& sink);
-    // How many entries of the error queue were taken.
+    // Returns the number of entries read from the error queue.
     std::size_t drain_errors(const UnreachableSink& unreachable);
     void send_chunk(const quic::Transmit& chunk);
     Sent try_send(const quic::Transmit& chunk);

@@ -15,7 +15,7 @@ using base::Overloaded;
 
 namespace {
 
-constexpr base::RateLimit kDenialsTold{1, 16};  // Lines of a log; whoever knocks often must not fill it.
+constexpr base::RateLimit kDenialsTold{1, 16};  // Keeps repeated denials from flooding the log.
 constexpr std::size_t kDenialsKept = 64;
 constexpr base::Duration kDenialToldAgain = std::chrono::minutes(10);
 
@@ -47,7 +47,7 @@ MeshAdmission::Entry Admission::entry_of(const base::EndpointId& peer) const {
     return directory_.find(peer) != nullptr ? MeshAdmission::Entry::present : MeshAdmission::Entry::absent;
 }
 
-// The topics of services, such as the backbone, judge their messages themselves.
+// Services validate the messages on their own topics, such as the backbone.
 bool Admission::is_closed_topic(const base::TopicId& topic) const {
     if (!state_.closed() || overlay_.is_reserved(topic)) return false;
     return topic == overlay_.mesh_topic() || !state_.is_open(topic.hex());
@@ -63,17 +63,17 @@ bool Admission::may_receive(const base::EndpointId& from, const base::TopicId& t
                             const wire::TopicMessage& message) {
     if (!is_closed_topic(topic)) return true;
     if (state_.is_member(from)) {
-        acquaint(from);  // It has judged this node, or it would not speak.
+        acquaint(from);  // The peer would not send gossip unless it had admitted us.
         return true;
     }
     state_.count_stranger();
     const std::string where = topic == overlay_.mesh_topic() ? "the mesh's topic" : "topic " + topic.short_hex();
     on_denied(from, from.short_hex() + " speaks on " + where + " and is not admitted", kernel_.now());
-    // What overtakes its sender's hello is lost, and no reason to cut it off.
+    // A message that overtakes its sender's hello is dropped, but the sender is not disconnected.
     if (state_.is_introducing(from)) return false;
     if (!overlay_.gossip().wants(from))
         work_.tell(node::AbandonPeer{from, node::Abandonment::not_admitted});
-    else if (!is_goodbye(message))  // The link stays for another topic; it has to say hello anew.
+    else if (!is_goodbye(message))  // Another topic still needs the link. The peer must send a new hello.
         work_.tell(node::SendMessage{{from}, topic, wire::MembershipMessage{wire::Disconnect{false, false}}});
     return false;
 }
@@ -90,7 +90,7 @@ void Admission::hold_back(std::vector<base::EndpointId>& to, const base::TopicId
 
 void Admission::say_to_stranger(const base::EndpointId& to, const base::TopicId& topic,
                                 const wire::TopicMessage& message) {
-    // What other topics have to say still waits, and the goodbye must not overtake what this one has said.
+    // With several closed topics, keep their held messages, and queue the goodbye behind them.
     if (is_goodbye(message) && closed_topics().size() <= 1) return state_.give_up(to);
     if (is_goodbye(message) && !state_.is_introducing(to)) return;
     if (state_.hold(to, {topic, message}) == MeshAdmission::Hold::begins) overlay_.introduce(to);
@@ -119,7 +119,7 @@ void Admission::on_directory_changed(const directory::Effects& changes) {
             state_.release_unused(removed->id, MeshAdmission::Entry::absent);
 }
 
-// A node that is refused may try for ever: the same is told again rarely.
+// A refused node may retry indefinitely, so an identical denial is reported only once per kDenialToldAgain.
 void Admission::on_denied(const base::EndpointId& peer, std::string_view why, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     const auto known = denials_.find(peer);
@@ -227,7 +227,7 @@ void Admission::put_out(const admission::Holder& holder, std::string_view why) {
     if (holder.use == admission::Use::member) cut_off(holder.id);
 }
 
-// It may have renewed its ticket while this node slept.
+// Remembers the peer's address, because it may have renewed its ticket while this node was suspended.
 void Admission::put_out_expired(const admission::Holder& holder) {
     const directory::Entry* entry = holder.use == admission::Use::member ? directory_.find(holder.id) : nullptr;
     const auto ticket = wire::read_ticket(entry != nullptr ? entry->digest().ticket : base::ByteView());
@@ -237,19 +237,19 @@ void Admission::put_out_expired(const admission::Holder& holder) {
     if (may_renew) overlay_.remember(addr);
 }
 
-// No entry, no place in any closed topic, no link.
+// Removes the peer from the directory and all closed topics, and drops its link unless another topic needs it.
 void Admission::cut_off(const base::EndpointId& peer) {
     state_.give_up(peer);
     overlay_.expel(closed_topics(), peer);
     on_link_gone(peer);
     if (!overlay_.gossip().wants(peer)) return work_.tell(node::AbandonPeer{peer, node::Abandonment::not_admitted});
-    // The link stays for another topic; that this one is over, the peer would not notice.
+    // The link stays open for another topic, so tell the peer explicitly that this topic has ended.
     work_.tell(
         node::SendMessage{{peer}, overlay_.mesh_topic(), wire::MembershipMessage{wire::Disconnect{false, false}}});
     work_.tell(node::FinishTopic{peer, overlay_.mesh_topic()});
 }
 
-// Of the mesh that this node is in.
+// Replaces the policy of this node's mesh.
 base::Status Admission::set_policy(admission::Policy policy) {
     const admission::Policy before = state_.gatekeeper().policy();
     const bool was_closed = state_.closed();
@@ -306,7 +306,7 @@ base::Status Admission::distrust(const base::EndpointId& authority, base::TimePo
     return set_policy(std::move(policy));
 }
 
-// A refusal in another mesh is the outcome of a lookup. Only one in the own mesh is news of this node's admission.
+// Reports only refusals from our own mesh. A refusal from another mesh is reported as the outcome of a lookup.
 void Admission::on_refused(const base::EndpointId& peer, const wire::Refused& refusal) {
     const auto detail = wire::decode_admission_message(refusal.detail);
     const auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr;
@@ -320,7 +320,7 @@ void Admission::on_refused(const base::EndpointId& peer, const wire::Refused& re
             answer != nullptr && !answer->text.empty() ? refusal.text + "; " + answer->text : refusal.text});
 }
 
-// Where an open mesh becomes a closed one: nobody was asked so far.
+// Checks all existing peers when an open mesh becomes closed.
 void Admission::put_out_unadmitted() {
     std::vector<base::EndpointId> denied;
     for (const auto& [id, entry] : directory_.entries())

@@ -22,22 +22,23 @@ class Admission final : public node::Service, public Credentials, private node::
 public:
     Admission(const node::Context& context, node::Overlay& overlay, std::function<void(AdmissionReport)> report);
 
-    // Replaces the authority and this node's ticket. An absent authority opens the mesh. Whom the new policy does not
-    // admit is put out. Errors: the ticket is unusable; nothing changes then.
+    // Replaces the authority and this node's ticket, and expels peers that are no longer admitted. An absent authority
+    // opens the mesh. Fails without changing anything if the ticket is unusable.
     base::Status set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
                                base::TimePoint now);
-    // A ticket for this node: for its own mesh, or for one to visit. Errors: it does not hold, or the own mesh is open.
+    // Installs a member or visitor ticket for this node. Fails if the ticket is invalid or this node's mesh is open.
     base::Status take_ticket(const wire::SignedTicket& ticket, base::TimePoint now);
-    // To change the mesh's authority. Errors: an open mesh, a third authority; to distrust who signed the own ticket.
+    // Used to rotate the mesh's authority. It is an error if the mesh is open, to trust a third authority, or to
+    // distrust the one behind this node's ticket.
     base::Status trust(const base::EndpointId& authority, base::TimePoint now);
     base::Status distrust(const base::EndpointId& authority, base::TimePoint now);
-    // Somebody was turned away. Reported at a limited rate.
+    // Reports that a peer was denied access, at a limited rate.
     void on_denied(const base::EndpointId& peer, std::string_view why, base::TimePoint now);
 
     [[nodiscard]] AdmissionView view() const { return state_.view(); }
-    // The members that distrust() would put out.
+    // The members that distrust() would expel.
     [[nodiscard]] std::vector<base::EndpointId> members_by(const base::EndpointId& authority) const;
-    // What our hello to the peer shows; empty: nothing.
+    // The ticket to present in our hello to the peer; empty if none.
     [[nodiscard]] base::Bytes ticket_for(const base::EndpointId& peer) const {
         return state_.ticket_for(peer, entry_of(peer));
     }
@@ -47,20 +48,22 @@ public:
     [[nodiscard]] bool admits_to_protocol(const base::EndpointId& peer, std::string_view alpn) const {
         return state_.is_open(alpn) || state_.is_guest(peer);
     }
-    // Whether it may use the relay that this node serves, as a member or by one of these tickets. The error is for it.
+    // Whether the peer may use this node's relay, as a member or with one of `tickets`. The error is meant for the
+    // peer.
     [[nodiscard]] base::Status admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
                                                base::TimePoint now);
 
     // For the other services of this folder.
     [[nodiscard]] MeshAdmission& state() { return present(); }
     [[nodiscard]] const MeshAdmission& state() const { return state_; }
-    // As Gatekeeper::take_record(). With `learned` it is from before a restart, and no news.
+    // Like Gatekeeper::take_record(). If `learned` is set, the record is restored from before a restart, and is not
+    // new.
     base::Result<bool> take_record(base::ByteView envelope, std::optional<base::WallTime> learned = {});
     // `listener` is called for each record that is news, in a later step.
     void on_record(std::function<void(const wire::SignedRecord&)> listener) {
         record_listeners_.push_back(std::move(listener));
     }
-    // Gets what a node of this mesh shows in a hello that is refused. An answer goes with the refusal.
+    // Called with the credential from a refused hello for this mesh. Any answer is sent with the refusal.
     using SecondChance = std::function<std::optional<wire::TicketAnswer>(const base::EndpointId&, base::ByteView)>;
     void set_second_chance(SecondChance second_chance) { second_chance_ = std::move(second_chance); }
 
@@ -132,7 +135,7 @@ private:
     [[nodiscard]] MeshAdmission& present();
     [[nodiscard]] MeshAdmission::Entry entry_of(const base::EndpointId& peer) const;
     [[nodiscard]] bool is_closed_topic(const base::TopicId& topic) const;
-    [[nodiscard]] std::vector<base::TopicId> closed_topics() const;  // That this node is in.
+    [[nodiscard]] std::vector<base::TopicId> closed_topics() const;  // Only those that this node has joined.
     void say_to_stranger(const base::EndpointId& to, const base::TopicId& topic, const wire::TopicMessage& message);
     void acquaint(const base::EndpointId& peer);
     void carry_out(admission::Effects& effects);
@@ -141,7 +144,7 @@ private:
     void put_out_expired(const admission::Holder& holder);
     void put_out_unadmitted();
     void on_record_taken(base::ByteView envelope);
-    // Of these, those that are neighbours get the message whole: they would have no time to ask for it.
+    // Sends the full message to revoked neighbours, which would be disconnected before they could request it.
     void tell_revoked(const admission::Effects& effects, const base::Bytes& message);
     void cut_off(const base::EndpointId& peer);
 

@@ -13,42 +13,42 @@
 
 namespace grapevine::services {
 
-// How the mesh is closed at present.
+// The mesh's current authorities and this node's tickets.
 struct AdmissionView {
     std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
     std::optional<base::EndpointId> second_authority;
-    base::Bytes ticket;                 // The own one, as signed.
+    base::Bytes ticket;                 // This node's signed ticket.
     std::vector<base::Bytes> visits{};  // Tickets for other meshes.
 };
 
-// This node has another ticket, for its own mesh or for one to visit: to be kept over a restart.
+// This node has a new member or visitor ticket. The application should persist it.
 struct TicketReplaced {
     base::Bytes envelope;
 };
-// The tickets of other authorities count from now on: to be kept over a restart.
+// The trusted authorities changed. The application should persist them.
 struct AuthoritiesChanged {
     std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
     std::optional<base::EndpointId> second_authority;
 };
-// What whoever runs the node of a closed mesh wants to read in its log.
+// Events for the operator's log in a closed mesh.
 enum class AdmissionEvent : std::uint8_t {
-    denied,       // Somebody was not admitted. Not every one is told; all are counted.
+    denied,       // A peer was not admitted. Reports are rate-limited, but every denial is counted.
     put_out,      // A peer is not admitted any more.
     refused,      // A peer of the own mesh does not admit this node; the text is the peer's.
     ticket_ends,  // The own ticket expires soon.
-    own_expired,  // The own ticket has expired, or
-    own_revoked,  // was revoked: others refuse this node from now on.
+    own_expired,  // This node's ticket expired, so peers refuse it.
+    own_revoked,  // This node's ticket was revoked, so peers refuse it.
     decided,      // For the audit log: a token was made, used or withdrawn, or a record has come.
-    no_issuer,    // None is in the directory; the text says how long that will do.
+    no_issuer,    // No issuer is in the directory; the text is the time of the first ticket expiry.
     issuer_back,
-    certificate_ends,  // This issuer's. An empty text: not any more.
-    not_kept,          // Something could not be written down. An empty text: now it is.
+    certificate_ends,  // This issuer's certificate expires soon. An empty text clears the warning.
+    not_kept,          // State could not be saved. An empty text clears the warning.
 };
 struct AdmissionNews {
     AdmissionEvent event = AdmissionEvent::denied;
     base::EndpointId peer;
     std::string text;
-    std::string action{};  // Of `decided`: "invite". The peer is then who decided.
+    std::string action{};  // For `decided`, such as "invite". `peer` is then the node that decided.
 };
 
 using AdmissionReport = std::variant<TicketReplaced, AuthoritiesChanged, AdmissionNews>;

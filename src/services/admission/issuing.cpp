@@ -12,7 +12,7 @@ namespace grapevine::services {
 namespace {
 
 constexpr base::Duration kUpkeepEvery = std::chrono::minutes(1);
-// A mass join is written down a few times, and renewals hardly wear a memory card.
+// Roster saves are delayed, so that a mass join causes few writes and renewals do not wear out flash storage.
 constexpr base::Duration kRosterChangeWithin = std::chrono::seconds(5);
 constexpr base::Duration kRosterRefreshWithin = std::chrono::hours(6);
 
@@ -76,7 +76,7 @@ base::Result<admission::Issuer> Issuing::issuer() const {
                                           : "type this on the host of " + name_of(others.front().id)));
 }
 
-// With the type and the grants that this node has, as far as the certificate has them too.
+// Signs a ticket with this node's type and topic grants. Uses the certificate's grants if the node's exceed them.
 base::Result<wire::SignedTicket> Issuing::own_ticket_by(const wire::SignedCertificate& certificate) const {
     const auto own = wire::read_ticket(admission_.own_ticket());
     wire::Rights rights{{config_.type}, own ? own->value.topics : certificate.value.rights.topics};
@@ -103,7 +103,7 @@ std::optional<wire::SignedTicket> Issuing::renew_own(std::uint64_t expires_unix_
     return ticket && ticket->value.expires_unix_s > expires_unix_s ? std::optional(std::move(*ticket)) : std::nullopt;
 }
 
-// If it cannot be written down, the change is taken back.
+// Saves the invitations. On failure, restores the entry for `key` to `before`.
 base::Status Issuing::change_invitations(const base::EndpointId& key,
                                          const std::optional<admission::InvitationState>& before) {
     auto saved = stored_invitations_.save(admission::encode_invitations(invitations_), kernel_.now());
@@ -127,7 +127,7 @@ base::Result<wire::SignedInvitation> Issuing::invite(const base::EndpointId& key
     return invitation;
 }
 
-// It stays withdrawn also if that cannot be written down.
+// The withdrawal takes effect even if it cannot be saved.
 base::Status Issuing::withdraw(const base::EndpointId& key, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     const auto found = invitations_.find(key);
@@ -215,7 +215,7 @@ void Issuing::on_deadline(base::Now now, node::Work&) {
     if (stored_invitations_.is_due(now))
         (void)stored_invitations_.save(admission::encode_invitations(invitations_), now);
     look_after_certificate();
-    std::vector<wire::SignedRecord> peerings;  // Prolonging one changes the table.
+    std::vector<wire::SignedRecord> peerings;  // A copy, because prolong() modifies the table.
     for (const auto& [mesh, kept] : gatekeeper().records().peerings())
         peerings.push_back(kept.record);
     for (const wire::SignedRecord& record : peerings)

@@ -30,11 +30,11 @@ public:
     // certificate is not this node's, not of its authority, revoked or expired, or does not allow its type.
     base::Status set_certificate(const wire::SignedCertificate& certificate, base::TimePoint now);
 
-    // Errors of these four: denied if this node is no issuer, and those of admission::Issuer.
-    // `key` is that of wire::invitation_key().
+    // The next four methods return `denied` if this node is not an issuer, and the errors of admission::Issuer. `key`
+    // is the public half of wire::invitation_key().
     base::Result<wire::SignedInvitation> invite(const base::EndpointId& key, const admission::InvitationTerms& terms,
                                                 std::vector<wire::TransportAddr> addrs, base::TimePoint now);
-    // Nodes that it has admitted stay.
+    // Withdraws an invitation. Nodes that already used it remain members.
     base::Status withdraw(const base::EndpointId& key, base::TimePoint now);
     base::Status remove(const base::EndpointId& node, base::TimePoint now);
     // Sets `changed_unix_ms` itself.
@@ -44,7 +44,7 @@ public:
     [[nodiscard]] std::optional<wire::SignedTicket> renew_own(std::uint64_t expires_unix_s);
     // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
     [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;
-    // Those in the directory, this node included.
+    // The issuers in the directory, including this node.
     [[nodiscard]] const std::set<base::EndpointId>& present_issuers() const { return present_issuers_; }
 
     // Null: this node is no issuer.
@@ -97,8 +97,8 @@ private:
     admission::Invitations invitations_;
     admission::Roster roster_;
     std::set<base::EndpointId> present_issuers_;
-    base::TimePoint upkeep_at_{};  // It has no wake-up of its own: the gatekeeper looks at the clock every minute.
-    bool has_warned_ = false;      // Of the certificate's end.
+    base::TimePoint upkeep_at_{};  // Needs no timer, because the gatekeeper wakes the node every minute.
+    bool has_warned_ = false;      // The certificate's expiry warning was given.
     std::uint64_t redeemed_ = 0, renewed_ = 0, refused_tokens_ = 0;
 };
 

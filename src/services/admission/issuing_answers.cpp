@@ -42,13 +42,14 @@ wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView 
     return answer;
 }
 
-// Absent: the ticket is not one that anybody renews.
+// Returns nothing if the ticket is not renewable by any issuer.
 std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, base::ByteView shown) {
     const auto ticket = gatekeeper().examine_renewable(peer, shown);
     if (!ticket) return std::nullopt;
     const auto self = certificate_ ? issuer() : base::invalid("");
     if (!self) return with_issuers({Verdict::ask_issuer});
-    // While the authority changes: whoever has the former one's key must not get new nodes into the next.
+    // During a change of authority, a holder of the old key must not be able to get new nodes admitted under the new
+    // one.
     const admission::RosterEntry* known = roster_.find(peer);
     if (ticket->authority != certificate_->authority &&
         (known == nullptr || known->first_seen_unix_s > certificate_->value.signed_unix_s))
@@ -56,7 +57,7 @@ std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, b
     wire::TicketAnswer answer = self->renew(ticket->value, wall());
     if (answer.verdict != Verdict::granted) return with_issuers(std::move(answer));
     ++renewed_;
-    // So that a removal outlasts this ticket, also if its node never shows it.
+    // Record the ticket now, so that a removal outlasts it even if the node never presents it.
     const auto renewed = wire::read_ticket(answer.evidence);
     if (!renewed->value.issuance->is_ephemeral && !renewed->value.types.empty())
         note(*renewed, renewed->value.types.front(), {});

@@ -44,7 +44,7 @@ MeshAdmission::MeshAdmission(const base::EndpointId& self, const node::MeshConfi
       gatekeeper_(make_gatekeeper(self, config)),
       visits_(config.admission.visits.begin(), config.admission.visits.end()) {}
 
-// The first deadline, which has passed already, looks at the clock again.
+// Passes time zero, so the first deadline is already due and rechecks the wall clock.
 admission::Gatekeeper MeshAdmission::make_gatekeeper(const base::EndpointId& self, const node::MeshConfig& config) {
     admission::Config limits;
     limits.verified = config.verified;
@@ -265,7 +265,7 @@ void MeshAdmission::session_began(const base::EndpointId& peer, node::PeerRole s
     if (const auto use = use_of(standing); use && closed()) ++sessions_[{peer, *use}];
 }
 
-// One that began while the mesh was open was not counted.
+// A session that began while the mesh was open was not counted.
 void MeshAdmission::session_ended(const base::EndpointId& peer, node::PeerRole standing) {
     const auto use = use_of(standing);
     const auto found = use ? sessions_.find({peer, *use}) : sessions_.end();

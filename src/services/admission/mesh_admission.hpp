@@ -55,19 +55,19 @@
 
 namespace grapevine::services {
 
-inline constexpr std::size_t kIntroductionsMax = 128;  // Peers that are being greeted. Full: the message is dropped.
-inline constexpr std::size_t kHeldMessagesMax = 16;    // For one of them. Full: the message is dropped.
-// Whom the topic is spoken with. Full: whoever became one longest ago is greeted again when there is something to say.
+inline constexpr std::size_t kIntroductionsMax = 128;  // Concurrent hellos; beyond it, messages are dropped.
+inline constexpr std::size_t kHeldMessagesMax = 16;    // Held per peer; further messages are dropped.
+// Limit on acquaintances (rule 3). When full, the oldest is dropped, and needs a new hello before its next message.
 inline constexpr std::size_t kAcquaintancesMax = 1024;
-// Peers of other meshes, known as such. Full: all are forgotten, and learned again.
+// Limit on peers known to be in other meshes. When full, the table is cleared.
 inline constexpr std::size_t kHostsMax = 1024;
-inline constexpr std::size_t kVisitsMax = 256;  // Meshes that a running node gets tickets for. Full: an error.
+inline constexpr std::size_t kVisitsMax = 256;  // Meshes with a visitor ticket; adding more fails.
 
 struct AdmissionCounters {
     std::uint64_t strangers = 0;      // Messages of the topic from peers without a grant: dropped.
     std::uint64_t introductions = 0;  // Begun.
     std::uint64_t introductions_failed = 0;
-    std::uint64_t held_dropped = 0;  // Messages of this node that found no room to wait.
+    std::uint64_t held_dropped = 0;  // Outgoing messages dropped because they could not be held.
     std::array<std::uint64_t, admission::kCauses> foreign_denied{};  // Gateways and members of other meshes.
     std::uint64_t put_out = 0;  // Members and visitors that were cut off, for whatever reason.
 };
@@ -80,9 +80,9 @@ public:
     void start(base::TimePoint now) { started_ = now; }
 
     [[nodiscard]] bool closed() const { return gatekeeper_.closed(); }
-    // What this node shows in its own mesh. Empty: nothing.
+    // The ticket that this node presents in its own mesh; empty if none.
     [[nodiscard]] const base::Bytes& own_ticket() const { return gatekeeper_.policy().own_ticket; }
-    // Null: the peer is not known to be of another mesh.
+    // Record and look up the mesh of a peer in another mesh. mesh_of() returns null if it is unknown.
     void learn_mesh(const base::EndpointId& peer, std::string_view mesh);
     [[nodiscard]] const std::string* mesh_of(const base::EndpointId& peer) const;
     [[nodiscard]] base::Bytes ticket_for(const base::EndpointId& peer, Entry entry) const;
@@ -94,7 +94,7 @@ public:
                                         base::TimePoint now);
     // directory::Admission.
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override;
-    // As Credentials has them.
+    // See Credentials.
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const;
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const;
@@ -102,12 +102,12 @@ public:
     fabric::Admission originator(const base::EndpointId& signer, std::string_view mesh,
                                  const base::EndpointId& authority, base::ByteView ticket) override;
     fabric::Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) override;
-    // The same of a digest that is not signed on its own: its signed message was.
+    // Like member(), for a digest taken from a signed message that was already verified.
     fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
                                      const base::EndpointId& authority);
-    // By its grant: a member, or a visitor. In an open mesh everybody is.
+    // Whether the peer has a member or visitor grant. Always true in an open mesh.
     [[nodiscard]] bool is_guest(const base::EndpointId& peer) const;
-    // By whose tickets a mesh is visited, if there is one for it.
+    // Returns the authority of this node's visitor ticket for `mesh`, if it has one.
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const;
     void at(base::TimePoint now) { now_ = now; }
 
@@ -127,7 +127,7 @@ public:
     [[nodiscard]] bool holds_for(const base::EndpointId& peer, const base::TopicId& topic) const {
         return is_introducing(peer) && std::ranges::count(held_.at(peer), topic, &Held::topic) > 0;
     }
-    // The peer is an acquaintance from now on; what waited for that.
+    // Marks the peer as an acquaintance and returns the messages held for it.
     std::vector<Held> acquaint(const base::EndpointId& peer);
     void give_up(const base::EndpointId& peer) { held_.erase(peer); }
     // The link is gone.
@@ -146,14 +146,13 @@ public:
     }
     void on_deadline(base::TimePoint now, admission::Effects& out) { gatekeeper_.on_deadline(now, wall(now), out); }
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return gatekeeper_.next_deadline(); }
-    // That of the first authority, null: none is known; and all that are said to a new acquaintance.
 
     [[nodiscard]] std::vector<base::EndpointId> acquaintances() const;
     [[nodiscard]] admission::Policy policy(std::optional<base::EndpointId> authority, base::Bytes ticket) const;
     [[nodiscard]] AdmissionView view() const;
     [[nodiscard]] const admission::Gatekeeper& gatekeeper() const { return gatekeeper_; }
     [[nodiscard]] admission::Gatekeeper& gatekeeper() { return gatekeeper_; }
-    // What this node shows while it has no ticket. Empty: it has one, or no token.
+    // The application that this node presents until it has a ticket. Empty if it has a ticket, or no join token.
     [[nodiscard]] base::ByteView application() const { return own_ticket().empty() ? application_ : base::ByteView(); }
     [[nodiscard]] const AdmissionCounters& counters() const { return counters_; }
     [[nodiscard]] base::WallTime wall(base::TimePoint now) const;
@@ -175,19 +174,19 @@ private:
     std::optional<base::TimePoint> started_;
     admission::Gatekeeper gatekeeper_;
     std::map<base::EndpointId, std::vector<Held>> held_;
-    std::map<base::EndpointId, std::uint64_t> acquaintances_;  // By when they became it.
+    std::map<base::EndpointId, std::uint64_t> acquaintances_;  // The value is the key in by_age_.
     std::map<std::uint64_t, base::EndpointId> by_age_;
     std::uint64_t next_age_ = 0;
     std::map<admission::Holder, std::size_t> sessions_;
     std::map<std::string, base::Bytes, std::less<>> visits_;
-    std::map<base::EndpointId, std::string> hosts_;  // The meshes of peers that are of another one.
-    base::VerificationMemo others_;                  // Of tickets of other meshes.
+    std::map<base::EndpointId, std::string> hosts_;  // The mesh of each peer outside ours.
+    base::VerificationMemo others_;                  // Signature cache for other meshes' tickets.
     base::TimePoint now_;
     AdmissionCounters counters_;
 };
 
-// Whether a node can be admitted by this configuration; the error names the rule. To be asked before a node is made of
-// it: a node whose ticket is refused starts all the same, and finds nobody.
+// Checks that this configuration lets the node be admitted. Call it before creating the node, because a node with a bad
+// ticket still starts but finds no peers.
 base::Status check_admission(const base::EndpointId& self, const node::MeshConfig& config);
 
 }  // namespace grapevine::services

@@ -41,7 +41,7 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
       report_(std::move(report)),
       stored_(kRecordsStore, context.config.admission, report_) {
     admission.on_record([this](const wire::SignedRecord& record) {
-        stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // Once for a burst.
+        stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // One save for a burst of records.
         if (record.value.mesh == config_.mesh) offer_to_meshes_now();
     });
 }
@@ -174,7 +174,7 @@ void RecordExchange::on_offer(const node::Peer& from, node::ExchangeId exchange,
     work_.tell(node::SendFrame{exchange, record_frame(known), node::Last::no});
 }
 
-// An empty page ends them.
+// Sends the records that the peer lacks, followed by an empty page as the end marker.
 void RecordExchange::on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known) {
     std::ranges::sort(known.ids);
     wire::RecordPage page;
@@ -194,8 +194,7 @@ void RecordExchange::on_known(node::ExchangeId exchange, const Offer& offer, wir
     send_page(node::Last::yes);
 }
 
-// A record that does not count here is no fault: the peer may know of a peering or an authority that this node does
-// not.
+// An untrusted record is not a protocol error: the peer may know a peering or an authority that we do not.
 void RecordExchange::on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page) {
     if (page.envelopes.empty()) return work_.tell(node::EndExchange{exchange});
     for (const base::Bytes& envelope : page.envelopes) {
@@ -210,7 +209,7 @@ void RecordExchange::on_exchange_over(const base::EndpointId& peer, node::Exchan
                                       base::TimePoint now, node::Work&) {
     if (const auto offered = offers_.extract(exchange); !offered.empty() && error.empty()) {
         const auto at = offer_at_.find(offered.mapped().other_mesh);
-        // Unless there was a change meanwhile, which has brought the time forward.
+        // Postpone the next offer, unless a change has meanwhile made it due.
         if (at != offer_at_.end() && at->second > now + std::chrono::seconds(1)) at->second = now + kOfferEvery;
     }
     if (const auto fetched = fetches_.extract(exchange); fetched.empty() || !fetched.mapped()) return;

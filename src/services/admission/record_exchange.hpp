@@ -33,13 +33,13 @@ public:
     RecordExchange(const node::Context& context, node::Overlay& overlay, Admission& admission, const Lookups& lookups,
                    ReportAdmission report);
 
-    // Takes a record that was signed on this host, writes it down and tells the mesh. One that is known is no error.
+    // Accepts a locally signed record, saves it and broadcasts it. An already known record is not an error.
     base::Status publish(base::ByteView envelope, base::TimePoint now);
 
 private:
     struct Offer {
         std::string own_mesh;    // As in wire::OfferRecords.
-        std::string other_mesh;  // Of the peer; empty: it is a member.
+        std::string other_mesh;  // The peer's mesh; empty if it is ours.
     };
 
     void on_start() override;
@@ -77,7 +77,7 @@ private:
     StoredValue stored_;
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
-    std::map<node::ExchangeId, bool> fetches_;                      // Whether a record was news.
+    std::map<node::ExchangeId, bool> fetches_;                      // True once a new record was received.
     std::map<std::string, base::TimePoint, std::less<>> offer_at_;  // By peered mesh; only on a gateway.
 };
 

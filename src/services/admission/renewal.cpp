@@ -17,7 +17,8 @@ constexpr base::Duration kKnockBackoffMax = seconds(30);  // As for seeds.
 constexpr base::Duration kLookAtClockEvery = seconds(60);
 constexpr base::Duration kAfterRefusal = milliseconds(100);  // The refused connection is gone by then.
 
-// A stolen issuer must not make a newcomer of this node, nor an ordinary member of an issuer, which it could remove.
+// Whether `next` is a true renewal of `own`. A compromised issuer must not be able to replace this node's admission, or
+// demote an issuer to an ordinary member that it could then remove.
 bool renews(const wire::AdmissionTicket& next, const wire::AdmissionTicket& own,
             const wire::SignedCertificate* certificate) {
     if (next.expires_unix_s <= own.expires_unix_s) return false;
@@ -118,7 +119,7 @@ void Renewal::ask() {
                                    node::Last::yes, node::SessionChoice::dial_again, true});
 }
 
-// Joining begins with a hello, which is all that an issuer needs.
+// Tries to join through the next issuer. The join's hello serves as the ticket request.
 void Renewal::knock() {
     const std::vector<wire::EndpointAddr> known = issuing_.issuers();
     if (hints_.empty() && known.empty()) return;
@@ -129,7 +130,7 @@ void Renewal::knock() {
         overlay_.join_via(overlay_.mesh_topic(), known[turn - hints_.size()], paths::AddressSource::remembered);
 }
 
-// Whoever sent it, a ticket and a record are verified, and a hint is only an address to try.
+// The sender need not be trusted: tickets and records are verified, and a hint is only an address to try.
 void Renewal::take(wire::TicketAnswer answer) {
     if (answer.verdict == wire::Verdict::granted) {
         const auto ticket = wire::read_ticket(answer.evidence);
@@ -161,7 +162,7 @@ std::optional<node::Terms> Renewal::terms(const wire::MeshFrame& frame) const {
     return own != nullptr ? std::optional(node::Terms{node::FrameClass::ticket}) : std::nullopt;
 }
 
-// The last of the services that take this frame, so messages of later releases end here.
+// This is the last service to be offered the frame, so unknown messages from later releases arrive here.
 void Renewal::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,
                        node::Work& work) {
     auto message = wire::decode_admission_message(std::get<wire::AdmissionFrame>(frame).message);

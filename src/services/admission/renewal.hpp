@@ -30,11 +30,11 @@ public:
     Renewal(const node::Context& context, node::Overlay& overlay, Admission& admission, Issuing& issuing,
             ReportAdmission report);
 
-    // Why the last answer had no ticket that this node could take. Absent: it had one, or there was none.
+    // The last answer, if it contained no usable ticket.
     [[nodiscard]] const std::optional<wire::TicketAnswer>& refusal() const { return refusal_; }
 
 private:
-    // Of the own ticket, if an issuer has signed it.
+    // The renewal schedule for this node's ticket, if an issuer signed it.
     struct Plan {
         base::Bytes ticket;
         std::uint64_t due_unix_ms = 0;
@@ -71,7 +71,7 @@ private:
     Issuing& issuing_;
     ReportAdmission report_;
     std::optional<Plan> plan_;
-    // By whichever clock gets there first: the monotonic one may stand still while the machine sleeps.
+    // The next check is due when either clock reaches its time, because the monotonic clock may stop during suspend.
     base::TimePoint look_at_{};
     base::WallTime look_at_wall_{};
     base::Duration backoff_{};
@@ -79,7 +79,7 @@ private:
     std::vector<wire::EndpointAddr> hints_;  // Issuers that a refusal has named.
     std::optional<wire::TicketAnswer> refusal_;
     std::map<base::EndpointId, std::size_t> hosts_;  // Sessions that this node has dialled to other meshes.
-    std::optional<base::TimePoint> report_at_;       // That no issuer is there.
+    std::optional<base::TimePoint> report_at_;       // When to report that no issuer is present.
     bool has_reported_ = false;
 };
 

@@ -27,7 +27,7 @@ public:
     StoredValue(std::string_view name, const node::AdmissionConfig& config, const ReportAdmission& report)
         : name_(name), config_(config), report_(report) {}
 
-    // What the former incarnation kept. Absent: nothing, or it is damaged, which is reported.
+    // Loads the value saved by the previous run. Returns nothing if it is missing or corrupt, and reports corruption.
     template <typename T>
     std::optional<T> load(base::Result<T> (*decode)(base::ByteView)) {
         const auto found = config_.kept.find(name_);
@@ -44,7 +44,7 @@ public:
         if (!saved) tell(saved.error().message);
         return saved;
     }
-    // For a change that is given up if it cannot be written. The caller reports that, and nothing is left to retry.
+    // Like save(), but does not report or retry a failure. For changes that the caller abandons if saving fails.
     base::Status try_save(base::ByteView value) {
         const base::Status saved = config_.keep ? config_.keep(name_, value) : base::Status{};
         if (saved && has_failed_) tell("");

@@ -22,7 +22,7 @@ public:
     // Absent: the mesh is open, and everybody counts as a member.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority() const = 0;
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
-    // `listener` is called after either has changed, or a peering.
+    // `listener` is called after the authority, this node's ticket or a peering changes.
     virtual void on_change(std::function<void()> listener) = 0;
     // `listener` is told of each member that an issuer has removed, also if it is away.
     virtual void on_removal(std::function<void(const base::EndpointId&)> listener) = 0;
@@ -30,9 +30,9 @@ public:
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     // A member, or an admitted visitor from another mesh.
     [[nodiscard]] virtual bool is_guest(const base::EndpointId& peer) const = 0;
-    // The ticket with which the peer was admitted, as a member or else as a visitor. Empty: it is not.
+    // Returns the peer's member ticket, or else its visitor ticket. Empty if it is not admitted.
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& peer) const = 0;
-    // Whether its tickets count in this node's mesh.
+    // Whether this node's mesh accepts tickets from `authority`.
     [[nodiscard]] virtual bool trusts(const base::EndpointId& authority) const = 0;
 
     // Other meshes. Whether `authority` has admitted the author of this digest, whose signature was checked.
@@ -40,12 +40,12 @@ public:
                                                            const base::EndpointId& authority) = 0;
     // Who has signed this node's ticket for that mesh, if it has one.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const = 0;
-    // What this mesh has decided about another one. Null: nothing. Valid until the end of the present step.
+    // Returns the peering with `mesh`, or null. Valid until the end of the current step.
     [[nodiscard]] virtual const wire::Peering* peering(std::string_view mesh) const = 0;
     [[nodiscard]] virtual std::vector<fabric::Pin> pins() const = 0;
     // This node's tickets for other meshes.
     [[nodiscard]] virtual std::vector<base::ByteView> visit_tickets() const = 0;
-    // Decides which ticket the peer is shown.
+    // Records the peer's mesh, which determines the ticket that we present to it.
     virtual void learn_mesh(const base::EndpointId& peer, std::string_view mesh) = 0;
 };
 

@@ -122,7 +122,7 @@ void DeliverySpans::late(delivery::HandleId handle) {
     end(handles_, handle, "the message's time was over");
 }
 
-// A child of the message that waits for the answer, if that is told.
+// The span is a child of the waiting message's span, if that message is traced.
 void DeliverySpans::asked(fabric::QueryId query, std::string_view name, base::TimePoint now) {
     if (!wants(spans::kResolve) || queries_.size() >= kOpenMax) return;
     const telemetry::OpenSpan* cause = nullptr;

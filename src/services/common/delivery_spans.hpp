@@ -39,7 +39,7 @@ namespace grapevine::services {
 class DeliverySpans {
 public:
     static constexpr std::size_t kOpenMax = 64;
-    static constexpr base::RateLimit kBegun{10, 20};  // Traces a second, and at once.
+    static constexpr base::RateLimit kBegun{10, 20};  // New traces per second, and burst.
 
     using AddressOf = std::function<std::optional<base::SocketAddr>(const base::EndpointId&)>;
 
@@ -61,17 +61,17 @@ public:
     void answering(delivery::HandleId handle, delivery::Answer& answer);
     void late(delivery::HandleId handle);
 
-    // Who looks a name up: for a message, or by itself.
+    // The client side of a lookup, whether for a message or standalone.
     void asked(fabric::QueryId query, std::string_view name, base::TimePoint now);
     void done(const fabric::Done& done);
     // The context for a query that goes to a gateway.
     [[nodiscard]] base::TraceContext asking(std::string_view name) const;
-    // Who is asked.
+    // The server side of a lookup.
     void query_came(const base::EndpointId& peer, fabric::AskRef ref, const wire::Resolve& query, base::TimePoint now);
     void query_answered(fabric::AskRef ref, wire::Resolved& answer);
     void asker_gone(fabric::AskRef ref);
 
-    // The headers with which the event is to be published, if they are others.
+    // Returns replacement headers for the event, or nothing if they are unchanged.
     [[nodiscard]] std::optional<wire::EventHeaders> publishing(std::string_view topic,
                                                                const wire::EventHeaders& headers, std::size_t bytes,
                                                                base::TimePoint now);

@@ -19,9 +19,9 @@ public:
     using OnDone = std::function<void(const fabric::Outcome&)>;
     enum class Traced : std::uint8_t { no, yes };
 
-    // `done` is called once, in a later step, within kLookupMax. Whoever was found can be dialled.
+    // `done` is called once, in a later step, within kLookupMax. The nodes found can then be dialled.
     virtual void find(std::string_view name, Traced traced, OnDone done) = 0;
-    // The peer does not answer where it was found: the cache forgets it.
+    // Removes a peer from the cache because it does not respond at its cached address.
     virtual void forget(const base::EndpointId& peer) = 0;
     [[nodiscard]] virtual const fabric::Backbone& backbone() const = 0;
     virtual void on_backbone_change(std::function<void(const fabric::Effects&)> listener) = 0;

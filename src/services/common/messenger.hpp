@@ -16,8 +16,8 @@
 
 namespace grapevine::services {
 
-// A stream by name of a service, which no application sees. One that it opened has the number of the message that
-// asked for it, one that it takes a number of its own.
+// Which side opened a service's named stream, which applications never see. An outgoing stream is identified by its
+// message's sequence number, an incoming one by a number that the service assigns.
 enum class StreamOpener : std::uint8_t { us, them };
 struct OwnStream {
     StreamOpener opener = StreamOpener::us;
@@ -25,19 +25,19 @@ struct OwnStream {
     friend auto operator<=>(const OwnStream&, const OwnStream&) = default;
 };
 
-// The peer's OpenStream with this number is taken, as this stream.
+// Accept the peer's OpenStream numbered `message` as `stream`.
 struct TakeStream {
     base::EndpointId peer;
     wire::MessageSequence message;
     OwnStream stream;
 };
-// Ours is open, or never will be.
+// The result of opening an outgoing stream.
 enum class StreamFate : std::uint8_t { open, failed };
 struct StreamDecided {
     OwnStream stream;
     StreamFate fate = StreamFate::open;
 };
-// Handler::on_taken() follows. One at a time for each stream.
+// Write to a stream. Wait for Handler::on_taken() before writing to it again.
 struct SayOnStream {
     OwnStream stream;
     base::Bytes data;
@@ -79,7 +79,7 @@ public:
         // A peer opens a stream to a reserved name. It is answered by TakeStream, or by Messenger::reply().
         virtual void on_open(const base::EndpointId& peer, const wire::OpenStream& asked) = 0;
         virtual void on_bytes(const OwnStream& stream, base::ByteView data, node::Last last) = 0;
-        // After SayOnStream: the end of the data, for which there was no room. Then on_room() follows.
+        // The result of SayOnStream. `untaken` is the tail that did not fit; if there is one, on_room() follows.
         virtual void on_taken(const OwnStream& stream, base::Bytes untaken) = 0;
         virtual void on_room(const OwnStream& stream) = 0;
         virtual void on_over(const OwnStream& stream, std::string_view why) = 0;

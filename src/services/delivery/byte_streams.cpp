@@ -171,7 +171,7 @@ void ByteStreams::answer(const Key& key, const wire::Outcome& outcome) {
 void ByteStreams::on_answered(delivery::HandleId handle, delivery::Disposition verdict, DeliveryEffects& out) {
     if (handles_.erase(handle) == 0) return;
     const ByteStreamRef ref = ref_of(handle);
-    // A stream that was not taken is open only if its peer had another message of its number acknowledged.
+    // A rejected stream can be open only if another message with the same sequence number was acknowledged.
     if (verdict != delivery::Disposition::done) return reset(ref, 0, out);
     if (is_open(ref)) return;
     if (const auto it = find(ref); it != carriers_.end()) {
@@ -226,7 +226,7 @@ void ByteStreams::end(Carriers::iterator it, StreamEnding ending, std::uint32_t 
     const State before = std::exchange(carrier.state, State::over);
     set_due(it->first, carrier, {});
     carrier.reader = {};
-    // One that was refused may be open at another peer by now.
+    // After a refusal, the same ref may already belong to a stream to another peer.
     if (const auto named = carrier.ref ? by_ref_.find(*carrier.ref) : by_ref_.end();
         named != by_ref_.end() && named->second == it->first)
         by_ref_.erase(named);
@@ -314,7 +314,7 @@ bool ByteStreams::is_full(const base::EndpointId& peer) {
     return peer_full || all_full;
 }
 
-// What follows an acknowledgement waits in the reader until the outbox has said that the stream is open.
+// Data after the acknowledgement stays in the reader until the outbox reports the stream as open.
 void ByteStreams::read_answer(Carriers::iterator it, DeliveryEffects& out) {
     Carrier& carrier = it->second;
     if (carrier.ref == std::nullopt) return;
@@ -344,7 +344,7 @@ void ByteStreams::on_reset(const quic::StreamReset& event, DeliveryEffects& out)
     if (it == carriers_.end() || it->second.state == State::over) return;
     it->second.unconsumed = 0;  // QUIC has given the credit back.
     if (it->second.side == StreamSide::ours && !std::exchange(it->second.answered, true)) {
-        // A stream that is taken and reset at once loses its outcome.
+        // If the peer accepts a stream and resets it at once, the reset discards the outcome.
         const wire::Outcome failed{
             it->second.sequence, wire::OutcomeCode::handler_failed, base::to_bytes("reset by the peer"), {}, {}};
         out.emplace_back(DeliveryCame{it->second.peer, failed});
@@ -353,7 +353,7 @@ void ByteStreams::on_reset(const quic::StreamReset& event, DeliveryEffects& out)
     transport_.reset({event.connection, event.stream}, kGivenUp);
 }
 
-// Of our own kind, a peer that stops also resets, and that tells more.
+// A grapevine peer sends a reset along with STOP_SENDING, so the end is reported from there.
 void ByteStreams::on_stopped(const quic::StreamStopped& event, DeliveryEffects&) {
     const auto it = carriers_.find({event.connection, event.stream});
     if (it == carriers_.end()) return;

@@ -45,15 +45,15 @@ struct ByteStreamCounters : StreamFaults {
     std::uint64_t opened = 0, accepted = 0;  // By us, by peers.
     std::uint64_t finished = 0, reset = 0, lost = 0;
     std::uint64_t busy_peer = 0, busy_all = 0,
-                  no_credit = 0;  // The last: had to wait for a QUIC stream.
+                  no_credit = 0;  // no_credit: had to wait for a QUIC stream.
     std::uint64_t bytes_sent = 0, bytes_received = 0;
 };
 
 enum class ByteStreamState : std::uint8_t {
-    reading,  // A peer's: its OpenStream is not whole.
+    reading,  // Incoming; its OpenStream frame is incomplete.
     asked,    // No outcome yet.
     open,
-    over,  // For the application; QUIC has not closed the stream yet.
+    over,  // Ended for the application, but not yet closed by QUIC.
 };
 struct ByteStreamCarrier : StreamCarrier {
     StreamSide side = StreamSide::ours;
@@ -62,36 +62,36 @@ struct ByteStreamCarrier : StreamCarrier {
     std::optional<ByteStreamRef> ref;
     std::size_t unconsumed = 0;
     bool is_of_application = false;
-    bool is_counted = false;  // Against the limits, until QUIC has closed it: a peer can delay that for ever.
+    bool is_counted = false;  // Counts against the limits until QUIC closes it, which a peer can delay indefinitely.
     std::optional<std::uint64_t> stopped;  // The peer reads no more.
 };
 
 class ByteStreams : public CarrierTable<ByteStreamCarrier, ByteStreamCounters> {
 public:
-    // Both outlive this.
+    // Arguments passed by reference must outlive this object.
     ByteStreams(transport::Streams& streams, telemetry::Ledger& ledger) : CarrierTable(streams, ledger) {}
 
-    // Ours, on the session that we dialled. What cannot be opened is answered `busy` in the peer's place; without a
-    // session nothing happens: the outbox hears of that.
+    // Opens a stream on the session we dialled, or queues it until the peer allows more streams. At kByteStreamsMax, it
+    // generates a `busy` outcome locally. Does nothing without a session, whose loss the outbox learns of separately.
     void open(const base::EndpointId& peer, std::optional<quic::ConnectionRef> session, const wire::OpenStream& frame,
               DeliveryEffects& out);
     void open_waiting(quic::ConnectionRef session, DeliveryEffects& out);
     void on_finished(delivery::MessageSequence message, delivery::Ending ending, DeliveryEffects& out);
 
-    // A peer's: its first byte is the tag of OpenStream, its data follows by on_stream_data.
+    // Takes over an incoming stream that starts with the OpenStream tag. Its data follows through on_stream_data.
     void adopt(const base::EndpointId& peer, quic::ConnectionRef connection, quic::StreamRef stream,
                base::TimePoint now);
     void on_handle(const delivery::Handle& handle);
-    // A peer's is taken without the inbox, as the stream of this name. False: it is gone.
+    // Accepts an incoming stream as `ref`, bypassing the inbox. Returns false if the stream is gone.
     bool take(const base::EndpointId& peer, delivery::MessageSequence message, const ByteStreamRef& ref,
               DeliveryEffects& out);
     // True if the outcome is for a stream.
     bool say(const base::EndpointId& peer, const wire::Outcome& outcome, DeliveryEffects& out);
-    // After an answer in time: a stream that was answered `done` is open, or StreamOver follows.
+    // Called when the handler answered in time. After `done`, either the stream is open or StreamOver follows.
     void on_answered(delivery::HandleId handle, delivery::Disposition verdict, DeliveryEffects& out);
     void on_late(delivery::HandleId handle);
 
-    // The application's. An error: there is no such stream, or it was finished here, or the peer takes no more.
+    // Writes application data. Fails if the stream is unknown, already finished by us, or stopped by the peer.
     base::Result<std::size_t> write(const ByteStreamRef& stream, base::ByteView data, node::Last last);
     void consume(const ByteStreamRef& stream, std::size_t bytes);
     void reset(const ByteStreamRef& stream, std::uint32_t code, DeliveryEffects& out);
@@ -137,14 +137,14 @@ private:
     void uncount(const Carrier& carrier);
     static wire::Outcome busy(delivery::MessageSequence message);
     void answer(const Key& key, const wire::Outcome& outcome);
-    // From asked or open; QUIC is told by abandon(), or by what came before.
+    // Marks the stream as over. The caller must end the QUIC stream, for example with abandon().
     void end(Carriers::iterator it, StreamEnding ending, std::uint32_t code, DeliveryEffects& out);
 
     std::map<quic::ConnectionRef, Line> lines_;
     std::map<ByteStreamRef, Key> by_ref_;
-    std::map<std::pair<base::EndpointId, delivery::MessageSequence>, Key> asked_;  // By peers.
-    std::map<base::EndpointId, std::size_t> of_peer_;                              // Theirs that are counted.
-    std::set<delivery::HandleId> handles_;  // Of streams, unanswered; as many as the inbox has open.
+    std::map<std::pair<base::EndpointId, delivery::MessageSequence>, Key> asked_;  // Incoming, unanswered.
+    std::map<base::EndpointId, std::size_t> of_peer_;                              // Counted incoming streams per peer.
+    std::set<delivery::HandleId> handles_;  // Unanswered stream handles; bounded by the inbox.
     std::size_t counted_ = 0;
     std::size_t live_ = 0;  // Asked or open.
 };

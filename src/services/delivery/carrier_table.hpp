@@ -24,14 +24,14 @@
 
 namespace grapevine::services {
 
-inline constexpr std::uint64_t kGivenUp = 0;  // The code of a stream that is needed no more.
+inline constexpr std::uint64_t kGivenUp = 0;  // The error code for an abandoned stream.
 
-// What is known of each such stream.
+// Per-stream state.
 struct StreamCarrier {
     base::EndpointId peer;
     wire::DeliveryFrameReader reader;
     bool fin_in = false;    // The peer has finished.
-    bool answered = false;  // Ours has its outcome.
+    bool answered = false;  // An outgoing stream has received its outcome.
     std::optional<base::TimePoint> due;
     telemetry::LedgerEntry ledger_entry;
 };
@@ -39,7 +39,7 @@ struct StreamFaults {
     std::uint64_t timeouts = 0, violations = 0, unknown_frames = 0;
 };
 
-// `Carrier` is a StreamCarrier, `Counters` are StreamFaults, each with more.
+// `Carrier` must derive from StreamCarrier, and `Counters` from StreamFaults.
 template <typename Carrier, typename Counters>
 class CarrierTable {
 public:
@@ -47,7 +47,7 @@ public:
         return carriers_.contains({connection, stream});
     }
     [[nodiscard]] std::size_t streams() const { return carriers_.size(); }
-    // What was read and not taken yet. What is taken is for the application, or has room in the inbox.
+    // Counts the frame readers' buffers. Bytes taken from them are accounted to the application or the inbox.
     void count_held(transport::HeldBytes& out) const {
         for (const auto& [key, carrier] : carriers_)
             out[key.connection] += carrier.reader.allocated_bytes();
@@ -61,7 +61,7 @@ protected:
     using Key = transport::StreamId;
     using Carriers = std::map<Key, Carrier>;
 
-    // Both outlive this.
+    // Arguments passed by reference must outlive this object.
     CarrierTable(transport::Streams& streams, telemetry::Ledger& ledger) : transport_(streams), ledger_(ledger) {}
     ~CarrierTable() = default;
 
@@ -89,7 +89,7 @@ protected:
         ++counters_.violations;
         out.emplace_back(DeliveryViolation{it->first.connection, std::string(rule)});
     }
-    // Its session is over: calls end() with each of its streams, and forgets it.
+    // Calls end() on each stream of a closed session, and removes the stream.
     template <typename End>
     void forget_session(quic::ConnectionRef connection, End end) {
         auto it = carriers_.lower_bound({connection, quic::StreamRef{std::numeric_limits<std::int64_t>::min()}});
@@ -98,7 +98,7 @@ protected:
             it = carriers_.erase(it);
         }
     }
-    // Calls end(), which takes its deadline away, with each stream whose time is over, and resets it.
+    // Calls end() on each timed-out stream and resets it. end() must clear the stream's deadline.
     template <typename End>
     void end_late(base::TimePoint now, End end) {
         while (!due_.empty() && due_.begin()->first <= now) {

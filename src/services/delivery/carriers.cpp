@@ -99,7 +99,7 @@ void Carriers::carry(Request request) {
                request);
 }
 
-// On the stream that the message came on, if it had one of its own. A peer that lies may have one of each kind.
+// Sends the outcome on the message's own stream, if any. A misbehaving peer may have opened one of each kind.
 void Carriers::say(delivery::SendOutcome& outcome) {
     const bool is_for_named = named_.say(outcome.peer, outcome.frame, wanted_);
     const bool is_for_large = large_.say(outcome.peer, outcome.frame, wanted_);

@@ -22,10 +22,10 @@ public:
     Carriers(const node::Context& context, transport::StreamTable& table, Delivery& delivery,
              std::function<void(ByteStreamEvent)> report);
 
-    // The application's streams by name. One is asked for by Delivery::submit() of kind stream, and is open when that
-    // is Finished `acknowledged`. Or it is offered by a Handle of kind stream, and is open when that was answered
-    // `done` in time. Then StreamBytes are reported until StreamOver is, once. write() takes what there is room for;
-    // StreamRoom follows if that was less than given. reset() ends both directions.
+    // The application's named streams. An outgoing one is requested with Delivery::submit() of kind stream, and opens
+    // when that finishes as `acknowledged`. An incoming one arrives as a Handle of kind stream, and opens when answered
+    // `done` in time. StreamBytes events follow, then exactly one StreamOver. write() accepts as much as fits, and
+    // StreamRoom follows a short write. reset() ends both directions.
     base::Result<std::size_t> write(const ByteStreamRef& stream, base::ByteView data, node::Last last,
                                     base::TimePoint now);
     void consume(const ByteStreamRef& stream, std::size_t bytes, base::TimePoint now);
@@ -34,7 +34,7 @@ public:
         return local_.owns(stream) ? local_.send_state(stream) : named_.send_state(stream);
     }
 
-    // Who has sent a message or opened a stream. Null: its session has ended since.
+    // Returns the sender of a message or stream, or null if its session has ended.
     [[nodiscard]] const transport::Sender* sender(const base::EndpointId& peer) const;
 
     [[nodiscard]] const DeliveryStreams& small() const { return small_; }

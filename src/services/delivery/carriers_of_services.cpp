@@ -12,7 +12,7 @@ using base::Overloaded;
 
 namespace {
 
-// Peers' streams are named by handles of the inbox, which counts from 1: those of services have this bit.
+// Set in the refs of services' incoming streams, to keep them apart from inbox handles, which count from 1.
 constexpr std::uint64_t kOfService = std::uint64_t{1} << 63U;
 
 std::string cause_of_end(const StreamOver& over) {
@@ -58,7 +58,7 @@ void Carriers::carry(const StreamDecided& decided) {
     if (open && !named_.is_open(ref)) end_own_stream(decided.stream, "its session was lost");
 }
 
-// A stream that takes nothing more for ever is over.
+// A write error ends the stream.
 void Carriers::carry(SayOnStream said) {
     const ByteStreamRef ref = ref_of(said.stream);
     const auto taken = named_.write(ref, said.data, node::Last::no);
@@ -70,7 +70,7 @@ void Carriers::carry(SayOnStream said) {
     handler_->on_taken(said.stream, std::move(said.data));
 }
 
-// What is not a service's is the application's.
+// Dispatches the event to the service that owns the stream, or else to the application.
 void Carriers::on_stream(ByteStreamEvent& event) {
     const ByteStreamRef ref = std::visit([](const auto& e) { return e.stream; }, event);
     const OwnStream stream = stream_of(ref);

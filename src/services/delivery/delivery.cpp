@@ -27,7 +27,7 @@ delivery::ResolveFailure failure_of(fabric::LookupStatus verdict) {
     return delivery::ResolveFailure::unreachable;
 }
 
-// The answer may be cached, and older than the offer. So if nobody in it offers the service, all are asked.
+// A cached answer may predate the service's advertisement, so if no candidate offers it, all are kept.
 delivery::Resolution resolution_of(const fabric::Outcome& outcome, std::optional<std::string_view> service) {
     if (outcome.verdict != fabric::LookupStatus::found || outcome.candidates.empty())
         return tl::unexpected<delivery::ResolveFailure>(failure_of(outcome.verdict));
@@ -56,7 +56,7 @@ Delivery::Delivery(const node::Context& context, delivery::Incarnation incarnati
       outbox_wants_(context.work, [this](auto& effects) { carry_out(effects); }),
       inbox_wants_(context.work, [this](auto& effects) { carry_out(effects); }) {}
 
-// To the peer, or to this node itself.
+// Passes the frame to the carrier, or to the local inbox if it is addressed to this node.
 template <typename Sent>
 void Delivery::route(Sent& sent) {
     if (sent.peer != self_) return carrier_->carry(std::move(sent));
@@ -143,7 +143,7 @@ void Delivery::resolve(const delivery::Resolve& asked) {
     });
 }
 
-// The end of a stream's message is reported before what then happens on the stream.
+// For a stream, Finished is reported before any event of the stream itself.
 void Delivery::on_finished(delivery::Finished& finished) {
     if (const auto own = of_services_.extract(finished.message)) return own.mapped()(finished);
     const delivery::MessageSequence message = finished.message;
@@ -164,7 +164,7 @@ void Delivery::on_directory_changed(const directory::Effects& changes) {
     }
 }
 
-// What was written to the peer ends at once, instead of at its deadline.
+// Ends the messages written to the peer now, instead of at their deadlines.
 void Delivery::on_gone(const base::EndpointId& peer) {
     (void)mesh_.take_parted(peer);
     if (peer == self_ || mesh_.outbox().size_at(peer) == 0) return;

@@ -26,7 +26,7 @@ public:
         std::variant<delivery::WantSession, delivery::ReleaseSession, delivery::SendDeliver, delivery::SendOpenStream,
                      delivery::SendLarge, delivery::TakePayload, delivery::SendOutcome, delivery::SendWindow>;
     virtual void carry(Request request) = 0;
-    // What becomes of the application's messages, which may have streams of their own.
+    // Progress notifications for the application's messages, which may have their own streams.
     virtual void on_finished(delivery::MessageSequence /*message*/, delivery::Ending /*ending*/) {}
     virtual void on_handle(const delivery::Handle& /*handle*/) {}
     virtual void on_answered(delivery::HandleId /*handle*/, delivery::Disposition /*verdict*/) {}
@@ -46,8 +46,8 @@ public:
     tl::expected<delivery::MessageId, delivery::SubmitRefusal> submit(delivery::Submission submission,
                                                                       base::TimePoint now);
     void cancel(delivery::MessageSequence message, base::TimePoint now);
-    // What comes for a served name, or for the empty one, is reported as Handle, which the application answers. A
-    // name "/service" is also offered in the directory.
+    // Registers a handler name; the empty name is the fallback. Its messages are reported as Handle, which the
+    // application answers. A name "/service" is also advertised in the directory.
     [[nodiscard]] base::Admitted serve(const std::string& name, const delivery::Service& service, base::TimePoint now);
     void stop_serving(const std::string& name, base::TimePoint now);
     [[nodiscard]] const std::vector<std::string>& offered() const { return offered_; }
@@ -55,13 +55,13 @@ public:
 
     // The names to which messages keep failing.
     [[nodiscard]] std::vector<FailingName> failing(base::TimePoint now) const { return failing_.failing(now); }
-    // Of replies that the application gave or may yet give, until their senders say that they have them.
+    // Bytes stored or reserved for replies whose receipt is not yet confirmed.
     [[nodiscard]] std::size_t reply_bytes() const { return mesh_.inbox().reply_bytes(); }
     [[nodiscard]] bool is_busy() const override { return mesh_.inbox().open_messages() + mesh_.outbox().size() > 0; }
 
-    // For the carrier, within an input of the kernel. It is set before the node starts.
+    // Must be called before the node starts. The carrier calls the methods below within a kernel input.
     void set_carrier(Carrier& carrier) { carrier_ = &carrier; }
-    // A session that we wanted; `window` holds until the peer announces another.
+    // A session that we requested is up. `window` applies until the peer announces another.
     void on_session_up(const base::EndpointId& peer, delivery::Incarnation incarnation, const wire::Window& window);
     void on_session_down(const base::EndpointId& peer, delivery::SessionEnd end);
     // A session on which the peer delivers to us.
@@ -69,9 +69,9 @@ public:
     void on_sender_down(const base::EndpointId& peer);
     void on_delivery(const base::EndpointId& peer, wire::DeliveryFrame frame);
     void on_payload(const base::EndpointId& peer, delivery::MessageSequence message, base::Bytes payload);
-    // All that was sent to the peer is on its way.
+    // The transport has accepted everything written to the peer.
     void on_writable(const base::EndpointId& peer);
-    // Of a message of ours that has no outcome yet. Valid until the next call.
+    // Returns the payload of a pending outgoing message. Valid until the next call.
     [[nodiscard]] base::ByteView payload(delivery::MessageSequence message) const {
         return mesh_.outbox().payload(message);
     }

@@ -15,7 +15,7 @@
 
 namespace grapevine::services {
 
-// A peer's delivery stream is there, or another one replaces it.
+// A peer opened or replaced its delivery stream.
 struct DeliveryOpened {
     base::EndpointId peer;
     delivery::Incarnation incarnation;
@@ -35,13 +35,13 @@ struct DeliveryViolation {
     quic::ConnectionRef connection;
     std::string rule;
 };
-// A payload that was asked for is whole.
+// A requested payload has arrived in full.
 struct PayloadCame {
     base::EndpointId peer;
     delivery::MessageSequence message;
     base::Bytes payload;
 };
-// One of our payloads is being written no more.
+// Writing an outgoing payload has finished or was abandoned.
 struct PayloadWritten {
     quic::ConnectionRef connection;
 };

@@ -12,8 +12,7 @@ namespace grapevine::services {
 
 using DeliveryReport = std::variant<delivery::Finished, delivery::RoomAgain, delivery::Handle, delivery::HandlerLate>;
 
-// A stream of bytes that was opened by name: by us, where it has the number of the message that asked for it, or by
-// somebody else, where it has that of the handle.
+// Which side opened a named stream. Ours are identified by their message's sequence number, theirs by the handle.
 enum class StreamSide : std::uint8_t { ours, theirs };
 struct ByteStreamRef {
     StreamSide side = StreamSide::ours;

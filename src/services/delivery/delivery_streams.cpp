@@ -78,7 +78,7 @@ void DeliveryStreams::note_sender(const base::EndpointId& peer, delivery::Incarn
     out.push_back(DeliveryOpened{peer, incarnation});
 }
 
-// The id is a copy: it may be that of the entry which goes.
+// `peer` is passed by value, because a reference could point into the erased entry.
 void DeliveryStreams::end_sender(base::EndpointId peer, quic::ConnectionRef connection, DeliveryEffects& out) {
     const auto known = senders_.find(peer);
     if (known == senders_.end() || known->second.first != connection) return;
@@ -142,7 +142,7 @@ void DeliveryStreams::on_stream_data(const quic::StreamData& event, DeliveryEffe
     Carrier& carrier = it->second;
     const auto& newest = carrier.side == Side::ours ? ours_ : theirs_;
     const auto current = newest.find(carrier.peer);
-    if (current == newest.end() || current->second != key) return;  // Replaced: what still comes on it is void.
+    if (current == newest.end() || current->second != key) return;  // Ignore data on a replaced stream.
     carrier.reader.feed(event.data);
     take_frames(key, carrier, out);
 }
@@ -180,8 +180,7 @@ void DeliveryStreams::on_stream_ended(quic::ConnectionRef connection, quic::Stre
     drop({connection, stream}, out);
 }
 
-// A stream of ours that ends while its session goes on takes the session with it: what was written is lost, and the
-// outbox reckons in sessions.
+// If our stream ends, its session is closed too, because the outbox detects lost messages only per session.
 void DeliveryStreams::drop(const Key& key, DeliveryEffects& out) {
     const auto it = streams_.find(key);
     if (it == streams_.end()) return;

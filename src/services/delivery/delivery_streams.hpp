@@ -46,13 +46,13 @@ class DeliveryStreams {
 public:
     explicit DeliveryStreams(transport::Streams& streams) : transport_(streams) {}
 
-    // Our side. The session that we dialled is greeted.
+    // Called when a session that we dialled has exchanged hellos.
     void on_session_up(const base::EndpointId& peer, quic::ConnectionRef connection);
     [[nodiscard]] std::optional<quic::ConnectionRef> session_to(const base::EndpointId& peer) const;
-    // Nothing where the peer has no session: it is lost, and the outbox hears of that.
+    // Drops the frame if the peer has no session. The session's loss is reported to the outbox separately.
     void send(delivery::SendDeliver&& deliver, DeliveryEffects& out);
 
-    // The peer's side: a stream whose first byte is the tag of a delivery frame; its data follows by on_stream_data.
+    // Takes over an incoming stream that starts with a delivery tag. Its data follows through on_stream_data.
     void adopt(const base::EndpointId& peer, delivery::Incarnation incarnation, quic::ConnectionRef connection,
                quic::StreamRef stream, DeliveryEffects& out);
     // The peer opened a stream by name on this session.
@@ -64,10 +64,10 @@ public:
 
     void on_stream_data(const quic::StreamData& event, DeliveryEffects& out);
     void on_writable(quic::ConnectionRef connection, quic::StreamRef stream);
-    // A message to the peer goes onto a stream of its own. This one is still needed, for the window.
+    // Called when a message uses its own stream. The shared stream is still needed, to receive window updates.
     void on_sent_apart(const base::EndpointId& peer, DeliveryEffects& out);
     [[nodiscard]] bool has_writable() const { return !writable_.empty(); }
-    // Peers to whom everything that was sent since the last call is on its way.
+    // Returns the peers whose pending output has drained since the last call.
     [[nodiscard]] std::set<base::EndpointId> take_writable() { return std::exchange(writable_, {}); }
     void on_stream_ended(quic::ConnectionRef connection, quic::StreamRef stream, DeliveryEffects& out);
     void on_session_end(quic::ConnectionRef connection, DeliveryEffects& out);
@@ -85,7 +85,7 @@ private:
     struct Carrier {
         base::EndpointId peer;
         Side side = Side::ours;
-        delivery::Incarnation incarnation;  // Of a peer that delivers.
+        delivery::Incarnation incarnation;  // Set for incoming streams.
         wire::DeliveryFrameReader reader;
         base::Bytes pending;
     };

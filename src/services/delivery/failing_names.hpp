@@ -31,12 +31,12 @@ struct FailingName {
     std::uint64_t failures = 0;  // In a row.
     base::TimePoint first{}, last{};
     delivery::Ending ending = delivery::Ending::deadline;  // Of the last one.
-    std::string text{};                                    // Its receiver's.
+    std::string text{};                                    // The receiver's error text.
 };
 
 class FailingNames {
 public:
-    // Only a failure tells its name, so messages to a name that has failed are noted when they are submitted.
+    // Finished carries the name only on failure, so messages to a tracked name are recorded at submission.
     [[nodiscard]] bool follows(const std::string& name) const { return names_.contains(name); }
     void on_submitted(delivery::MessageSequence message, std::string name) { open_[message] = std::move(name); }
     void on_finished(const delivery::Finished& finished, base::TimePoint now);

@@ -39,7 +39,7 @@ void LocalStreams::on_late(delivery::HandleId handle) {
     give_up(handle);
 }
 
-// Another node may take the stream: then it is none of these.
+// Forgets the pipe, because the stream may be retried at another node.
 void LocalStreams::give_up(delivery::HandleId handle) {
     const auto message = ends_.find(ByteStreams::ref_of(handle));
     if (message != ends_.end()) forget(message->second);

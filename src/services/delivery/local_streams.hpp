@@ -45,7 +45,7 @@ public:
 private:
     struct End {
         ByteStreamRef ref;
-        std::size_t unconsumed = 0;  // Of what came to it.
+        std::size_t unconsumed = 0;  // Bytes received but not consumed.
         bool wants_room = false;
         bool finished = false;  // It writes no more.
     };

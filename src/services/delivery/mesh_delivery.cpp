@@ -21,7 +21,7 @@ bool is_over_budget(const wire::Load& load) {
     return over(load.cpu_millicores, load.cpu_budget_millicores) || over(load.memory_kib, load.memory_budget_kib);
 }
 
-// Each costs a handshake, and a program behind a forward may try again for ever.
+// Limits the nodes tried for an unadvertised service. Each costs a handshake, and a client may retry indefinitely.
 constexpr std::size_t kAskedWithoutOfferMax = 4;
 
 bool offers(const wire::Digest& digest, std::optional<std::string_view> service) {
@@ -70,7 +70,6 @@ delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Res
     return found;
 }
 
-// The candidates for a name in this node's mesh.
 delivery::Resolution MeshDelivery::candidates(std::string_view whole) const {
     const auto [name, service] = wire::split_service(whole);
     if (wire::is_reserved_name(name))

@@ -34,18 +34,18 @@
 
 namespace grapevine::services {
 
-inline constexpr base::Duration kGoodbyeMax = std::chrono::milliseconds(1500);  // As long as a stack takes to leave.
+inline constexpr base::Duration kGoodbyeMax = std::chrono::milliseconds(1500);  // The time a node takes to leave.
 
 inline constexpr std::size_t kPinnedNamesMax = 16384;  // Only the application adds to them.
 
-// By its own report.
+// Whether the load that a node reports exceeds its CPU or memory budget.
 bool is_over_budget(const wire::Load& load);
 // True if no service is asked for.
 bool offers(const wire::Digest& digest, std::optional<std::string_view> service);
 
 class MeshDelivery {
 public:
-    // Both outlive this.
+    // Arguments passed by reference must outlive this object.
     MeshDelivery(const directory::Directory& directory, delivery::Incarnation incarnation, base::Rng& rng);
 
     [[nodiscard]] delivery::Outbox& outbox() { return outbox_; }
@@ -56,15 +56,15 @@ public:
 
     // The candidates for a name in this node's mesh.
     [[nodiscard]] delivery::Resolution candidates(std::string_view name) const;
-    // What remains of an answer for this name.
+    // Checks a lookup result against the pinned names, and pins a new name (rule 6).
     [[nodiscard]] delivery::Resolution pinned(const std::string& name, delivery::Resolution found);
     // True the first time.
     [[nodiscard]] bool begin_own_session() { return !std::exchange(has_own_session_, true); }
 
     void on_left(const base::EndpointId& peer, base::TimePoint now);
-    // True if it had said goodbye; it is forgotten.
+    // Returns true if the peer had said goodbye, and clears that record.
     [[nodiscard]] bool take_parted(const base::EndpointId& peer) { return parted_.erase(peer) > 0; }
-    // Those whose time to answer is over.
+    // Removes and returns the leaving peers whose kGoodbyeMax has passed.
     [[nodiscard]] std::vector<base::EndpointId> take_parted(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
@@ -78,7 +78,7 @@ private:
     std::map<std::string, base::EndpointId> pins_;
     base::BoundedQueue<std::string> pinned_in_order_{kPinnedNamesMax};
     bool has_own_session_ = false;
-    std::map<base::EndpointId, base::TimePoint> parted_;  // Until then. Peers of the outbox.
+    std::map<base::EndpointId, base::TimePoint> parted_;  // Leaving peers of the outbox, with their deadlines.
 };
 
 }  // namespace grapevine::services

@@ -158,12 +158,12 @@ void PayloadStreams::take(const delivery::TakePayload& wanted, DeliveryEffects& 
     if (carrier.state != State::asked) return;
     if (carrier.size != wanted.size) return violate(it, "a payload was announced again in another size", out);
     carrier.state = State::receiving;
-    carrier.payload.reserve(carrier.size);  // The inbox has room for it; pages come with its bytes.
+    carrier.payload.reserve(carrier.size);  // Within the inbox's limit; pages are committed as data arrives.
     const base::Bytes rest = carrier.reader.take_rest();
     receive(it, rest, carrier.fin_in, out);
 }
 
-// What was wanted of an announcement was taken before more of it comes.
+// Rejects a payload. If the inbox wanted it, take() would have been called before more data arrived.
 void PayloadStreams::decline(Carriers::iterator it) {
     if (std::exchange(it->second.declined, true)) return;
     ++counters_.not_wanted;
@@ -189,7 +189,7 @@ bool PayloadStreams::say(const base::EndpointId& peer, const wire::Outcome& outc
     const auto it = carriers_.find(asked->second);
     const auto [connection, stream] = it->first;
     const bool whole = it->second.state == State::waiting;
-    // Of at most kDeliverPayloadMax on a stream on which nothing was written: there is room.
+    // The write fits: the send buffer is empty, and a reply is at most kDeliverPayloadMax.
     (void)transport_.write({connection, stream}, wire::encode(outcome), node::Last::yes);
     if (!whole) transport_.stop({connection, stream}, kGivenUp);
     end(it, out);

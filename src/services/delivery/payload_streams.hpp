@@ -45,10 +45,10 @@ struct PayloadCounters : StreamFaults {
 };
 
 enum class PayloadState : std::uint8_t {
-    reading,    // A peer's: its announcement is not whole.
-    asked,      // A peer's: announced, its payload is not wanted so far.
-    receiving,  // A peer's.
-    writing,    // Ours.
+    reading,    // Incoming; its DeliverLarge frame is incomplete.
+    asked,      // Incoming; the inbox has not requested the payload yet.
+    receiving,  // Incoming.
+    writing,    // Outgoing.
     waiting,    // For the outcome.
     over,       // QUIC has not closed the stream yet.
 };
@@ -58,30 +58,31 @@ struct PayloadCarrier : StreamCarrier {
     delivery::MessageSequence message;
     std::size_t size = 0;
     std::size_t written = 0;
-    bool declined = false;  // A peer's is not wanted.
-    base::Bytes payload;    // Of a peer, as far as it has come.
+    bool declined = false;  // The incoming payload was rejected.
+    base::Bytes payload;    // The bytes received so far.
 };
 
 class PayloadStreams : public CarrierTable<PayloadCarrier, PayloadCounters> {
 public:
-    // The payload of a message of ours; nothing when it has its outcome.
+    // Returns an outgoing message's payload, or an empty view if the message has finished.
     using Source = std::function<base::ByteView(delivery::MessageSequence)>;
 
-    // All outlive this.
+    // Arguments passed by reference must outlive this object.
     PayloadStreams(transport::Streams& streams, telemetry::Ledger& ledger, Source source)
         : CarrierTable(streams, ledger), source_(std::move(source)) {}
 
-    // Ours, on the session that we dialled; without one nothing happens: the outbox hears of that.
+    // Sends a payload on the session we dialled. Does nothing without one; its loss is reported to the outbox
+    // separately.
     void send(const base::EndpointId& peer, std::optional<quic::ConnectionRef> session, wire::DeliverLarge frame,
               DeliveryEffects& out);
-    // It needs its payload no more.
+    // Stops sending the payload of a finished message.
     void on_finished(delivery::MessageSequence message, DeliveryEffects& out);
 
-    // A peer's: its first byte is the tag of DeliverLarge, its data follows by on_stream_data.
+    // Takes over an incoming stream that starts with the DeliverLarge tag. Its data follows through on_stream_data.
     void adopt(const base::EndpointId& peer, quic::ConnectionRef connection, quic::StreamRef stream,
                base::TimePoint now);
     void take(const delivery::TakePayload& wanted, DeliveryEffects& out);
-    // A payload of ours is written, or given up: the next one in line.
+    // Starts the next queued payload after one was written or abandoned.
     void on_written(quic::ConnectionRef connection, DeliveryEffects& out);
     // True if the outcome is for a message that came on a stream of its own.
     bool say(const base::EndpointId& peer, const wire::Outcome& outcome, DeliveryEffects& out);
@@ -98,7 +99,7 @@ public:
 private:
     using State = PayloadState;
     using Carrier = PayloadCarrier;
-    // What waits for its turn on a session, and how many are being written.
+    // A session's queued payloads, and the number being written.
     struct Line {
         base::EndpointId peer;
         std::deque<wire::DeliverLarge> waiting;
@@ -117,7 +118,7 @@ private:
     Source source_;
     std::map<quic::ConnectionRef, Line> lines_;
     std::map<delivery::MessageSequence, Key> ours_;
-    std::map<std::pair<base::EndpointId, delivery::MessageSequence>, Key> asked_;  // By peers.
+    std::map<std::pair<base::EndpointId, delivery::MessageSequence>, Key> asked_;  // Incoming, unanswered.
 };
 
 }  // namespace grapevine::services

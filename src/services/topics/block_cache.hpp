@@ -23,7 +23,7 @@ public:
             bytes_ -= blocks_.front().data.size();
     }
 
-    // The file from `at` on: `least` bytes or more, or none. Valid until the next change.
+    // Returns at least `least` cached bytes from offset `at`, or an empty view. Valid until the cache changes.
     [[nodiscard]] base::ByteView find(const wire::LogId& log, const wire::SegmentName& segment, std::uint64_t at,
                                       std::size_t least) const {
         for (const Block& block : blocks_ | std::views::reverse)

@@ -25,25 +25,27 @@ public:
     // Both outlive this.
     Copies(const Log& log, const StateFile& state);
 
-    // Replaces what this keeper has said before.
+    // Replaces the keeper's previous confirmation.
     void on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept);
     void forget(const base::EndpointId& keeper) { keepers_.erase(keeper); }
-    // An event has asked for so many.
+    // Records that an event requested this many copies.
     void want(std::uint32_t copies) { wanted_ = std::max(wanted_, copies); }
     void on_appended(const wire::Batch& batch);
 
     [[nodiscard]] std::uint32_t count(wire::Position event, std::string_view topic) const;
     // Up to where this keeper has confirmed the log.
     [[nodiscard]] wire::Position end_of(const base::EndpointId& keeper) const;
-    // Up to where so many keepers have the log, or have let it expire.
+    // The position up to which `keepers` keepers have stored or expired the log.
     [[nodiscard]] wire::Position reached_by(std::uint32_t keepers) const;
-    // From where on a known keeper of the own mesh lacks events, or all keepers do. wire::kBeyondAll: none is known.
+    // The first position missing from a known keeper of the local mesh, or from all keepers. Returns wire::kBeyondAll
+    // if no keeper is known.
     [[nodiscard]] wire::Position awaited_from() const;
     [[nodiscard]] bool knows_keeper() const;  // Of the tenant.
-    // One, if it knows a keeper; or the most for which an event has asked since the start.
+    // The target number of copies: the most that any event requested since startup, and at least 1 if a keeper is
+    // known.
     [[nodiscard]] std::uint32_t wanted() const;
     [[nodiscard]] wire::Shortfall shortfall() const;
-    // Of the first event that it has from there on; 0 if there is none.
+    // The age of the first stored event at or after `from`, or 0 if there is none.
     [[nodiscard]] std::uint64_t age_ms(wire::Position from) const;
 
 private:
@@ -57,15 +59,15 @@ private:
         std::uint64_t stored_ms = 0;
     };
 
-    // Up to where so many keepers of this topic, or of any if it is empty, have confirmed the log.
+    // The position confirmed by `keepers` keepers of `topic`. An empty topic matches any keeper.
     [[nodiscard]] wire::Position confirmed_by(std::uint32_t keepers, std::string_view topic) const;
 
     const Log& log_;
     const StateFile& state_;
     std::map<base::EndpointId, Copy> keepers_;  // At most wire::kKnownKeepersMax.
-    // From the first to the last event of each. Those from before the start are under the pattern of the tenant.
+    // Each topic's span from first to last event. Events from before startup are under the tenant's pattern.
     std::map<std::string, wire::Span, std::less<>> topics_;
-    std::deque<Mark> marks_;  // Of events that wait. The older they are, the further apart.
+    std::deque<Mark> marks_;  // For events awaiting copies. Older marks are further apart.
     std::uint32_t wanted_ = 0;
 };
 

@@ -39,14 +39,14 @@ public:
     };
     CopyWatch(const Parts& parts, AwayKeepers away);
 
-    // Something has changed that may make one of the rules hold.
+    // Schedules a check of the rules after a relevant change.
     void look_soon();
     void look_now() { look_at_ = port_.now(); }
     // The copy may have got a hole.
     void on_copy_changed(const Log& log);
     void on_incident(const Incident& incident);
 
-    // Of all logs. The age is the highest.
+    // The total over all logs. The age is the maximum.
     [[nodiscard]] wire::Shortfall shortfall() const;
     void on_deadline();
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return look_at_; }
@@ -59,7 +59,7 @@ private:
     };
 
     void add_retired(Issues& issues) const;
-    // Each returns whether to look again.
+    // Each returns true if another check is needed.
     bool add_own_logs(Issues& issues) const;
     bool add_away_keepers(Issues& issues);
     bool add_holes(Issues& issues);

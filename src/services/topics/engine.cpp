@@ -137,7 +137,7 @@ void Engine::set_publish_grants(wire::Patterns patterns) {
     if (is_loaded_) check_publish_grants();
 }
 
-// Readers do not ask a publisher without a grant, so only this node can tell that its events were withdrawn.
+// Readers skip a publisher that has no grant, so only this node can detect that its events were withdrawn.
 void Engine::check_publish_grants() {
     const wire::Patterns before = std::exchange(state_.publish_grants(), publish_grants_);
     if (before == publish_grants_) return;
@@ -240,7 +240,7 @@ void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& kee
     if (id == self_ || !state_.set_keeper(id, keeper)) return;
     if (successors_.contains(id)) is_sole_stale_ = true;
     if (keeper.awaited().empty()) successors_.erase(id);
-    // A keeper does not know that it was forgotten meanwhile. It confirms a log again when that is listed.
+    // A keeper cannot tell that we had forgotten it. Listing the logs makes it confirm them again.
     if (keeper.keeps.empty())
         publisher_.forget_keeper(id);
     else
@@ -255,7 +255,7 @@ bool Engine::forget_keeper(const base::EndpointId& id) {
     return was_known;
 }
 
-// A keeper of the own mesh is known by its digest.
+// Registers keepers of other meshes. Those of the local mesh are known from their digests.
 void Engine::on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) {
     if (port_.is_member(keeper) || state_.keepers().contains(keeper)) return;
     wire::KnownKeeper known{{}, true};

@@ -29,11 +29,11 @@ base::Status check(const Config& config);
 struct SubscriptionStatus {
     SubscriptionId id;  // 0: the keeper's.
     wire::Patterns patterns;
-    std::uint64_t lag = 0;  // Events that are known, and were not taken.
+    std::uint64_t lag = 0;  // Known events not yet consumed.
     std::vector<Awaited> awaited;
 };
 
-// What to delete on this node. Without a tenant or a publisher, it is all of the other.
+// Selects the logs to delete on this node. An unset tenant or publisher matches all.
 struct Purge {
     std::string tenant{};
     std::optional<base::EndpointId> publisher{};
@@ -47,8 +47,8 @@ public:
     Engine& operator=(const Engine&) = delete;
 
     void start();
-    // Takes no more events, and writes what it has. is_busy() holds until that is done, and hand_over() waits for
-    // others.
+    // Stops accepting events and flushes pending writes. is_busy() is true until they finish. hand_over() waits for
+    // other nodes.
     void drain();
     [[nodiscard]] bool is_busy() const { return !ops_.empty() || has_work(); }
     [[nodiscard]] const HandOver& hand_over() const { return hand_over_; }
@@ -65,7 +65,7 @@ public:
     void unsubscribe(SubscriptionId id);
     // The three below need a subscription that has not ended.
     [[nodiscard]] std::optional<Item> next(SubscriptionId id) { return subscribers_.at(id).inbox.next(); }
-    // After all that next() has returned.
+    // The cursor just past the items that next() has returned.
     [[nodiscard]] wire::Cursor cursor(SubscriptionId id) const;
     [[nodiscard]] SubscriptionStatus status(SubscriptionId id) const;
     [[nodiscard]] std::vector<SubscriptionStatus> statuses() const;
@@ -79,7 +79,7 @@ public:
     void set_searching(bool is_searching);
     // What this node may publish; at most wire::kPatternsMax.
     void set_publish_grants(wire::Patterns patterns);
-    // It is not expected back. False: it was not known as a keeper.
+    // Forgets a keeper that is not expected to return. Returns false if it was not a known keeper.
     bool forget_keeper(const base::EndpointId& id);
     // Returns how many events it has deleted. Errors: not_found, busy (the logs are being opened).
     base::Result<std::uint64_t> purge(const Purge& what);
@@ -139,7 +139,7 @@ private:
     Counters counters_;
     MemoryDisk memory_;
     std::vector<DiskOp> memory_ops_;
-    std::set<std::uint64_t> ops_;  // Under way, without the reads.
+    std::set<std::uint64_t> ops_;  // Disk operations in progress, excluding reads.
     std::uint64_t last_op_ = 0, last_subscription_ = 0;
     Links links_;
     StateFile state_;
@@ -150,12 +150,12 @@ private:
     Keeper keeper_;
     CopyWatch watch_;
     HandOver hand_over_;
-    std::size_t expired_logs_max_ = kDormantLogsMax;  // Until some are forgotten.
+    std::size_t expired_logs_max_ = kDormantLogsMax;  // Threshold for forgetting expired logs.
     wire::Holdings holdings_;
     wire::Patterns publish_grants_{"**"};
     std::map<base::EndpointId, wire::Patterns> successors_;  // Known keepers that have taken over retired copies.
     bool is_sole_stale_ = false;
-    std::map<base::EndpointId, HolderInfo> holders_;  // As many as the directories have.
+    std::map<base::EndpointId, HolderInfo> holders_;  // Bounded by the size of the directories.
     std::optional<base::TimePoint> searching_since_;
     bool is_loaded_ = false, is_draining_ = false, has_searched_ = false;
     std::optional<Subscription> keeping_;

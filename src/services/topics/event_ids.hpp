@@ -16,7 +16,7 @@
 
 namespace grapevine::services::topics {
 
-// An id is remembered for so long by the running clock, unless so many newer ones push it out. JetStream's default is
+// An id is remembered for kIdWindow on the running clock, or until kIdsMax newer ids evict it. JetStream's default is
 // two minutes, which a reboot can outlast.
 inline constexpr base::Duration kIdWindow = std::chrono::hours(1);
 inline constexpr std::size_t kIdsMax = 65536;

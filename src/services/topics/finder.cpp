@@ -43,7 +43,7 @@ Finder::Finder(const node::Context& context, const Credentials& credentials, Loo
     messenger.set_handler(*this);
 }
 
-// The gateway that was heard last knows best.
+// For each mesh, uses the summary from the gateway heard most recently.
 std::vector<wire::HoldingMesh> Finder::backbone_meshes() const {
     std::vector<wire::HoldingMesh> meshes;
     if (!lookups_.backbone().on_duty()) return meshes;
@@ -156,8 +156,8 @@ bool Finder::begin(Inquiry& inquiry) {
     return inquiry.is_under_way;
 }
 
-// A refusal can last for ever, as when only one side has peered, and each attempt takes several handshakes. So beyond
-// kRetryMax the pause still grows, to about a quarter of the time for which the inquiry has failed.
+// A refusal can be permanent, as when only one side has peered, and each attempt costs several handshakes. So the
+// backoff keeps growing past kRetryMax, to about a quarter of the time the inquiry has been failing.
 void Finder::end(Inquiry& inquiry, bool has_succeeded) {
     constexpr base::Duration kPauseMax = std::chrono::minutes(2);
     const base::Duration pause = has_succeeded ? kRetryMin : inquiry.backoff;
@@ -206,7 +206,7 @@ void Finder::ask_for_meshes() {
         end(inquiry_, list.has_value());
         if (list) set_meshes(list->meshes);
         has_meshes_ = has_meshes_ || list;
-        if (!list && !to_ask_) to_ask_.emplace();  // Any of them.
+        if (!list && !to_ask_) to_ask_.emplace();  // Ask any gateway.
     });
 }
 

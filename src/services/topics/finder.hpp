@@ -40,7 +40,7 @@ public:
     Finder(const node::Context& context, const Credentials& credentials, Lookups& lookups, Messenger& messenger,
            Engine& engine);
 
-    // The engine wants other patterns, the backbone has changed, or this node has other tickets.
+    // Call when the engine's patterns, the backbone or this node's tickets change.
     void refresh() { is_dirty_ = true; }
     void on_gateway(const base::EndpointId& id, std::uint32_t elsewhere);
     // Holdings::elsewhere, for this node's digest.
@@ -68,7 +68,7 @@ private:
         std::optional<base::TimePoint> drop_at{};
         std::optional<std::uint32_t> version{};             // Of `holders`.
         std::map<base::EndpointId, std::string> holders{};  // With their types.
-        wire::Patterns shared{};                            // As the engine was told.
+        wire::Patterns shared{};                            // The value last passed to the engine.
         Inquiry inquiry{};
     };
     using OnList = std::function<void(std::optional<wire::HoldersPage>)>;
@@ -79,7 +79,7 @@ private:
     [[nodiscard]] wire::HoldersPage page_for(const wire::HoldersQuery& query) const;
 
     [[nodiscard]] bool is_wanted(const wire::HoldingMesh& mesh, const wire::Patterns& patterns) const;
-    // False: it is under way, or must wait.
+    // Returns false if the inquiry is in progress or backing off.
     bool begin(Inquiry& inquiry);
     void end(Inquiry& inquiry, bool has_succeeded);
     // Asks for all pages.
@@ -95,8 +95,8 @@ private:
     Messenger& messenger_;
     Engine& engine_;
     wire::Patterns wanted_;
-    std::map<base::EndpointId, std::uint32_t> gateways_;  // Of the own mesh, that know of holders elsewhere.
-    std::optional<base::EndpointId> to_ask_;              // The one whose digest has changed last.
+    std::map<base::EndpointId, std::uint32_t> gateways_;  // Local gateways that know of holders in other meshes.
+    std::optional<base::EndpointId> to_ask_;              // The gateway whose digest changed last.
     Inquiry inquiry_;
     bool has_meshes_ = false;
     std::map<std::string, Mesh> meshes_;

@@ -74,7 +74,7 @@ bool Grants::is_known(base::ByteView ticket, const base::EndpointId& node) {
            });
 }
 
-// A peering limits what the other mesh may publish here. Which of its members keeps that is its own affair.
+// A peering limits what the other mesh may publish here, but not which of its members may keep those events.
 Cover Grants::cover(base::ByteView ticket, const base::EndpointId& node, wire::TopicRight right,
                     std::string_view pattern) {
     if (!is_known(ticket, node)) return Cover::none;

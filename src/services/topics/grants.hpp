@@ -19,23 +19,23 @@ public:
     // `credentials` outlives this.
     Grants(const Credentials& credentials, const base::EndpointId& self) : credentials_(credentials), self_(self) {}
 
-    // By the ticket with which the peer was admitted to this node's mesh, or by this node's own.
+    // Checks the right against the peer's ticket for this node's mesh. `peer` may be this node.
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right, std::string_view pattern);
     // The same for this node, in its mesh or in any that it may visit.
     [[nodiscard]] base::Status may_anywhere(wire::TopicRight right, std::string_view pattern);
-    // How much of the pattern the ticket gives its node this right to, whatever its dates say. It must be of an
-    // authority that this node knows.
+    // How much of `pattern` the ticket grants `right` to, ignoring its validity period. The ticket must come from a
+    // known authority.
     [[nodiscard]] Cover cover(base::ByteView ticket, const base::EndpointId& node, wire::TopicRight right,
                               std::string_view pattern);
-    // Whether it is this node's, and of such an authority.
+    // Whether the ticket was issued to `node` by a known authority.
     [[nodiscard]] bool is_known(base::ByteView ticket, const base::EndpointId& node);
-    // Nothing: this node has no ticket for its closed mesh.
+    // Returns nullopt if this node has no ticket for its closed mesh.
     [[nodiscard]] std::optional<wire::Patterns> own_publish_grants();
 
 private:
-    static constexpr std::size_t kTicketsMax = 4096;  // Remembered. Beyond it all are forgotten.
+    static constexpr std::size_t kTicketsMax = 4096;  // The cache is cleared when it is full.
 
-    // Null: it is none, or its signature is false. Valid until the next call.
+    // Returns null if the ticket is malformed or its signature is invalid. Valid until the next call.
     [[nodiscard]] const wire::SignedTicket* open(base::ByteView ticket);
 
     const Credentials& credentials_;

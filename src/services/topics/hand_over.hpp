@@ -20,10 +20,10 @@
 
 namespace grapevine::services::topics {
 
-// With the goodbye it is less than the 10 s that Docker and our systemd unit allow.
+// This plus the goodbye fits in the 10 s that Docker and our systemd unit allow for shutdown.
 inline constexpr base::Duration kHandOverMax = std::chrono::seconds(7);
 inline constexpr base::Duration kNoticedAfter =
-    std::chrono::seconds(2);  // Gossip takes up to one, and a link the rest.
+    std::chrono::seconds(2);  // Up to 1 s for gossip, and the rest to open a link.
 
 class HandOver {
 public:
@@ -38,22 +38,22 @@ public:
     explicit HandOver(const Parts& parts) : parts_(parts) {}
 
     void on_start() { noticed_at_ = parts_.port.now() + kAnswerPatience; }
-    // It knows its mesh, or expects none.
+    // Called when the node has found its mesh, or expects none.
     void on_joined();
     void on_member();
-    // Others have to hear of a new log, or to wake up.
+    // Called when readers need time to discover a new log or to wake up.
     void on_news();
 
     void begin();
     [[nodiscard]] bool is_waiting() const;
     void end();
-    // Since end(). The error says which events were not handed over, and whether they are lost.
+    // Valid after end(). The error says which events were not handed over, and whether they are lost.
     [[nodiscard]] const base::Status& result() const { return result_; }
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
 private:
     [[nodiscard]] bool waits_for(const Log& log, const Copies& copies) const;
-    // Empty: it has not failed.
+    // Returns an empty string if the log's hand-over did not fail.
     [[nodiscard]] std::string failure_of(const Log& log, const Copies& copies) const;
 
     Parts parts_;

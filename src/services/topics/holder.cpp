@@ -114,7 +114,7 @@ void Holder::serve(LinkId link, Reader& reader) {
     }
 }
 
-// After its last frame a link is only waiting to be closed, and what still comes is dropped.
+// Frames that arrive after the link's final frame are dropped while it waits to be closed.
 base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame) {
     if (!reader.open) {
         if (reader.survey) return {};
@@ -219,7 +219,7 @@ void Holder::refuse(LinkId link, Reader& reader, const base::Error& error) {
     finish(link, reader, wire::LogsRefused{error.message});
 }
 
-// A copy that has grown since its patterns were retired has only a part of these.
+// A copy that has grown since its patterns were retired covers them only partially.
 Cover Holder::cover_of(const Reader& reader, const Log& log) const {
     if (log.id.publisher == self_) return Cover::all;
     if (reader.open->role == wire::ReaderRole::inspector && !log.inventory.denied.topics.empty()) return Cover::part;
@@ -246,7 +246,7 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     listed.lost = log.lost().spans(wire::kListedSpansMax);
     peer_gaps_.add_to(listed, log.floor);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
-        listed.end = withheld->run.previous_end();  // Or readers would wait for the disk.
+        listed.end = withheld->run.previous_end();  // Otherwise readers would wait for the failing disk.
         cut(listed.spans, listed.end);
     }
     links_.send(link, listed);

@@ -36,7 +36,7 @@ inline constexpr std::size_t kReadBytes = 256U << 10U;
 inline constexpr base::Duration kListEvery = std::chrono::seconds(5);
 inline constexpr base::Duration kLinkTalkMax = std::chrono::seconds(10);  // For a first frame, and to close.
 
-// Whether the grants that `has` tells of allow a role. Who may keep topics may also list them.
+// Checks that the rights reported by `has` allow `role`. The right to keep topics includes inspecting them.
 base::Status may_read(wire::ReaderRole role, const auto& has) {
     if (role == wire::ReaderRole::inspector && has(wire::TopicRight::keep)) return {};
     return has(role == wire::ReaderRole::keeper ? wire::TopicRight::keep : wire::TopicRight::subscribe);
@@ -58,9 +58,9 @@ public:
     public:
         // A holder has sent a Wake.
         virtual void on_wake(const base::EndpointId& holder) = 0;
-        // It has the right to keep these.
+        // A keeper with the right to keep `patterns` has opened a link.
         virtual void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
-        // It has all copies of these that this node has.
+        // The keeper now has all of this node's copies for `patterns`.
         virtual void on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
         [[nodiscard]] virtual std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const = 0;
 
@@ -69,10 +69,10 @@ public:
     };
     Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit, Listener& listener);
 
-    // `lazy`: it has grown. `idle`: it has less, which is no reason to wake anybody.
+    // `lazy`: the log has grown. `idle`: it has shrunk, so no reader needs waking.
     enum class Urgency : std::uint8_t { idle, lazy, now };
     void on_changed(const wire::LogId& log, Urgency urgency);
-    // Its ticket may be another one, and it may be reachable again.
+    // The peer may have a new ticket, or be reachable again.
     void on_peer_changed(const base::EndpointId& peer);
     void on_peer_left(const base::EndpointId& peer) { sleepers_.forget(peer); }
     void on_disk(DiskResult& result);
@@ -97,13 +97,13 @@ private:
         wire::LogId log;
         wire::Position at{}, until = wire::kBeyondAll;
         wire::Position sent{};    // The end of the last batch. It is behind `at` after damage.
-        bool is_seeking = false;  // For the start that the next two give.
+        bool is_seeking = false;  // Seeking the start given by the next two fields.
         std::uint64_t published_before_ms = 0, stored_before_ms = 0;
         base::Bytes proof{};
-        std::uint64_t ticket_sum = 0;  // Of the one that was sent last.
-        std::uint64_t segment = 0;     // With the next, where `at` is in the files.
+        std::uint64_t ticket_sum = 0;  // Checksum of the last ticket sent.
+        std::uint64_t segment = 0;     // This and the next field locate `at` on disk.
         std::uint64_t file_at = 0;
-        std::size_t bytes_needed = 0;  // For the record there.
+        std::size_t bytes_needed = 0;  // To read the record at that location.
         std::optional<wire::Span> skipped{};
         bool is_queued = false;
         bool owes_end = true;
@@ -112,7 +112,7 @@ private:
     struct Records {
         base::ByteView data;
         std::uint64_t file_left = 0;
-        wire::Span span;  // That is served from this file.
+        wire::Span span;  // The events served from this file.
     };
     enum class Sent : std::uint8_t { data, span, read_ended };
     struct Fetch {
@@ -132,7 +132,7 @@ private:
         std::map<std::string, std::deque<std::uint64_t>> queues{};  // Of reads, by tenant.
         std::string last_tenant{};
         std::optional<Fetch> fetch{};
-        bool has_skipped = false;  // Some read has, since the last listing.
+        bool has_skipped = false;  // A read has skipped events since the last listing.
         bool knows_of_leaving = false, has_all = false;
     };
 
@@ -167,7 +167,8 @@ private:
     void send_next(LinkId link, Reader& reader);
     void fetch(LinkId link, Reader& reader, std::uint64_t number, const Segment& segment);
     void on_fetched(LinkId link, Reader& reader, const Fetch& fetched, DiskResult& result);
-    // `data` is from the segment of the read's next event. `file_left`: from its beginning to the end of that file.
+    // `data` comes from the segment with the read's next event. `file_left` is the number of bytes from the start of
+    // `data` to the end of the file.
     Sent send_block(LinkId link, Reader& reader, std::uint64_t number, base::ByteView data, std::uint64_t file_left);
     Sent send_records(LinkId link, Reader& reader, std::uint64_t number, Records records);
     void send_ticket(LinkId link, std::uint64_t number, Read& read, base::ByteView ticket);

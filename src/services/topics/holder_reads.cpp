@@ -18,7 +18,7 @@ bool Holder::is_before_start(const Read& read, std::uint64_t stored_ms, std::uin
     return state_.own_time(stored_ms) < read.stored_before_ms && published_ms < read.published_before_ms;
 }
 
-// Whole segments are passed by their names. Of a copy, the last batch of these is read all the same, as the proof.
+// Skips whole segments using their names. For a copy, the last skipped batch is still read, to prove the position.
 void Holder::begin_seeking(Read& read, const wire::ReadStart& start) {
     read.is_seeking = true;
     read.published_before_ms = start.published_before_ms;
@@ -61,7 +61,7 @@ base::Status Holder::on_read(Reader& reader, const wire::ReadLog& asked) {
     return {};
 }
 
-// The log was not listed while it was read.
+// Listings of the log were suppressed during the read.
 void Holder::end_read(Reader& reader, std::uint64_t number) {
     const auto read = reader.reads.extract(number);
     if (read.empty()) return;
@@ -124,7 +124,7 @@ void Holder::send_end(LinkId link, Reader& reader, std::uint64_t number, wire::P
     Read& read = reader.reads.at(number);
     if (read.is_seeking) {
         if (!read.proof.empty()) links_.send_batch(link, number, read.proof);
-        // Of lost events only the age is known, so no start by a time passes them.
+        // Only the age of lost events is known, so a start given as a Unix time never skips them.
         const Log* log = store_.find(read.log);
         if (log != nullptr && is_before_start(read, log->inventory.newest_ms, kUnknownTime))
             read.sent = std::max(read.sent, log->inventory.events.end());

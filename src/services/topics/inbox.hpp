@@ -29,9 +29,9 @@ public:
     Inbox(SubscriptionId id, wire::Patterns patterns, Port& port, Counters& counters)
         : id_(id), patterns_(std::move(patterns)), port_(port), counters_(counters) {}
 
-    // After nothing, Readable is reported when there is more.
+    // After this returns nullopt, Readable is reported when more items arrive.
     [[nodiscard]] std::optional<Item> next();
-    // Takes out of `cursor` what next() has not returned.
+    // Removes from `cursor` the items that next() has not yet returned.
     void rewind(wire::Cursor& cursor) const;
     [[nodiscard]] std::uint64_t events() const { return events_; }
 

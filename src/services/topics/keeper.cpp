@@ -56,7 +56,7 @@ void Keeper::take(const Complaint& complaint) {
     port_.report(Warning{"holder " + complaint.holder.short_hex() + ": " + complaint.text});
 }
 
-// Only what has expired is coarse here.
+// A keeper's only coarse run is the expired part of the log.
 wire::RunSet Keeper::reopen(const wire::LogId& id, wire::Position /*end*/, const wire::RunSet& done) {
     Log* log = store_.find(id);
     if (log == nullptr) return done;

@@ -26,10 +26,10 @@ public:
     Keeper(Port& port, Store& store, Holder& holder, PeerGaps& peer_gaps, Counters& counters)
         : port_(port), store_(store), holder_(holder), peer_gaps_(peer_gaps), counters_(counters) {}
 
-    // With all that the store need not fetch.
+    // Returns a cursor covering all events that the store need not fetch.
     [[nodiscard]] wire::Cursor cursor(const base::EndpointId& self) const;
     [[nodiscard]] bool has_stopped() const { return !stopped_.empty(); }
-    // Tells health whether the log's tenant has room, also while no holder offers more of it.
+    // Reports to health whether the log's tenant has room, even when no holder offers more events.
     bool review_room(const Log& log);
     // Rule 3, when the log has been written.
     void retry_denied(Log& log);
@@ -60,7 +60,7 @@ private:
     Counters& counters_;
     std::set<base::EndpointId> asked_;  // Keepers, for rule 3; at most wire::kKnownKeepersMax.
     std::set<wire::LogId> to_retry_;
-    std::set<std::string> stopped_;  // Subjects of health.
+    std::set<std::string> stopped_;  // Health subjects currently reported.
 };
 
 }  // namespace grapevine::services::topics

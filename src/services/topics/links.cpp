@@ -7,8 +7,8 @@ namespace grapevine::services::topics {
 namespace {
 
 constexpr std::size_t kLocalWindowBytes = 256U << 10U;
-constexpr std::size_t kBusyBufferBytes = kLinkBufferBytes + (256U << 10U);  // With a read of the disk behind it.
-// More than a batch and what is gathered before it: the peer does not read our requests.
+constexpr std::size_t kBusyBufferBytes = kLinkBufferBytes + (256U << 10U);  // Plus room for one disk read.
+// Larger than a batch plus the frames buffered before it. Exceeding it means that the peer is not reading.
 constexpr std::size_t kUnwrittenMax = 2 * wire::kBatchBytesMax;
 
 }  // namespace

@@ -16,19 +16,19 @@
 
 namespace grapevine::services::topics {
 
-// Whoever has more than this waiting to be written should add no more.
+// Senders should pause while a link has more than this many unwritten bytes.
 inline constexpr std::size_t kLinkBufferBytes = 64U << 10U;
 
-// Of the batches that wait on all links. Beyond it no more are sent, and links that have taken nothing for kStuckAfter
-// are closed. Their readers lose nothing by that.
+// Limit on batch bytes buffered across all links. Above it no more batches are sent, and links that have made no
+// progress for kStuckAfter are closed. Their readers lose no events.
 inline constexpr std::size_t kLinksBufferedMax = 32U << 20U;
 inline constexpr base::Duration kStuckAfter = std::chrono::seconds(1);
 
 class LinkOwner {
 public:
-    // next() has frames, or has_room() holds again.
+    // Called when next() has frames, or has_room() becomes true again.
     virtual void on_ready(LinkId link) = 0;
-    // Not after Links::close().
+    // Not called after Links::close().
     virtual void on_closed(LinkId link, const LinkEnd& end) = 0;
 
 protected:
@@ -37,7 +37,7 @@ protected:
 
 class Acceptor : public LinkOwner {
 public:
-    // False refuses it.
+    // Returns false to refuse the link.
     [[nodiscard]] virtual bool on_incoming(LinkId link, const base::EndpointId& peer) = 0;
 
 protected:
@@ -62,7 +62,7 @@ public:
     [[nodiscard]] base::TimePoint opened_at(LinkId id) const { return links_.at(id).opened_at; }
 
     [[nodiscard]] std::size_t buffered() const { return buffered_; }
-    // Their owners hear of it.
+    // Closes stalled links and notifies their owners.
     void close_stuck();
 
     std::optional<LinkId> accept(const base::EndpointId& peer);
@@ -81,11 +81,11 @@ private:
         wire::LogFrameReader in;
         bool is_open = false;
         bool is_local = false;
-        std::optional<LinkId> other_end{};  // Of a local one, once it is open.
+        std::optional<LinkId> other_end{};  // Set once a local link is open.
         base::TimePoint opened_at{};
         std::size_t unconsumed = 0;
         base::Bytes out{};
-        std::size_t written = 0;   // Of `out`.
+        std::size_t written = 0;   // Bytes of `out` already written.
         std::size_t buffered = 0;  // Batches in `out`.
         base::TimePoint moved_at{};
     };
@@ -99,7 +99,7 @@ private:
     Acceptor& acceptor_;
     std::map<LinkId, Link> links_;
     std::set<LinkId> unflushed_;
-    std::deque<LinkId> orphans_;  // Their other ends were closed.
+    std::deque<LinkId> orphans_;  // Local links whose other end was closed.
     std::size_t buffered_ = 0;
     std::uint64_t last_ = 0;
 };

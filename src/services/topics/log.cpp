@@ -32,7 +32,7 @@ void TopicCount::add(const wire::BatchSection& section, base::TimePoint now) {
     bytes += section.events.size();
 }
 
-// Over a sliding window, which takes the events of the period before as evenly spread.
+// Uses a sliding window, assuming that the previous period's events were evenly spread.
 std::uint64_t TopicCount::per_minute(base::TimePoint now) const {
     const std::int64_t periods = now.time_since_epoch() / kRatePeriod - period;
     const double left = 1 - std::chrono::duration<double>(now.time_since_epoch() % kRatePeriod) / kRatePeriod;

@@ -18,23 +18,23 @@
 
 namespace grapevine::services::topics {
 
-// What a check has found in a segment that does not have all that its name says.
+// The result of checking a segment that contains less than its name claims.
 struct Remains {
     wire::RunSet intact{};
-    wire::RunSet complete{};  // Of these: with all topics that this node keeps, and with their ticket.
+    wire::RunSet complete{};  // The intact events that have their ticket and all topics this node keeps.
     friend bool operator==(const Remains&, const Remains&) = default;
 };
 
 struct Segment : wire::SegmentName {
     bool is_growing = false;
     bool is_unreadable = false;
-    bool is_damaged = false;  // It is set aside in place of being deleted.
+    bool is_damaged = false;  // The file is set aside instead of deleted.
     std::uint64_t bytes = 0;
-    std::uint64_t written = 0;  // Of these.
+    std::uint64_t written = 0;  // Bytes written to disk.
     std::uint64_t written_offset = 0;
     std::uint64_t last_batch_at = 0;  // In the file; 0 if that is not known.
     std::uint64_t begun_ms = 0;
-    std::uint64_t begun_bytes = 0;  // That the tenant had taken by then.
+    std::uint64_t begun_bytes = 0;  // The tenant's `taken` count when the segment began.
     base::Bytes ticket{};           // Until it is sealed.
     std::optional<Remains> remains{};
 
@@ -56,7 +56,7 @@ struct UnwrittenBatch {
 
 struct TopicCount {
     std::uint64_t events = 0, bytes = 0;
-    std::int64_t period = 0;  // Of ten seconds; with the events in it, and in the one before.
+    std::int64_t period = 0;  // Index of the current ten-second period.
     std::uint64_t in_period = 0, before_period = 0;
 
     void add(const wire::BatchSection& section, base::TimePoint now);
@@ -69,7 +69,7 @@ struct Log {
     std::optional<wire::SegmentName> tombstone{};
     std::vector<Extent> extents{};  // Ascending, and above the floor.
     std::deque<UnwrittenBatch> tail{};
-    wire::Position end{};    // The highest that it has had.
+    wire::Position end{};    // The highest end the log has reached.
     wire::Position floor{};  // All before it has expired.
     wire::Position purge_until{};
     wire::LogInventory inventory{};
@@ -78,37 +78,37 @@ struct Log {
     std::uint64_t bytes = 0, unwritten_bytes = 0;
     std::optional<std::uint64_t> oldest_ms{};  // Its entry in the tenant's order of expiry.
     std::uint64_t highest_epoch = 0;           // Also of a file that had no whole record.
-    std::size_t writing = 0;                   // Batches of the tail.
+    std::size_t writing = 0;                   // Batches of the tail being written.
     std::size_t suspects = 0;                  // Segments that wait for a check, because something is wrong.
-    bool has_overlap = false;                  // A segment may have become needless.
+    bool has_overlap = false;                  // A segment may have become redundant.
     std::optional<base::Error> error{};
     wire::CopyState copy = wire::CopyState::idle;
     std::map<std::string, TopicCount, std::less<>> topics{};
 
-    // Takes the place of what the extents have there.
+    // Inserts the extent, replacing any overlapping parts of others.
     void put(const Extent& extent);
     void rebuild_extents();
-    // It has had these events, which are of one epoch, on its disk.
+    // Records that these events, all of one epoch, were stored on disk.
     void note_stored(const wire::Span& span, std::uint64_t stored_ms);
     // Raises the floor.
     void expire(wire::Position until);
-    // What expires next: the first extent, or else what it has lost. Nothing: all has expired.
+    // The next span to expire: the first extent, or else lost events. Returns nullopt if everything has expired.
     [[nodiscard]] std::optional<wire::Span> oldest() const;
-    // The first that ends after this position. Null: there is none.
+    // The first extent that ends after `position`, or null.
     [[nodiscard]] const Extent* extent_after(wire::Position position) const;
     [[nodiscard]] Segment* segment(std::uint64_t serial);
 
-    // What it can serve, in at most wire::kListedSpansMax.
+    // The events that can be served, as at most wire::kListedSpansMax spans.
     [[nodiscard]] std::vector<wire::Span> spans() const;
     // As in wire::LogListed, if all before `until` has expired.
     [[nodiscard]] wire::Position branch_end(wire::Position until) const;
     // The events of its inventory that no extent has.
     [[nodiscard]] wire::RunSet lost() const;
-    // The first batch that readers do not get before it is on disk (publisher.hpp, rule 5). Null: there is none.
+    // The first batch withheld from readers until it is on disk (publisher.hpp, rule 5), or null.
     [[nodiscard]] const UnwrittenBatch* first_withheld() const;
-    // What need not be fetched: that which is complete, or has expired.
+    // The events that need not be fetched, because they are complete or expired.
     [[nodiscard]] wire::RunSet done() const;
-    // How many events it has lost, or lacks between those that it has had.
+    // The number of events that were lost or fall in holes between stored events.
     [[nodiscard]] std::uint64_t missing() const;
     // How many events it has from this position on.
     [[nodiscard]] std::uint64_t events_from(wire::Position position) const;
@@ -119,7 +119,7 @@ struct Log {
 // Removes all from `end` on.
 void cut(std::vector<wire::Span>& spans, wire::Position end);
 
-// For people: "acme of 239dc9a1b2".
+// A human-readable name, such as "acme of 239dc9a1b2".
 std::string text_of(const wire::LogId& log);
 
 }  // namespace grapevine::services::topics

@@ -27,9 +27,9 @@ public:
     PeerGaps(const Config& config, Store& store, StateFile& state) : config_(config), store_(store), state_(state) {}
 
     void on_listing(const Source& keeper);
-    // Empty: it has left.
+    // Empty `holdings` mean that the keeper has left.
     void on_holdings(const base::EndpointId& keeper, const wire::Holdings& holdings);
-    // By this keeper, for its size. That counts as the loss of an absent keeper whose id is zero.
+    // Records a batch that this keeper skipped as too large. It counts as lost by an absent keeper with id zero.
     void on_left_out(const wire::Batch& batch);
     void on_appended(const Log& log);
     // False: no log matches.

@@ -17,7 +17,7 @@
 
 namespace grapevine::services::topics {
 
-// One stream to a peer. Never used twice.
+// Identifies one stream to a peer. Ids are never reused.
 struct LinkId {
     std::uint64_t value = 0;
     friend auto operator<=>(const LinkId&, const LinkId&) = default;
@@ -34,7 +34,7 @@ struct HolderInfo {
     wire::Holdings holdings;
     std::uint64_t version = 0;  // Changes when it restarts, or shows another admission ticket.
     bool is_remote = false;     // In another mesh.
-    bool is_seed = false;       // It is asked even without logs, because it may know of keepers that are away.
+    bool is_seed = false;       // Queried even if it has no logs, since it may know of absent keepers.
     wire::Patterns shared{};    // If its mesh is peered: the topics that it may publish or keep. Empty: all.
     bool only_keeps = false;    // Its mesh may publish nothing here, so it need not let this one read.
     friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
@@ -49,30 +49,31 @@ public:
 
     // Engine::on_opened() or on_closed() follows. Unless `wanted` is empty, the peer needs a grant for one of them.
     virtual void dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) = 0;
-    // Returns how much it took. If that is less than all, Engine::on_writable() follows.
+    // Returns the number of bytes accepted. After a short write, Engine::on_writable() follows.
     virtual std::size_t write(LinkId link, base::ByteView data) = 0;
-    // Lets the peer send so much more.
+    // Gives the peer `bytes` more flow-control credit.
     virtual void consume(LinkId link, std::size_t bytes) = 0;
-    // Aborts both directions. Nothing more is heard of the link.
+    // Aborts both directions. The link produces no further events.
     virtual void close(LinkId link) = 0;
 
     virtual void report(Report report) = 0;
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     [[nodiscard]] virtual bool is_alone() const = 0;
-    // In words, each mesh that may have holders of these topics, and has not named them yet.
+    // Describes each mesh that may have holders of these topics but has not listed them yet.
     [[nodiscard]] virtual std::vector<std::string> unreached(const wire::Patterns& patterns) const = 0;
-    // Whether a peer with a session, or this node, has the right to all topics of the pattern. The error is for it.
+    // Checks that a connected peer, or this node, has `right` to all topics of the pattern. The error is meant for that
+    // peer.
     [[nodiscard]] virtual base::Status may(const base::EndpointId& peer, wire::TopicRight right,
                                            std::string_view pattern) = 0;
     // The admission ticket that this node, a member or a holder has now. Empty: none is known.
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& node) const = 0;
-    // The two below judge by the rules of the mesh of `holder`, which is this node or one that it has dialled.
-    // How much of the pattern the holder may publish, or keep.
+    // How much of the pattern the holder may publish or keep. This and proves() apply the rules of the mesh of
+    // `holder`, which is this node or one that it has dialled.
     [[nodiscard]] virtual Cover cover(const base::EndpointId& holder, wire::TopicRight right,
                                       std::string_view pattern) = 0;
-    // Whether the ticket lets the publisher publish this topic, whatever its dates say. Without a topic: whether it is
-    // the publisher's, and of a known authority.
+    // Whether the ticket lets the publisher publish `topic`, ignoring its validity period. If `topic` is empty, checks
+    // only that a known authority issued the ticket to the publisher.
     [[nodiscard]] virtual bool proves(const base::EndpointId& holder, base::ByteView ticket,
                                       const base::EndpointId& publisher, std::string_view topic) = 0;
 

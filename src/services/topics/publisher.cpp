@@ -14,7 +14,8 @@ namespace {
 
 constexpr base::Duration kDuplicateToldEvery = std::chrono::minutes(1);
 constexpr unsigned kEpochRandomBits = 20;
-constexpr std::uint64_t kEpochJumpMax = std::uint64_t{1} << 63U;  // Neither a reader nor a clock uses up the epochs.
+// Stops a reader or a clock from exhausting the epochs.
+constexpr std::uint64_t kEpochJumpMax = std::uint64_t{1} << 63U;
 constexpr std::size_t kBatchOverheadMax = 1024 + wire::kTopicBytesMax;
 
 bool always(const auto& /*event*/) {
@@ -70,7 +71,7 @@ bool Publisher::on_disk(const DiskResult& result) {
         const wire::ScannedRecord record = wire::scan_record(own.log->id, rest, rest.size());
         rest = rest.subspan(record.bytes);
         const auto batch = wire::read_batch(own.log->id, record.content);
-        if (!batch || (segment != nullptr && batch->end() > segment->end())) continue;  // Of a write that failed.
+        if (!batch || (segment != nullptr && batch->end() > segment->end())) continue;  // Left by a failed write.
         for (const wire::BatchEvent& event :
              wire::read_events(*batch, {{"**"}}).value_or(std::vector<wire::BatchEvent>()))
             if (const std::string_view id = wire::id_of(event); !id.empty())
@@ -153,7 +154,7 @@ std::optional<wire::Position> Publisher::original_of(OwnLog& own, std::string_vi
     return extent != nullptr && extent->from <= *position ? position : std::nullopt;
 }
 
-// Its content is not compared, so an id that is used twice by mistake must not go unnoticed.
+// Payloads are not compared, so warn in case the id was reused by mistake.
 void Publisher::note_duplicate(OwnLog& own, std::string_view id) {
     ++counters_.duplicates;
     if (own.told_of_duplicate && port_.now() - *own.told_of_duplicate < kDuplicateToldEvery) return;
@@ -195,7 +196,7 @@ base::Result<wire::Position> Publisher::publish(std::string_view topic, const wi
     const wire::Position position = original ? *original : add(own, topic, headers, payload);
     if (original) note_duplicate(own, id_in(headers));
     if (!ack) return position;
-    if (original) unsealed_.insert(own.log->id.tenant);  // It may be safe already.
+    if (original) unsealed_.insert(own.log->id.tenant);  // The original may already be durable.
     own.copies.want(ack->copies);
     std::deque<Unacknowledged>& awaited = ack->copies == 0 ? own.for_disk : own.for_copies;
     awaited.insert(
@@ -267,7 +268,7 @@ void Publisher::acknowledge(OwnLog& own) {
     pay(own.owes_room_for_copies, own.for_copies.size() <= kAwaitedMax / 2);
 }
 
-// A keeper confirms all that this node has, so an event that it no longer has must not wait for that.
+// Keepers confirm whatever this node still has, so an event that it has lost must stop waiting for confirmation.
 void Publisher::on_changed(const Log& log, Store::Change change) {
     if (change == Store::Change::appended || log.id.publisher != key_.id()) return;
     const auto found = logs_.find(log.id.tenant);
@@ -292,7 +293,7 @@ void Publisher::on_changed(const Log& log, Store::Change change) {
     acknowledge(own);
 }
 
-// Keepers confirm again after a restart, but may be away when a retry comes.
+// Persists the confirmed position. Keepers reconfirm after a restart, but may be absent when a publish is retried.
 void Publisher::on_copies_changed(OwnLog& own) {
     if (const wire::Position copied = own.copies.reached_by(1); copied > own.log->inventory.copied) {
         own.log->inventory.copied = copied;

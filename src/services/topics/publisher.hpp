@@ -57,9 +57,9 @@ public:
     };
     Publisher(const Parts& parts, SubmitOp submit);
 
-    // When the store is loaded. It reads the ids of the newest events.
+    // Reads the ids of the newest events. Call once the store is loaded.
     void load();
-    // False: the operation was not one of these.
+    // Returns false if the operation is not the publisher's.
     bool on_disk(const DiskResult& result);
 
     // Errors: invalid, denied (no grant), exhausted (quota, full disk), failed (disk), busy (rule 4).
@@ -69,13 +69,13 @@ public:
     void on_changed(const Log& log, Store::Change change);
     void on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept);
     void forget_keeper(const base::EndpointId& keeper);
-    // Nobody waits for the copies of this client's events any more. They are acknowledged with an error.
+    // Stops waiting for copies of this client's events, and acknowledges them with an error.
     void withdraw(std::uint64_t client);
-    // A reader is at this position of an own log. False: no event can ever have been there.
+    // Records a reader's position in one of this node's logs. Returns false if no event can ever have been there.
     [[nodiscard]] bool on_read(const std::string& tenant, wire::Position position);
-    // Acknowledges all that waits, with this error.
+    // Fails all pending acknowledgements with `error`.
     void abandon(const base::Error& error);
-    // Null: it is no own log.
+    // Returns null if this node is not the log's publisher.
     [[nodiscard]] const Copies* copies(const wire::LogId& log) const;
     [[nodiscard]] bool uses_ids(const wire::LogId& own) const;
     [[nodiscard]] bool was_read(const wire::LogId& own) const { return logs_.at(own.tenant).was_read; }
@@ -98,7 +98,7 @@ private:
         bool owes_room = false, owes_room_for_copies = false, owes_marker = false;
         wire::BatchBuilder batch{};
         std::uint64_t unix_ms = 0;                // Of the batch.
-        bool has_ids = false;                     // Likewise.
+        bool has_ids = false;                     // The batch has an event with an id.
         bool uses_ids = false, was_read = false;  // Since the start.
         EventIds ids{};
         wire::RunSet dropped{};  // Expired before a keeper had them.
@@ -132,7 +132,7 @@ private:
     SubmitOp submit_;
     std::map<std::string, OwnLog, std::less<>> logs_;  // By tenant.
     std::set<std::string> unsealed_;
-    bool owes_room_ = false;                                      // When it is ready.
+    bool owes_room_ = false;                                      // Report PublishRoom once ready.
     std::deque<std::pair<std::string, std::uint64_t>> id_files_;  // Tenants and serials; the first is being read.
     std::uint64_t id_read_ = 0;
 };

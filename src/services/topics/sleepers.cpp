@@ -45,7 +45,7 @@ void Sleepers::forget(const base::EndpointId& peer) {
     start_due();
 }
 
-// One that finds no room is started when another has ended.
+// Wake-ups beyond kWakesMax start when another one finishes.
 void Sleepers::start_due() {
     deadline_.reset();
     for (auto& [peer, wake] : waking_) {

@@ -14,8 +14,8 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::size_t kSleepersMax = 16384;  // Beyond it a reader has to come back by itself.
-inline constexpr std::size_t kWakesMax = 32;        // Under way at a time.
+inline constexpr std::size_t kSleepersMax = 16384;  // Further readers must reconnect on their own.
+inline constexpr std::size_t kWakesMax = 32;        // Concurrent wake-ups.
 inline constexpr base::Duration kWakePatience = std::chrono::seconds(15);
 inline constexpr base::Duration kRetryMin = std::chrono::milliseconds(250);  // Of any link that has failed.
 inline constexpr base::Duration kRetryMax = std::chrono::seconds(10);
@@ -24,19 +24,19 @@ class Sleepers final : private LinkOwner {
 public:
     Sleepers(Port& port, Links& links, Counters& counters) : port_(port), links_(links), counters_(counters) {}
 
-    // False: it will not be woken.
+    // Returns false if the peer will not be woken.
     [[nodiscard]] bool add(const base::EndpointId& peer, const wire::Patterns& patterns);
     void on_changed(const std::string& tenant);
     void on_reachable(const base::EndpointId& peer);
     void forget(const base::EndpointId& peer);
-    // Whether a reader that answers is still to be woken.
+    // Whether a responsive reader still has to be woken.
     [[nodiscard]] bool is_waking() const;
     void on_deadline();
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
 
 private:
     struct Wake {
-        std::optional<base::TimePoint> at{};  // Of the next attempt, or of this one's end. Absent: it rests.
+        std::optional<base::TimePoint> at{};  // The next attempt, or the current one's timeout. Unset while paused.
         std::optional<LinkId> link{};
         base::Duration backoff = kRetryMin;
         bool is_outdated = false;  // The reader has parked again since this attempt began.

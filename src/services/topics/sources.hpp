@@ -34,7 +34,7 @@ inline constexpr std::size_t kLinksMax = 96;  // Of one subscription; a node dia
 inline constexpr int kAuditBurst = 8;
 inline constexpr base::Duration kAuditEvery = std::chrono::seconds(60);
 inline constexpr base::Duration kParkAfter = std::chrono::seconds(30);
-inline constexpr std::size_t kLogsPerParkAfter = 32;  // Their listing is about as large as a handshake.
+inline constexpr std::size_t kLogsPerParkAfter = 32;  // Listing this many costs about as much as a handshake.
 inline constexpr base::Duration kTurn = std::chrono::seconds(5);
 inline constexpr base::Duration kKeepersFirst = std::chrono::seconds(2);  // Until publishers are dialled in any case.
 inline constexpr base::Duration kAnswerPatience = std::chrono::seconds(10);  // As long as a handshake may take.
@@ -47,11 +47,11 @@ struct Holding {
     wire::CopyState state = wire::CopyState::idle;
     bool is_partial = false;
     std::uint64_t revision = 0;
-    wire::RunSet lacks{};             // It has shown that it has nothing usable here, whatever it lists.
-    base::TimePoint avoided_until{};  // It did not send what others had.
+    wire::RunSet lacks{};             // Events the source proved unable to serve, even if it lists them.
+    base::TimePoint avoided_until{};  // Set when the source fails to send events that others have.
     wire::Position sent{};            // The end of the last batch that came from it.
-    wire::Position confirmed{};       // To its publisher, by this keeper.
-    std::uint64_t link = 0;           // On which it was listed last.
+    wire::Position confirmed{};       // What this keeper has confirmed to the publisher.
+    std::uint64_t link = 0;           // The link on which the log was last listed.
 
     [[nodiscard]] wire::Position end_with_gaps() const;
     void lack(const wire::Span& span);
@@ -65,18 +65,18 @@ struct Source {
     HolderInfo info;
     State state = State::closed;
     LinkId link{};
-    bool is_listed = false;  // Its listing is whole, and it will tell of changes.
-    bool is_gone = false;    // From the directory.
+    bool is_listed = false;  // The listing is complete, and the source will report changes.
+    bool is_gone = false;    // No longer in the directory.
     bool keeps_all = false;
-    bool has_partial = false;  // Of its logs, at some time.
+    bool has_partial = false;  // It has listed a partial log at some point.
     std::map<wire::LogId, Holding> logs{};
-    std::map<wire::LogId, Holding> own_logs{};  // For a keeper: the copies of its own, which it does not read.
-    std::vector<base::EndpointId> away{};       // Keepers, by its word.
+    std::map<wire::LogId, Holding> own_logs{};  // Keepers only: copies of this node's logs, which are not read.
+    std::vector<base::EndpointId> away{};       // Keepers that the source reports as absent.
     std::set<std::uint64_t> reads{};            // On its link.
     std::string error{};                        // Why it is not listed.
 
     bool is_due = false;     // Its link should be opened.
-    bool is_needed = false;  // Also if it would only be audited.
+    bool is_needed = false;  // Dial it even if it would otherwise only be audited.
     bool is_audit = false;
     bool is_given_up = false;
     std::uint64_t asked = 0, sent = 0, answered = 0;  // Surveys.
@@ -84,7 +84,7 @@ struct Source {
     std::optional<base::TimePoint> answer_by{}, forget_at{};
     base::TimePoint due_since{}, retry_at{}, audit_at{}, opened_at{}, heard_at{};
     base::Duration backoff = kRetryMin, shunned_for{};
-    base::Duration round_trip{};  // That its last listing took.
+    base::Duration round_trip{};  // Duration of the last listing.
 
     [[nodiscard]] bool keeps() const { return !info.holdings.keeps.empty(); }
     [[nodiscard]] bool has_answered(std::uint64_t survey) const { return answered >= survey || is_given_up || is_gone; }
@@ -110,7 +110,7 @@ public:
     Sources(const Sources&) = delete;
     Sources& operator=(const Sources&) = delete;
 
-    // Must be the last call, unless the links go as well.
+    // Must be the last call, unless the links are destroyed too.
     void close_all();
     void set(const HolderInfo& holder);
     void remove(const base::EndpointId& id);
@@ -121,7 +121,7 @@ public:
     [[nodiscard]] const std::map<base::EndpointId, Source>& all() const { return sources_; }
     // The publisher, if it is a source, and the keepers.
     [[nodiscard]] std::vector<Source*> of(const base::EndpointId& publisher);
-    // Whether the subscription's first listing of it is still to come.
+    // Whether the subscription is still waiting for the source's first listing.
     [[nodiscard]] bool is_awaited(const Source& source) const;
     [[nodiscard]] bool is_absent(const base::EndpointId& id) const {
         const auto source = sources_.find(id);
@@ -133,7 +133,7 @@ public:
     enum class Thorough : std::uint8_t { no, yes };
     void ask(Source& source, std::uint64_t survey, Thorough thorough);
     void need(Source& source);
-    // Reads have ended, or keepers follow other publishers than before.
+    // Call when reads end, or when keepers change which publishers they follow.
     void reconsider() { is_dirty_ = true; }
 
     void on_heard(Source& source);
@@ -143,7 +143,7 @@ public:
     void fail(Source& source, const std::string& why, std::optional<base::Duration> wait = {});
     void on_closed(Source& source, const LinkEnd& end);
 
-    // While the subscriber takes nothing, answers wait behind unread events, and no source is late.
+    // While the subscriber is not consuming, responses queue behind unread events, so no source counts as late.
     void excuse_all();
     [[nodiscard]] bool has_work() const { return is_dirty_; }
     void run();
@@ -156,13 +156,13 @@ private:
     void make_due(Source& source);
     void lose(Source& source);
     void expect_answer(Source& source);
-    // False: it is forgotten.
+    // Returns false if the source is to be forgotten.
     bool check_timers(Source& source);
     [[nodiscard]] bool is_vouched(const Source& publisher) const;
     [[nodiscard]] bool may_dial(Source& source, bool are_keepers_awaited);
     void dial(Source& source);
     void tend(Source& source, std::size_t& waiting);
-    // True if the time has come; otherwise run() is repeated then.
+    // Returns true if `time` has been reached. Otherwise schedules run() for that time.
     bool has_come(base::TimePoint time);
 
     Port& port_;
@@ -176,7 +176,7 @@ private:
     std::map<LinkId, base::EndpointId> by_link_;
     std::uint64_t survey_ = 1;
     base::TimePoint began_;
-    base::TimePoint audits_at_;  // When the burst of audits will be whole again.
+    base::TimePoint audits_at_;  // When the audit rate limit regains its full burst.
     bool is_dirty_ = false;
     std::optional<base::TimePoint> deadline_;
 };

@@ -12,7 +12,7 @@ namespace {
 constexpr std::uint64_t kFirstTimeSpread = std::uint64_t{1} << 46U;  // Two thousand years.
 constexpr base::Duration kSaveRetry = std::chrono::minutes(1);
 
-// The clock was saved not long before the node stopped. Later times are of another clock.
+// The clock was saved shortly before the node stopped, so any later time comes from a different clock.
 std::uint64_t latest_time(const wire::EventState& saved) {
     return saved.running_ms + static_cast<std::uint64_t>(base::in_ms(2 * kClockSavedEvery));
 }
@@ -102,7 +102,7 @@ void StateFile::set_keep(const wire::Patterns& keep, const std::map<std::string,
     if (has_file_ && state_.keep != keep) save_soon();
     for (const std::string& pattern : std::exchange(state_.keep, keep))
         if (has_unkept(pattern, now_ms())) retire(pattern);
-    // Copies that no pattern explains were brought here by hand, or the file was lost.
+    // Copies that match no pattern were placed here manually, or the state file was lost.
     for (const auto& [tenant, time] : oldest_ms)
         if (!(has_file_ && has_kept(tenant)) && !wire::covers(keep, tenant + "/**")) retire(tenant + "/**");
     if (state_.retired.size() > wire::kPatternsMax) state_.retired = {"**"};

@@ -34,7 +34,7 @@ inline constexpr std::string_view kNewStateFile = "events.state.new";
 inline constexpr std::string_view kJournalFile = "events.state.journal";
 inline constexpr std::uint64_t kJournalBytesMax = 256U << 10U;  // Or the size of the state, if that is more.
 inline constexpr base::Duration kClockSavedEvery = std::chrono::hours(1);
-// What saves may write in the mean, beyond those for the clock and the journal. Our own choice: 22 MB a day.
+// Average write rate allowed for saves, excluding those for the clock and the journal. Our own choice: 22 MB a day.
 inline constexpr std::uint64_t kSavedBytesPerSecond = 256;
 
 class StateFile {
@@ -43,18 +43,18 @@ public:
     // `port` outlives this.
     StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Inventory()> inventory);
 
-    // With the contents of the two files, and the times of all segments. Nothing is saved before. Returns what the logs
-    // had when the node last ran.
+    // Loads the state from the two files' contents and all segment timestamps. Nothing is saved before this call.
+    // Returns the logs' inventory from the previous run.
     [[nodiscard]] Inventory load(std::optional<base::ByteView> content, base::ByteView journal,
                                  std::span<const std::uint64_t> stored_ms);
 
     [[nodiscard]] std::uint64_t now_ms() const;
-    // The time itself, if it is of this clock. Otherwise the present.
+    // Returns `stored_ms` if it came from this node's running clock, otherwise the current time.
     [[nodiscard]] std::uint64_t own_time(std::uint64_t stored_ms) const;
     [[nodiscard]] std::uint64_t age_ms(std::uint64_t stored_ms) const { return now_ms() - own_time(stored_ms); }
 
     [[nodiscard]] const std::map<base::EndpointId, wire::KnownKeeper>& keepers() const { return state_.keepers; }
-    // Without tenants it is forgotten. False: nothing has changed.
+    // A keeper with no tenants is removed. Returns false if nothing changed.
     bool set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
 
     // Rule 6. `oldest_ms` tells for each tenant when its oldest copy was stored.
@@ -63,19 +63,19 @@ public:
     [[nodiscard]] const wire::Patterns& retired() const { return state_.retired; }
     [[nodiscard]] std::uint64_t retired_ms() const { return state_.retired_ms; }
 
-    // Who changes these must ask for a save.
+    // A caller that modifies these must request a save.
     [[nodiscard]] wire::Patterns& publish_grants() { return state_.publish_grants; }
     [[nodiscard]] std::map<base::EndpointId, wire::KeeperGaps>& peer_gaps() { return state_.peer_gaps; }
 
-    // The inventory has changed, and has gained these events of one epoch, if any.
+    // Journals a change of the inventory. `stored` holds the newly stored events, if any, all of one epoch.
     void journal(const wire::LogId& log, const wire::LogInventory& inventory, const wire::Span& stored);
-    // The node holds events, so the clock is to be saved in time.
+    // Schedules a save of the clock. Call while the node holds events.
     void keep_time();
-    // As soon as kSavedBytesPerSecond allows it.
+    // Saves as soon as kSavedBytesPerSecond allows.
     void save_paced();
     void save();
     void save_soon() { save_at_ = port_.now(); }
-    // False: the operation was not one of these.
+    // Returns false if the operation is not the state file's.
     bool on_disk(const DiskResult& result);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return save_at_; }
 
@@ -88,12 +88,12 @@ private:
     wire::EventState state_;
     base::TimePoint loaded_at_, saved_at_;
     bool is_loaded_ = false, has_file_ = false, has_failed_ = false;
-    std::optional<std::uint64_t> write_;  // Under way.
+    std::optional<std::uint64_t> write_;  // The save in progress.
     std::size_t written_bytes_ = 0;
     std::uint64_t journal_bytes_ = 0;
-    std::uint64_t journal_write_ = 0;  // The last one.
+    std::uint64_t journal_write_ = 0;  // The latest journal write.
     base::Bytes journal_tail_;         // The records since the save under way began.
-    bool is_outdated_ = false;         // By a change since that write began.
+    bool is_outdated_ = false;         // The state changed after the current save began.
     std::optional<base::TimePoint> save_at_;
 };
 

@@ -10,7 +10,7 @@ namespace grapevine::services::topics {
 namespace {
 
 constexpr std::uint64_t kWriteBytesMax = 4U << 20U;  // So that another tenant's write does not wait for long.
-constexpr std::uint64_t kRetentionParts = 16;        // So much of a log expires at a time.
+constexpr std::uint64_t kRetentionParts = 16;        // Logs expire in steps of 1/16 of the retention limit.
 constexpr std::uint64_t kTicketCopies = 2;           // One flipped bit must not void a whole segment.
 
 std::uint64_t bytes_of_tickets(base::ByteView ticket) {
@@ -34,7 +34,7 @@ Log* Store::find(const wire::LogId& id) {
     return it == logs_.end() ? nullptr : &it->second;
 }
 
-// The own logs are not kept out by the copies.
+// Copies have lower limits, so that they cannot crowd out this node's own logs.
 base::Result<Log*> Store::find_or_add(const wire::LogId& id) {
     if (Log* log = find(id)) return log;
     const std::size_t share = id.publisher == self_ ? 1 : 2;
@@ -112,7 +112,7 @@ std::uint64_t Store::filter_of(const Log& log) const {
     return static_cast<std::uint32_t>(sum) | 1U;
 }
 
-// If somebody has deleted the log's files, the look at the last one tells that before the new one is confirmed.
+// Checking the previous segment detects deleted log files before the new segment is confirmed.
 Segment& Store::segment_for(Log& log, const wire::Batch& batch, base::ByteView ticket) {
     const Tenant& tenant = tenants_.at(log.id.tenant);
     if (Segment* last = log.segment(log.last_serial); last != nullptr && last->is_growing) {
@@ -162,7 +162,7 @@ void Store::place(Log& log, const wire::Batch& batch, base::Bytes bytes, const E
     if (!log.error) to_write_.insert(log.id);
 }
 
-// A batch that fills a hole is as old as the ones behind it.
+// A batch that fills a hole takes the storage time of the batches that follow it.
 void Store::append(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras) {
     count_topics(log, batch);
     const Extent* next = log.extent_after(batch.first);
@@ -198,7 +198,7 @@ void Store::on_written(Log& log, const DiskResult& result) {
     const std::size_t batches = std::exchange(log.writing, 0);
     Segment& segment = log.segments.at(log.tail.front().segment);
     if (result.error && result.error->code == base::ErrorCode::not_found && segment.written > 0) {
-        to_write_.insert(log.id);  // Also if this write has repeated one that failed.
+        to_write_.insert(log.id);  // Needed even if this write was a retry.
         return write_elsewhere(log);
     }
     if (log.error.has_value() != result.error.has_value())
@@ -230,7 +230,7 @@ void Store::on_written(Log& log, const DiskResult& result) {
     listener_.on_changed(log, Change::written);
 }
 
-// The file has gone, was cut short, or takes no more. What was not written yet goes into new segments.
+// Moves unwritten batches to new segments when the file is missing, truncated or no longer writable.
 void Store::write_elsewhere(Log& log) {
     std::deque<UnwrittenBatch> tail = std::exchange(log.tail, {});
     const std::uint64_t serial = tail.front().segment;
@@ -293,7 +293,7 @@ bool Store::on_disk(DiskResult& result) {
             submit(Purpose::other, {DiskOp::Kind::write}, *log, *log->tombstone);
         } else if (Segment* segment = log->segment(op.segment.second);
                    segment != nullptr && op.purpose == Purpose::seal && result.error) {
-            // A segment that cannot be renamed is as good under its old name, and is sealed after the next start.
+            // If the rename fails, the segment stays usable under its old name and is sealed after the next start.
             static_cast<wire::SegmentName&>(*segment) = op.name;
             if (result.error->code == base::ErrorCode::not_found) suspect(*log, segment->serial);
         }

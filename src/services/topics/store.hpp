@@ -56,12 +56,12 @@ inline constexpr base::Duration kCheckPauseMax = std::chrono::days(1);
 class Store {
 public:
     enum class Change : std::uint8_t {
-        appended,  // The batch at the end of its tail.
+        appended,  // A batch was added to the log's tail.
         written,
         failed,
         expired,
-        revised,  // A check has found that it has less, or more, than it seemed.
-        cleared,  // Its last suspect was checked, and all is as it seemed.
+        revised,  // A check found fewer or more events than expected.
+        cleared,  // The last suspect segment was checked, and nothing changed.
         forgotten,
     };
     class Listener {
@@ -69,9 +69,9 @@ public:
         // Must not append.
         virtual void on_changed(Log& log, Change change) = 0;
         virtual void on_incident(const Incident& incident) = 0;
-        // From where on keepers still wait for its events; wire::kBeyondAll for a copy.
+        // The first position that keepers still need; wire::kBeyondAll for a copy.
         [[nodiscard]] virtual wire::Position awaited_from(const Log& log) const = 0;
-        // Until then there may be keepers of which it has not heard.
+        // While this is false, there may be keepers that the node does not know of.
         [[nodiscard]] virtual bool knows_mesh() const = 0;
 
     protected:
@@ -87,18 +87,19 @@ public:
     Store(const Parts& parts, const base::EndpointId& self, SubmitOp submit);
 
     void load();
-    // Nothing is appended or read before this holds. The error says why it does not yet.
+    // Nothing is appended or read until this is OK. The error says why loading has not finished.
     [[nodiscard]] const base::Status& loaded() const { return loaded_; }
     [[nodiscard]] const std::map<wire::LogId, Log>& logs() const { return logs_; }
     [[nodiscard]] Log* find(const wire::LogId& id);
-    // Errors: exhausted (kLogsMax, kTenantsMax). An own log stays at its address, and another until it is forgotten.
+    // Errors: exhausted (kLogsMax, kTenantsMax). The pointer stays valid until the log is forgotten, which never
+    // happens to this node's own logs.
     base::Result<Log*> find_or_add(const wire::LogId& id);
     [[nodiscard]] StateFile::Inventory inventory() const;
     void forget_if_empty(const wire::LogId& id);
 
-    // Errors: the log cannot be written, or so many more bytes are over the tenant's quota.
+    // Fails if the log cannot be written, or if `bytes` more would exceed the tenant's quota.
     [[nodiscard]] base::Status has_room(const Log& log, std::uint64_t bytes) const;
-    // False, with an incident: a copy of the batch alone would exceed the retention size.
+    // Returns false and reports an incident if the batch alone would exceed the retention size.
     [[nodiscard]] bool can_retain(const wire::Batch& batch, base::ByteView ticket);
     [[nodiscard]] std::uint64_t unwritten_bytes() const { return unwritten_bytes_; }
     struct Extras {
@@ -110,25 +111,25 @@ public:
     // Seals the segments that are open, before the node stops.
     void seal_all();
 
-    // Lets all before its `purge_until` expire, as soon as that is written.
+    // Expires the events before `log.purge_until` once they have been written.
     void purge(Log& log);
-    // Keepers wait for less than before.
+    // Re-evaluates expiry. Call when keepers need fewer events than before.
     void review_expiry();
     // Copies of which only a tombstone is left.
     [[nodiscard]] std::size_t expired_logs() const { return expired_logs_; }
-    // Forgets the oldest of those that `may_go`, until `keep` of them are left.
+    // Forgets the oldest expired logs that `may_go` accepts, until `keep` are left.
     void forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go);
-    // Lets go of the tombstone, so that what has expired may be fetched again.
+    // Removes the tombstone, so that expired events can be fetched again.
     void lower_floor(Log& log);
 
     // Records a change of its inventory.
     void journal(Log& log, const wire::Span& stored = {});
-    // The batch that ends there is stored without this topic.
+    // Records that the batch ending at `end` is stored without `topic`.
     void note_denied(Log& log, std::string_view topic, wire::Position end);
     // Stops counting what was denied as done, so that it is fetched again. All of the log must be written.
     void reopen_denied(Log& log);
 
-    // Something is wrong with the segment.
+    // Schedules a check of a segment that may be damaged.
     void suspect(Log& log, std::uint64_t serial);
 
     // False: the operation was not one of the store's.
@@ -142,7 +143,7 @@ private:
     struct Tenant {
         std::uint64_t bytes = 0;
         std::uint64_t taken = 0;    // Bytes, since the start.
-        std::uint64_t dropped = 0;  // Events that a keeper waited for, since the start.
+        std::uint64_t dropped = 0;  // Events dropped since startup that a keeper still needed.
         std::size_t logs = 0;
         std::set<std::pair<std::uint64_t, base::EndpointId>> by_age{};  // Log::oldest_ms, and the publisher.
     };
@@ -218,13 +219,14 @@ private:
     std::map<std::uint64_t, Pending> pending_;
     std::set<wire::LogId> to_write_;
     std::deque<SegmentId> to_scan_;
-    std::vector<std::pair<wire::LogId, Segment>> duplicates_;  // Of a serial, until they get another.
+    // Segments awaiting a new serial because theirs is taken.
+    std::vector<std::pair<wire::LogId, Segment>> duplicates_;
     std::set<SegmentId> suspects_, unreadable_;
     bool is_checking_ = false;
-    SegmentId scrubbed_{};             // The last one of this pass.
+    SegmentId scrubbed_{};             // The last segment scrubbed in this pass.
     base::Duration scrub_duration_{};  // Of this pass.
     bool is_scrubbing_ = false;
-    bool holds_back_ = false;  // Events that are old enough, for a keeper.
+    bool holds_back_ = false;  // Events due to expire are being retained for a keeper.
     std::uint64_t unwritten_bytes_ = 0;
     std::size_t topics_counted_ = 0, expired_logs_ = 0;
     std::optional<base::TimePoint> retry_at_, expire_at_, scrub_at_, reread_at_;

@@ -11,11 +11,11 @@ namespace {
 
 constexpr std::uint64_t kFileBytesMax = 2 * (kSegmentBytesMax + wire::kBatchBytesMax);
 constexpr std::uint64_t kUnknownFilter = 2;
-constexpr int kPausePerPass = 10;  // Times its duration.
+constexpr int kPausePerPass = 10;  // The pause after a pass, as a multiple of the pass's duration.
 constexpr base::Duration kRereadEvery = std::chrono::seconds(10);
 
 struct Contents {
-    wire::SegmentName name;  // As the records give it.
+    wire::SegmentName name;  // Derived from the records.
     Remains remains{};
     std::uint64_t last_batch_at = 0, whole_bytes = 0;
     bool has_ticket = false, is_damaged = false;
@@ -26,7 +26,8 @@ bool has_event_ids(const wire::Batch& batch) {
     return std::ranges::any_of(events, [](const wire::BatchEvent& event) { return !wire::id_of(event).empty(); });
 }
 
-// After damage, what looks like a record may be part of a payload. Only a signed batch counts then, without its time.
+// After damage, what looks like a record may be part of a payload. From there on only signed batches are accepted, and
+// their storage times are ignored.
 Contents read_contents(const wire::LogId& log, const wire::SegmentName& name, base::ByteView data,
                        const wire::Patterns& wanted) {
     Contents found{name};
@@ -108,7 +109,8 @@ void Store::check_next() {
         if (segment != nullptr && segment->written > 0)
             read_whole(Purpose::check, log, *segment);
         else
-            submit(Purpose::check, {.kind = DiskOp::Kind::read}, log, {.serial = id.second});  // Only to end it later.
+            // Only defers completion.
+            submit(Purpose::check, {.kind = DiskOp::Kind::read}, log, {.serial = id.second});
     }
 }
 
@@ -155,7 +157,7 @@ void Store::on_read(Log& log, const Pending& read, const DiskResult& result) {
         on_lost(log, *segment);
     } else if (segment->is_growing || segment->written < segment->bytes ||
                read.size < std::min(segment->written, kFileBytesMax)) {
-        // A segment that grows is closed first, and is examined when it is all written.
+        // A growing segment is closed first, and examined once it is fully written.
         const Contents found = read_contents(log.id, read.name, result.data, {});
         if (found.is_damaged || found.whole_bytes < read.size) close_and_suspect(log, *segment);
     } else {
@@ -188,9 +190,10 @@ void Store::note_damage(const Log& log, const std::string& text) {
     if (loaded_) scrub_soon();
 }
 
-// Whoever deletes one file often deletes more.
+// If one file was deleted, others probably were too.
 void Store::on_lost(Log& log, Segment& segment) {
-    if (segment.written < segment.bytes) return close_and_suspect(log, segment);  // Its write finds out.
+    // The pending write will detect the loss.
+    if (segment.written < segment.bytes) return close_and_suspect(log, segment);
     const std::uint64_t events = segment.end_offset - segment.first.offset;
     set_unreadable(log, segment, std::nullopt);
     if (segment.written == 0) submit(Purpose::other, {DiskOp::Kind::remove}, log, segment);

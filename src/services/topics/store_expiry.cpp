@@ -16,7 +16,8 @@ bool Store::has_only_tombstone(const Log& log) const {
     return log.tombstone && log.segments.empty() && log.id.publisher != self_;
 }
 
-// After its segments have changed. A file that cannot be read must not make others expire for room.
+// Updates the byte counts after the log's segments change. Unreadable files are excluded, so that they do not force
+// others to expire.
 void Store::account(Log& log) {
     std::uint64_t bytes = 0;
     for (const auto& [serial, segment] : log.segments)
@@ -39,7 +40,8 @@ void Store::index(Log& log) {
     expire_at_ = base::earliest(expire_at_, port_.now() + std::chrono::milliseconds(left_ms));
 }
 
-// A segment that others replace goes only when these are on disk. If they omit topics, it may have those, and stays.
+// A superseded segment is removed only once its replacements are on disk. It is kept if they omit topics that it may
+// contain.
 void Store::retire_unused(Log& log) {
     std::set<std::uint64_t> used;
     for (const Extent& extent : log.extents)
@@ -74,7 +76,8 @@ bool Store::can_expire(const Log& log) {
     return log.oldest() && log.oldest()->to <= log.first_unwritten();
 }
 
-// Of the events before `floor`. Those that were lost count as new, so that a reader from a time does not skip them.
+// The latest publish time of the events before `floor`. Lost events count as new, so that a reader starting from a time
+// does not skip them.
 std::uint64_t Store::last_published_ms(const Log& log, wire::Position floor) const {
     std::uint64_t last_ms = log.segments.empty() || !log.lost().empty() ? port_.unix_ms() : 0;
     if (log.tombstone) last_ms = std::max(last_ms, log.tombstone->published_ms);
@@ -165,7 +168,7 @@ void Store::lower_floor(Log& log) {
     expired_logs_ -= has_only_tombstone(log) ? 1U : 0U;
     submit(Purpose::other, {DiskOp::Kind::remove}, log, *std::exchange(log.tombstone, std::nullopt));
     log.floor = log.purge_until = {};
-    state_.save_soon();  // Or what has expired would seem lost after a crash.
+    state_.save_soon();  // Otherwise expired events would appear lost after a crash.
 }
 
 void Store::forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go) {

@@ -108,11 +108,11 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
     log.highest_epoch = std::max(log.highest_epoch, log.end.epoch);
     if (log.inventory.events == present) return;
     index(log);
-    const auto is_unreadable = [](const auto& entry) { return entry.second.is_unreadable; };  // That is said already.
+    const auto is_unreadable = [](const auto& entry) { return entry.second.is_unreadable; };  // Already reported.
     if (std::ranges::none_of(log.segments, is_unreadable)) note_damage(log, "files with some of its events have gone");
 }
 
-// A crash has interrupted their removal, or somebody has put a backup there.
+// Expired files remain if a crash interrupted their removal, or if a backup was restored.
 void Store::set_aside_expired(Log& log) {
     std::size_t files = 0;
     for (auto& [serial, segment] : log.segments) {

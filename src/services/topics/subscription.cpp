@@ -81,7 +81,7 @@ void Subscription::on_closed(LinkId link, const LinkEnd& end) {
     sources_.on_closed(*sources_.find(link), end);
 }
 
-// Another mesh may refuse a keeper for ever, and nobody waits for that.
+// Another mesh may refuse a keeper permanently, so a keeper backs off when a remote source repeats an error.
 void Subscription::complain(Source& source, const std::string& text, base::Duration shun) {
     if (source.error != text) sink_.take(Complaint{source.info.id, text});
     const bool backs_off = source.error == text && role_ == wire::ReaderRole::keeper && source.info.is_remote;
@@ -156,7 +156,7 @@ void Subscription::read_link(LinkId link) {
     }
 }
 
-// What belongs to a read that has been stopped is dropped.
+// Frames of a stopped read are dropped.
 void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
     const auto of_read = base::Overloaded{
         [&](const wire::LogId& log, wire::ReadBatch& read) { on_batch(source, log, read.batch); },
@@ -215,7 +215,7 @@ Cover Subscription::cover_of(const Source& source, const wire::LogId& log) {
     return is_own || has_all ? Cover::all : Cover::part;
 }
 
-// Honest keepers list much the same logs. So the one with the most that are not proven by a batch makes room.
+// Honest keepers list mostly the same logs, so evict from the source with the most logs not proven by a batch.
 bool Subscription::make_track_room(const Source& source, const wire::LogId& log) {
     if (tracks_.size() < wire::kCursorLogsMax - kDormantLogsMax || tracks_.contains(log)) return true;
     std::pair<std::ptrdiff_t, base::EndpointId> worst;
@@ -289,8 +289,8 @@ void Subscription::on_list_end(Source& source, const wire::ListEnd& end) {
     if (has_appeared && has_unread(source)) owes_caught_up_ = true;
 }
 
-// Known to be in the publisher's own chain are the ends of its spans, what precedes these in their epochs, and the
-// batches that it has sent.
+// Only these are known to be in the publisher's own chain: the ends of its spans, earlier events in the same epochs,
+// and the batches it has sent.
 wire::Position Subscription::whole_until(const wire::LogId& log, const Holding& publisher) const {
     const auto cursor = cursor_.logs.find(log);
     wire::Position until = publisher.confirmed;

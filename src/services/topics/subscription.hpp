@@ -78,7 +78,7 @@ struct Awaited {
 
 class Sink {
 public:
-    // Nothing is read meanwhile. Subscription::on_room() follows.
+    // While this is true nothing is read. Subscription::on_room() resumes reading.
     [[nodiscard]] virtual bool is_full() const = 0;
     // Says how this node follows the log, and asks whether to read it. After false, Subscription::on_room() follows.
     [[nodiscard]] virtual bool follow(const wire::LogId& /*log*/, wire::CopyState /*state*/) { return true; }
@@ -90,18 +90,18 @@ public:
     virtual void take(const Complaint& complaint) = 0;
     virtual void take(const CaughtUp& /*caught_up*/) {}
     virtual void take(Description&& /*description*/) {}
-    // Rule 5: what is left of `done`.
+    // Applies rule 5 and returns what remains of `done`.
     [[nodiscard]] virtual wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done);
-    // Of a keeper: from where on it has not let the log expire, and up to where all that it took is on its disk.
-    // Nothing: it cannot tell at present.
+    // Keepers only. Returns the span from the first unexpired event to the position up to which all accepted events are
+    // on disk, or nullopt if that is currently unknown.
     [[nodiscard]] virtual std::optional<wire::LogKept> synced(const wire::LogId& /*log*/) { return std::nullopt; }
-    // Of a keeper: it will be given the batch without this topic.
+    // Keepers only. The batch will be delivered without this topic.
     virtual void on_denied(const wire::Batch& /*batch*/, std::string_view /*topic*/) {}
-    // Of a keeper. After false the batch is passed like one that its source lacks.
+    // Keepers only. If this returns false, the batch is skipped as if its source lacked it.
     [[nodiscard]] virtual bool can_retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/) { return true; }
-    // Of a keeper: the gaps that another keeper of its mesh lists may have changed.
+    // Keepers only. The gaps listed by another keeper of this mesh may have changed.
     virtual void on_listing(const Source& /*keeper*/) {}
-    // Of a keeper: whether these events are on its disk.
+    // Keepers only. Returns whether these events are on disk.
     [[nodiscard]] virtual bool has_stored(const wire::LogId& /*log*/, std::span<const wire::Span> /*spans*/) {
         return true;
     }
@@ -124,21 +124,22 @@ public:
 
     [[nodiscard]] Sources& sources() { return sources_; }
     [[nodiscard]] const wire::Patterns& patterns() const { return patterns_; }
-    // Since when more sources are expected, if they are. They are waited for up to kAnswerPatience.
+    // Sets when the search for more sources began, or nullopt if there is none. The wait is at most kAnswerPatience.
     void set_searching(std::optional<base::TimePoint> since);
     void on_room();
-    // Of a keeper: tells the publisher how much it has; and its store has less, or more, than it was given.
+    // Keepers only. tell_kept() confirms stored events to the publisher. set_done() corrects the cursor when the store
+    // has fewer or more events than it was given.
     void tell_kept(const wire::LogId& log);
     void set_done(const wire::LogId& log, wire::RunSet done);
     void on_awaited_changed() { may_have_caught_up_ = true; }
-    // Whether all sources that are there have answered, and whether one of them lists events of this log.
+    // is_settled(): all present sources have answered. is_offered(): some source lists events of this log.
     [[nodiscard]] bool is_settled() const;
     [[nodiscard]] bool is_offered(const wire::LogId& log);
 
-    // With all that the sink was given.
+    // The cursor covering everything delivered to the sink.
     [[nodiscard]] wire::Cursor cursor() const;
     [[nodiscard]] std::vector<Awaited> awaited() const;
-    // Events that sources have listed and the sink was not given, of all topics of their logs.
+    // The number of events listed by sources but not yet delivered to the sink, counting all topics of their logs.
     [[nodiscard]] std::uint64_t lag() const;
 
     [[nodiscard]] bool has_work() const;
@@ -152,7 +153,7 @@ private:
     struct Reading {
         base::EndpointId source;
         std::uint64_t number = 0;
-        wire::Span span{};  // What is left of it. While it seeks, `from` is the position that was proven.
+        wire::Span span{};  // Left to read. While seeking, `from` is the proven position.
         bool is_seeking = false;
     };
     struct Track {  // Of one log.
@@ -164,10 +165,10 @@ private:
         bool is_behind = true;
         std::uint64_t survey = 0;
         Sources::Thorough thorough = Sources::Thorough::no;
-        base::TimePoint survey_ends{};                    // If it is not thorough.
-        wire::Position surveyed{};                        // The survey began when the log was known up to here.
+        base::TimePoint survey_ends{};                    // Deadline of a survey that is not thorough.
+        wire::Position surveyed{};                        // The log's known end when the survey began.
         std::optional<wire::Position> blocked_at{};       // Beyond a hole or an epoch's end that may not be passed yet.
-        Sources::Thorough block = Sources::Thorough::no;  // The survey that this takes.
+        Sources::Thorough block = Sources::Thorough::no;  // The kind of survey needed to unblock.
         std::optional<base::TimePoint> stall_at{};
         base::Duration patience = kStall;
     };
@@ -209,9 +210,9 @@ private:
     [[nodiscard]] bool is_offered_by_keeper(const wire::Batch& batch);
     void take_without_denied(Source& source, const wire::Batch& batch);
     void add_done(wire::LogCursor& cursor, const wire::Run& run) const;
-    // False: it must wait for a survey, or for events before it.
+    // Returns false if the batch must wait for a survey or for earlier events.
     [[nodiscard]] bool pass_to(const wire::Batch& batch, std::optional<GapReason> unusable);
-    // A source that has some topics of these events, and so could not be read. Null: there is none.
+    // Returns a source that could not be read because it has only some topics of these events, or null.
     [[nodiscard]] const Source* partial_holder_of(const wire::LogId& log, const wire::Span& span);
     void report_lost(const wire::LogId& log, const wire::Span& span);
     void report_gap(const wire::LogId& log, wire::Span span, GapReason reason);
@@ -242,7 +243,7 @@ private:
     [[nodiscard]] GapReason reason_of(const wire::LogId& log, const wire::Span& span);
     void read(const wire::LogId& log, Track& track, Source& source, std::variant<wire::Span, wire::ReadStart> what);
     void end_read(Track& track);
-    // The same, and it chooses again.
+    // Ends the read and chooses a source again.
     void stop(Track& track);
     void check_caught_up();
     [[nodiscard]] bool has_unread(const Source& source) const;
@@ -269,7 +270,7 @@ private:
     std::map<base::EndpointId, LinkId> leaving_;  // Sources that wait to hear that all was read.
     std::set<base::EndpointId> relisted_;         // For Sink::on_listing().
     std::set<wire::LogId> dirty_;
-    std::set<wire::LogId> behind_;  // Of the tracks that are not dirty: those that have not caught up.
+    std::set<wire::LogId> behind_;  // Tracks that are neither dirty nor caught up.
     bool was_full_ = false;
     bool owes_caught_up_ = true;
     bool may_have_caught_up_ = true;

@@ -1,4 +1,4 @@
-// Judges the batches that a source sends, and passes them on (subscription.hpp, rules 1, 4 and 5).
+// Validates and delivers the batches that a source sends (subscription.hpp, rules 1, 4 and 5).
 
 #include <algorithm>
 #include <utility>
@@ -22,8 +22,8 @@ void Subscription::on_ticket(const wire::LogId& log, base::Bytes& ticket) {
     tickets.resize(std::min(tickets.size(), kTicketsOfLogMax));
 }
 
-// A publisher has only its present ticket. That counts for a keeper's batches, too: the mesh may have been closed since
-// they were taken, or have changed its authority.
+// A publisher has only its current ticket. It is also accepted for batches from a keeper, because the mesh may have
+// been closed or changed its authority since they were stored.
 std::optional<base::ByteView> Subscription::ticket_for(const Source& source, const wire::Batch& batch) {
     const base::EndpointId& publisher = batch.log.publisher;
     const auto grants_all = [&](base::ByteView ticket) {
@@ -49,7 +49,7 @@ bool Subscription::is_whole_and_next(const Source& source, const wire::Batch& ba
            std::ranges::all_of(batch.sections, is_granted) && ticket_for(source, batch);
 }
 
-// The answer to a start is a batch only as the proof of a position.
+// A batch received while seeking serves only to prove a position.
 void Subscription::on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes) {
     const auto batch = wire::read_batch(log, bytes);
     const bool needs_proof = source.info.id != log.publisher || role_ == wire::ReaderRole::keeper;
@@ -108,7 +108,8 @@ bool Subscription::is_offered_by_keeper(const wire::Batch& batch) {
     });
 }
 
-// A keeper stores the heads of batches that their publisher may not publish any more, or it could confirm no later one.
+// A keeper stores the heads of batches whose publisher has lost its grant. Otherwise it could not confirm later
+// batches.
 void Subscription::take_without_denied(Source& source, const wire::Batch& batch) {
     const base::EndpointId& publisher = batch.log.publisher;
     const base::ByteView ticket = port_.ticket_of(publisher);
@@ -141,7 +142,7 @@ void Subscription::add_done(wire::LogCursor& cursor, const wire::Run& run) const
     if (role_ != wire::ReaderRole::keeper) cursor.done.limit(wire::kCursorRunsMax);
 }
 
-// Events that come late fill a hole from its beginning, and that hole has been reported.
+// Late events fill a hole from its start, and that hole has already been reported.
 bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> unusable) {
     const wire::LogId& log = batch.log;
     Track& track = tracks_.at(log);
@@ -177,7 +178,7 @@ const Source* Subscription::partial_holder_of(const wire::LogId& log, const wire
     return nullptr;
 }
 
-// What has expired before a subscription began is no gap.
+// Events that expired before the subscription began are not reported as a gap.
 void Subscription::report_lost(const wire::LogId& log, const wire::Span& span) {
     wire::LogCursor& cursor = cursor_.logs.at(log);
     const Source* partial = partial_holder_of(log, span);
@@ -191,7 +192,7 @@ void Subscription::report_lost(const wire::LogId& log, const wire::Span& span) {
         report_gap(log, span, reason);
 }
 
-// What was reported before is not reported again.
+// Skips any part of the gap that was already reported.
 void Subscription::report_gap(const wire::LogId& log, wire::Span span, GapReason reason) {
     wire::LogCursor& cursor = cursor_.logs.at(log);
     if (span.from < cursor.gap_end && cursor.gap_end <= span.to) span.from = cursor.gap_end;
@@ -201,7 +202,7 @@ void Subscription::report_gap(const wire::LogId& log, wire::Span span, GapReason
     cursor.gap_end = span.to;
 }
 
-// A keeper's word alone does not move the cursor. It only says that what lies before needs no gap.
+// An unproven position from a keeper does not move the cursor. It only suppresses gaps before that position.
 void Subscription::on_begin(Source& source, const wire::LogId& log, wire::Position position) {
     Track& track = tracks_.at(log);
     if (!track.reading->is_seeking || position >= wire::kBeyondAll)

@@ -30,7 +30,7 @@ std::optional<wire::Span> Subscription::next_of(const wire::LogId& log, const Ho
                               track == tracks_.end() ? wire::Position() : track->second.needed);
 }
 
-// A read goes on if it will come to what is wanted.
+// Keeps the current read if it covers the requested span.
 void Subscription::read(const wire::LogId& log, Track& track, Source& source,
                         std::variant<wire::Span, wire::ReadStart> what) {
     const auto* span = std::get_if<wire::Span>(&what);
@@ -74,7 +74,7 @@ bool Subscription::follow(const wire::LogId& log, Track& track, const std::vecto
     return sink_.follow(log, track.copy);
 }
 
-// The publisher knows best what it had stored when. A keeper may have what the publisher has let expire.
+// The publisher has the most accurate storage times, but a keeper may have events that the publisher has expired.
 void Subscription::choose_start(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const bool prefers_publisher = cursor_.start.is_by_age();
     Source* best = nullptr;
@@ -88,8 +88,8 @@ void Subscription::choose_start(const wire::LogId& log, Track& track, const std:
     track.is_behind = best != nullptr;
     if (best == nullptr || track.reading) return;
     if (best->state != Source::State::open) return sources_.need(*best);
-    // Rather too early than too late: the request takes time to arrive, and clocks count whole milliseconds. Only the
-    // wall clock has gone on while this host slept.
+    // Err towards an earlier start: the request takes time to arrive, and clocks count whole milliseconds. Only the
+    // wall clock advances while this host is suspended.
     const std::uint64_t by_wall_ms = port_.unix_ms() - std::min(port_.unix_ms(), began_unix_ms_);
     const auto running_ms = static_cast<std::uint64_t>(base::in_ms(port_.now() - began_));
     wire::ReadStart start = cursor_.start;
@@ -119,7 +119,7 @@ int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& 
     return is_fit ? avoided + 3 : kUnfit;
 }
 
-// The best first. A source that lacks the next event is unfit if another one has it.
+// Returns the offers, best first. A source that lacks the next event is unfit if another source has it.
 std::vector<Subscription::Offer> Subscription::offers(const wire::LogId& log, const Track& track,
                                                       const std::vector<Source*>& sources) {
     std::vector<Offer> all;
@@ -141,7 +141,7 @@ std::vector<Subscription::Offer> Subscription::offers(const wire::LogId& log, co
         least = next;
         all.emplace_back(source, &part->second, next);
     }
-    // Nobody waits for a hole to be filled as for the next event.
+    // A source with nothing to offer may be waited on for new events, but not to fill a hole.
     for (Offer& offer : all) {
         const bool is_unfit = offer.next ? offer.next->from > least->from : least && least->to != wire::kBeyondAll;
         offer.rank = is_unfit ? kUnfit : rank(log, track, offer, least.has_value());
@@ -162,7 +162,7 @@ void Subscription::check_stall(Track& track, const std::vector<Offer>& offers) {
     if (*track.stall_at > port_.now()) return void(stall_at_ = base::earliest(stall_at_, track.stall_at));
     Source& source = *offers.front().source;
     if (std::ranges::none_of(offers, [&](const Offer& offer) { return is_other(offer) && offer.rank < kUnfit; })) {
-        // The others have only later events, so it is waited for as long as it sends anything.
+        // Other sources have only later events, so wait for this one as long as it keeps sending.
         track.stall_at = source.heard_at + kShunFor;
         if (*track.stall_at > port_.now()) return void(stall_at_ = base::earliest(stall_at_, track.stall_at));
         return complain(source, "it does not send the events that it lists");
@@ -176,7 +176,7 @@ void Subscription::check_stall(Track& track, const std::vector<Offer>& offers) {
     sources_.reconsider();
 }
 
-// A log of which nothing signed was read takes no place in the cursor.
+// A log is dropped from the cursor if no signed data was read from it.
 void Subscription::end_track(const wire::LogId& log, Track& track) {
     end_read(track);
     (void)sink_.follow(log, wire::CopyState::idle);
@@ -229,7 +229,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
     check_stall(track, all);
 }
 
-// Nothing signed says where such a gap ends.
+// No signed batch proves where a gap at the end of a log stops.
 void Subscription::report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const wire::LogCursor& cursor = cursor_.logs.at(log);
     wire::Position end;
@@ -258,7 +258,8 @@ void Subscription::report_lost_branches(const wire::LogId& log, Track& track, co
         if (!track.is_behind) report_lost_branch(gap, track);
 }
 
-// A holder's word counts only before events that were read. A hole before the events of a batch has been reported.
+// A holder's claim is trusted only for positions before events already read. A hole that precedes a batch has already
+// been reported.
 void Subscription::report_lost_branch(const Gap& gap, Track& track) {
     wire::LogCursor& cursor = cursor_.logs.at(gap.log);
     const wire::Position end = gap.span.to;
@@ -305,7 +306,7 @@ bool Subscription::may_pass(const wire::LogId& log, Track& track, wire::Position
         if (holding == nullptr) return false;
         if (const auto next = next_of(log, *holding); next && (source->is_listed || next->to == wire::kBeyondAll))
             return next->from < target;
-        // A source that is lost has probably got more since it listed the log.
+        // An unreachable source has probably received more events since it listed the log.
         const bool was_growing = holding->state != wire::CopyState::idle || source->info.id == log.publisher;
         return thorough == Sources::Thorough::yes && !source->is_listed && was_growing && holding->lacks.end() < target;
     };

@@ -21,10 +21,10 @@ namespace grapevine::services::topics {
 struct Config {
     bool has_disk = false;            // Otherwise the logs are in memory, and there is no DiskOp.
     std::vector<std::string> keep{};  // Patterns; at most wire::kPatternsMax.
-    // Of all logs of one tenant on this node. Beyond either limit the oldest segment expires. Kafka keeps a week, too.
+    // Limits on all logs of one tenant on this node. Above either, the oldest segment expires. Kafka also keeps a week.
     std::uint64_t retention_bytes = 64U << 20U;
     base::Duration retention_age = std::chrono::days(7);
-    // Bytes by tenant. Beyond them nothing new is taken, and nothing expires for room.
+    // Byte quota per tenant. Above it, new events are refused instead of expiring old ones.
     std::map<std::string, std::uint64_t, std::less<>> quotas{};
 };
 
@@ -32,7 +32,7 @@ struct Config {
 // without a '/' is of a file beside that folder, which outlives its loss.
 struct DiskOp {
     enum class Kind : std::uint8_t {
-        list,    // All files. A folder that cannot be read is listed as one, with a last '/'.
+        list,    // Lists all files. An unreadable folder is one entry with a trailing '/'.
         read,    // `size` bytes from `at`, or fewer at the end of the file.
         write,   // `data` at `at`. At 0 it makes the file anew, and its folders. Errors: not_found, also if
                  // the file is shorter than `at`.
@@ -61,11 +61,11 @@ struct SubscriptionId {
     friend auto operator<=>(const SubscriptionId&, const SubscriptionId&) = default;
 };
 
-// The subscription has something to take, after it had nothing.
+// The subscription was empty and now has items.
 struct Readable {
     SubscriptionId subscription;
 };
-// These events are as safe as their publisher asked for; or they are not, for this reason.
+// These events are as durable as their publisher requested, or failed with the given error.
 struct Acknowledged {
     std::vector<std::uint64_t> tokens;
     std::optional<base::Error> error{};
@@ -76,7 +76,7 @@ struct PublishRoom {};
 struct Warning {
     std::string text;
 };
-// For the node's health. An empty text ends it.
+// A health issue. An empty text clears it.
 struct LogTrouble {
     enum class Kind : std::uint8_t {
         files,   // A log cannot be written or read.
@@ -92,7 +92,7 @@ struct Incident {
 using Report = std::variant<DiskOp, Readable, Acknowledged, PublishRoom, Warning, LogTrouble>;
 
 struct Counters {
-    std::uint64_t published = 0, refused = 0, received = 0, kept = 0, gaps = 0;   // Events, but for the gaps.
+    std::uint64_t published = 0, refused = 0, received = 0, kept = 0, gaps = 0;   // All but `gaps` count events.
     std::uint64_t duplicates = 0, dropped_uncopied = 0;                           // Events.
     std::uint64_t bytes_sent = 0, bytes_received = 0;                             // Of batches.
     std::uint64_t forged = 0, stalls = 0, readers_refused = 0, wakes = 0;         // Of other nodes.

@@ -10,7 +10,7 @@ namespace grapevine::services {
 
 namespace {
 
-// The directory of a newcomer arrives in some round trips after its first entry; our own choice.
+// A new node receives the rest of the directory within a few round trips of the first entry. Our own choice.
 constexpr base::Duration kFirstSync = std::chrono::seconds(1);
 
 }  // namespace
@@ -26,7 +26,7 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
       grants_(credentials_, context.key.id()),
       engine_(std::move(config), *this, context.key, context.rng),
       finder_(context, credentials_, lookups_, others.messenger, engine_) {
-    // Already in the first digest, or its mesh would think that a keeper which restarts has stopped keeping.
+    // The holdings must be in the first digest, or the mesh would think that a restarted keeper has stopped keeping.
     offered_ = engine_.holdings();
     context_.kernel.offer(offered_);
     lookups_.on_backbone_change([this](const fabric::Effects& changes) {
@@ -145,7 +145,7 @@ bool Topics::proves(const base::EndpointId& holder, base::ByteView ticket, const
     return grants_.cover(ticket, publisher, wire::TopicRight::publish, topic) == topics::Cover::all;
 }
 
-// What a member says that it holds, as far as its ticket lets it keep that.
+// The holdings that a member advertises, limited to what its ticket allows it to keep.
 wire::Holdings Topics::granted_holdings(const base::EndpointId& id, const wire::Digest& digest) {
     wire::Holdings holdings = digest.holdings;
     holdings.elsewhere = 0;
@@ -189,7 +189,8 @@ void Topics::on_directory_changed(const directory::Effects& changes) {
     is_stale_ = true;
 }
 
-// A keeper without seeds is where its mesh meets. If it stays alone, the others are away, and it knows their keepers.
+// A keeper without seeds is the rendezvous point of its mesh. If it stays alone, the other nodes are down, and it
+// already knows their keepers.
 bool Topics::is_joining() const {
     const node::MeshConfig& config = context_.config;
     const bool has_seed =
@@ -203,9 +204,9 @@ std::vector<std::string> Topics::unreached(const wire::Patterns& patterns) const
     return finder_.unreached(patterns);
 }
 
-// Readers in other meshes do not remember the keepers of this one. A gateway names the tenants of those that are away
-// as its own, so that such readers ask it, and are told. In a fabric it does so in advance, because its digest would
-// change only after the keeper has vanished from the list of holders.
+// Readers in other meshes do not remember this mesh's keepers. So a gateway advertises the tenants of absent keepers as
+// its own, which makes those readers ask it and learn of the absence. In a fabric it does so in advance, because its
+// digest would otherwise change only after the keeper had left the list of holders.
 wire::Holdings Topics::own_holdings() const {
     wire::Holdings holdings = engine_.holdings();
     if (context_.config.type != node::kGatewayType) return holdings;

@@ -83,7 +83,7 @@ private:
     [[nodiscard]] bool may_serve(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern);
     void connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted);
     void open_streams();
-    // The engine hears of it in a later step.
+    // The engine is notified in a later step.
     void fail(LinkId link, topics::LinkEnd end);
 
     [[nodiscard]] base::TimePoint now() const override { return context_.kernel.now(); }
@@ -120,13 +120,13 @@ private:
     std::map<LinkId, Carrier> carriers_;        // As many as the engine has links.
     std::map<StreamId, LinkId> by_stream_;
     std::map<base::EndpointId, std::set<LinkId>> dialled_;
-    std::map<base::EndpointId, base::Bytes> remote_tickets_;  // Of those that are dialled in other meshes.
+    std::map<base::EndpointId, base::Bytes> remote_tickets_;  // Tickets of dialled holders in other meshes.
     std::set<LinkId> unopened_;
     std::vector<std::pair<LinkId, topics::LinkEnd>> failed_;
     topics::Grants grants_;
     std::string keep_denial_;  // As last reported.
     wire::Holdings offered_;
-    bool is_stale_ = false;  // Whether the node searches, and what it offers.
+    bool is_stale_ = false;  // The search state and offered holdings need recomputing.
     bool is_alone_ = true;
     topics::Engine engine_;
     topics::Finder finder_;

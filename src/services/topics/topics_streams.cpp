@@ -60,7 +60,7 @@ void Topics::open_streams() {
     });
 }
 
-// Its streams would outlive an outage, but the engine would rather ask another holder.
+// The streams would survive an outage, but failing them lets the engine try another holder.
 void Topics::on_session_down(const transport::SessionDown& session) {
     const auto links = dialled_.find(session.peer);
     if (links == dialled_.end()) return;

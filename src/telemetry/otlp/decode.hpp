@@ -24,7 +24,7 @@ struct DecodeLimits {
     std::size_t text_bytes_max = 4096;                // Of one name, key or value.
     std::size_t items_max = 16384;                    // Spans, log records or points of one request.
     std::size_t links_max = 128;
-    // Of all rows in memory, nearly: many tiny items, or points that repeat a long name, are larger here than there.
+    // Approximate memory limit for all rows. Tiny items, or points that repeat a long name, expand when decoded.
     std::size_t decoded_bytes_max = 64U * 1024U * 1024U;
 };
 
@@ -87,7 +87,7 @@ struct ResourceRow {
     [[nodiscard]] std::string_view find(std::string_view key) const;
 };
 
-// What a request had that is not in the rows.
+// Counts the parts of a request that were dropped in decoding.
 struct Losses {
     // Items that break a rule of their own (zero ids, ends before it starts), are over items_max or decoded_bytes_max,
     // or are points of a kind that is not kept (exponential histograms, summaries).

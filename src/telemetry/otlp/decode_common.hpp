@@ -53,7 +53,7 @@ inline constexpr std::size_t kSpanIdBytes = 8;
 
 void read_resource(Intake& intake, std::string_view bytes, ResourceRow& out);
 
-// Nearly what a row holds beside itself.
+// The approximate memory used by a row's attributes.
 std::size_t bytes_of(const RowAttributes& attributes);
 
 base::Status check_body(std::string_view signal, std::string_view body, const DecodeLimits& limits);
@@ -79,7 +79,7 @@ void read_resource_items(Intake& intake, std::string_view bytes, Decoded<Row>& o
             default: message.skip();
         }
     }
-    // A resource without rows is of no use to anybody, and would be a way to fill memory.
+    // Drop resources without rows, which could otherwise be used to exhaust memory.
     if (out.rows.size() > rows_before) out.resources.push_back(std::move(resource));
 }
 

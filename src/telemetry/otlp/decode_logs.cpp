@@ -40,7 +40,7 @@ void read_log(Intake& intake, std::string_view bytes, std::size_t resource, std:
         read_field(intake, log, row, observed_unix_ns);
     if (intake.problem().found()) return;
     if (row.unix_ns == 0) row.unix_ns = observed_unix_ns;
-    // A span is named by both ids, a trace by one; a bad id means none.
+    // A span id is meaningless without a valid trace id.
     if (row.trace_id.empty()) row.span_id.clear();
     if (!intake.admit(sizeof row + bytes_of(row.attributes) + row.body.size())) return;
     rows.push_back(std::move(row));

@@ -23,7 +23,7 @@ struct MetricHead {
 
 struct PointState {
     bool has_value = false;
-    bool is_no_value = false;  // Says itself that it has none: a series that went away.
+    bool is_no_value = false;  // Flagged as having no value, because the series ended.
     std::uint64_t exemplar_unix_ns = 0;
 };
 
@@ -68,7 +68,7 @@ void read_number_field(Intake& intake, Message& point, PointState& state, PointR
 }
 
 void read_histogram_field(Intake& intake, Message& point, PointState& state, PointRow& row) {
-    state.has_value = true;  // A histogram of nothing is one, too.
+    state.has_value = true;  // An empty histogram is valid.
     switch (point.field<HistogramField>()) {
         case HistogramField::start_time: row.start_unix_ns = point.fixed64("start_time_unix_nano"); break;
         case HistogramField::time: row.unix_ns = point.fixed64("time_unix_nano"); break;
@@ -90,7 +90,7 @@ std::string_view broken_rule(const PointState& state, const PointRow& row) {
     if (!state.has_value) return "a point without a value";
     if (!row.bounds.empty() && row.buckets.size() != row.bounds.size() + 1) return "buckets do not match the bounds";
     if (row.bounds.empty() && row.buckets.size() > 1) return "buckets do not match the bounds";
-    // Not ascending in the strict sense; NaN is in no order at all.
+    // Bounds must be strictly ascending. NaN counts as out of order.
     const auto is_disorder = [](double a, double b) { return !(a < b); };
     if (std::adjacent_find(row.bounds.begin(), row.bounds.end(), is_disorder) != row.bounds.end())
         return "bounds do not ascend";

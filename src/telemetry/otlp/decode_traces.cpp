@@ -10,7 +10,7 @@ namespace grapevine::otlp {
 
 namespace {
 
-// As they came; checked when the span is complete.
+// Raw ids, validated when the span is complete.
 struct SpanIds {
     std::string_view trace, span, parent;
 };
@@ -21,7 +21,7 @@ telemetry::SpanKind kind_of(std::uint64_t number) {
         case 3: return telemetry::SpanKind::client;
         case 4: return telemetry::SpanKind::producer;
         case 5: return telemetry::SpanKind::consumer;
-        default: return telemetry::SpanKind::internal;  // Unspecified means this, says the protocol.
+        default: return telemetry::SpanKind::internal;  // The protocol's default for an unspecified kind.
     }
 }
 

@@ -12,7 +12,7 @@ namespace grapevine::otlp {
 
 namespace {
 
-// One AnyValue as it came: the last member of the oneof that was there.
+// A raw AnyValue. If the oneof has several members, the last wins.
 struct AnyValue {
     AnyValueField which{};  // 0: none.
     std::uint64_t integer = 0;

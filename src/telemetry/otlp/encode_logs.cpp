@@ -47,7 +47,7 @@ void write_log(protozero::pbf_builder<ScopeItemsField>& scope, const telemetry::
     write_attribute(out, number(LogField::attributes), kTargetKey, telemetry::name(log.target));
     if (!log.site.empty()) write_attribute(out, number(LogField::attributes), kSiteKey, std::string_view(log.site));
     write_context(out, log.context);
-    // The one who observes the record is the one who makes it.
+    // Records are observed where they are created, so both times are equal.
     if (log.unix_ns != 0) out.add_fixed64(LogField::observed_time, log.unix_ns);
 }
 

@@ -66,7 +66,7 @@ void write_histogram(protozero::pbf_builder<DataField>& data, const telemetry::P
     out.add_packed_double(HistogramField::explicit_bounds, bounds.begin(), bounds.end());
     if (const telemetry::Exemplar* exemplar = histogram->exemplar()) write_exemplar(out, *exemplar);
     write_attributes(out, number(HistogramField::attributes), point.attributes);
-    if (histogram->count() == 0) return;  // Of nothing there is no extreme.
+    if (histogram->count() == 0) return;  // An empty histogram has no min or max.
     out.add_double(HistogramField::min, histogram->min());
     out.add_double(HistogramField::max, histogram->max());
 }

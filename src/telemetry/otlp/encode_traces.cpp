@@ -32,7 +32,7 @@ std::int32_t status_number(telemetry::SpanStatus status) {
     return 0;
 }
 
-// What is recorded was sampled. Whether the parent is remote is known of every span, of a root too.
+// Every recorded span is sampled. Whether the parent is remote is always known, even for a root.
 std::uint32_t flags_of(const telemetry::Span& span) {
     return kFlagSampled | kFlagHasIsRemote | (span.remote_parent ? kFlagIsRemote : 0U);
 }

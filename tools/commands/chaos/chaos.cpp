@@ -259,7 +259,7 @@ base::Result<chaos::PlanOptions> plan_of(const cli::Parsed& parsed) {
     return options;
 }
 
-// Before the soak, so that hours of it are not lost.
+// Checks the path before the soak, so that hours of results are not lost.
 base::Status check_report_path(const std::filesystem::path& path) {
     std::error_code error;
     const std::string subject = io::file_subject("--report", path);

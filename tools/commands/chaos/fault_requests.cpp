@@ -51,7 +51,7 @@ FaultRequests requests_for(const chaos::Fault& fault, const std::vector<Known>& 
         for (const std::string& target : fault.targets)
             out.nodes.push_back({target, serialized(request)});
     };
-    // Between two nodes: what the first one sends and receives is all that passes.
+    // A link fault is injected only at the first node, which sees the traffic in both directions.
     const auto between = [&](object what) {
         if (fault.targets.size() < 2) return;
         out.nodes.push_back(

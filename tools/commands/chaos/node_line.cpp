@@ -9,7 +9,7 @@ namespace grapevine::apps {
 namespace {
 
 constexpr base::Duration kConnectMax = std::chrono::milliseconds(500);
-constexpr std::string_view kInjected = "fault_injected";  // What was done to it, not what it noticed.
+constexpr std::string_view kInjected = "fault_injected";  // Reports the injection, not a detection.
 
 chaos::Member member_of(const boost::json::object& row) {
     return {text_in(row, "name"), number_in(row, "started_unix_ms"), texts_in(row, "addrs"),
@@ -102,7 +102,7 @@ base::Status NodeLine::begin_fault(const std::string& request) {
     return reply ? base::Status{} : tl::unexpected(reply.error());
 }
 
-// Where the node does not answer, the closed socket tells it as well.
+// Closing the socket also ends the faults, in case the node does not answer.
 base::Status NodeLine::end_faults() {
     if (!holding_) return {};
     const auto reply = read_reply(holding_->ask(R"({"op":"fault","end":true})", kNodeAnswerMax));

@@ -22,7 +22,7 @@ namespace grapevine::apps {
 inline constexpr base::Duration kNodeAnswerMax = std::chrono::seconds(1);
 inline constexpr base::Duration kViewAgeMax = std::chrono::seconds(2);
 
-// A question that is under way. Absent: it could not be asked.
+// A pending probe. `socket` is empty if it could not be sent.
 struct OpenContact {
     std::optional<io::ControlClient> socket;
     base::TimePoint since;

@@ -22,7 +22,7 @@ namespace {
 
 using boost::json::object;
 
-constexpr base::Duration kSupervisorMax = std::chrono::seconds(35);  // It gives up after 30.
+constexpr base::Duration kSupervisorMax = std::chrono::seconds(35);  // The supervisor times out after 30 s.
 
 std::string as_line(const object& request) {
     return boost::json::serialize(request);
@@ -61,7 +61,7 @@ std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
     std::vector<Process> out;
     auto supervisor = connect_supervisor(parsed_);
     const auto reply = supervisor ? supervisor->ask(encode(ListRequest{})) : tl::unexpected(supervisor.error());
-    if (!reply) {  // It is busy or gone: what was known last is the best there is, of those that are still there.
+    if (!reply) {  // The supervisor is busy or gone. Use the last known state of the processes that still exist.
         const auto is_there = [](const Process& one) { return io::is_held_by(one.data_dir, one.pid); };
         std::ranges::copy_if(processes_, std::back_inserter(out), is_there);
         return out;
@@ -73,7 +73,7 @@ std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
                        text_in(row, "data_dir"),
                        static_cast<pid_t>(number_in(row, "pid"))});
     });
-    // The console is a member as well, which the supervisor does not list, and lets alone.
+    // The console is also a member, but the supervisor neither lists nor manages it.
     for (Process& process : registered()) {
         const auto is_it = [&](const Process& one) { return one.id == process.id; };
         if (!process.data_dir.starts_with(text_in(reply->value, "run_dir") + '/')) continue;
@@ -159,7 +159,7 @@ std::vector<std::string> ProcessCluster::relays() {
     return out;
 }
 
-// Members of the own mesh are pinged, which also tells their clock; others get a message.
+// Within a mesh, probes with a ping, which also reports the clock offset. Across meshes, sends a message.
 std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair> pairs) {
     std::vector<OpenContact> open;
     for (const auto& [from, to] : pairs) {
@@ -221,7 +221,7 @@ base::Status ProcessCluster::supervise(const std::vector<std::string>& requests)
     return {};
 }
 
-// And undoes that right away, but nothing that other faults have done.
+// Applies the requests and undoes them immediately, leaving other faults in place.
 base::Status ProcessCluster::supervise_for_now(const std::vector<std::string>& requests) {
     std::optional<Respondent> others = std::exchange(holding_, std::nullopt);
     const base::Status done = supervise(requests);
@@ -237,8 +237,7 @@ base::Status ProcessCluster::release() {
     return reply ? base::Status{} : base::fail(reply.error().code, "grapevine up: " + reply.error().message);
 }
 
-// A node that has nothing to write does not notice a full disk. It soon writes its entry among the running nodes again
-// if that is old.
+// An idle node would not notice a full disk. Backdating its registry entry makes it rewrite the entry soon.
 void ProcessCluster::age_entries(const std::vector<std::string>& nodes) const {
     const auto dir = io::registry_dir();
     const auto long_ago = std::filesystem::file_time_type::clock::now() - 2 * io::kRecordAgeMax;

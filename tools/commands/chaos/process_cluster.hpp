@@ -26,8 +26,8 @@ namespace grapevine::apps {
 
 class ProcessCluster final : public chaos::Cluster {
 public:
-    // --up of `parsed` names the supervisor, and with --kernel the kernel does the faults of the network.
-    // Errors: not_found, where nobody runs who could be hurt; those of KernelFaults::open.
+    // --up selects the supervisor; --kernel injects network faults in the kernel. Errors: not_found if no running node
+    // can be a target, and those of KernelFaults::open.
     static base::Result<std::unique_ptr<ProcessCluster>> open(const cli::Parsed& parsed);
 
     [[nodiscard]] base::TimePoint now() const override;
@@ -50,7 +50,7 @@ private:
         pid_t pid = 0;
     };
     struct Line {
-        pid_t pid = 0;  // Of the incarnation that it leads to.
+        pid_t pid = 0;  // The process at the other end of the connection.
         std::unique_ptr<NodeLine> line;
     };
 
@@ -71,11 +71,11 @@ private:
     cli::Parsed parsed_;
     bool is_supervised_ = false;
     std::unique_ptr<KernelFaults> kernel_;
-    std::vector<Process> processes_;  // As of the last look.
+    std::vector<Process> processes_;  // As of the last look().
     std::map<std::string, Line> lines_;
     std::map<std::string, bool> allows_;  // By name and process.
     std::optional<Respondent> holding_;   // The supervisor undoes what it did when this is closed.
-    std::vector<std::string> hurt_;       // Nodes with faults of their own.
+    std::vector<std::string> hurt_;       // Nodes with active in-process faults.
 };
 
 }  // namespace grapevine::apps

@@ -27,7 +27,7 @@ std::string command_line_of(const cli::Parsed& parsed) {
         for (const std::string& value : values)
             line += value.empty() ? "" : ' ' + value;
     }
-    return base::printable(line, kExperimentCommandMax / 8);  // It may write several bytes for one.
+    return base::printable(line, kExperimentCommandMax / 8);  // Escaping may expand each byte.
 }
 
 }  // namespace

@@ -25,7 +25,7 @@ inline constexpr std::uint64_t kSideLoadMax = 100'000;  // Messages a second.
 struct LoadTotals {
     std::uint64_t due = 0, submitted = 0;
     std::map<std::string, std::uint64_t> ended;  // By outcome.
-    std::uint64_t lost = 0;                      // Without an outcome, which must not be.
+    std::uint64_t lost = 0;                      // Messages without an outcome; must be 0.
     std::uint64_t rounds = 0, rounds_cut = 0;
 };
 
@@ -52,7 +52,7 @@ private:
 
     std::atomic<bool> is_over_ = false;
     std::condition_variable over_;
-    std::mutex mutex_;  // Of totals_.
+    std::mutex mutex_;  // Guards totals_.
     LoadTotals totals_;
     std::vector<std::thread> threads_;
 };

@@ -46,10 +46,10 @@ base::Result<AlertHookOptions> alert_options(const cli::Parsed& parsed) {
     return options;
 }
 
-// One way by which notices go, one after the other.
+// One delivery channel. It sends notices one at a time.
 class AlertHook::Line {
 public:
-    using Done = std::function<void(std::string trouble)>;  // Empty: it went well.
+    using Done = std::function<void(std::string trouble)>;  // `trouble` is empty on success.
 
     Line(io::Runtime& runtime, std::string name, int tries_max, base::Duration try_again)
         : runtime_(runtime), name_(std::move(name)), tries_max_(tries_max), try_again_(try_again) {}
@@ -71,7 +71,7 @@ public:
 private:
     virtual void send(const Item& item, Done done) = 0;
 
-    // In a turn of its own: whoever tells of an alert must not wait, nor be called back.
+    // Sends from a timer, so that the caller is neither blocked nor re-entered.
     void next(base::Duration delay) {
         later_ = runtime_.at(runtime_.now() + delay, delay / 4, [this] {
             later_.reset();
@@ -99,7 +99,7 @@ private:
     std::string name_;
     int tries_max_;
     base::Duration try_again_;
-    std::deque<Item> waiting_;  // The first is under way.
+    std::deque<Item> waiting_;  // The front item is being sent.
     std::uint64_t left_out_ = 0;
     std::optional<io::TaskId> later_;
 };
@@ -138,7 +138,7 @@ private:
         request.method = "POST";
         request.path = path_;
         request.headers = {{"Content-Type", "application/json"}};
-        request.body = item.json;  // It is the first of those that wait until `done`.
+        request.body = item.json;  // The item stays at the front of the queue until `done`.
         request.timeout = time_max_;
         client_.request(std::move(request), [done = std::move(done)](const io::HttpResult& result) {
             const bool good = result && result->status / 100 == 2;

@@ -41,7 +41,7 @@ public:
 
     // The options were checked by alert_options().
     AlertHook(io::Runtime& runtime, const AlertHookOptions& options);
-    // What is under way is given up.
+    // Abandons notices in flight.
     ~AlertHook();
     AlertHook(const AlertHook&) = delete;
     AlertHook& operator=(const AlertHook&) = delete;

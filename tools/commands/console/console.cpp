@@ -48,11 +48,11 @@ constexpr std::size_t kHostMax = 253;  // RFC 1035.
 struct ConsoleOptions {
     AlertHookOptions alerts;
     console::ConsoleConfig config;
-    std::optional<NodeOptions> node;  // Of its own, with --mesh.
+    std::optional<NodeOptions> node;  // The console's own node, with --mesh.
     std::filesystem::path supervisor;
 };
 
-// The pages beside the programs, as they are built and installed.
+// Loads the web assets from --assets, or from their default location relative to the program.
 httpd::StaticFiles pages_of(const cli::Parsed& parsed) {
     const auto programs = program_dir();
     const std::filesystem::path directory =
@@ -136,7 +136,7 @@ base::Result<std::vector<std::string>> hosts_of(const cli::Parsed& parsed, const
     return hosts;
 }
 
-// Where links to traces may lead; the page judges the rest of it.
+// The base URL for links to traces. The web page validates it further.
 base::Result<std::string> jaeger_of(const cli::Parsed& parsed) {
     std::string url = parsed.text("--jaeger");
     const bool scheme = url.starts_with("http://") || url.starts_with("https://");
@@ -150,9 +150,9 @@ base::Result<std::string> jaeger_of(const cli::Parsed& parsed) {
     return url;
 }
 
-// The token that changes through the console need: 32 random bytes as hex in <directory>/token, 0600. It stays the same
-// from one incarnation to the next, so that a link that was printed goes on working; whoever removes the file takes it
-// back. The directory is made 0700 if it is absent. Errors: the file is not ours alone, or is no token.
+// Returns the token that authorizes changes through the console: 32 random bytes as hex in <directory>/token, mode
+// 0600. It persists across restarts so that printed links keep working; delete the file to revoke it. Creates the
+// directory with mode 0700 if needed. Fails if the file is not private or is malformed.
 base::Result<std::string> load_or_mint_token(const std::filesystem::path& directory) {
     if (const auto made = io::make_private_dir("console directory", directory); !made)
         return tl::unexpected(made.error());
@@ -165,7 +165,7 @@ base::Result<std::string> load_or_mint_token(const std::filesystem::path& direct
             return base::invalid(io::file_subject("token", path) + ": is not 64 hexadecimal digits");
         return text;
     }
-    // 32 bytes of the kernel's randomness, and nobody's key.
+    // The key serves only as a source of 32 random bytes.
     const std::string token = base::hex_encode(base::SecretKey::generate().seed());
     const auto written = io::write_file_atomically("token", path, token + "\n", 0600, io::Durability::process);
     return written ? base::Result<std::string>(token) : tl::unexpected(written.error());
@@ -174,7 +174,7 @@ base::Result<std::string> load_or_mint_token(const std::filesystem::path& direct
 base::Result<ConsoleOptions> parse_options(const cli::Parsed& parsed) {
     auto collector = collector_options(parsed, kListen, kStore);
     if (!collector) return tl::unexpected(collector.error());
-    // Unusable files end the start before anything is written.
+    // Fail on unusable files before writing anything.
     const auto identity = identity_of(parsed, collector->listen);
     if (!identity) return tl::unexpected(identity.error());
     auto hosts = hosts_of(parsed, collector->listen);

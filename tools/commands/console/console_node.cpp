@@ -21,7 +21,7 @@ bool is_below(const std::filesystem::path& path, const std::filesystem::path& di
            std::mismatch(directory.begin(), directory.end(), path.begin(), path.end()).first == directory.end();
 }
 
-// Nodes of the mesh that run here know the rest of it.
+// Returns local nodes of the mesh as seeds.
 std::vector<std::string> seeds_here(const std::string& mesh, const std::filesystem::path& run_dir) {
     std::vector<std::string> seeds;
     const auto registry = io::registry_dir();
@@ -49,7 +49,7 @@ std::vector<base::EndpointId> ids_of(const std::vector<std::string>& texts) {
     return ids;
 }
 
-// Nothing for what only the rows tell.
+// Returns nullopt for kinds that have no console event.
 std::optional<Said> kind_of(WatchKind kind) {
     switch (kind) {
         case WatchKind::joined: return Said::joined;
@@ -85,8 +85,7 @@ console::DirectoryRow to_row(const DirectoryEntry& entry, const base::EndpointId
 
 }  // namespace
 
-// The node on its thread, and what it watches of other meshes as the console wants it
-// (tools/console/world/mesh_watcher.hpp).
+// Runs the node on its own thread and watches other meshes for the console (tools/console/world/mesh_watcher.hpp).
 class ConsoleNode::Watcher final : public console::MeshWatcher {
 public:
     explicit Watcher(Loop& console) : console_(console) {}
@@ -94,7 +93,7 @@ public:
     Watcher(const Watcher&) = delete;
     Watcher& operator=(const Watcher&) = delete;
 
-    // Once, before all else. Returns who the node is.
+    // Call once, before any other method. Returns the node's id.
     base::Result<base::EndpointId> start(const NodeOptions& options);
     // `done` runs on the console's loop.
     void leave(std::function<void()> done);
@@ -124,7 +123,7 @@ private:
     static void tell(const Listener& to, const WatchEvent& event);
 
     Loop& console_;
-    // Owned by this, and by an event while it is told. Those that are on their way when this ends find nobody.
+    // Owned by this object and by an event during its dispatch. Events still queued at destruction are dropped.
     std::shared_ptr<Listener> listener_ = std::make_shared<Listener>();
     mutable Loop loop_;
     std::unique_ptr<Node> node_;
@@ -149,7 +148,7 @@ base::Result<base::EndpointId> ConsoleNode::Watcher::start(const NodeOptions& op
     if (const auto watching = node_->watch_meshes(); !watching) return failed(watching.error());
     auto self = base::EndpointId::parse(node_->id());
     thread_ = std::thread([this] {
-        sigset_t all;  // Signals are the console's.
+        sigset_t all;  // Signals are handled by the console's thread.
         ::sigfillset(&all);
         ::pthread_sigmask(SIG_BLOCK, &all, nullptr);
         loop_.run();
@@ -210,7 +209,7 @@ base::Status ConsoleNode::begin() {
     return {};
 }
 
-// In a turn of its own: the registry is being read.
+// Defers the join, because the caller is reading the registry.
 void ConsoleNode::on_meshes(const std::set<std::string>& meshes) {
     if (watcher_ || joining_ || !options_.seeds.empty() || !meshes.contains(options_.mesh)) return;
     joining_ = loop_.runtime().defer([this] {

@@ -29,19 +29,19 @@ namespace grapevine::apps {
 
 class ConsoleNode {
 public:
-    static constexpr std::size_t kSeedsMax = 8;  // Of the nodes of its mesh that run here.
+    static constexpr std::size_t kSeedsMax = 8;  // The most local nodes used as seeds.
 
-    // Both outlive it. `run_dir` is that of a `grapevine up`, or empty.
+    // `loop` and `console` must outlive this object. `run_dir` is that of a `grapevine up`, or empty.
     ConsoleNode(Loop& loop, console::Console& console, NodeOptions options, std::filesystem::path run_dir);
     ~ConsoleNode();
     ConsoleNode(const ConsoleNode&) = delete;
     ConsoleNode& operator=(const ConsoleNode&) = delete;
 
-    // Error: the node cannot be, for another reason than that its mesh is not there.
+    // Fails if the node cannot start. It is not an error if its mesh is not running yet.
     base::Status begin();
-    // Nodes of these meshes run here.
+    // Call with the meshes that have local nodes.
     void on_meshes(const std::set<std::string>& meshes);
-    // It says goodbye; `done` follows.
+    // Leaves the mesh, then calls `done`.
     void leave(std::function<void()> done);
 
 private:

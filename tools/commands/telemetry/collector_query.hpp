@@ -20,8 +20,8 @@ std::vector<cli::Flag> collector_flags();
 // started last, else 127.0.0.1:4318. Errors: invalid for what is no http or https URL of a host.
 base::Result<std::string> collector_url(const cli::Parsed& parsed);
 
-// GET `target` from it. Its own errors come through with their codes; not_found also when nothing answers there, busy
-// when the time was over.
+// GETs `target` from the collector, passing on its error codes. Also returns not_found if nothing answers, and busy on
+// timeout.
 base::Result<Reply> ask_collector(const cli::Parsed& parsed, const std::string& target);
 
 // "name=value", escaped, with the '?' or '&' that belongs before it; nothing for an empty value.

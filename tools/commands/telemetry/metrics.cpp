@@ -50,7 +50,7 @@ std::string metrics_text(const object& answer) {
                       std::move(rows));
 }
 
-// Of a list; empty where there is none. What is no number is 0.
+// Reads a JSON array of numbers. A missing array is empty; non-numeric items become 0.
 std::vector<double> numbers_of(const boost::json::value* list) {
     std::vector<double> out;
     if (list == nullptr || !list->is_array()) return out;
@@ -79,8 +79,8 @@ std::vector<Sample> history_of(const object& series) {
     return out;
 }
 
-// What a series did between its samples: a gauge its values, a counter its rate a second, a histogram its mean. A
-// counter that went back began anew.
+// The values to plot: a gauge's values, a counter's rate per second, or a histogram's mean. A decrease in a counter is
+// treated as a reset.
 std::vector<double> course_of(const std::string& kind, bool monotonic, const std::vector<Sample>& history) {
     std::vector<double> out;
     for (std::size_t i = 0; i < history.size(); ++i) {
@@ -160,7 +160,7 @@ std::vector<Column> columns_for(const object& metric) {
         if (kind == "sum" && flag_in(metric, "monotonic")) columns.push_back({"RATE", Align::right});
     }
     columns.push_back({"LAST", Align::right, 3});
-    columns.push_back({""});  // The course.
+    columns.push_back({""});  // The sparkline.
     return columns;
 }
 

@@ -42,7 +42,7 @@ std::vector<Cell> cells_of_span(const object& row) {
 std::vector<std::string> lines_of(const object& answer) {
     const Terminal terminal = inspect_terminal(STDOUT_FILENO);
     auto names = objects_in(answer, "spans");
-    // The silent ones first: they are what one looks for.
+    // List silent spans first, since they are of most interest.
     std::stable_partition(names.begin(), names.end(),
                           [](const object* row) { return shown_in(*row, "state") == "silent"; });
     std::vector<std::vector<Cell>> rows;

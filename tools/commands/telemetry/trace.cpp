@@ -57,7 +57,7 @@ std::string traces_text(const object& answer) {
                       std::move(rows));
 }
 
-// A time flag as so many of `unit`, for a parameter; empty if it was not given.
+// Converts a duration flag to a count of `unit`, for a query parameter. Empty if the flag was not given.
 base::Result<std::string> time_parameter(const cli::Parsed& parsed, std::string_view flag, base::Duration unit) {
     if (!parsed.has(flag)) return std::string{};
     const auto time = parse_time(flag, parsed.text(flag));

@@ -21,15 +21,15 @@ using boost::json::object;
 constexpr std::size_t kDurationColumns = 8;
 constexpr std::size_t kNodeColumnsMax = 24;
 constexpr std::size_t kBarColumnsMin = 16;
-constexpr std::size_t kNarrow = 60;          // Below, the bar has the node's place.
-constexpr std::size_t kNameColumnsMin = 12;  // What deep branches leave to a name.
+constexpr std::size_t kNarrow = 60;          // Below this width, the node column is hidden.
+constexpr std::size_t kNameColumnsMin = 12;  // Minimum width of a deeply nested name.
 constexpr std::size_t kColumnGap = 2;
-constexpr std::size_t kDepthShown = 12;  // Deeper spans stand there too.
+constexpr std::size_t kDepthShown = 12;  // Deeper spans are not indented further.
 constexpr std::size_t kLinksShown = 2;   // Of a span, unless all is asked for.
 constexpr std::size_t kLogsShown = 10;   // Of a trace.
 constexpr std::size_t kIdShown = 16;
-// Times are those of whoever sent the spans. Ten years either way is longer than any trace, has its place in
-// kDurationColumns, and sums of such times stay in range.
+// Span times are untrusted. A limit of ten years either way exceeds any real trace, fits in kDurationColumns, and keeps
+// sums from overflowing.
 constexpr std::int64_t kTimeMax = std::int64_t{10} * 365 * 24 * 3600 * 1'000'000'000;
 constexpr std::int64_t kSeverityError = 17;  // OTLP: ERROR.
 constexpr std::int64_t kSeverityWarn = 13;
@@ -42,9 +42,9 @@ struct Span {
     const object* row = nullptr;
     std::int64_t start = 0;
     std::int64_t end = 0;
-    bool orphan = false;   // Has a parent, which is not here.
+    bool orphan = false;   // Its parent is missing from the trace.
     std::string branches;  // "| " and "`-" before the name.
-    std::string below;     // What stands before lines that belong to it.
+    std::string below;     // The prefix of this span's detail lines.
 };
 
 struct Layout {
@@ -104,7 +104,7 @@ private:
     std::vector<std::string> lines_;
 };
 
-// The node, or what there is instead.
+// The span's node, falling back to its service or instance.
 std::string Waterfall::place_of(const object& row) {
     for (const char* key : {"node", "service", "instance"})
         if (std::string text = shown_in(row, key); !text.empty()) return text;
@@ -134,7 +134,7 @@ void Waterfall::order() {
     }
     for (const std::size_t root : roots)
         walk(children, all, root);
-    for (std::size_t i = 0; i < all.size(); ++i)  // In a circle of parents.
+    for (std::size_t i = 0; i < all.size(); ++i)  // Spans whose parents form a cycle.
         walk(children, all, i);
 }
 

@@ -63,7 +63,7 @@ json::object to_json(const StoreCounters& counters) {
             {"items_dropped_failed", counters.items_dropped_failed}};
 }
 
-// In the order of making: each uses those before it.
+// Members are declared in dependency order.
 class RunningCollector final : public Collector {
 public:
     RunningCollector(io::Runtime& runtime, const CollectorConfig& config, io::DataDir lock,
@@ -125,7 +125,7 @@ public:
 private:
     void maintain() {
         const bool more = store_->maintain(runtime_.wall_now());
-        // It may have been removed with all temporary files of the user.
+        // Restore the registry entry, in case the user's temporary files were cleaned up.
         if (const auto registry = CollectorRegistry::open()) static_cast<void>(registry->keep(record_));
         maintenance_ = runtime_.at(runtime_.now() + (more ? kMaintainMore : kMaintainEvery), std::chrono::seconds(1),
                                    [this] { maintain(); });

@@ -29,7 +29,7 @@ struct CollectorConfig {
     std::string version;  // For /api/status.
 };
 
-// What else is served on the collector's port, and what it is told.
+// Extra routes and callbacks for a server that shares the collector's port.
 struct CollectorGuests {
     std::vector<httpd::HttpRoute> routes{};  // After the collector's own.
     httpd::HttpPolicy policy{};
@@ -45,7 +45,7 @@ public:
     // Takes the directory's lock, opens the store, listens, and enters the registry. `runtime` outlives it. Errors: the
     // directory is another collector's (busy), the store's, the address is taken.
     static base::Result<std::unique_ptr<Collector>> start(io::Runtime& runtime, const CollectorConfig& config);
-    // The same in two steps: what open() gives has its store, and listens once it is told to.
+    // start() in two steps: open() opens the store, and listen() starts the server.
     static base::Result<std::unique_ptr<Collector>> open(io::Runtime& runtime, const CollectorConfig& config);
     virtual base::Status listen(CollectorGuests guests) = 0;
     // Leaves the registry, closes the connections and the store.
@@ -57,7 +57,7 @@ public:
     // Counters by cause, and the store's size: what /api/status says.
     [[nodiscard]] virtual boost::json::object status() = 0;
     [[nodiscard]] virtual Store& store() = 0;
-    // Once it listens.
+    // Valid only after listen().
     [[nodiscard]] virtual httpd::HttpServer& server() = 0;
     [[nodiscard]] virtual const OtlpReceiver::Counters& received() const = 0;
 

@@ -122,7 +122,7 @@ Queries::Answer Queries::metric(std::string_view name, const MetricFilter& filte
 // The oldest first.
 base::Status Queries::add_history(std::int64_t series, const Span& span, std::size_t& room, json::object& out) {
     const auto since = static_cast<std::int64_t>(std::min<std::uint64_t>(span.since_ns, INT64_MAX));
-    // Of a long time one point a step, the last one of it: the others would leave the beginning out.
+    // Downsample to the last point of each step, so that the row limit does not cut off the start of a long range.
     const std::int64_t first = database_.integer("SELECT MIN(unix_ns) FROM points WHERE series = ? AND unix_ns >= ?",
                                                  {series, since}, span.until_ns);
     const std::int64_t step =

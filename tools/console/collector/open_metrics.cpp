@@ -129,7 +129,7 @@ bool OpenMetrics::add(const Family& family, const Labels& labels, double value) 
     const std::string text = labels_text(labels);
     const bool counter = family.kind == OpenMetrics::Kind::counter;
     if (counter && !(value >= 0)) {
-        ++left_out_;  // A counter is no NaN, and not below zero.
+        ++left_out_;  // A counter must not be NaN or negative.
         return false;
     }
     return put(family, name, text,

@@ -40,12 +40,12 @@ public:
     bool add_histogram(const Family& family, const Labels& labels, std::span<const double> bounds,
                        std::span<const std::uint64_t> buckets, double sum);
 
-    // Whose samples are added from now on. Those of others in a family of ours are left out; a family of ours to which
-    // a sample comes only later is claimed before.
+    // Sets the author of subsequent samples. Samples from others are dropped if the family is ours. Claim a family in
+    // advance if our own samples come later.
     enum class Author : std::uint8_t { us, others };
     void speak_for(Author author) { author_ = author; }
     void claim(const Family& family);
-    // So many samples were not even looked at.
+    // Counts samples that the caller skipped.
     void leave_out(std::uint64_t samples) { left_out_ += samples; }
     [[nodiscard]] std::uint64_t left_out() const { return left_out_; }
     [[nodiscard]] std::string text() const;

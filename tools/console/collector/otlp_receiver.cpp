@@ -12,7 +12,7 @@ namespace grapevine::console {
 namespace {
 
 constexpr const char* kProtobuf = "application/x-protobuf";
-constexpr std::size_t kMessageMax = 120;  // Of one byte's length below.
+constexpr std::size_t kMessageMax = 120;  // The length must fit in a one-byte varint.
 
 // google.rpc.Code.
 enum class RpcCode : std::uint8_t { invalid_argument = 3, resource_exhausted = 8, internal = 13, unavailable = 14 };

@@ -35,13 +35,13 @@ public:
         std::uint64_t store_failed = 0;      // 500
     };
 
-    // Both outlive the receiver, and it the routes.
+    // `store` and `log` must outlive the receiver, which must outlive its routes.
     OtlpReceiver(Store& store, io::Log& log, std::function<base::WallTime()> wall_now)
         : store_(store), log_(log), wall_now_(std::move(wall_now)) {}
     OtlpReceiver(const OtlpReceiver&) = delete;
     OtlpReceiver& operator=(const OtlpReceiver&) = delete;
 
-    // Told of the spans and points that were stored.
+    // Set callbacks for spans and points that were stored.
     void on_spans(std::function<void(const otlp::Decoded<otlp::SpanRow>&)> tap) { on_spans_ = std::move(tap); }
     void on_points(std::function<void(const otlp::Decoded<otlp::PointRow>&)> tap) { on_points_ = std::move(tap); }
     std::vector<httpd::HttpRoute> routes();

@@ -125,7 +125,7 @@ Queries::Answer Queries::traces(const TraceFilter& filter) {
     return json::object{{"traces", std::move(list)}};
 }
 
-// The whole id of the one trace that begins so.
+// Expands a unique prefix to a full trace id.
 base::Result<std::string> Queries::resolve(std::string_view id) {
     std::string low(id);
     std::transform(low.begin(), low.end(), low.begin(), [](char c) { return c >= 'A' && c <= 'F' ? char(c + 32) : c; });

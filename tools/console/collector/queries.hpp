@@ -47,15 +47,15 @@ public:
 
     // {"traces":[..]}, the newest first.
     Answer traces(const TraceFilter& filter);
-    // One trace by its id or the beginning of it, with its spans and logs. Errors: not_found; invalid for what is no
-    // id, or for several that begin so.
+    // Returns a trace with its spans and logs, by id or id prefix. Errors: not_found; invalid if the id is malformed or
+    // ambiguous.
     Answer trace(std::string_view id);
     // The newest trace whose root is mesh.node.ready of the node with this name (mesh.node.name, or the root's
     // attribute node_name) or this id.
     Answer boot(std::string_view name);
-    // Every span name: how often in the window, p50 and p99 of its durations, when it came last. "silent" is one that
-    // came in at least kSteadyWindows of the kBaselineWindows windows before, and has now been away for longer than
-    // between any two of them; "rare" is one that is away and was never steady.
+    // For each span name: its count in the window, p50 and p99 durations, and when it was last seen. A name is "silent"
+    // if it appeared in at least kSteadyWindows of the previous kBaselineWindows windows and has now been absent for
+    // longer than any gap between them. It is "rare" if it is absent and was never steady.
     Answer span_names(base::WallTime now, base::Duration window);
     // {"metrics":[..]}, and one metric with its newest point and history per resource and attributes.
     Answer metrics();

@@ -14,10 +14,10 @@
 
 namespace grapevine::console {
 
-// A JSON text that the store itself wrote; null if it is none.
+// Parses JSON that the store wrote. Returns null if it is invalid.
 boost::json::value stored_json(std::string_view text);
 
-// The nearest-rank percentile, 0 of none; reorders.
+// The nearest-rank percentile, or 0 if `values` is empty. Reorders `values`.
 std::int64_t percentile(std::vector<std::int64_t>& values, double part);
 
 inline std::string hex_of(std::string_view bytes) {

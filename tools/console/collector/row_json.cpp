@@ -53,7 +53,7 @@ std::string links_json(const std::vector<std::pair<std::string, std::string>>& l
     return json::serialize(out);
 }
 
-// JSON has no infinities; a bound that is none is null.
+// JSON has no infinity or NaN, so these become null.
 std::string numbers_json(const std::vector<double>& numbers) {
     json::array out;
     for (const double number : numbers)

@@ -13,7 +13,7 @@
 namespace grapevine::console {
 
 struct AttributesJson {
-    std::string text;     // An object; of a key that comes twice the first counts.
+    std::string text;     // A JSON object. For duplicate keys, the first wins.
     std::size_t cut = 0;  // Attributes left out because the text would be longer than `bytes_max`.
 };
 AttributesJson attributes_json(const otlp::RowAttributes& attributes, std::size_t bytes_max);
@@ -24,7 +24,7 @@ std::string links_json(const std::vector<std::pair<std::string, std::string>>& l
 std::string numbers_json(const std::vector<double>& numbers);
 std::string numbers_json(const std::vector<std::uint64_t>& numbers);
 
-// The bytes of a hex text; empty if it is none.
+// Decodes hex. Returns an empty string if it is invalid.
 std::string bytes_of_hex(std::string_view hex);
 
 }  // namespace grapevine::console

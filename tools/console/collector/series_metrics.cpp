@@ -37,7 +37,7 @@ OpenMetrics::Labels labels_of(const Rows& rows) {
     return labels;
 }
 
-// Empty for what is no list of numbers.
+// Returns an empty vector unless `text` is a JSON array of numbers.
 template <typename Number>
 std::vector<Number> numbers_of(std::string_view text) {
     const json::value list = stored_json(text);

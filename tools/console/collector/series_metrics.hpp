@@ -14,7 +14,7 @@ namespace grapevine::console {
 inline constexpr base::Duration kSeriesFresh = std::chrono::minutes(5);  // As long as Prometheus shows a silent series.
 inline constexpr std::int64_t kSeriesMax = 20'000;                       // The newest; the others count as left out.
 
-// Errors: the store cannot be read, or not within the time of a query; what was read until then is there.
+// Fails if the store cannot be read or the query times out. Series read so far remain in `out`.
 base::Status add_series(OpenMetrics& out, Store& store, base::WallTime now);
 
 }  // namespace grapevine::console

@@ -24,7 +24,7 @@ struct Calls {
     std::vector<std::int64_t> durations_ns;
 };
 
-// "mesh.type" or "mesh.type/service" of the name that a message was sent to. An id that has exported nothing stays.
+// Maps a destination to "mesh.type" or "mesh.type/service". An unknown id is returned unchanged.
 std::string service_of(const std::string& name, const std::map<std::string, std::string>& by_id) {
     const std::string node(wire::split_service(name).node), rest = name.substr(node.size());
     if (const auto parts = wire::split_name(node))

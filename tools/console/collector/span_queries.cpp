@@ -22,7 +22,7 @@ struct NameFigures {
     std::vector<std::int64_t> durations;
 };
 
-// Away for longer than between any two windows in which it came.
+// True if a steady name has been absent for longer than any earlier gap.
 bool is_silent(const NameFigures& name) {
     if (name.count > 0 || name.before.size() < Queries::kSteadyWindows) return false;
     std::int64_t longest = 0;

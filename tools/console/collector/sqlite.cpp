@@ -116,7 +116,7 @@ base::Result<Database> Database::open(const std::string& path) {
     }
     sqlite3_extended_result_codes(raw, 1);
     sqlite3_busy_timeout(raw, kBusyMilliseconds);
-    // What the file says is data, also if somebody else wrote it.
+    // Treat the database file as untrusted.
     sqlite3_db_config(raw, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
     sqlite3_db_config(raw, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
     sqlite3_progress_handler(raw, kProgressEvery, &Database::on_progress, database.deadline_.get());
@@ -200,7 +200,7 @@ base::Status Database::Transaction::commit() {
 }
 
 Database::Transaction::~Transaction() {
-    // Some errors have already undone it.
+    // After some errors, SQLite has already rolled back.
     if (open_ && sqlite3_get_autocommit(database_.database_.get()) == 0) (void)database_.execute("ROLLBACK");
 }
 

@@ -19,7 +19,7 @@ struct sqlite3_stmt;
 
 namespace grapevine::console {
 
-// SQLite has no unsigned integers: the largest stands for all that are larger.
+// SQLite has no unsigned integers, so larger values saturate at INT64_MAX.
 inline std::int64_t clamped(std::uint64_t number) {
     return static_cast<std::int64_t>(std::min<std::uint64_t>(number, std::numeric_limits<std::int64_t>::max()));
 }
@@ -34,8 +34,8 @@ inline SqlValue or_null(const std::string& text) {
     return text.empty() ? SqlValue(nullptr) : SqlValue(std::string_view(text));
 }
 
-// The rows of a statement that runs; it may run again when this is gone. What text() and blob() give is valid until the
-// next row.
+// A cursor over a running statement, which can be reused once the cursor is destroyed. The results of text() and blob()
+// are valid until the next row.
 class Rows {
 public:
     Rows(sqlite3* database, sqlite3_stmt* statement) : database_(database), statement_(statement) {}
@@ -70,10 +70,10 @@ public:
 
     // Several statements without parameters.
     base::Status script(const char* sql);
-    // One statement; its text is a constant, kept for the next time.
+    // Runs one statement. `sql` must be a constant, because prepared statements are cached by its address.
     Rows query(const char* sql, std::initializer_list<SqlValue> values = {});
     base::Status execute(const char* sql, std::initializer_list<SqlValue> values = {});
-    // The first column of the first row, or nothing.
+    // The first column of the first row, or `fallback`.
     std::int64_t integer(const char* sql, std::initializer_list<SqlValue> values = {}, std::int64_t fallback = 0);
 
     [[nodiscard]] std::int64_t last_id() const;
@@ -85,7 +85,7 @@ public:
     // From now on a statement that runs longer than this is broken off with busy; zero: never.
     void limit_time(base::Duration limit);
 
-    // Undoes what is not committed when it goes.
+    // Rolls back on destruction unless committed.
     class Transaction {
     public:
         explicit Transaction(Database& database) : database_(database) {}

@@ -38,7 +38,7 @@ SqlValue optional_blob(const std::string& bytes) {
     return bytes.empty() ? SqlValue(nullptr) : SqlValue(Blob{bytes});
 }
 
-// Of texts, each with its length, so that no two lists have one digest.
+// Prefixes each text with its length, so that the hashed encoding is unambiguous.
 std::string digest_of(std::initializer_list<std::string_view> texts) {
     std::string all;
     for (const std::string_view text : texts) {
@@ -97,14 +97,13 @@ base::Status Store::prepare() {
     if (auto prepared = prepare_schema(database_); !prepared) return prepared;
     if (auto whole = check(); !whole) return whole;
     const auto page = static_cast<std::uint64_t>(std::max<std::int64_t>(database_.integer("PRAGMA page_size"), 512));
-    // A pragma takes no parameter; this one is a number of ours. A file that is larger keeps its size until it is
-    // trimmed.
+    // Pragmas cannot bind parameters, but this number is trusted. A larger file keeps its size until it is trimmed.
     const std::string limit = "PRAGMA max_page_count = " + std::to_string(limits_.bytes_max / page);
     recount();
     return database_.script(limit.c_str());
 }
 
-// As far as kCheckMax reaches: what is not looked at shows when it is used.
+// Checks integrity for at most kCheckMax. Damage that is missed shows up on use.
 base::Status Store::check() {
     database_.limit_time(kCheckMax);
     Rows rows = database_.query("PRAGMA quick_check(1)");
@@ -163,7 +162,7 @@ base::Result<Added> Store::add_rows(const otlp::Decoded<Row>& decoded, base::Wal
     database_.limit_time(base::Duration::zero());
     auto added = try_rows(decoded, now);
     if (!added && added.error().code == base::ErrorCode::exhausted) {
-        (void)trim_to(limits_.bytes_max / 10 * 8, now_ms_);  // Whether that helped, the second attempt tells.
+        (void)trim_to(limits_.bytes_max / 10 * 8, now_ms_);  // If this fails, the retry reports the error.
         added = try_rows(decoded, now);
     }
     if (!added) {
@@ -307,7 +306,7 @@ base::Status Store::insert(const otlp::SpanRow& span, std::int64_t resource, Add
     out.cut += attributes.cut;
     const std::int64_t is_root = parent.empty() ? 1 : 0;
     const std::int64_t is_error = span.status == telemetry::SpanStatus::error ? 1 : 0;
-    // Without its root a trace is called by its earliest span.
+    // Until its root arrives, a trace is named after its earliest span.
     return database_.execute(
         "UPDATE traces SET spans = spans + 1, errors = errors + ?1, touched_ms = ?2,"
         " root_name = CASE WHEN ?3 OR (root_known = 0 AND ?4 <= start_ns) THEN ?5 ELSE root_name END,"

@@ -51,8 +51,8 @@ struct Added {
     std::uint64_t stored = 0;
     std::uint64_t duplicates = 0;  // Here already.
     std::uint64_t refused = 0;
-    std::uint64_t cut = 0;  // Attributes beyond their bytes.
-    std::string reason;     // Of the first that was refused.
+    std::uint64_t cut = 0;  // Attributes dropped by the size limit.
+    std::string reason;     // Why the first refused item was refused.
 };
 
 struct StoreCounters {
@@ -72,11 +72,11 @@ public:
     static constexpr std::size_t kEventBytesMax = 4096;     // Of an event's text.
     static constexpr std::size_t kEventsLookedAt = 20'000;  // Of one query.
     static constexpr base::Duration kSamePointEvery = std::chrono::seconds(60);
-    static constexpr base::Duration kCheckMax = std::chrono::seconds(1);  // Looking for damage, when it is opened.
+    static constexpr base::Duration kCheckMax = std::chrono::seconds(1);  // Limits the integrity check on open.
 
-    // <directory>/telemetry.db, made with mode 0600 if absent. The directory exists and is held by this process. A file
-    // that is damaged, of a newer version or of something else is set aside, as telemetry.db.aside, in the place of an
-    // earlier one, and a new one begins. Errors name the file: not writable, disk full, locked.
+    // Opens <directory>/telemetry.db, creating it with mode 0600 if needed. The directory must exist and be locked by
+    // this process. A corrupt, newer or foreign file is renamed to telemetry.db.aside, replacing any earlier one, and a
+    // new file is created. Errors name the file: not writable, disk full, locked.
     static base::Result<std::unique_ptr<Store>> open(const std::filesystem::path& directory, const StoreLimits& limits);
     Store(const Store&) = delete;
     Store& operator=(const Store&) = delete;
@@ -86,16 +86,14 @@ public:
     base::Result<Added> add(const otlp::Decoded<otlp::LogRow>& logs, base::WallTime now);
     base::Result<Added> add(const otlp::Decoded<otlp::PointRow>& points, base::WallTime now);
 
-    // What happened, for the console: events with the sequence numbers that they have; one that is there already is
-    // left as it is. As with add(), all of it or nothing is stored.
+    // Stores the console's timeline events under their sequence numbers, skipping duplicates. Atomic, like add().
     base::Status add_timeline(std::span<const TimelineEvent> events, base::WallTime now);
-    // Oldest first, from `since_unix_ms` on, the newest `limit`.
+    // The newest `limit` events since `since_unix_ms`, oldest first.
     base::Result<std::vector<TimelineEvent>> timeline_since(std::uint64_t since_unix_ms, std::size_t limit);
     // Newest first.
     base::Result<std::vector<TimelineEvent>> find_timeline(const TimelineFilter& filter);
 
-    // Deletes the oldest data, a piece at a time; true while there is more to do. To be called now and then also when
-    // nothing comes.
+    // Deletes a batch of the oldest data and returns true if more remains. Call periodically, even when idle.
     bool maintain(base::WallTime now);
 
     // Why the file that was here before is set aside; empty if it was not.
@@ -126,7 +124,7 @@ private:
     base::Status insert(const otlp::LogRow& log, std::int64_t resource, Added& out);
     base::Status insert(const otlp::PointRow& point, std::int64_t resource, Added& out);
     base::Status insert_point(const otlp::PointRow& point, std::int64_t series, Added& out);
-    // Ids of rows that are made if absent; 0 if their table is full.
+    // Find or create a row and return its id, or 0 if the table is full.
     base::Result<std::int64_t> resource_id(const otlp::ResourceRow& resource, Added& out);
     base::Result<std::int64_t> name_id(std::string_view name, std::int64_t start_ns);
     base::Result<std::int64_t> series_id(const otlp::PointRow& point, std::int64_t resource, Added& out);

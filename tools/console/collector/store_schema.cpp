@@ -67,7 +67,7 @@ PRAGMA user_version = 1;
 COMMIT;
 )sql";
 
-// Each brings a file from the version before to its own.
+// Each script upgrades the schema by one version.
 constexpr std::array<const char*, 1> kUpgrades{R"sql(
 BEGIN IMMEDIATE;
 CREATE TABLE timeline (

@@ -64,7 +64,7 @@ base::Status Store::add_timeline(std::span<const TimelineEvent> events, base::Wa
     auto added = attempt();
     if (!added && added.error().code == base::ErrorCode::exhausted) {
         (void)trim_to(limits_.bytes_max / 10 * 8,
-                      clamped(now.unix_ms));  // Whether that helped, the next attempt tells.
+                      clamped(now.unix_ms));  // If this fails, the retry reports the error.
         added = attempt();
     }
     if (!added) {

@@ -11,16 +11,16 @@
 namespace grapevine::console {
 namespace {
 
-constexpr int kPiecesMax = 1024;          // Of one call, so that it ends.
+constexpr int kPiecesMax = 1024;          // Bounds the work of one call.
 constexpr std::int64_t kRowsPiece = 512;  // Rows that go at once; of traces at most one more.
 constexpr std::int64_t kVacuumPages = 1024;
-constexpr base::Duration kUnused = std::chrono::minutes(5);  // At its limit a table lets go of what is not in use.
+constexpr base::Duration kUnused = std::chrono::minutes(5);  // A full table evicts rows unused for this long.
 
 constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
 
 }  // namespace
 
-// What refers comes before what it refers to, so that of one moment it also goes before it.
+// Referencing tables are listed first, so on a tie their rows are deleted before the rows they refer to.
 std::optional<Store::Kind> Store::oldest(std::int64_t& received_ms) {
     static constexpr std::array<std::pair<Kind, const char*>, 7> kQueries{{
         {Kind::traces, "SELECT touched_ms FROM traces ORDER BY touched_ms LIMIT 1"},
@@ -169,7 +169,7 @@ bool Store::maintain(base::WallTime now) {
     database_.limit_time(base::Duration::zero());
     const auto more = trim_age(now_ms - age);
     if (bytes_used() > limits_.bytes_max / 10 * 9) (void)trim_to(limits_.bytes_max / 10 * 8, now_ms);
-    // Pages in reserve for what comes next; the rest goes back to the disk.
+    // Keep some free pages for new data and return the rest to the file system.
     const std::int64_t spare = database_.integer("PRAGMA freelist_count");
     const bool shrink = spare > kVacuumPages && spare > database_.integer("PRAGMA page_count") / 8;
     if (shrink) (void)database_.script("PRAGMA incremental_vacuum(1024); PRAGMA wal_checkpoint(PASSIVE);");

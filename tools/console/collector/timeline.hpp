@@ -26,7 +26,7 @@ struct TimelineFilter {
     std::uint64_t before_seq = 0;  // Only what came before; 0: up to now.
     std::size_t limit = 100;
     std::string kind{}, node{}, mesh{}, text{};
-    bool links = true;  // Also what comes and goes in the overlay, which is most of all.
+    bool links = true;  // Include overlay link changes, which are the bulk of all events.
     [[nodiscard]] bool fits(const TimelineEvent& event) const;
 };
 
@@ -41,14 +41,14 @@ public:
         std::uint64_t added = 0, repeated = 0, dropped = 0;
     };
 
-    // Of an earlier incarnation, oldest first; `last_seq` is the newest number that was ever used.
+    // Restores the events of an earlier run, oldest first. `last_seq` is the highest sequence number ever used.
     void adopt(std::vector<TimelineEvent> events, std::uint64_t last_seq);
     // The event gets the next sequence number and the wall clock, unless it has a time.
     void add(TimelineEvent event, const Moment& at);
-    // `key` says what it is, `contrary` what it undoes.
+    // Adds the event unless it is a duplicate by `key`. `contrary` is the key of the event that it undoes.
     void add_once(const std::string& key, const std::string& contrary, TimelineEvent event, const Moment& at);
 
-    // What `key` names may be told anew.
+    // Allows the event with this key to be added again.
     void forget(const std::string& key);
 
     [[nodiscard]] std::uint64_t last_seq() const { return last_seq_; }

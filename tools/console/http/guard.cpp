@@ -122,7 +122,7 @@ bool Guard::is_our_host(std::string_view host) const {
     return named && (address_->is_loopback() ? named->is_loopback() : same_port && *named == *address_);
 }
 
-// `host` is ours.
+// `host` must already be validated.
 bool Guard::is_our_origin(std::string_view origin, std::string_view host) const {
     const std::string_view scheme = text_of(scheme_);
     if (!origin.starts_with(scheme) || !is_our_host(origin.substr(scheme.size()))) return false;

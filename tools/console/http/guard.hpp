@@ -52,7 +52,7 @@ public:
 
     // The address that we listen on; before it is known nothing is admitted.
     void listens_on(const base::SocketAddr& address) { address_ = address; }
-    // The refusal, if it is one.
+    // Returns an error response if the request is refused.
     [[nodiscard]] std::optional<HttpResponse> check(const HttpRequest& request, base::TimePoint now);
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] Access access() const { return access_; }

@@ -45,7 +45,7 @@ void Connection::wait() {
     parser_->body_limit(server_->limits_.body_bytes_max);
     response_ = {};
     waiting_since_ = server_->runtime_.now();
-    if (buffer_.size() > 0) {  // The next request came with the last.
+    if (buffer_.size() > 0) {  // The next request was pipelined.
         read_header();
         return;
     }
@@ -154,7 +154,7 @@ void Connection::serve() {
         respond(http_error(large ? 413 : 400, parsed.error().message), keep_alive);
         return;
     }
-    // In a turn of the loop: what takes long there is noticed.
+    // Run the handler through the runtime, which detects slow callbacks.
     auto asked = std::make_shared<HttpRequest>(std::move(*parsed));
     server_->runtime_.post([self = shared_from_this(), asked, keep_alive] {
         if (self->server_->closed_) return self->close();
@@ -263,7 +263,7 @@ void Connection::start_stream(const HttpResponse& response) {
     error_code ignored;
     stream_.socket().set_option(asio::socket_base::send_buffer_size(kStreamSocketBytes), ignored);
     stream_.expires_never();
-    drain();  // A client has nothing to say on a stream; that it goes away is noticed by reading.
+    drain();  // Clients send nothing on a stream; reading only detects a disconnect.
     if (push(head + "\r\n")) response.stream(exchange());
 }
 
@@ -271,7 +271,7 @@ bool Connection::push(std::string_view text) {
     if (!streaming_) return false;
     if (pending_.size() + in_flight_.size() + text.size() > server_->limits_.stream_backlog_max) {
         ++server_->counters_.streams_dropped;
-        error_code ignored;  // With a reset: an orderly end would wait in the kernel, behind what it does not read.
+        error_code ignored;  // Reset the connection: a FIN would queue behind data that the client does not read.
         stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);
         close();
         return false;
@@ -313,7 +313,7 @@ void Connection::send(HttpResponse response, bool keep_alive) {
     http::async_write(stream_, response_, bound(&Connection::on_written));
 }
 
-// A connection that is closed while something unread has come loses the end of its answer: RFC 9112, section 9.6.
+// Closing with unread input can make the client lose the end of the response (RFC 9112, section 9.6).
 void Connection::on_written(const error_code& error) {
     if (error) return close();
     if (response_.keep_alive()) return wait();

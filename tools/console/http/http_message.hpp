@@ -50,7 +50,7 @@ struct HttpResponse {
     std::string content_type = "application/json";
     std::string body;
     std::vector<std::pair<std::string, std::string>> headers{};
-    // Instead of the above: it is answered by HttpServer::reply(), at once or later.
+    // If set, the fields above are ignored and the response is sent with HttpServer::reply(), now or later.
     std::function<void(HttpExchange)> later{};
     // Status, type and headers are sent now; what follows comes by HttpServer::push() until somebody closes.
     std::function<void(HttpExchange)> stream{};
@@ -58,7 +58,7 @@ struct HttpResponse {
 HttpResponse json_response(const boost::json::value& body, unsigned status = 200);
 // {"error":{"code":CODE,"message":MESSAGE}}, with "field" if one is to blame.
 HttpResponse http_error(unsigned status, std::string_view message, std::string_view field = {});
-// The same with the status and the code that the error has by itself.
+// Like http_error(), with the status and code derived from `error`.
 HttpResponse error_response(const base::Error& error);
 // With its body in gzip, unless that is short or has an encoding already. For clients that accept it.
 HttpResponse compressed(HttpResponse response);
@@ -68,8 +68,7 @@ base::Result<std::uint64_t> parse_number(std::string_view name, std::string_view
                                          std::uint64_t high);
 // "Text/Plain; charset=x" -> "text/plain".
 std::string media_type(std::string_view value);
-// Whether a Host header names "localhost" or an address, with or without a port: names that no foreign name server can
-// give another meaning.
+// Whether a Host header is "localhost" or an IP address, with an optional port. These are safe from DNS rebinding.
 bool is_local_host(std::string_view host);
 
 }  // namespace grapevine::httpd

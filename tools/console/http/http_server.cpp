@@ -139,7 +139,7 @@ std::shared_ptr<HttpServer::Impl::Connection> HttpServer::Impl::find(HttpExchang
     return it != connections_.end() && it->second->exchange() == exchange ? it->second : nullptr;
 }
 
-// Told in a turn of its own, since whoever pushes may be walking over its streams.
+// Defers the callback, because the caller of push() may be iterating over its streams.
 void HttpServer::Impl::end_stream(HttpExchange exchange) {
     --streams_;
     runtime_.post([weak = weak_from_this(), exchange] {

@@ -51,15 +51,15 @@ struct HttpLimits {
 
 // What a server does with every request.
 struct HttpPolicy {
-    // Sees a request before its body is read; what it gives is the answer.
+    // Called before the body is read. If it returns a response, that is sent instead of running the handler.
     std::function<std::optional<HttpResponse>(const HttpRequest&)> gate{};
-    // Of every answer, unless its handler says otherwise.
+    // Default headers for every response. A handler can override them.
     std::vector<std::pair<std::string, std::string>> headers{};
-    // A stream is over, whoever ended it; in a turn of its own.
+    // Called in a later loop iteration after either side ends a stream.
     std::function<void(HttpExchange)> stream_ended{};
-    // By which url() calls the server, instead of its address.
+    // The host name that url() uses instead of the address.
     std::string name{};
-    // Of TLS; plain without.
+    // The TLS identity. Without one, the server speaks plain HTTP.
     io::TlsIdentity identity{};
 };
 
@@ -78,7 +78,7 @@ public:
         std::uint64_t accepted = 0;
         std::uint64_t requests = 0;
         std::uint64_t connections_refused = 0;  // No room.
-        std::uint64_t connections_evicted = 0;  // Idle, made room.
+        std::uint64_t connections_evicted = 0;  // Idle connections closed to make room.
         std::uint64_t malformed = 0;            // 400, 431 and broken gzip.
         std::uint64_t too_large = 0;            // 413
         std::uint64_t no_room = 0;              // Answered with 503.
@@ -108,7 +108,7 @@ public:
     void set_identity(io::TlsIdentity identity);
     // The answer to a request whose handler said `later`; nothing happens if its connection is gone.
     void reply(HttpExchange exchange, HttpResponse response);
-    // More of a stream; false if it is gone, or goes by this.
+    // Appends to a stream. Returns false if the stream is closed, or is dropped by this call.
     bool push(HttpExchange exchange, std::string_view text);
     [[nodiscard]] std::size_t streams() const;
 

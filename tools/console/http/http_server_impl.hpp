@@ -94,12 +94,12 @@ public:
     void greet();
     void wait();
     void close();
-    // Since when the client has been to say or to read something; absent while the server works, and of a stream.
+    // When the server began waiting for the client to send or read. Absent while handling a request or streaming.
     [[nodiscard]] std::optional<base::TimePoint> waiting_since() const { return waiting_since_; }
     [[nodiscard]] HttpExchange exchange() const { return {id_, request_}; }
-    // The answer that was promised.
+    // Sends a deferred response.
     void reply(HttpResponse response);
-    // More of a stream.
+    // Appends to a streaming response.
     bool push(std::string_view text);
 
 private:
@@ -140,7 +140,7 @@ private:
     std::array<char, kFirstRead> waste_{};
     std::optional<base::TimePoint> waiting_since_;
     std::uint64_t request_ = 0;
-    std::optional<bool> promised_;  // An answer is owed; whether the connection is kept after it.
+    std::optional<bool> promised_;  // Set while a deferred response is pending; the value is keep-alive.
     bool streaming_ = false;
     std::string pending_, in_flight_;  // Of a stream.
 };

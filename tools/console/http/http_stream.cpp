@@ -35,7 +35,7 @@ void HttpStream::expires_after(base::Duration time) {
     timer_ = runtime_.at(runtime_.now() + time, base::Duration(0), [this] {
         expired_ = true;
         error_code ignored;
-        socket_.cancel(ignored);  // What waits tries once more, and fails.
+        socket_.cancel(ignored);  // Pending operations retry and fail.
     });
 }
 
@@ -54,7 +54,7 @@ void HttpStream::say_goodbye() {
     if (socket_.is_open()) stream_->close();
 }
 
-// What came is read before the answer: a socket that is closed with something unread resets the connection.
+// Rejects plain HTTP. Reads its input first, because closing a socket with unread data resets the connection.
 io::StreamStep HttpStream::greet() {
     if (greeted_) return stream_->handshake();
     std::uint8_t first = 0;

@@ -38,7 +38,7 @@ public:
     using Socket = boost::asio::basic_stream_socket<boost::asio::ip::tcp, executor_type>;
     using error_code = boost::beast::error_code;
 
-    // Plain without an identity. Its owner closes it before it ends.
+    // Uses TLS if an identity is given. The owner must call close() before destruction.
     HttpStream(io::Runtime& runtime, Socket socket, const io::TlsIdentity& identity);
     HttpStream(const HttpStream&) = delete;
     HttpStream& operator=(const HttpStream&) = delete;
@@ -47,18 +47,18 @@ public:
     [[nodiscard]] Socket& socket() { return socket_; }
     void expires_after(base::Duration time);
     void expires_never();
-    // What is under way completes with an error.
+    // Pending operations complete with an error.
     void close();
 
-    // Of TLS; before anything else.
+    // Performs the TLS handshake. Call it first.
     template <typename Handler>
     void async_handshake(Handler&& handler) {
         run([this] { return greet(); }, std::forward<Handler>(handler));
     }
-    // That nothing more is sent, as far as that needs no waiting.
+    // Signals the end of output, if that is possible without blocking.
     void say_goodbye();
 
-    // Into the first buffer: those who read here have one.
+    // Reads only into the first buffer; all callers pass just one.
     template <typename Buffers, typename Handler>
     void async_read_some(const Buffers& buffers, Handler&& handler) {
         const boost::asio::mutable_buffer room(*boost::asio::buffer_sequence_begin(buffers));
@@ -78,7 +78,7 @@ private:
     io::StreamStep greet();
     [[nodiscard]] error_code error_of(const io::StreamStep& step) const;
 
-    // Tries until it need not wait any more.
+    // Retries `attempt` until it no longer would block.
     template <typename Attempt, typename Handler>
     void run(Attempt attempt, Handler&& handler) {
         using State = io::StreamStep::State;

@@ -9,7 +9,7 @@
 namespace grapevine::httpd {
 namespace {
 
-// Without a NUL.
+// Percent-decodes `text`, rejecting NUL bytes.
 std::optional<std::string> decoded(std::string_view text) {
     auto out = io::decode_percent(text);
     return out && out->find('\0') == std::string::npos ? std::move(out) : std::nullopt;

@@ -28,7 +28,7 @@ public:
     static constexpr std::size_t kBytesMax = std::size_t{32} << 20U;
     static constexpr int kDepthMax = 4;
 
-    // None: every page is a 404 that says where they were looked for.
+    // An empty set of files. Every request gets a 404 that includes `why`.
     static StaticFiles absent(std::string why);
     // Errors: no directory, no index.html in it, beyond the bounds, a file that cannot be read.
     static base::Result<StaticFiles> load(const std::filesystem::path& directory);
@@ -45,7 +45,7 @@ private:
     std::string why_absent_;
 };
 
-// By the end of the name; "application/octet-stream" if it is none that we know.
+// The MIME type by file extension; "application/octet-stream" if unknown.
 std::string_view content_type_of(std::string_view name);
 
 }  // namespace grapevine::httpd

@@ -58,7 +58,7 @@ std::vector<AlertNotice> AlertNotices::look(const World& world, const Moment& at
     });
     for (; !waiting_.empty() && waiting_.front().first <= at.now; waiting_.pop_front()) {
         const auto standing = standing_.find(waiting_.front().second);
-        // It may have gone, and come again since.
+        // The alert may have ended and begun again since it was queued.
         if (standing != standing_.end() && standing->second.due == waiting_.front().first) {
             standing->second.told = true;
             standing->second.notice.unix_ms = at.wall.unix_ms;

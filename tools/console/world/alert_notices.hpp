@@ -35,9 +35,9 @@ class AlertNotices {
 public:
     static constexpr base::Duration kSteady = std::chrono::seconds(2);
 
-    // Costs what has changed. In no order among those of one look.
+    // Returns new notices in unspecified order. The cost is proportional to the number of changes.
     std::vector<AlertNotice> look(const World& world, const Moment& at);
-    // Those that were told to begin, and stand.
+    // Alerts that have been reported and are still active.
     [[nodiscard]] std::vector<AlertNotice> standing() const;
     // When to look again although nothing has changed.
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -45,7 +45,7 @@ public:
 private:
     struct OpenAlert {
         AlertNotice notice;
-        base::TimePoint due{};  // To be told.
+        base::TimePoint due{};  // When to report it.
         bool told = false;
     };
 

@@ -23,7 +23,7 @@ class ChangeTable {
 public:
     static constexpr std::size_t kGoneMax = 4096;
 
-    // The row at `key`, made if absent, as changed at `version`.
+    // Finds or creates the row at `key` and marks it as changed at `version`.
     Row& change(const Key& key, Version version) {
         Slot& slot = slots_[key];
         order_.erase(slot.version);
@@ -49,7 +49,7 @@ public:
         return true;
     }
 
-    // Whether everything that happened after `version` can still be told.
+    // Whether all changes after `version` are still available.
     [[nodiscard]] bool reaches(Version version) const { return version >= forgotten_; }
     // Calls `tell(key, row)` for each row that changed after `version`, in the order of the changes.
     template <typename Tell>
@@ -57,7 +57,7 @@ public:
         for (auto it = order_.upper_bound(version); it != order_.end(); ++it)
             tell(it->second, slots_.at(it->second).row);
     }
-    // Calls `tell(key)` for each that went after `version` and has not come back.
+    // Calls `tell(key)` for each row erased after `version` and not added again.
     template <typename Tell>
     void gone_since(Version version, Tell tell) const {
         for (auto it = gone_.rbegin(); it != gone_.rend() && it->first > version; ++it)

@@ -64,7 +64,7 @@ void Feed::scan_soon() {
     }
 }
 
-// Who is there now; who is not any more has ended.
+// Rescans the registry. Nodes that have disappeared are treated as ended.
 void Feed::scan() {
     std::map<Id, io::NodeRecord> present;
     for (io::NodeRecord& record : io::NodeRegistry(registry_).list())
@@ -82,7 +82,7 @@ void Feed::scan() {
         meshes.insert(it->second.record.mesh);
         forget_unheard(it->second);
         const Id id = it->first;
-        const bool tidy = !io::has_node_record(it->second.record.data_dir);  // Who crashes leaves it behind.
+        const bool tidy = !io::has_node_record(it->second.record.data_dir);  // A crash leaves the record behind.
         it = nodes_.erase(it);
         world_.on_viewer_lost(id, tidy ? WorldInput::Loss::left : WorldInput::Loss::ended, moment());
     }
@@ -170,7 +170,7 @@ void Feed::on_answer(const Id& id, Query question, std::string_view line) {
     changed_();
 }
 
-// Whether its process is gone, the registry tells.
+// Rescans the registry to find out whether the process has exited.
 void Feed::on_lost(const Id& id, const base::Error&) {
     Node& node = nodes_.at(id);
     node.lost_at = node.lost_at.value_or(runtime_.now());
@@ -184,7 +184,7 @@ void Feed::on_lost(const Id& id, const base::Error&) {
     changed_();
 }
 
-// Until each node that was there at the start has answered, or is a source that is down.
+// Reports startup progress until every node has answered or been reported as down.
 void Feed::tell_start() {
     if (!starting_) return;
     const auto unheard = std::count_if(nodes_.begin(), nodes_.end(), [](const auto& entry) {

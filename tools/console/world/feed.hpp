@@ -45,19 +45,19 @@ public:
     static constexpr base::Duration kScanDelay = std::chrono::milliseconds(20);
     static constexpr base::Duration kRetryMax = std::chrono::seconds(2);
 
-    // `changed` follows each input.
+    // `changed` is called after each update of the world.
     Feed(io::Runtime& runtime, WorldInput& world, std::function<void()> changed);
     ~Feed();
     Feed(const Feed&) = delete;
     Feed& operator=(const Feed&) = delete;
 
-    // Told before a node is followed, when they are others: the meshes of which nodes run here.
+    // `listener` gets the set of meshes with local nodes when it changes, before new nodes are followed.
     void on_meshes(std::function<void(std::set<std::string>)> listener) { on_meshes_ = std::move(listener); }
-    // Watches the registry. Error: it cannot be had.
+    // Starts watching the registry. Fails if it is unavailable.
     base::Status start();
     // The own node's id.
     void set_self(const base::EndpointId& self) { self_ = self; }
-    // Somebody looks.
+    // Signals that a user is watching.
     void attend();
     // The data directory of a node that runs here.
     [[nodiscard]] std::optional<std::filesystem::path> data_dir(const base::EndpointId& id) const;
@@ -67,8 +67,8 @@ private:
     struct Node {
         io::NodeRecord record;
         std::unique_ptr<io::NodeFollower> follower;
-        std::optional<base::TimePoint> lost_at;  // It runs, and has not answered since.
-        bool unheard = false;                    // That was told.
+        std::optional<base::TimePoint> lost_at;  // When the running node stopped answering.
+        bool unheard = false;                    // It has been reported as unresponsive.
     };
     using Id = base::EndpointId;
     using Query = io::NodeFollower::Query;

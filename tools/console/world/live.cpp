@@ -20,7 +20,7 @@ std::string event_text(std::string_view event, Version id, const json::value& da
 
 void Live::on_open(httpd::HttpExchange browser, std::optional<Version> after, Overlay overlay, const Moment& at,
                    Effects& out) {
-    tell(true, "", at, out);  // Whoever is here already gets what is due, so that all have the same from now on.
+    tell(true, "", at, out);  // Flush changes to existing browsers, so that all are at the same version.
     beat_at_ = browsers_.empty() ? at.now + kAlive : beat_at_;
     browsers_[browser] = overlay;
     out.push_back({browser, "retry: 1000\n\n" + catch_up(after, overlay, at)});

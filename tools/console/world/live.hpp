@@ -44,17 +44,17 @@ public:
         std::uint64_t deltas = 0, resets = 0;
     };
 
-    // `facts` gives the supervisor as it is, which goes with each delta.
+    // `facts` returns the supervisor's current state, which is sent with each delta.
     Live(const World& world, std::function<ConsoleFacts()> facts) : world_(world), facts_(std::move(facts)) {}
 
-    // A browser that has `after`; nothing: it has none.
+    // Adds a browser. `after` is the version it already has, if any.
     void on_open(httpd::HttpExchange browser, std::optional<Version> after, Overlay overlay, const Moment& at,
                  Effects& out);
     void on_close(httpd::HttpExchange browser) { browsers_.erase(browser); }
     // The world may have changed.
     void on_change(const Moment& at);
     void on_deadline(const Moment& at, Effects& out);
-    // Nothing while nobody looks.
+    // Returns nullopt while no browser is connected.
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     [[nodiscard]] std::size_t browsers() const { return browsers_.size(); }
@@ -63,7 +63,7 @@ public:
 private:
     [[nodiscard]] std::string catch_up(std::optional<Version> after, Overlay overlay, const Moment& at);
     [[nodiscard]] std::string news(Overlay overlay, const Moment& at);
-    // To each browser, the news if `with_news`, and then `more`.
+    // Sends each browser the pending changes (if `with_news`), then `more`.
     void tell(bool with_news, const std::string& more, const Moment& at, Effects& out);
     void remember(const Moment& at);
 
@@ -72,7 +72,7 @@ private:
     const World& world_;
     std::function<ConsoleFacts()> facts_;
     std::map<httpd::HttpExchange, Overlay> browsers_;
-    Version sent_ = 0;  // These four: what all browsers have.
+    Version sent_ = 0;  // These four record what all browsers have been sent.
     std::uint64_t sent_event_ = 0;
     std::uint64_t sent_sample_ = 0;
     std::uint64_t sent_experiment_ = 0;

@@ -20,19 +20,19 @@ public:
     enum class State : std::uint8_t { seeking, up, down };
     struct Source {
         State state = State::seeking;
-        std::optional<base::EndpointId> gateway{};  // Who tells, or told last.
+        std::optional<base::EndpointId> gateway{};  // The current or last source.
         std::string text{};                         // Why it is not up.
     };
     struct Listener {
-        std::function<void()> meshes;                         // Other ones are known.
-        std::function<void(const std::string& mesh)> source;  // Of that mesh another one, or in another state.
+        std::function<void()> meshes;                         // The list of meshes changed.
+        std::function<void(const std::string& mesh)> source;  // The mesh's source or its state changed.
         std::function<void(const std::string& mesh, const MeshEvent& event)> event;
-        std::function<void(const std::string& mesh)> rows;  // Something changed that no event tells.
+        std::function<void(const std::string& mesh)> rows;  // Rows changed without an event.
     };
 
     virtual ~MeshWatcher() = default;
     virtual void listen(Listener listener) = 0;
-    // Those of the fabric that are known, without the own one.
+    // The known meshes of the fabric, except the console's own.
     [[nodiscard]] virtual std::vector<std::string> meshes() const = 0;
     // Error: too many are watched.
     virtual base::Status watch(const std::string& mesh) = 0;

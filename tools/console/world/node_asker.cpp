@@ -31,7 +31,7 @@ base::Status NodeAsker::ask(const std::vector<Query>& questions, Done done) {
     return {};
 }
 
-// An ask may be destroyed by its own answer.
+// A request may be destroyed inside its own reply handler.
 void NodeAsker::finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line) {
     Job& job = jobs_.at(id);
     auto answer = line ? io::decode_control_answer("node", *line) : tl::unexpected(line.error());

@@ -31,19 +31,19 @@ public:
     static constexpr std::size_t kQueriesMax = 4;
 
     struct Query {
-        std::string member;   // Of the answer.
+        std::string member;   // The key under which the answer is returned.
         std::string request;  // The line.
         std::filesystem::path data_dir;
         base::Duration deadline = kDeadline;
     };
-    // `errors` says of each answer that is null why it is.
+    // `errors` has the reason for each null answer.
     using Done = std::function<void(const boost::json::object& answers, const boost::json::object& errors)>;
 
     explicit NodeAsker(io::Runtime& runtime) : runtime_(runtime) {}
     NodeAsker(const NodeAsker&) = delete;
     NodeAsker& operator=(const NodeAsker&) = delete;
 
-    // `done` follows in a later turn, once. Error: busy; it is not called then.
+    // Calls `done` once, asynchronously, unless this fails with busy.
     base::Status ask(const std::vector<Query>& questions, Done done);
 
 private:

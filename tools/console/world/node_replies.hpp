@@ -23,9 +23,9 @@ inline constexpr std::size_t kIdsOfRowMax = 64;  // Neighbours, accusers, addres
 base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, base::TimePoint now);
 // The neighbours in the answer to {"op":"status"}.
 base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line);
-// The node's issues in the same answer; none where it says nothing of its health, as an older one.
+// The issues in a `status` answer. Empty for older nodes that report no health.
 base::Result<std::vector<IssueFact>> decode_issues(std::string_view line);
-// Its load in the same answer; nothing where it says none, as an older one.
+// The load in a `status` answer, or nullopt if the node reports none.
 std::optional<LoadFact> decode_load(std::string_view line);
 // A line of `watch`; nothing for one that does not concern the world.
 std::optional<MeshEvent> decode_event(const boost::json::object& object);

@@ -40,7 +40,7 @@ public:
 
     explicit Past(base::WallTime begin) : since_(begin.unix_ms) {}
 
-    // Before a change: what stood there; nothing if it is new.
+    // Records a row's value before a change; nullopt for a new row.
     void replaced(const base::EndpointId& id, std::optional<NodeBrief> before, base::WallTime at);
     void replaced(const LinkId& id, std::optional<LinkRow> before, base::WallTime at);
 

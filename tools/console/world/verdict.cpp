@@ -8,14 +8,14 @@
 namespace grapevine::console {
 namespace {
 
-constexpr std::size_t kNamed = 2;  // Of several nodes that are down.
+constexpr std::size_t kNamed = 2;  // How many down nodes are listed by name.
 
 struct Concern {
     std::string key;
     AlertRow row;
 };
 
-// The newest of the worst first.
+// Orders by severity, then newest first.
 bool is_worse(const Concern& a, const Concern& b) {
     const Overall of_a = overall_of(a.row.severity);
     const Overall of_b = overall_of(b.row.severity);
@@ -51,7 +51,7 @@ std::string words_of_unknown(const World& world) {
                 : ": " + counted(unheard, "node on this machine has", "nodes on this machine have") + " not answered");
 }
 
-// Those that are down are told together: they often have one cause.
+// Dead nodes are reported together, since they often share a cause.
 std::string words_of(const World& world, const std::vector<Concern>& worst) {
     const AlertRow& first = worst.front().row;
     const auto alike = static_cast<std::size_t>(std::count_if(worst.begin(), worst.end(), [&](const Concern& other) {

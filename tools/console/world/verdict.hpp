@@ -37,12 +37,12 @@ struct Assessment {
     Overall overall = Overall::unknown;
     std::string text;
     std::string alert;                // The key of the alert that the text is about; empty: of none.
-    std::uint64_t since_unix_ms = 0;  // Of that; 0: of none.
+    std::uint64_t since_unix_ms = 0;  // When that alert began; 0 if there is none.
     std::size_t seen = 0;             // Alerts that an operator has seen.
 };
 // "1 node", "3 nodes".
 std::string counted(std::size_t count, const char* one, const char* many);
-// Costs the alerts that stand.
+// The cost grows with the number of active alerts.
 Assessment verdict_of(const World& world);
 
 }  // namespace grapevine::console

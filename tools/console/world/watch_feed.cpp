@@ -40,7 +40,7 @@ void WatchFeed::review() {
     for (const auto& [mesh, watch] : watches_)
         if (!wanted.contains(mesh)) over.push_back(mesh);
     for (const std::string& mesh : over)
-        end(mesh);  // Its nodes on this machine are asked, or the fabric does not know it any more.
+        end(mesh);  // The mesh now has local nodes, or has left the fabric.
     for (const std::string& mesh : wanted)
         if (!watches_.contains(mesh)) begin(mesh);
     changed_();

@@ -24,15 +24,15 @@ namespace grapevine::console {
 
 class WatchFeed {
 public:
-    // All outlive it. `changed` follows each input.
+    // The referenced objects must outlive this object. `changed` is called after each update of the world.
     WatchFeed(io::Runtime& runtime, WorldInput& world, MeshWatcher& watcher, std::function<void()> changed);
     ~WatchFeed();
     WatchFeed(const WatchFeed&) = delete;
     WatchFeed& operator=(const WatchFeed&) = delete;
 
-    // Of these meshes nodes run here.
+    // Sets the meshes that have local nodes.
     void set_here(std::set<std::string> meshes);
-    // Somebody looks.
+    // Signals that a user is watching.
     void attend();
     [[nodiscard]] std::size_t watched() const { return watches_.size(); }
 

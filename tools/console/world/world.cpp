@@ -9,7 +9,7 @@ bool is_drawn_state(NodeState state) {
     return state == NodeState::member || state == NodeState::suspected;
 }
 
-// One that has ended has no health, even if its mesh does not know that yet.
+// A node whose process has ended is not counted, even if its mesh still lists it.
 std::size_t count_health_unknown(const NodeRow* row) {
     return row != nullptr && is_drawn_state(row->state) && !row->health_known && row->process != ProcessState::ended
                ? 1
@@ -223,7 +223,7 @@ NodeState World::state_of(const Id& id, const std::string& mesh, const Info& inf
     }
 }
 
-// What is derived of a node's row, anew.
+// Recomputes the derived fields of a node's row.
 void World::refresh(const Id& id, const Moment& at) {
     const NodeRow* known = nodes_.find(id);
     if (known == nullptr) return;
@@ -321,10 +321,10 @@ bool World::is_over(const std::string& mesh) const {
         }
     });
     const MeshRow* row = meshes_.find(mesh);
-    return any ? all : row != nullptr && row->over;  // Rows go after a while.
+    return any ? all : row != nullptr && row->over;  // Node rows expire after a while.
 }
 
-// Whether anything is known of it changed, or how many know.
+// Recomputes a mesh's row after its viewers change.
 void World::refresh_mesh(const std::string& mesh, const Moment& at) {
     const MeshRow* known = meshes_.find(mesh);
     MeshRow row = known != nullptr ? *known : MeshRow{};
@@ -391,7 +391,7 @@ std::optional<PastWorld> World::at(std::uint64_t unix_ms) const {
 void World::tidy(const Moment& at) {
     tidied_ = at.now;
     std::vector<Id> old;
-    std::vector<Id> unshown;  // Of whom only a process was ever heard.
+    std::vector<Id> unshown;  // Nodes known only as processes.
     for (const auto& [id, info] : infos_) {
         const NodeRow* row = nodes_.find(id);
         if (row == nullptr && !views_.contains(id)) unshown.push_back(id);

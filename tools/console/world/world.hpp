@@ -63,7 +63,7 @@ public:
     static constexpr base::Duration kFlowStep = std::chrono::seconds(10);  // Six of them are the minute that counts.
     static constexpr base::Duration kGoneShown = std::chrono::minutes(10);
     static constexpr base::Duration kUnknownShown = std::chrono::hours(1);
-    static constexpr base::Duration kStartMax = std::chrono::seconds(30);  // More is an alert.
+    static constexpr base::Duration kStartMax = std::chrono::seconds(30);  // A slower start raises an alert.
     static constexpr base::Duration kTidyEvery = std::chrono::seconds(30);
     static constexpr base::Duration kAnswerFresh = std::chrono::seconds(15);
     static constexpr base::Duration kExportFresh = std::chrono::seconds(130);  // Two default export intervals.
@@ -103,7 +103,7 @@ public:
 
     // Of the newest change.
     [[nodiscard]] Version version() const { return version_; }
-    // Whether what changed after `version` can be told; otherwise all must be asked for anew.
+    // Whether a delta from `version` is available. If not, the client needs a full snapshot.
     [[nodiscard]] bool reaches(Version version) const;
     [[nodiscard]] const ChangeTable<base::EndpointId, NodeRow>& nodes() const { return nodes_; }
     [[nodiscard]] const ChangeTable<LinkId, LinkRow>& links() const { return links_; }
@@ -124,7 +124,7 @@ public:
     // News of experiments as JSON, oldest first, those after `seq`; at most the last kExperimentNewsMax.
     [[nodiscard]] std::vector<std::string> experiment_news_after(std::uint64_t seq) const;
     [[nodiscard]] std::uint64_t last_experiment_news() const { return last_experiment_news_; }
-    // Nothing for a moment before what is kept.
+    // Reconstructs a past state. Returns nullopt if the time predates the retained history.
     [[nodiscard]] std::optional<PastWorld> at(std::uint64_t unix_ms) const;
     [[nodiscard]] std::uint64_t past_since_unix_ms() const { return past_.since_unix_ms(); }
     // Nodes on this machine that are asked for the first time and have not answered yet.
@@ -159,15 +159,15 @@ private:
         ProcessState process = ProcessState::none;
         base::TimePoint process_since{};
         bool supervised = false;
-        std::string ended;  // How.
+        std::string ended;  // How its process ended.
         bool end_was_asked = false;
         std::vector<Id> buried_by;              // Who accused it when it died.
-        std::uint64_t life = 0;                 // started_unix_ms of the last incarnation whose beginning was told.
+        std::uint64_t life = 0;                 // started_unix_ms of the last incarnation whose start was reported.
         std::optional<base::TimePoint> missed;  // When somebody said that it is gone.
         std::deque<LoadPoint> loads;
-        std::optional<base::TimePoint> answered;  // With its load.
+        std::optional<base::TimePoint> answered;  // When a load report was last added to its history.
         std::vector<Id> said;                     // Neighbours by its own report, sorted.
-        std::uint64_t ended_with = 0;  // The sequence of its digest when its process ended: that one says nothing more.
+        std::uint64_t ended_with = 0;  // Its digest's sequence when its process ended; that digest is obsolete.
         base::TimePoint since{};
     };
     struct Flow {
@@ -249,11 +249,11 @@ private:
     std::map<Id, View> views_;
     std::map<Id, Info> infos_;
     std::map<Id, Export> exports_;       // Only of members that cannot be asked.
-    std::set<std::pair<Id, Id>> named_;  // Who is named as a neighbour, and by whom: Info::said the other way round.
+    std::set<std::pair<Id, Id>> named_;  // (neighbour, reporter) pairs: the reverse index of Info::said.
     std::map<LinkId, Flow> flows_;
     std::optional<base::TimePoint> flows_step_;
-    std::map<std::string, base::TimePoint> split_dirty_;  // Since when it is to be looked at.
-    std::set<Id> redrawn_;                                // Whose links are to be looked at anew.
+    std::map<std::string, base::TimePoint> split_dirty_;  // Since when each mesh has needed a split check.
+    std::set<Id> redrawn_;                                // Nodes whose links need recomputing.
     std::map<std::string, base::TimePoint> differ_since_;
     base::TimePoint split_checked_{};
     base::TimePoint tidied_{};
@@ -262,7 +262,7 @@ private:
     base::TokenBucket sampling_;
     std::deque<std::string> experiment_news_;
     std::uint64_t last_experiment_news_ = 0;
-    std::optional<TimelineEvent> fault_;  // That is at work.
+    std::optional<TimelineEvent> fault_;  // The active fault.
     Counters counters_;
 };
 

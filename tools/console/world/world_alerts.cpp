@@ -7,7 +7,7 @@
 namespace grapevine::console {
 namespace {
 
-// How its process ended, without what an operator who asked for it knows: "killed on request".
+// How the process ended. A requested end is shortened to, e.g., "killed on request".
 std::string how_it_ended(const NodeRow& node) {
     return node.end_was_asked ? node.ended.substr(0, node.ended.find(',')) : node.ended;
 }
@@ -55,7 +55,7 @@ void World::clear_alert(const std::string& kind, const std::string& subject) {
     if (alerts_.find(id) != nullptr) alerts_.erase(id, next());
 }
 
-// All that is to be said of one node; null: it is not shown any more.
+// Updates a node's alerts. `row` is null if the node is no longer shown.
 void World::judge(const Id& id, const NodeRow* row, const Moment& at) {
     const std::string subject = id.hex();
     const auto say = [&](bool holds, const char* kind, Severity severity, const std::string& text,
@@ -77,7 +77,7 @@ void World::judge(const Id& id, const NodeRow* row, const Moment& at) {
         name + " is suspected by " + std::to_string(node.suspected_by.size()));
     Moment end = at;
     if (node.state == NodeState::dead || node.state == NodeState::unknown)
-        end.wall.unix_ms = std::min(node.since_unix_ms, at.wall.unix_ms);  // It may have been learned of late.
+        end.wall.unix_ms = std::min(node.since_unix_ms, at.wall.unix_ms);  // The console may have learned of it late.
     say(down, "node_dead", node.end_was_asked ? Severity::info : Severity::critical, words_of_end(node), end);
     const auto info = infos_.find(id);
     const bool stuck = node.process == ProcessState::starting && info != infos_.end() &&
@@ -115,7 +115,7 @@ void World::on_issues(base::EndpointId viewer, std::span<const IssueFact> issues
 
 void World::on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) {
     const NodeRow* row = nodes_.find(node);
-    if (row == nullptr || (row->health_known && !exports_.contains(node))) return;  // It can be asked.
+    if (row == nullptr || (row->health_known && !exports_.contains(node))) return;  // The node is queried directly.
     if (row->state != NodeState::member && row->state != NodeState::suspected) return;
     Export& exported = exports_[node];
     exported.came = at.now;

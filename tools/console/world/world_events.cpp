@@ -60,7 +60,7 @@ void World::on_event(base::EndpointId viewer, const MeshEvent& event, const Mome
         return;
     }
     tell(event, viewer, it->second, at);
-    // A node tells that it is accused itself. It has no doubt, and will not tell that one ended.
+    // Ignore a node's report that it is itself suspected, because it never reports the end of that suspicion.
     if (event.kind != Kind::suspected || event.id != viewer) apply(event, it->second, at);
     if (event.kind == Kind::neighbor_down && it->second.neighbors && it->second.neighbors->erase(event.id) > 0) {
         refresh(viewer, at);
@@ -106,7 +106,7 @@ void World::tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment
     if (!is_new && !is_back) return;
     info.life = digest.started_unix_ms;
     info.missed.reset();
-    // Of those that a mesh had when it was first heard of, only what is younger than this console is news.
+    // In a newly discovered mesh, report joins only for nodes that started after this console.
     const MeshRow* mesh = meshes_.find(digest.mesh);
     const auto settled = static_cast<std::uint64_t>(kMeshSettled / std::chrono::milliseconds(1));
     const bool was_known = mesh != nullptr && mesh->known && mesh->since_unix_ms + settled < at.wall.unix_ms;
@@ -123,7 +123,8 @@ void World::tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment
     timeline_.add_once(key, "gone" + out.node, std::move(out), at);
 }
 
-// One event for all that tell of it. Its key names what happened to whom, and the contrary what it undoes.
+// Adds one timeline event, however many nodes report it. The key identifies the event and its subject; the contrary key
+// identifies the event that it undoes.
 void World::tell(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at) {
     const std::string word = word_of(event.kind);
     const std::string hex = event.id.hex();

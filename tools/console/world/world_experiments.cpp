@@ -8,7 +8,7 @@
 
 namespace grapevine::console {
 
-// The name itself where nobody has it, as that of a relay.
+// Returns `name` unchanged if no node has it, e.g. for a relay.
 std::string World::id_named(const std::string& name) const {
     std::string out = name;
     nodes_.each([&](const Id& id, const NodeRow& row) {

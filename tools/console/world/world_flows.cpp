@@ -55,7 +55,7 @@ std::optional<base::EndpointId> World::receiver_of(const Id& from, const Message
 void World::count_flow(const MessageSample& message, const Moment& at) {
     const auto from = Id::parse(message.from);
     const NodeRow* sender = from ? nodes_.find(*from) : nullptr;
-    if (sender == nullptr || message.outcome == "cancelled") return;  // Its sender gave it up, as at an orderly end.
+    if (sender == nullptr || message.outcome == "cancelled") return;  // Cancelled, e.g. at shutdown.
     const std::optional<Id> to = receiver_of(*from, message);
     const NodeRow* receiver = to ? nodes_.find(*to) : nullptr;
     if (receiver == nullptr || receiver == sender) return;

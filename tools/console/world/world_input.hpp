@@ -47,7 +47,7 @@ struct MeshEvent {
         died,
         stale,
         expelled,
-        unlisted,  // By the gateway through which its mesh is watched.
+        unlisted,  // No longer listed by the gateway through which its mesh is watched.
         suspected,
         refuted,
         neighbor_up,
@@ -58,7 +58,7 @@ struct MeshEvent {
         invariant_kept
     };
     Kind kind = Kind::joined;
-    base::EndpointId id{};  // Whom it is about; of invariants and meshes nobody.
+    base::EndpointId id{};  // The subject; unset for events about invariants or meshes.
     std::string name;
     std::vector<base::EndpointId> who{};  // Accusers.
     std::string detail{};                 // A reason, an invariant, a mesh.
@@ -70,19 +70,19 @@ struct ProcessFact {
     std::string mesh;
     std::string id;  // Empty until it was ready once.
     ProcessState state = ProcessState::none;
-    std::string event{};  // "spawn", "ready", ...; empty: it is told as it is, not as it changes.
+    std::string event{};  // "spawn", "ready", ...; empty for a snapshot rather than a change.
     std::string text{};   // How it ended.
-    bool asked = false;   // Somebody asked for its end.
+    bool asked = false;   // Its exit was requested.
     std::string type{};
-    std::uint64_t ended_ago_ms = 0;  // Once it has.
+    std::uint64_t ended_ago_ms = 0;  // Valid once it has ended.
 };
 
-// What the supervisor tells of a fault, a soak or named tests at work.
+// The supervisor's report about a running fault, soak or test.
 struct ExperimentFact {
     std::string json;   // {"run":{...},"news":{...}} for browsers, as it came.
     std::string event;  // Of `news`: "applied", "reverted", ...; empty: only the run has changed.
     std::vector<std::string> faults{}, targets{};  // Of "applied": as text; names of nodes, or URLs of relays.
-    bool is_control = false;                       // Nothing was done.
+    bool is_control = false;                       // A negative control: no fault was injected.
     bool is_over = false;
 };
 
@@ -90,16 +90,16 @@ class WorldInput {
 public:
     virtual ~WorldInput() = default;
 
-    // Where knowledge comes from: "supervisor", "nodes here", ...
+    // Reports the state of a data source: "supervisor", "nodes here", ...
     virtual void on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) = 0;
     virtual void on_source_gone(const std::string& name, const Moment& at) = 0;
-    // So many nodes on this machine were there when it was first looked at, and have not answered yet.
+    // The number of local nodes found at startup that have not answered yet.
     virtual void on_unheard(std::size_t nodes) = 0;
-    // A node whose control socket can be asked, of this mesh.
+    // Adds a viewer: a node of `mesh` whose control socket can be queried.
     virtual void on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) = 0;
-    // A gateway elsewhere that tells of its mesh; it is one viewer until it is lost.
+    // Adds a remote gateway as a viewer of its mesh, until it is lost.
     virtual void on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) = 0;
-    // It is not heard any more. ended: its process is gone, so that nothing is expected of it; left: in good order.
+    // Why a viewer was lost. ended: its process is gone. left: it shut down cleanly.
     enum class Loss : std::uint8_t { silent, ended, left };
     virtual void on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at) = 0;
     // The whole directory of a viewer.
@@ -109,9 +109,9 @@ public:
     // All overlay neighbours of a viewer.
     virtual void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) = 0;
     virtual void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) = 0;
-    // All that is wrong with a viewer.
+    // All health issues of a viewer.
     virtual void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) = 0;
-    // The same of any node, from the metrics that it exports. A viewer's own answers count instead.
+    // A node's health issues from its exported metrics. A viewer's direct answers take precedence.
     virtual void on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) = 0;
     virtual void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) = 0;
     virtual void on_process(const ProcessFact& process, const Moment& at) = 0;
@@ -120,7 +120,7 @@ public:
     virtual void on_experiment(const ExperimentFact& fact, const Moment& at) = 0;
     // Something that the user did here.
     virtual void on_note(TimelineEvent event, const Moment& at) = 0;
-    // The user knows of this alert. False: there is none.
+    // Marks an alert as seen. Returns false if it does not exist.
     virtual bool on_alert_seen(const std::string& alert, const Moment& at) = 0;
 };
 

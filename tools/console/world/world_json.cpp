@@ -81,7 +81,7 @@ void add_link_id(json::object& out, const LinkId& id) {
     out["kind"] = name(id.kind);
 }
 
-// What changed of a table, and what went, as two arrays.
+// The rows changed after `since`, as a JSON array.
 template <typename Key, typename Row, typename Tell>
 json::array changed(const ChangeTable<Key, Row>& table, Version since, Tell tell) {
     json::array out;
@@ -191,7 +191,7 @@ json::object world_json(const World& world, const ConsoleFacts& facts, const Mom
 
 json::object delta_json(const World& world, Version since, const Moment& at, Overlay overlay) {
     const auto named = [](const std::string& key) { return text(key); };
-    // Ten thousand rows are a quarter of a million values, which all end together.
+    // Use an arena: ten thousand rows make a quarter of a million values, all freed together.
     json::object out(json::make_shared_resource<json::monotonic_resource>());
     out["version"] = world.version();
     json::array& nodes = out["nodes"].emplace_array();
@@ -239,7 +239,7 @@ json::object past_json(const PastWorld& past, std::uint64_t unix_ms) {
     json::array links;
     for (const auto& [id, row] : past.links) {
         json::object link = link_json(id, row);
-        link.erase("rtt_us");  // It would be that of another moment.
+        link.erase("rtt_us");  // The history does not keep round-trip times.
         links.emplace_back(std::move(link));
     }
     return {{"unix_ms", unix_ms}, {"nodes", std::move(nodes)}, {"links", std::move(links)}};

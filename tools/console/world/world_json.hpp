@@ -13,7 +13,7 @@
 
 namespace grapevine::console {
 
-// What is told beside the world itself.
+// Console state that is sent along with the world.
 struct ConsoleFacts {
     std::string fabric;
     std::string self;  // The console's own id; empty without a node of its own.
@@ -24,7 +24,7 @@ struct ConsoleFacts {
     std::string jaeger{};
 };
 
-// A large fabric has three links a node, and nobody looks at all of them. Links between meshes are always told.
+// Whether to include overlay links, of which a large fabric has three per node. Links between meshes are always sent.
 enum class Overlay : std::uint8_t { told, left_out };
 
 boost::json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at,
@@ -35,7 +35,7 @@ boost::json::object sample_json(const MessageSample& sample);
 
 boost::json::object world_json(const World& world, const ConsoleFacts& facts, const Moment& at,
                                Overlay overlay = Overlay::told);
-// What changed after `since`, which the world reaches.
+// The changes after `since`. Requires world.reaches(since).
 boost::json::object delta_json(const World& world, Version since, const Moment& at, Overlay overlay = Overlay::told);
 boost::json::object supervisor_json(const ConsoleFacts& facts);
 boost::json::object past_json(const PastWorld& past, std::uint64_t unix_ms);
@@ -43,7 +43,7 @@ boost::json::object past_json(const PastWorld& past, std::uint64_t unix_ms);
 inline constexpr std::size_t kHistoryPointsMax = 60'000;
 boost::json::object history_json(const World& world);
 boost::json::object timeline_json(const std::vector<TimelineEvent>& events);
-// What browsers are told of experiments, each as the supervisor told it.
+// Wraps the supervisor's experiment events, unchanged, for browsers.
 boost::json::object experiment_news_json(const std::vector<std::string>& news);
 // Newest first, at most `limit`.
 boost::json::object messages_json(const World& world, std::size_t limit);

@@ -30,7 +30,7 @@ bool World::says(const Id& id, const Id& other) const {
     return it != infos_.end() && std::binary_search(it->second.said.begin(), it->second.said.end(), other);
 }
 
-// What the node says now, against what it said before.
+// Updates a node's links by comparing its current and previous neighbour lists.
 void World::relink(const Id& id, const Moment& at) {
     const NodeRow* row = nodes_.find(id);
     if (row == nullptr) return;
@@ -51,7 +51,7 @@ void World::relink(const Id& id, const Moment& at) {
         update_link(id, other, at);
 }
 
-// Returns what it said before.
+// Returns the previous neighbour list.
 std::vector<base::EndpointId> World::set_said(const Id& id, const std::vector<Id>& neighbors) {
     std::vector<Id> before = std::exchange(infos_[id].said, neighbors);
     if (before == neighbors) return before;
@@ -62,7 +62,7 @@ std::vector<base::EndpointId> World::set_said(const Id& id, const std::vector<Id
     return before;
 }
 
-// Those of nodes that are drawn now and were not, or the other way round; others may name them that they do not.
+// Updates the links of nodes that became visible or hidden, including links that only the other end reports.
 void World::settle_links(const Moment& at) {
     for (const Id& id : std::exchange(redrawn_, {})) {
         for (auto it = named_.lower_bound({id, Id{}}); it != named_.end() && it->first == id; ++it)
@@ -104,7 +104,7 @@ Eager World::eager_of(const LinkId& link) const {
     return of_a && of_b ? Eager::both : of_a ? Eager::a : of_b ? Eager::b : Eager::neither;
 }
 
-// Of two that agree in the path, the longer round trip: a fault may delay one direction's answers only.
+// If both ends report the same kind of path, uses the longer round trip: a fault may delay only one direction.
 std::optional<LinkPath> World::path_of(const LinkId& link) const {
     const auto rank = [](const LinkPath& path) { return std::pair(!path.relay.empty(), path.rtt_us); };
     std::optional<LinkPath> out;

@@ -7,7 +7,7 @@
 namespace grapevine::console {
 namespace {
 
-// A node is also asked whenever its links change. That makes no more points of its history.
+// The minimum spacing of history points, since a node is also queried whenever its links change.
 constexpr base::Duration kLoadEvery = std::chrono::seconds(2);
 
 }  // namespace

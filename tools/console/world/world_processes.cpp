@@ -47,7 +47,7 @@ void World::on_process(const ProcessFact& process, const Moment& at) {
     }
 }
 
-// One that was killed, crashed or froze before anybody here heard of it is known by its supervisor alone.
+// Adds a row for a node that only the supervisor knows, because it died or froze before any viewer reported it.
 void World::show_unheard(const Id& id, const ProcessFact& process, const Moment& at) {
     NodeRow row;
     row.process = process.state;

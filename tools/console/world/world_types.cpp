@@ -80,7 +80,7 @@ bool is_down(const NodeRow& node) {
     if (node.process == ProcessState::wedged || node.process == ProcessState::starting)
         return false;  // That is said instead.
     const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !io::ended_in_order(node.ended);
-    // What an operator asked for is told once its mesh has missed it, or if nobody but the supervisor knows of it.
+    // A requested kill counts as down only once the mesh has detected it, or if only the supervisor knows the node.
     const bool told = node.state != NodeState::left && (!node.end_was_asked || node.state == NodeState::unknown);
     return node.state == NodeState::dead || (killed && told);
 }

@@ -15,14 +15,14 @@
 
 namespace grapevine::console {
 
-// The two clocks, as they were read together. Ages are counted on the first, the second is for people.
+// Monotonic and wall time, read together. The first measures ages; the second is for display.
 struct Moment {
     base::TimePoint now;
     base::WallTime wall;
 };
 
 enum class NodeState : std::uint8_t { member, suspected, dead, left, unknown };
-// Of one that runs here; none: it does not, or nobody says.
+// The state of a local node's process; `none` if remote or unknown.
 enum class ProcessState : std::uint8_t { none, starting, ready, stopping, wedged, ended };
 enum class KnownVia : std::uint8_t { self, gossip, sync, watch };
 enum class SourceState : std::uint8_t { up, down };
@@ -30,7 +30,7 @@ enum class Severity : std::uint8_t { info, warning, critical, unknown };
 enum class LinkKind : std::uint8_t { overlay, delivery };
 // Which ends of a link say something, or are eager.
 enum class Ends : std::uint8_t { none, a, b, both };
-// Of eagerness: unknown while the end that says the link is not asked.
+// Which ends of a link are eager; `unknown` if the reporting end is not queried.
 enum class Eager : std::uint8_t { neither, a, b, both, unknown };
 
 std::string_view name(NodeState state);
@@ -73,17 +73,17 @@ struct NodeRow {
     NodeState state = NodeState::unknown;
     ProcessState process = ProcessState::none;
     bool here = false;
-    bool health_known = false;   // If it had health issues, they would be alerts.
-    bool supervised = false;     // The supervisor has it: it can be ended, and started again once it has ended.
-    std::string ended;           // How its process ended; empty while it runs, or where nobody knows.
-    bool end_was_asked = false;  // By an operator.
+    bool health_known = false;                   // Its health issues, if any, are visible as alerts.
+    bool supervised = false;                     // The supervisor can stop and restart it.
+    std::string ended;                           // How its process ended; empty while it runs, or where nobody knows.
+    bool end_was_asked = false;                  // By an operator.
     std::vector<base::EndpointId> suspected_by;  // Of a dead one: who declared it dead.
     std::size_t peers = 0;
-    std::uint64_t since_unix_ms = 0;  // Of the state.
+    std::uint64_t since_unix_ms = 0;  // When it entered this state.
     friend bool operator==(const NodeRow&, const NodeRow&) = default;
 };
 
-// Whether it is missing: its mesh says so, or its process has ended and nobody wanted it.
+// Whether the mesh has declared the node dead, or its process has ended unexpectedly.
 bool is_down(const NodeRow& node);
 
 // What a node said of itself at one time.
@@ -111,10 +111,10 @@ struct LinkPath {
     friend bool operator==(const LinkPath&, const LinkPath&) = default;
 };
 struct LinkRow {
-    std::string mesh;  // Of a link between meshes that of a.
+    std::string mesh;  // For a link between meshes, the mesh of `a`.
     Ends said_by = Ends::none;
     Eager eager = Eager::unknown;
-    double rate = 0;  // Of deliveries, a second, both ways.
+    double rate = 0;  // Deliveries per second, in both directions.
     double rate_from_a = 0;
     double failed_from_a = 0;  // The parts of these rates that failed.
     double failed_from_b = 0;
@@ -127,7 +127,7 @@ struct MeshRow {
     std::size_t suspected = 0;
     std::size_t viewers = 0;  // Nodes whose directory of it is known.
     bool known = false;       // Otherwise all of it is unknown.
-    bool over = false;        // Nothing is known, and nothing is to be: its last node has left.
+    bool over = false;        // Its last node has left, so no data is expected.
     bool split = false;       // The directories have disagreed for a while.
     std::uint64_t since_unix_ms = 0;
     friend bool operator==(const MeshRow&, const MeshRow&) = default;
@@ -146,7 +146,7 @@ struct AlertRow {
     std::string subject;
     std::string text;
     std::uint64_t since_unix_ms = 0;
-    std::uint64_t seen_unix_ms = 0;  // When an operator said to know of it; 0: nobody did.
+    std::uint64_t seen_unix_ms = 0;  // When an operator acknowledged it; 0 if never.
     friend bool operator==(const AlertRow&, const AlertRow&) = default;
 };
 

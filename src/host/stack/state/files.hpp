@@ -26,7 +26,7 @@ enum class Survives : std::uint8_t { crash, power_cut };
 class Files {
 public:
     virtual ~Files() = default;
-    // With which messages about the file begin: "ticket file '/a/ticket'".
+    // Returns the prefix for messages about the file: "ticket file '/a/ticket'".
     [[nodiscard]] virtual std::string subject(FileName file) const = 0;
     [[nodiscard]] virtual std::vector<std::string> names() const = 0;
     // Errors: not_found; it is unreadable or too long.
@@ -44,7 +44,7 @@ public:
     std::map<std::string, std::string, std::less<>> contents;
 };
 
-// Takes a line for the log, about a file that is ignored.
+// Logs a warning about a file that is ignored.
 using Warn = std::function<void(const std::string&)>;
 
 }  // namespace grapevine::stack

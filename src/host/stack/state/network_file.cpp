@@ -22,7 +22,7 @@ constexpr std::string_view kHeading = "grapevine network ";
 constexpr std::string_view kVersion = "1";
 constexpr std::string_view kMember = "member";
 constexpr std::string_view kLeft = "left";  // A member that left on purpose.
-constexpr std::uint64_t kYearsMax = 100;    // Of an age: more is no date but nonsense, and would not fit a Duration.
+constexpr std::uint64_t kYearsMax = 100;    // Caps an age, so that a bogus date cannot overflow a Duration.
 constexpr std::uint64_t kAgeMaxS = kYearsMax * 366 * 86400;
 
 void append_peers(std::string& text, std::string_view word, const std::vector<KnownPeer>& peers, std::uint64_t now_s) {
@@ -40,7 +40,7 @@ std::string_view take_until(std::string_view& text, char end) {
     return taken;
 }
 
-// Reads one file, line by line; take() gives what is wrong with a line, or nothing.
+// Parses a file line by line. take() returns an error text, or nullopt for a good line.
 class Reader {
 public:
     explicit Reader(std::uint64_t now_s) : now_s_(now_s) {}

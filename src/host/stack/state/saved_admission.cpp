@@ -36,7 +36,7 @@ base::Result<KeptTrust> read_trust(const Files& files) {
     return text ? decode_trust(files.subject(kTrustFile), *text) : tl::unexpected(text.error());
 }
 
-// The tickets of the configuration: the own mesh's, at most one an authority, and by name those of others.
+// The configured tickets: those for our mesh, at most one per authority, and those for other meshes, by mesh name.
 struct Configured {
     std::vector<wire::SignedTicket> own;
     std::map<std::string, wire::SignedTicket> visits;
@@ -66,7 +66,7 @@ Trust trust_now(const Trust& configured, const std::string& mesh, const Files* k
     return told && told->mesh == mesh && told->configured == configured ? told->now : configured;
 }
 
-// Compares what speaks for a ticket, in this order.
+// Orders tickets by validity, then by time of admission, and then by expiry.
 class Preference {
 public:
     Preference(std::string type, base::WallTime wall) : type_(std::move(type)), wall_(wall) {}
@@ -89,7 +89,7 @@ private:
     base::VerificationMemo memo_{16};
 };
 
-// The own ticket, and the authority that signed it before the other one.
+// Chooses this node's ticket, and makes the authority that signed it the first one.
 void choose_own(const std::string& mesh, std::vector<wire::SignedTicket> candidates,
                 const std::optional<wire::SignedTicket>& kept, Preference& preference, node::AdmissionConfig& config) {
     const auto counts = [&](const base::EndpointId& authority) {
@@ -106,7 +106,7 @@ void choose_own(const std::string& mesh, std::vector<wire::SignedTicket> candida
     if (best->authority == config.second_authority) std::swap(config.authority, config.second_authority);
 }
 
-// Those that are kept, beside and before those of the configuration.
+// Adds the saved visitor tickets. A saved ticket replaces a configured one if it ranks higher.
 void add_kept_visits(const Files& files, Preference& preference, const Warn& warn,
                      std::map<std::string, wire::SignedTicket>& visits) {
     for (const std::string& name : files.names()) {

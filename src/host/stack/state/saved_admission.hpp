@@ -37,16 +37,16 @@ struct AdmissionSettings {
     std::vector<std::string> tickets{};
 };
 
-// What the former incarnation kept of a value of services/admission/store.hpp.
+// Reads a value of services/admission/store.hpp that a previous incarnation saved.
 base::Result<base::Bytes> read_stored(const Files& files, std::string_view name);
 base::Result<wire::SignedTicket> read_saved_ticket(const Files& files, std::string_view name = kTicketFile);
 base::Status save_ticket(Files& files, const wire::SignedTicket& ticket, std::string_view name = kTicketFile);
 
-// Writes what makes a node the first one of a closed mesh, and its issuer: its certificate, and its own ticket.
+// Saves the certificate and ticket that make a node the first member and issuer of a closed mesh.
 base::Status save_first_issuer(Files& files, const base::SecretKey& key, const wire::SignedCertificate& certificate,
                                const std::string& type, base::WallTime now);
 
-// Errors: an id that is none, or a second authority that is no other one.
+// Fails for an invalid id, or if the second authority is not distinct from the first.
 base::Result<Trust> configured_trust(const AdmissionSettings& settings);
 
 // `kept`: the data directory; null: there is none. The caller sets AdmissionConfig::wall and keep.
@@ -55,13 +55,13 @@ base::Result<node::AdmissionConfig> admission_config(const AdmissionSettings& se
 // For AdmissionConfig::keep.
 base::Status write_stored(Files& files, std::string_view name, base::ByteView value);
 
-// Writes what the events of the stack say about admission.
+// Saves the admission changes that the stack's events report.
 class AdmissionKeeper {
 public:
     AdmissionKeeper(Files& files, std::string mesh, const Trust& configured)
         : files_(files), mesh_(std::move(mesh)), configured_(configured) {}
 
-    // Nothing: the event is about something else. Otherwise as flush().
+    // Returns nullopt for an unrelated event, and otherwise the result of flush().
     std::optional<base::Status> keep(const Event& event);
     // Writes all that could not be written so far. The error is that of the first write that fails.
     base::Status flush();
@@ -70,7 +70,7 @@ private:
     Files& files_;
     std::string mesh_;
     Trust configured_;
-    // The newest of each that is not written yet.
+    // The latest values that have not been written yet.
     std::optional<Trust> trust_;
     std::map<std::string, wire::SignedTicket> tickets_;  // By the name of the file.
 };

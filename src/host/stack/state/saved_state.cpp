@@ -10,7 +10,7 @@ namespace grapevine::stack {
 
 namespace {
 
-// What decides whether the file is written again.
+// Normalizes the state for the comparison that decides whether to rewrite the file.
 NetworkState without_ages(NetworkState state) {
     for (auto* peers : {&state.known.members, &state.known.gateways}) {
         for (paths::KnownPeer& peer : *peers)
@@ -68,7 +68,7 @@ StateWriter::StateWriter(Parts parts, const AdmissionSettings& settings, const N
       written_(without_ages(loaded)),
       started_(now),
       written_at_(now) {
-    // New ports at once: the tickets that are given out now name them.
+    // Save new ports immediately, because the tickets issued from now on contain them.
     if (written_.listened != parts_.sockets()) write_network(now);
 }
 

@@ -25,8 +25,8 @@
 
 namespace grapevine::stack {
 
-// Fills in `mesh.admission` and `mesh.known`, by the time `mesh.started_unix_ms`, and returns what the file `network`
-// holds for this node. `files` is null without a data directory. Errors name the setting at fault.
+// Fills in `mesh.admission` and `mesh.known` as of `mesh.started_unix_ms`, and returns this node's state from the file
+// `network`. `files` is null without a data directory. Errors name the setting at fault.
 base::Result<NetworkState> load_state(const base::EndpointId& self, const AdmissionSettings& settings,
                                       const Files* files, MeshConfig& mesh, const Warn& warn);
 
@@ -47,7 +47,7 @@ public:
     void on_event(const Event& event, base::TimePoint now);
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return is_closed_ ? std::nullopt : due_; }
-    // The node is about to leave the mesh. Its peers are written now, and not later, when it knows nobody.
+    // Call before the node leaves the mesh. Saves its peers for the last time, while it still knows them.
     void close(base::TimePoint now);
 
 private:

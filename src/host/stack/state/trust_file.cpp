@@ -26,7 +26,7 @@ std::optional<Trust> parse_trust(std::string_view text) {
     return second && *second != *first ? std::optional(Trust{*first, *second}) : std::nullopt;
 }
 
-// Up to `end`, which is taken as well.
+// Returns the text before `end`, and consumes both.
 std::string_view take_word(std::string_view& text, char end) {
     const std::size_t at = text.find(end);
     const std::string_view word = text.substr(0, at);

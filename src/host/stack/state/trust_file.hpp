@@ -14,13 +14,13 @@ namespace grapevine::stack {
 inline constexpr std::size_t kTrustFileMax = 512;  // Bytes: a mesh and four ids.
 inline constexpr std::size_t kAuthoritiesMax = 2;  // A mesh has two while it changes from one to the other.
 
-// Whose tickets count: the first authority and the second one. Without a first one the mesh is open.
+// The authorities whose tickets are accepted. Without a first authority the mesh is open.
 struct Trust {
     std::optional<base::EndpointId> authority{};
     std::optional<base::EndpointId> second{};
     friend bool operator==(const Trust&, const Trust&) = default;
 };
-// What a node was told while it ran. It counts for as long as the configuration says what it said then.
+// Authorities that a node learned while running. They apply only while the configuration still equals `configured`.
 struct KeptTrust {
     std::string mesh;
     Trust configured;

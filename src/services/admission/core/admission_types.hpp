@@ -25,50 +25,50 @@ namespace grapevine::admission {
 using wire::kDenialText;
 using Use = wire::AdmissionUse;
 
-// How long before its end an own ticket is said to expire, at most: time enough to have another one signed.
+// The longest advance warning of the expiry of this node's ticket. It leaves time to get a new one signed.
 inline constexpr std::uint64_t kTicketEndsMaxS = 14 * 86'400;
 
-// Who may be in this mesh, and by what this node itself is. A value that can be replaced while the mesh runs.
+// The mesh's admission policy and this node's own ticket. Can be replaced at run time.
 struct Policy {
     std::string mesh;
     std::string type;                           // Of this node.
     std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
     base::Bytes own_ticket;                     // The envelope; empty in an open mesh, and only there.
-    // While the mesh changes from one authority to another: the one whose tickets count as well.
+    // An additional trusted authority, used while the mesh changes authorities.
     std::optional<base::EndpointId> second_authority{};
     friend bool operator==(const Policy&, const Policy&) = default;
 };
 
 struct Config {
-    std::size_t members_max = 16384;  // Holders of a grant, as many as the directory has entries;
-    std::size_t visitors_max = 4096;  // apart, so that visitors never keep a member out.
-    // How often the wall clock is looked at while a grant can expire: often enough that a clock which jumps forward is
-    // noticed within a minute, and no more than once a second where it stands still or goes back. Our own choice.
+    std::size_t members_max = 16384;  // Members with a grant; matches the directory's capacity.
+    std::size_t visitors_max = 4096;  // A separate limit, so that visitors cannot crowd out members.
+    // Bounds on the interval between expiry checks. The maximum detects a forward clock jump within a minute. The
+    // minimum prevents spinning if the wall clock stops or goes back. Our own choice.
     base::Duration recheck_min = std::chrono::seconds(1);
     base::Duration recheck_max = std::chrono::minutes(1);
-    std::size_t verified_max = 1024;  // Of the own memo.
+    std::size_t verified_max = 1024;  // Size of the private signature cache.
     // Shared by the nodes of one process, outlives them; null: this node has a memo of its own.
     base::VerificationMemo* verified = nullptr;
 };
 
-// Somebody who asks, its id proven by its connection or by its signature.
+// A peer requesting admission. Its id was authenticated by its connection or its signature.
 struct Applicant {
     base::EndpointId id;
     Use wanted = Use::member;
-    std::string_view type;    // A valid name. Of a visitor, it counts only in a peering.
+    std::string_view type;    // A valid name. For a visitor, it is checked only under a peering.
     base::ByteView ticket;    // The envelope as it came; empty: none.
-    std::string_view mesh{};  // Of which a visitor says it is a member.
+    std::string_view mesh{};  // The mesh that a visitor claims to belong to.
 };
 
-// Yes. An open mesh's grant does not expire.
+// A decision to admit. In an open mesh it does not expire.
 struct Grant {
     Use use = Use::member;
-    std::vector<std::string> types;  // What a member may be; empty: anything.
+    std::vector<std::string> types;  // Node types allowed for a member; empty means any.
     std::optional<std::uint64_t> expires_unix_s;
     friend bool operator==(const Grant&, const Grant&) = default;
 };
 
-// Why not, in the order of the checks. The first six mirror wire::AdmissionFault.
+// The reason for a denial. The first six mirror wire::AdmissionFault.
 enum class Cause : std::uint8_t {
     malformed,
     oversized,
@@ -91,7 +91,7 @@ enum class Cause : std::uint8_t {
 inline constexpr std::size_t kCauses = static_cast<std::size_t>(Cause::count_);
 std::string_view name(Cause cause);
 
-// No. The message is for this node's own log; whoever asked is told kDenialText.
+// A decision to refuse. The message is for the local log; Gatekeeper::words_for() gives the text for the peer.
 struct Denial {
     Cause cause = Cause::no_ticket;
     std::string message;
@@ -100,7 +100,7 @@ struct Denial {
 
 using Decision = std::variant<Grant, Denial>;
 
-// One who holds a grant. A node may be both, by two tickets.
+// The holder of a grant. A node with two tickets can be both a member and a visitor.
 struct Holder {
     base::EndpointId id;
     Use use = Use::member;
@@ -116,28 +116,28 @@ struct GrantExpired {
     Holder holder;
     friend bool operator==(const GrantExpired&, const GrantExpired&) = default;
 };
-// The new policy does not admit whom the old one did.
+// A policy change ended this holder's grant.
 struct GrantWithdrawn {
     Holder holder;
     Cause cause = Cause::no_ticket;
     friend bool operator==(const GrantWithdrawn&, const GrantWithdrawn&) = default;
 };
-// The own ticket expires soon: a third of its time is left, or kTicketEndsMaxS. Said once a ticket.
+// This node's ticket expires within a third of its lifetime or kTicketEndsMaxS, whichever is less. Once per ticket.
 struct OwnTicketEnds {
     std::uint64_t expires_unix_s = 0;
     friend bool operator==(const OwnTicketEnds&, const OwnTicketEnds&) = default;
 };
-// The own ticket has expired or was revoked: others refuse this node until it has a new one. Said once a ticket.
+// This node's ticket expired or was revoked, so peers refuse it until it has a new one. Emitted once per ticket.
 struct OwnTicketLost {
     Cause cause = Cause::expired;
     friend bool operator==(const OwnTicketLost&, const OwnTicketLost&) = default;
 };
 
-// The own ticket counts again: whoever had removed this node is revoked.
+// This node's ticket is valid again, because the issuer that removed it was revoked.
 struct OwnTicketRestored {
     friend bool operator==(const OwnTicketRestored&, const OwnTicketRestored&) = default;
 };
-// A record is new here, and counts from now on.
+// A new record was accepted and is now in effect.
 struct RecordTaken {
     base::Bytes envelope;
     friend bool operator==(const RecordTaken&, const RecordTaken&) = default;
@@ -151,9 +151,9 @@ struct Counters {
     std::array<std::uint64_t, kCauses> denied{};
     std::uint64_t granted = 0;
     std::uint64_t unrecorded = 0;  // Granted in an open mesh whose table of holders was full.
-    std::uint64_t revoked = 0;     // Grants that ended so,
-    std::uint64_t expired = 0;     // so,
-    std::uint64_t withdrawn = 0;   // and by a new policy.
+    std::uint64_t revoked = 0;     // Grants ended by revocation.
+    std::uint64_t expired = 0;     // Grants ended by expiry.
+    std::uint64_t withdrawn = 0;   // Grants ended by a policy change.
 
     [[nodiscard]] std::uint64_t operator[](Cause cause) const { return denied[static_cast<std::size_t>(cause)]; }
     friend bool operator==(const Counters&, const Counters&) = default;

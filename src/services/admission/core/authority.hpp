@@ -25,7 +25,7 @@ base::Result<wire::SignedTicket> make_ticket(const base::SecretKey& authority, w
 // Until when a removal must last to outlive every ticket that it voids. `ticket` is the node's newest one, or null.
 [[nodiscard]] std::uint64_t removal_expiry(const wire::AdmissionTicket* ticket, base::WallTime wall);
 
-// For people, one row a fact.
+// One labelled line of human-readable output.
 struct TextRow {
     std::string label;
     std::string value;

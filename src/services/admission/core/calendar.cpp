@@ -18,7 +18,7 @@ std::string padded(std::uint64_t value, std::size_t digits) {
     return text.size() < digits ? std::string(digits - text.size(), '0') + text : text;
 }
 
-// The digits of `text` at the places of the letters n of `form`; everything else must be as `form` has it.
+// Whether `text` matches `form`, in which 'n' matches a digit and any other character matches itself.
 bool fits(std::string_view text, std::string_view form) {
     const auto same = [](char c, char wanted) { return wanted == 'n' ? c >= '0' && c <= '9' : c == wanted; };
     return text.size() == form.size() && std::equal(text.begin(), text.end(), form.begin(), same);
@@ -26,7 +26,7 @@ bool fits(std::string_view text, std::string_view form) {
 
 unsigned number_at(std::string_view text, std::size_t at, std::size_t digits) {
     unsigned value = 0;
-    std::from_chars(text.data() + at, text.data() + at + digits, value);  // Digits alone: fits() has looked.
+    std::from_chars(text.data() + at, text.data() + at + digits, value);  // fits() checked that these are digits.
     return value;
 }
 

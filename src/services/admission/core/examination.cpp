@@ -32,7 +32,7 @@ std::string removal_text(const wire::SignedRecord& record) {
     return "is revoked: its node was removed by " + wire::signer_of(record).short_hex();
 }
 
-// What the fields of a ticket say against it.
+// Checks the ticket's fields and returns the first reason to deny it.
 std::optional<Denial> objection(const Rules& rules, const Applicant& applicant, const wire::AdmissionTicket& ticket,
                                 bool by_authority, base::WallTime wall) {
     const auto deny = [&](Cause cause, const std::string& why) { return Denial{cause, "ticket " + why}; };
@@ -66,7 +66,7 @@ tl::expected<wire::SignedTicket, Denial> examine(const Rules& rules, const Appli
     if (applicant.ticket.empty()) return refuse({Cause::no_ticket, "no ticket"});
     auto ticket = wire::read_ticket(applicant.ticket);
     if (!ticket) return refuse({static_cast<Cause>(ticket.error().fault), ticket.error().message});
-    const bool by_authority = ticket->authority == rules.authority;  // Who alone can revoke its tickets.
+    const bool by_authority = ticket->authority == rules.authority;  // An authority revokes only its own tickets.
     if (auto denial = objection(rules, applicant, ticket->value, by_authority, wall)) return refuse(*std::move(denial));
     if (!by_authority)
         return refuse({Cause::foreign_authority, "ticket is of authority " + ticket->authority.short_hex() + ", not " +

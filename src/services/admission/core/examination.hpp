@@ -19,12 +19,9 @@ struct Rules {
     const Records* records = nullptr;  // Null: none.
 };
 
-// In this order, each failure with a cause of its own: size and form, mesh, id, use, type, expiry, revocation,
-// authority, signature. What is cheap comes first; the signature comes last, since it costs more than all the others
-// together and only a ticket that would be good with it is worth that.
-//
-// A member's ticket also lets its holder visit: whoever may be in the mesh may ask it for a name. The types of a ticket
-// bind members only.
+// Checks, in order: size and format, mesh, id, use, type, expiry, revocation, authority, signature. Each failure has
+// its own cause. The signature is last because it costs more than all the rest. A member's ticket is also valid for
+// visiting. A ticket's types restrict members only.
 tl::expected<wire::SignedTicket, Denial> examine(const Rules& rules, const Applicant& applicant, base::WallTime wall,
                                                  base::VerificationMemo& memo);
 // The same, but a ticket that has expired passes.

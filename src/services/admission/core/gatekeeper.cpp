@@ -17,7 +17,7 @@ base::Bytes kept_ticket(base::ByteView ticket) {
     return {ticket.begin(), ticket.end()};
 }
 
-// Seconds since the epoch from which on a ticket expires soon.
+// Returns the Unix time at which to warn of the ticket's expiry.
 std::uint64_t ends_from(const wire::AdmissionTicket& ticket) {
     const std::uint64_t begun = std::min(ticket.signed_unix_ms / 1000, ticket.expires_unix_s);
     return ticket.expires_unix_s - std::min((ticket.expires_unix_s - begun) / 3, kTicketEndsMaxS);
@@ -79,7 +79,7 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
     const Applicant self{self_, Use::member, policy.type, policy.own_ticket};
     const Rules rules = rules_for(policy, policy.own_ticket);
     const auto read = wire::read_ticket(policy.own_ticket);
-    const bool is_first = policy_.mesh.empty();  // Later, an expired one must not replace a good one.
+    const bool is_first = policy_.mesh.empty();  // An expired ticket is accepted only at startup.
     const auto ticket = is_first && read && read->value.issuance ? examine_but_expiry(rules, self, memo())
                                                                  : examine(rules, self, wall, memo());
     if (!ticket) return base::invalid("own ticket: " + ticket.error().message);
@@ -135,7 +135,7 @@ void Gatekeeper::lose_own(Cause cause, Effects& out) {
     out.emplace_back(OwnTicketLost{cause});
 }
 
-// Whether the own ticket is as good under the other policy as it is now: that may be not at all.
+// Whether `policy` leaves the status of this node's ticket unchanged, be it valid or not.
 bool Gatekeeper::keeps_own(const Policy& policy) const {
     if (!closed() || policy.authority == policy.second_authority || policy.type != policy_.type ||
         policy.own_ticket != policy_.own_ticket)

@@ -53,29 +53,29 @@ namespace grapevine::admission {
 
 class Gatekeeper {
 public:
-    // Errors: a name that is none; an own ticket that is missing, unusable, or without an authority to have signed it.
+    // Fails if a name is invalid, or if this node's ticket is missing, unusable, or given without an authority.
     static base::Result<Gatekeeper> make(const base::EndpointId& self, Policy policy, const Config& config,
                                          base::TimePoint now, base::WallTime wall);
 
-    // For a node that cannot turn back any more and whose own ticket make() refused: it judges others by its policy,
-    // and they refuse it. Mesh and type are valid names.
+    // Fallback for a node that must start although make() rejected its ticket. It checks peers as usual, but they
+    // refuse it. Mesh and type must be valid names.
     static Gatekeeper make_without_ticket(const base::EndpointId& self, Policy policy, const Config& config);
 
-    // Whether the applicant is admitted; if so it is a holder from now on. A denial takes no earlier grant away.
+    // Decides on an applicant, and records it as a holder if admitted. A denial does not cancel an earlier grant.
     [[nodiscard]] Decision judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall);
-    // What the one denied is told.
+    // Returns the text to send to a denied applicant.
     [[nodiscard]] std::string words_for(const Applicant& applicant, const Denial& denial);
-    // The last session or entry that stood on this grant is gone.
+    // Drops a grant that no session or directory entry uses any more.
     void release(const Holder& holder) { holders_.erase(holder); }
 
-    // A record as it came, from whomever; `learned` is when this node first had it. False: it is known, outdated or
-    // expired. Errors: it does not count here, or is false.
+    // Verifies and stores a record from any source. `learned` is when this node first received it. Returns false if it
+    // is known, outdated or expired. Fails if it is invalid or its authority is not trusted.
     base::Result<bool> take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall, Effects& out);
-    // A member's ticket that an issuer has signed, whether it has expired or not.
+    // Validates an issuer-signed member ticket, ignoring its expiry.
     [[nodiscard]] tl::expected<wire::SignedTicket, Denial> examine_renewable(const base::EndpointId& node,
                                                                              base::ByteView ticket);
 
-    // The mesh must be the same. What the new policy does not admit is in `out`.
+    // Replaces the policy, which must be for the same mesh. Withdrawn grants are reported in `out`.
     base::Status set_policy(Policy policy, base::TimePoint now, base::WallTime wall, Effects& out);
 
     void on_deadline(base::TimePoint now, base::WallTime wall, Effects& out);
@@ -89,29 +89,29 @@ public:
     // Whether the tickets of this authority count.
     [[nodiscard]] bool trusts(const base::EndpointId& authority) const { return trusts(policy_, authority); }
     [[nodiscard]] const Records& records() const { return records_; }
-    // Null: this mesh has none with that one.
+    // Returns the peering with `mesh`, or null.
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const { return records_.peering(mesh); }
     [[nodiscard]] bool has_lost_own() const { return own_.lost; }
     [[nodiscard]] const Holders& holders() const { return holders_; }
-    // Whose grants rest on tickets of this authority. Reads the ticket of every holder.
+    // Returns the holders whose tickets come from this authority. Parses every holder's ticket.
     [[nodiscard]] std::vector<Holder> admitted_by(const base::EndpointId& authority) const;
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
 private:
-    // What this node's own ticket is good for; without expiry in an open mesh.
+    // The status of this node's ticket. There is no expiry in an open mesh.
     struct Own {
         std::optional<std::uint64_t> expires_unix_s;
-        std::uint64_t ends_unix_s = 0;  // From when on it expires soon.
+        std::uint64_t ends_unix_s = 0;  // When to warn of the expiry.
         bool ends_told = false;
         bool lost = false;
-        bool is_void = false;  // By a record.
+        bool is_void = false;  // Revoked by a record.
     };
 
     Gatekeeper(const base::EndpointId& self, const Config& config);
 
     [[nodiscard]] base::VerificationMemo& memo() { return config_.verified != nullptr ? *config_.verified : memo_; }
     [[nodiscard]] static bool trusts(const Policy& policy, const base::EndpointId& authority);
-    // By those of the authority that signed the ticket, if it counts.
+    // Returns the rules for checking `ticket`, using its own authority if that is trusted.
     [[nodiscard]] Rules rules_for(const Policy& policy, base::ByteView ticket) const;
     [[nodiscard]] base::Result<Own> check_own(const Policy& policy, base::WallTime wall);
     [[nodiscard]] Decision examine_for(const Applicant& applicant, base::WallTime wall);

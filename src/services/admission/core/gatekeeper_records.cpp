@@ -36,7 +36,7 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
     return true;
 }
 
-// Without `node`: all holders.
+// Ends the grants whose tickets a record voids. Checks only `node` if given, otherwise all holders.
 void Gatekeeper::put_out_voided(const std::optional<base::EndpointId>& node, Effects& out) {
     auto holders = holders_.remove_if([&](const Holder& holder, const HolderEntry& entry) {
         if (node && holder.id != *node) return false;

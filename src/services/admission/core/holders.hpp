@@ -23,7 +23,7 @@ namespace grapevine::admission {
 struct HolderEntry {
     Grant grant;
     std::string type;
-    base::Bytes ticket;  // As it came, to be judged again under another policy; empty: none.
+    base::Bytes ticket;  // Kept for rechecking after a policy change; empty if none.
     std::string mesh{};  // Of a visitor.
 };
 
@@ -31,12 +31,12 @@ class Holders {
 public:
     explicit Holders(const Config& config) : limits_{config.members_max, config.visitors_max} {}
 
-    // A holder that is there gets the new entry.
+    // Adds a holder or replaces its entry.
     [[nodiscard]] base::Admitted put(const Holder& holder, HolderEntry entry);
     bool erase(const Holder& holder);
     [[nodiscard]] const HolderEntry* find(const Holder& holder) const;
 
-    // Removes those for which `ends` holds, which may change those that stay; returns them, ascending.
+    // Removes the holders for which `ends` is true, and returns them sorted. `ends` may modify the entries it keeps.
     template <typename Ends>
     std::vector<Holder> remove_if(Ends ends) {
         std::vector<Holder> removed;
@@ -58,7 +58,7 @@ public:
             visit(holder, entry);
     }
 
-    // Of all grants that expire.
+    // Absent if no grant expires.
     [[nodiscard]] std::optional<std::uint64_t> earliest_expiry() const;
     [[nodiscard]] std::size_t size(Use use) const { return counts_[static_cast<std::size_t>(use)]; }
     [[nodiscard]] std::size_t size() const { return entries_.size(); }

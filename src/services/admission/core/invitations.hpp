@@ -20,7 +20,7 @@ inline constexpr std::size_t kInvitationsMax = 4096;
 inline constexpr std::uint32_t kInvitationUsesMax = 1'000'000;
 inline constexpr std::size_t kRedeemersKept = 64;
 
-// What the operator says of an invitation.
+// The operator's settings for an invitation.
 struct InvitationTerms {
     std::string type;
     std::vector<wire::TopicGrant> topics{};

@@ -22,7 +22,7 @@
 
 namespace grapevine::admission {
 
-// Issuers are warned so long before their certificate ends, and records are signed anew.
+// How long before expiry an issuer is warned about its certificate, and peering records are signed again.
 inline constexpr std::uint64_t kCertificateEndsS = 60 * 86'400;
 
 class Issuer {
@@ -36,11 +36,11 @@ public:
 
     // The issuer's own ticket.
     [[nodiscard]] base::Result<wire::SignedTicket> admit_self(wire::Rights rights, base::WallTime wall) const;
-    // `addrs`: where it is reached, best first. Errors name the term that exceeds the certificate or a limit.
+    // `addrs` are the issuer's addresses, best first. Errors name the term that exceeds the certificate or a limit.
     base::Result<wire::SignedInvitation> invite(Invitations& invitations, const base::EndpointId& key,
                                                 InvitationTerms terms, std::vector<wire::TransportAddr> addrs,
                                                 base::WallTime wall) const;
-    // `peer` has proven its id. A guess costs no signature check, because its invitation is not known.
+    // `peer` must be authenticated. An unknown invitation is rejected before any signature check, so guesses are cheap.
     wire::TicketAnswer redeem(Invitations& invitations, const base::EndpointId& peer, base::ByteView application,
                               const Records& records, base::WallTime wall) const;
     // The ticket has passed Gatekeeper::examine_renewable().
@@ -51,13 +51,13 @@ public:
     [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::SignedTicket& one,
                                                               const wire::SignedTicket& other, const Records& records,
                                                               base::WallTime wall) const;
-    // `ticket`: the node's newest one, or null. Errors: it is an issuer, or of a type that this one may not grant.
+    // `ticket` is the node's newest one, or null. Fails if the node is an issuer, or has a type that we may not grant.
     [[nodiscard]] base::Result<wire::SignedRecord> remove(const base::EndpointId& node,
                                                           const wire::AdmissionTicket* ticket,
                                                           base::WallTime wall) const;
     [[nodiscard]] base::Result<wire::SignedRecord> peer(wire::Peering peering, base::WallTime wall) const;
-    // The same decision, for longer. Absent: it lasts long enough. Call it for a removal that is new here, and now and
-    // then for each peering.
+    // Signs the record again with a later expiry, or returns nothing if it lasts long enough. Call it for each new
+    // removal, and periodically for each peering.
     [[nodiscard]] std::optional<wire::SignedRecord> prolonged(const wire::SignedRecord& record,
                                                               base::WallTime wall) const;
 

@@ -15,7 +15,7 @@ std::uint64_t record_id(base::ByteView envelope) {
     return wire::first_eight(base::blake3(envelope));
 }
 
-// Of two peerings with one mesh, the greater stays. The id settles a tie, alike on all nodes.
+// Of two peerings with the same mesh, the higher rank wins. The id breaks ties identically on all nodes.
 auto peering_rank(const KeptRecord& kept) {
     const wire::MeshRecord& record = kept.record.value;
     return std::tuple(std::get<wire::Peering>(record.content).changed_unix_ms, record.expires_unix_s,
@@ -45,7 +45,7 @@ bool revocation_voids(const wire::IssuerRevocation& revocation, const wire::Admi
 
 template <typename Table>
 bool Records::put(Table& table, typename Table::key_type key, KeptRecord kept) {
-    if (const auto known = table.find(key); known != table.end()) {  // The other keys contain the id.
+    if (const auto known = table.find(key); known != table.end()) {  // Only peerings: other keys include the id.
         if (peering_rank(kept) <= peering_rank(known->second)) return false;
         if (kept.record.value.content == known->second.record.value.content) kept.learned = known->second.learned;
         forget(known->second);

@@ -42,15 +42,15 @@ struct KeptRecord {
 
 class Records {
 public:
-    // The caller has checked its signatures and its authority. False: it is known, outdated or expired. Errors: a
-    // limit; its signer is revoked.
+    // Adds a record whose signatures and authority the caller has checked. Returns false if it is known, outdated or
+    // expired. Fails if a limit is reached or its signer is revoked.
     base::Result<bool> add(wire::SignedRecord record, base::WallTime learned, base::WallTime wall);
     [[nodiscard]] bool has(base::ByteView envelope) const;
     void expire(base::WallTime wall);
-    // Peerings are asked first, so that `keeps` can depend on those that are left.
+    // Filters peerings first, so that `keeps` can depend on the remaining ones.
     void keep_if(const std::function<bool(const wire::SignedRecord&)>& keeps);
 
-    // The record by which this authority's ticket is void. Null: none.
+    // Returns the record that voids this authority's ticket, or null.
     [[nodiscard]] const wire::SignedRecord* voiding(const base::EndpointId& authority,
                                                     const wire::AdmissionTicket& ticket) const;
     [[nodiscard]] bool is_revoked(const base::EndpointId& authority, const base::EndpointId& issuer) const;

@@ -21,7 +21,7 @@ namespace grapevine::admission {
 
 inline constexpr std::size_t kRosterMax = 32'768;  // Twice what a directory holds.
 
-// From when on nobody renews the ticket, by the grace of the issuer that signed it.
+// Returns when the ticket stops being renewable: its expiry plus any grace period of its issuer.
 [[nodiscard]] std::uint64_t lapses_unix_s(const wire::AdmissionTicket& ticket);
 
 struct RosterEntry {
@@ -41,10 +41,10 @@ class Roster {
 public:
     enum class Change : std::uint8_t {
         none,
-        refreshed,  // Nothing much is lost if this is not written down soon.
-        changed,    // A new member, or news of an issuer.
+        refreshed,  // A minor change, which need not be saved soon.
+        changed,    // A new member, or a change to an issuer.
     };
-    // The ticket was verified. One that is older than the known one only counts as a sign of life.
+    // Records a verified ticket. One older than the stored ticket only marks the member as seen.
     Change note(const wire::SignedTicket& ticket, std::string_view type, const std::vector<wire::TransportAddr>& addrs,
                 base::WallTime wall);
     Change note_gone(const base::EndpointId& node, base::WallTime wall);

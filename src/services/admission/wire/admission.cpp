@@ -57,7 +57,7 @@ base::Bytes body_of(const AdmissionTicket& ticket) {
     return out.take();
 }
 
-// Reads the fields of a body. What is wrong besides the form is kept apart from it, as the first that was found.
+// Reads the fields of a body. Keeps the first validation error separately from the Reader's parse error.
 class Fields {
 public:
     Fields(std::string_view what, base::ByteView body) : what_(what), in_(what, body) {}
@@ -152,8 +152,8 @@ OpenedTicket open_as(std::string_view what, base::ByteView bytes, base::Verifica
     return value;
 }
 
-// Why a text is refused that is not base32. Most cuts of a text leave a length that no byte string has; the user is
-// told what is missing instead.
+// Builds the error for invalid base32. Truncation usually leaves an invalid length; in that case the error says what is
+// missing.
 base::Error text_error(std::string_view what, std::string_view digits, const base::Error& error) {
     std::string padded(digits);
     padded.append(8 - digits.size() % 8, 'a');
@@ -178,7 +178,7 @@ base::Status check_issuance(const AdmissionTicket& ticket, const Issuance& issua
     return check_within(ticket.rights(), certificate.rights);
 }
 
-// Renewals add sponsors, so it must have room for all.
+// Renewals add sponsors, so the ticket must still fit with kSponsorsMax of them.
 base::Status check_ticket_size(AdmissionTicket ticket) {
     if (ticket.issuance) ticket.issuance->sponsors.resize(kSponsorsMax);
     if (envelope_size(body_of(ticket).size()) <= kAdmissionTicketMax) return {};

@@ -47,7 +47,7 @@ struct Issuance {
     SignedCertificate certificate;
     std::uint64_t admitted_unix_ms = 0;
     std::uint64_t invitation = 0;  // The first eight bytes of its key. 0: the node is an issuer.
-    bool is_ephemeral = false;     // It has no grace.
+    bool is_ephemeral = false;     // Cannot be renewed after it expires.
     Sponsors sponsors{};
     friend bool operator==(const Issuance&, const Issuance&) = default;
 };
@@ -66,7 +66,7 @@ struct AdmissionTicket {
     [[nodiscard]] std::uint64_t admitted_unix_ms() const {
         return issuance ? issuance->admitted_unix_ms : signed_unix_ms;
     }
-    // Null: none has signed it.
+    // Null if the authority signed the ticket directly.
     [[nodiscard]] const base::EndpointId* issuer() const {
         return issuance ? &issuance->certificate.value.issuer : nullptr;
     }
@@ -76,7 +76,7 @@ struct AdmissionTicket {
 
 using SignedTicket = Signed<AdmissionTicket>;
 
-// Checks times, limits and names. The error names the field and the rule, without saying of what it is a field.
+// Checks times, limits and names. The error names the field and the rule, but not the ticket.
 base::Status check(const AdmissionTicket& ticket);
 
 // The value must pass check() (our own bug otherwise). `key` is the ticket's issuer, or else the authority.
@@ -99,19 +99,18 @@ struct AdmissionError {
     std::string message;
 };
 
-// Size, form, version, names and rules, all but the signature: for checks that are cheaper than that. Nothing here is
-// to be believed before signature_holds().
+// Parses a ticket and checks everything but its signature. Do not trust the result until signature_holds() passes.
 tl::expected<SignedTicket, AdmissionError> read_ticket(base::ByteView envelope);
 
-// Whether Signed::authority signed it, itself or through an issuer; which authority counts is for the caller to say. A
-// signature that `memo` knows is not verified again; one that holds is added.
+// Whether Signed::authority signed the ticket, directly or through an issuer. The caller must check that it trusts that
+// authority. `memo` caches valid signatures.
 [[nodiscard]] bool signature_holds(const SignedTicket& ticket, base::VerificationMemo* memo = nullptr);
 
-// Both steps.
+// read_ticket() followed by signature_holds().
 tl::expected<SignedTicket, AdmissionError> open_ticket(base::ByteView envelope, base::VerificationMemo* memo = nullptr);
 
-// As text, for files and command lines: "admit" and the envelope in base32. The prefix is exact, the rest
-// may have any case, and white space around it is ignored. Parsing opens, too: a text with a changed letter is refused.
+// The text form for files and command lines: "admit" and the envelope in base32. Only the prefix is case-sensitive, and
+// surrounding white space is ignored. Parsing also verifies the signature.
 std::string admission_text(const SignedTicket& ticket);
 base::Result<SignedTicket> parse_admission_text(std::string_view text);
 

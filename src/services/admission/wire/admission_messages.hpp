@@ -27,12 +27,12 @@ struct RenewTicket {
     friend bool operator==(const RenewTicket&, const RenewTicket&) = default;
 };
 
-// `failed` is also what the verdicts of later releases read as.
+// Unknown verdicts from later releases decode as `failed`.
 enum class Verdict : std::uint8_t {
     granted,     // `evidence` is the ticket.
     ask_issuer,  // The ticket has expired, and this node is no issuer that can renew it.
     removed,     // `evidence` is the record, if a record says so.
-    lapsed,      // The ticket's grace is over.
+    lapsed,      // The ticket's grace period has ended.
     unknown,     // This node has not made that invitation, or has lost it.
     used_up,
     expired,
@@ -53,8 +53,8 @@ struct ShowTicket {
     friend bool operator==(const ShowTicket&, const ShowTicket&) = default;
 };
 
-// The sender has records. If the receiver's fingerprint is another one, it answers KnownRecords, and gets pages of the
-// rest. A record's id is the first eight bytes of the BLAKE3 hash of its envelope, and a fingerprint the sum of ids.
+// Starts a sync of records. If the receiver's fingerprint differs, it replies with KnownRecords and is sent the rest in
+// pages. A record's id is the first eight bytes of its envelope's BLAKE3 hash. A fingerprint is the sum of ids.
 struct OfferRecords {
     std::string mesh;  // Only what that mesh has decided about its own members. Empty: all records.
     std::uint64_t fingerprint = 0;
@@ -71,7 +71,7 @@ struct RecordPage {
 
 using AdmissionMessage = std::variant<RenewTicket, TicketAnswer, ShowTicket, OfferRecords, KnownRecords, RecordPage>;
 
-// A caller keeps to the limits above; the text of an answer is cut and escaped.
+// The caller must respect the limits above. An answer's text is truncated and escaped.
 base::Bytes encode_admission_message(const AdmissionMessage& message);
 base::Result<AdmissionMessage> decode_admission_message(base::ByteView payload);
 

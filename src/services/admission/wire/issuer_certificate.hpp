@@ -21,7 +21,7 @@ namespace grapevine::wire {
 inline constexpr std::uint8_t kIssuerCertificateKind = 0x12;  // Of an envelope.
 inline constexpr std::size_t kIssuerCertificateMax = 448;     // Bytes. The rest of a ticket has to fit beside it.
 inline constexpr std::uint64_t kTicketLifeMinS = 6;
-inline constexpr std::uint64_t kIssuerPeriodMaxS = 3650ULL * 86'400;  // Of a ticket's life, and of the grace.
+inline constexpr std::uint64_t kIssuerPeriodMaxS = 3650ULL * 86'400;  // Limits ticket lifetime and grace period.
 
 struct IssuerCertificate {
     std::string mesh;
@@ -30,7 +30,7 @@ struct IssuerCertificate {
     std::uint64_t signed_unix_s = 0;
     std::uint64_t expires_unix_s = 0;  // None of its tickets is valid for longer.
     std::uint64_t ticket_life_s = 0;
-    std::uint64_t grace_s = 0;  // For so long after a ticket has expired, it still renews it.
+    std::uint64_t grace_s = 0;  // How long after expiry a ticket can still be renewed.
     friend bool operator==(const IssuerCertificate&, const IssuerCertificate&) = default;
 };
 using SignedCertificate = Signed<IssuerCertificate>;
@@ -46,7 +46,7 @@ base::Result<SignedCertificate> read_certificate(base::ByteView envelope);
 // elsewhere.
 using Sponsors = std::vector<std::uint64_t>;
 inline constexpr std::size_t kSponsorsMax = 8;
-// Those of what `signer` has signed, when `renewer` signs it again. Beyond kSponsorsMax the oldest is dropped.
+// Returns the sponsors after `renewer` renews something that `signer` signed. Drops the oldest beyond kSponsorsMax.
 Sponsors renewed(Sponsors sponsors, const base::EndpointId& signer, const base::EndpointId& renewer);
 [[nodiscard]] bool has_sponsor(const Sponsors& sponsors, const base::EndpointId& issuer);
 // A list of eight bytes each.

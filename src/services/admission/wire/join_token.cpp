@@ -80,7 +80,7 @@ tl::unexpected<TokenError> token_is_short(const std::string& missing) {
         TokenError{TokenFault::cut_short, "token: is cut short: " + missing + " missing; copy the whole line"});
 }
 
-// From the size at its beginning.
+// Checks the token's length against its size prefix.
 tl::expected<void, TokenError> check_token_length(std::string_view digits) {
     const auto head = base::base32_decode(digits.substr(0, kTokenHeadDigits));
     if (!head || ((*head)[0] ^ (*head)[2]) != 0xff || ((*head)[1] ^ (*head)[3]) != 0xff)

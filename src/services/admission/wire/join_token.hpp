@@ -44,7 +44,7 @@ struct Invitation {
     base::EndpointId authority;
     std::uint64_t expires_unix_s = 0;
     std::vector<TransportAddr> addrs;  // Of the issuer.
-    base::EndpointId key;              // Of invitation_key(). It also names the invitation.
+    base::EndpointId key;              // The public half of invitation_key(); identifies the invitation.
     friend bool operator==(const Invitation&, const Invitation&) = default;
 };
 struct SignedInvitation {
@@ -53,7 +53,7 @@ struct SignedInvitation {
     base::Bytes envelope;
     friend bool operator==(const SignedInvitation&, const SignedInvitation&) = default;
 };
-// Addresses that do not fit are left out, the last ones first. Errors: a name that is none; no address is left.
+// Drops addresses from the end until the invitation fits. Fails if a name is invalid or no address remains.
 base::Result<SignedInvitation> sign_invitation(const base::SecretKey& issuer, Invitation invitation);
 
 struct JoinToken {

@@ -33,7 +33,7 @@ inline constexpr std::size_t kPeeringGatewaysMax = 3;
 // By how much the wall clocks of a mesh may differ. Our own choice: it covers a wrong time zone.
 inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
 
-// Voids the tickets of a node that was admitted until then, also those that are renewed later.
+// Voids a node's tickets, including later renewals, if it was admitted at or before admitted_until_unix_ms.
 struct Removal {
     base::EndpointId node;
     std::uint64_t admitted_until_unix_ms = 0;
@@ -41,7 +41,7 @@ struct Removal {
     friend bool operator==(const Removal&, const Removal&) = default;
 };
 
-// A node as it was admitted. Renewing its ticket does not change this; other rights, or a new admission, do.
+// Identifies one admission of a node. A renewal preserves it; different rights or a new admission change it.
 struct KeptNode {
     base::EndpointId node;
     std::array<std::uint8_t, 16> admission{};  // BLAKE3 of its rights, time of admission and lifetime.
@@ -49,11 +49,11 @@ struct KeptNode {
 };
 [[nodiscard]] KeptNode kept_as(const AdmissionTicket& ticket);
 
-// Voids an issuer's records, its own tickets, and the tickets that rest on its word. A thief can sign any date, so the
-// nodes that stay are named. One record covers the nodes from `first` to `last`, both included.
+// Voids an issuer's records, its own tickets, and the tickets that it signed or sponsored. A thief can backdate
+// tickets, so the nodes to keep are listed explicitly. One record covers the ids from `first` to `last`, inclusive.
 struct IssuerRevocation {
     base::EndpointId issuer;
-    std::uint64_t expiry_max_unix_s = 0;  // A ticket that it has signed to last longer is void, also of a kept node.
+    std::uint64_t expiry_max_unix_s = 0;  // Its tickets that expire later are void, even for kept nodes.
     base::EndpointId first, last;
     std::vector<KeptNode> kept;  // Ascending.
     friend bool operator==(const IssuerRevocation&, const IssuerRevocation&) = default;
@@ -90,7 +90,7 @@ using SignedRecord = Signed<MeshRecord>;
 base::Result<SignedRecord> sign_record(const base::SecretKey& key, MeshRecord record);
 // Checks all but the signatures.
 base::Result<SignedRecord> read_record(base::ByteView envelope);
-// Its own, and that of its certificate.
+// Verifies the signatures of the record and of its certificate.
 [[nodiscard]] bool signature_holds(const SignedRecord& record, base::VerificationMemo* memo = nullptr);
 
 // As text: "record" and the envelope in base32. Parsing checks the signatures.

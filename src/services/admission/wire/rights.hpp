@@ -15,7 +15,6 @@
 
 namespace grapevine::wire {
 
-// The type of the members that speak for their mesh among others.
 inline constexpr std::size_t kTicketTypesMax = 8;
 inline constexpr std::uint64_t kExpiryMax = 253'402'300'799;  // The last second of the year 9999.
 

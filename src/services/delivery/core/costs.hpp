@@ -8,7 +8,7 @@
 
 namespace grapevine::delivery {
 
-// Of the largest message that fits a frame.
+// The cost of the largest message that fits in a frame.
 inline constexpr std::size_t kLargestCost = wire::kDeliverOverhead + wire::kTargetNameMax + wire::kDeliverPayloadMax;
 
 }  // namespace grapevine::delivery

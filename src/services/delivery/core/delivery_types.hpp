@@ -31,7 +31,7 @@ struct Incarnation {
     friend auto operator<=>(const Incarnation&, const Incarnation&) = default;
 };
 
-// With the sender's endpoint id, it names a message for ever.
+// Together with the sender's endpoint id, identifies a message uniquely.
 struct MessageId {
     Incarnation incarnation;
     MessageSequence sequence;
@@ -39,7 +39,7 @@ struct MessageId {
 };
 
 inline constexpr base::Duration kDeadlineDefault = std::chrono::seconds(10);
-// What a receiver may have to remember an id for. Whoever wants to wait longer submits again.
+// Limits how long a receiver must remember a message id. To wait longer, submit again.
 inline constexpr base::Duration kDeadlineMax = std::chrono::seconds(60);
 
 // Whether a message that may have been handled may be handled again.
@@ -54,7 +54,7 @@ struct Options {
 };
 
 struct Target {
-    std::string name;  // As addressed; what it means, the resolver knows.
+    std::string name;  // As given by the sender; the resolver interprets it.
 };
 
 // A stream has no payload and no order. It is `acknowledged` when its handler takes it; then bytes flow.
@@ -66,7 +66,7 @@ struct Submission {
     base::TraceContext context{};
 };
 
-// Why a message was not taken; nothing else comes of it.
+// Why a submission was rejected. No Finished follows.
 enum class SubmitRefusal : std::uint8_t { full, name_full, too_large, bad_name, bad_deadline, bad_options, leaving };
 std::string_view name(SubmitRefusal refusal);
 
@@ -105,7 +105,7 @@ enum class Ending : std::uint8_t {
 inline constexpr std::size_t kEndings = static_cast<std::size_t>(Ending::count_);
 std::string_view name(Ending ending);
 
-// Whether a handler saw the message. `maybe` is what a sender must reckon with before it submits it again.
+// Whether a handler saw the message. Resubmitting after `maybe` can cause it to be handled twice.
 enum class Handled : std::uint8_t { no, maybe, yes };
 std::string_view name(Handled handled);
 
@@ -115,14 +115,14 @@ struct QueryId {
     std::uint64_t value = 0;
     friend auto operator<=>(const QueryId&, const QueryId&) = default;
 };
-// Who is meant by `name`? Answered by Outbox::on_resolved; no answer is as good as one that comes too late.
+// Resolve `name` and call Outbox::on_resolved. A missing answer is treated like a late one.
 struct Resolve {
     QueryId query;
     std::string name;
     friend bool operator==(const Resolve&, const Resolve&) = default;
 };
-// From here until ReleaseSession a session with the peer is needed. Unless one is up, the answer is on_session_up or
-// on_session_down; one that is up, and was released before, is simply kept.
+// A session with the peer is needed until ReleaseSession. An existing session is kept, even if it was released.
+// Otherwise, answer with on_session_up or on_session_down.
 struct WantSession {
     EndpointId peer;
     friend bool operator==(const WantSession&, const WantSession&) = default;
@@ -149,15 +149,15 @@ struct SendOpenStream {
     wire::OpenStream frame;
     friend bool operator==(const SendOpenStream&, const SendOpenStream&) = default;
 };
-// The end of a message, exactly once.
+// The final result of a message, reported exactly once.
 struct Finished {
     MessageSequence message;
     Ending ending = Ending::acknowledged;
     Handled handled = Handled::no;
-    std::optional<EndpointId> peer;  // To which it was written last.
+    std::optional<EndpointId> peer;  // The last peer it was sent to.
     std::uint32_t attempts = 0;      // How often it was written.
     base::Bytes payload;             // The reply, or the receiver's text.
-    std::string name{};              // As addressed; only where it did not end acknowledged.
+    std::string name{};              // The target name; empty if acknowledged.
     friend bool operator==(const Finished&, const Finished&) = default;
 };
 // After a refusal because of `full` (no name) or `name_full`: a quarter is free again.
@@ -174,15 +174,15 @@ using OutboxEffects = std::vector<OutboxEffect>;
 struct OutboxConfig {
     std::size_t messages_max = 16384;
     std::size_t bytes_max = std::size_t{68} << 20U;  // Names, payloads, and kDeliverOverhead each.
-    // One name, of which a dead or slow owner would otherwise fill the outbox of all.
+    // Per-name limits, so that one dead or slow receiver cannot fill the outbox.
     std::size_t name_messages_max = 4096;
     std::size_t name_bytes_max = std::size_t{34} << 20U;
     std::size_t large_above = wire::kDeliverPayloadMax;  // Larger payloads have a stream of their own.
-    // Of window_cost, as all bytes that follow. Waiting for, or unanswered by, one peer; of the room, a name leaves as
-    // much free as it uses.
+    // Limits on queued and unanswered messages per peer. A name must leave as much room free as it uses. From here on,
+    // bytes are measured in window_cost.
     std::size_t peer_messages_max = 8192;
     std::size_t peer_bytes_max = std::size_t{16} << 20U;
-    std::size_t candidates_max = 64;  // Of one answer; the rest is ignored.
+    std::size_t candidates_max = 64;  // Per lookup result; the rest are ignored.
     std::size_t elsewhere_max = 3;    // Instances that are tried one after another without a pause.
     // Exponential backoff, half of it random (Brooker 2015, "equal jitter"). A round trip of a continent at first.
     base::Duration backoff_first = std::chrono::milliseconds(50);
@@ -208,8 +208,8 @@ struct OutboxCounters {
     std::uint64_t retries_unreachable = 0;
     std::uint64_t retries_idempotent = 0;  // After they may have been handled.
     std::uint64_t peer_queue_full = 0;
-    std::uint64_t unexpected_outcomes = 0;  // Of nothing that was written to that peer on that session.
-    std::uint64_t late_outcomes = 0;        // Of what had ended here before.
+    std::uint64_t unexpected_outcomes = 0;  // For messages not sent to that peer on that session.
+    std::uint64_t late_outcomes = 0;        // For messages that had already finished here.
     [[nodiscard]] std::uint64_t operator[](Ending ending) const { return ended[static_cast<std::size_t>(ending)]; }
     friend bool operator==(const OutboxCounters&, const OutboxCounters&) = default;
 };
@@ -232,8 +232,7 @@ struct Handle {
     MessageId message{};  // The sender's.
     friend bool operator==(const Handle&, const Handle&) = default;
 };
-// The payload of a message that the peer announced is wanted now: Inbox::on_payload. What comes of it otherwise, on
-// this stream or an earlier one, is not.
+// Read the announced payload and pass it to Inbox::on_payload. Payload data that was not requested is discarded.
 struct TakePayload {
     EndpointId peer;
     MessageSequence message;
@@ -250,7 +249,7 @@ struct SendWindow {
     wire::Window frame;
     friend bool operator==(const SendWindow&, const SendWindow&) = default;
 };
-// The message's time passed while its handler worked: nobody waits for the answer any more.
+// The message's deadline passed while its handler was running. The answer is no longer needed.
 struct HandlerLate {
     HandleId handle;
     std::string name;
@@ -259,7 +258,7 @@ struct HandlerLate {
 using InboxEffect = std::variant<Handle, TakePayload, SendOutcome, SendWindow, HandlerLate>;
 using InboxEffects = std::vector<InboxEffect>;
 
-// What an application says of a handled message. `refused`: it did not handle it, another instance may.
+// A handler's result. `refused` means that it did not handle the message, so another instance may.
 enum class Disposition : std::uint8_t { done, failed, refused };
 struct Answer {
     Disposition verdict = Disposition::done;
@@ -279,33 +278,34 @@ struct Service {
 };
 
 struct InboxConfig {
-    // Messages without an outcome, and their window_cost: whole, and of one sender.
+    // Limits on unanswered messages and their window_cost, in total and per sender.
     std::size_t open_messages_max = 16384;
     std::size_t open_bytes_max = std::size_t{64} << 20U;
     std::size_t sender_messages_max = 4096;
     std::size_t sender_bytes_max = std::size_t{16} << 20U;
-    // Each session is granted this much; those that send share the rest. The bytes hold the largest message.
+    // The minimum window of a session, which must fit the largest message. Active sessions share the remaining
+    // capacity.
     std::size_t idle_messages = 8;
     std::size_t idle_bytes = std::size_t{64} << 10U;
     base::Duration idle_after = std::chrono::seconds(10);
     std::size_t sessions_max = 512;
-    // Ids that are remembered, unanswered ones included: 10,000 messages a second of 10 s, if no sender says `settled`.
+    // Limits on remembered ids, including unanswered ones. Enough for 10,000 messages a second with 10 s deadlines,
+    // even if no sender reports `settled`.
     std::size_t ids_max = 131072;
     std::size_t sender_ids_max = 65536;
-    // Replies that are remembered or may yet come.
+    // Limits on bytes stored or reserved for replies.
     std::size_t reply_bytes_max = std::size_t{64} << 20U;
     std::size_t sender_reply_bytes_max = std::size_t{32} << 20U;
     // Payloads that come on streams of their own, from their announcement until their message has its outcome.
     std::size_t large_bytes_max = std::size_t{128} << 20U;
     std::size_t sender_large_bytes_max = std::size_t{34} << 20U;
-    std::size_t senders_max = 4096;  // Lives of peers of which something must be known.
+    std::size_t senders_max = 4096;  // Peer incarnations tracked.
     std::size_t services_max = 256;
-    std::size_t lives_max = 16;  // Of them of one peer: it may die often, but it may not take all places.
-    // How long the last message of a lane marks its place after its deadline: as long as a session without packets
-    // lives.
+    std::size_t lives_max = 16;  // Incarnations per peer, so that one restarting peer cannot fill the table.
+    // How long a lane's last message is remembered after its deadline. Equals a session's idle timeout.
     base::Duration lane_retention = std::chrono::seconds(30);
-    // How long a silent sender without a session is known after its last id was forgotten: its last message's deadline,
-    // and longer than a session without packets lives.
+    // How long the state of a sender with no session and no ids is kept. Covers the longest deadline plus a session's
+    // idle timeout.
     base::Duration sender_retention = kDeadlineMax + std::chrono::seconds(30);
 };
 
@@ -331,12 +331,12 @@ struct InboxCounters {
     std::uint64_t answered = 0;
     std::uint64_t no_handler = 0;
     std::uint64_t too_large = 0;
-    std::uint64_t repeated_answered = 0;  // Known, and its outcome said again.
-    std::uint64_t repeated_open = 0;      // Known, and not answered yet.
-    std::uint64_t repeated_settled = 0;   // The sender itself had said that it would not come again.
-    std::uint64_t unsure = 0;             // Came again after what is known of its first coming was forgotten.
-    std::uint64_t out_of_order = 0;       // Older than what its lane has taken.
-    std::uint64_t late_waiting = 0;       // Deadlines of messages that no handler saw.
+    std::uint64_t repeated_answered = 0;  // Duplicates whose outcome was resent.
+    std::uint64_t repeated_open = 0;      // Duplicates of unanswered messages.
+    std::uint64_t repeated_settled = 0;   // Duplicates of messages that the sender had declared settled.
+    std::uint64_t unsure = 0;             // Retransmissions whose original may have been forgotten.
+    std::uint64_t out_of_order = 0;       // Older than the last message accepted in their lane.
+    std::uint64_t late_waiting = 0;       // Messages that expired before a handler saw them.
     std::uint64_t late_running = 0;
     std::uint64_t late_answers = 0;
     std::uint64_t oversized_replies = 0;

@@ -36,8 +36,8 @@ public:
     }
 
     void push(const Item& item);
-    // The message whose turn it is, of those flows whose first message `accept`s; it stays until pop(). A flow that is
-    // passed over keeps its place and what it saved.
+    // Returns the next message without removing it. Flows whose first message fails `accept` are skipped, and keep
+    // their position and deficit.
     template <typename Accept>
     [[nodiscard]] std::optional<Item> front(Accept accept) {
         std::size_t passed_over = 0;
@@ -59,7 +59,7 @@ public:
     [[nodiscard]] std::optional<Item> front() {
         return front([](const Item&) { return true; });
     }
-    // Takes what front() just gave.
+    // Removes the message that front() just returned.
     void pop();
     // False if it is not here.
     bool erase(Flow flow, wire::MessageSequence message);

@@ -11,7 +11,7 @@ namespace grapevine::delivery {
 
 namespace {
 
-constexpr std::size_t kTurnBytes = 4096;  // What a sender may have handed over in its turn.
+constexpr std::size_t kTurnBytes = 4096;  // Each sender's quantum in a service's fair queue.
 
 base::Bytes printable_text(base::ByteView text) {
     base::Bytes out(text.begin(),
@@ -147,7 +147,7 @@ void Inbox::on_open_stream(const EndpointId& peer, wire::OpenStream frame, base:
     on_deliver(peer, std::move(message), now, out);
 }
 
-// `busy` means "not handled": it is said only after what is remembered was looked at.
+// `busy` promises that the message was not handled, so check for a duplicate first.
 void Inbox::receive(const EndpointId& peer, Sender* sender, BusyCause otherwise, Arrival arrival, base::TimePoint now,
                     InboxEffects& out) {
     if (sender != nullptr && recall(*sender, arrival.frame, out)) return;

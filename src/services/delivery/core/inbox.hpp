@@ -65,7 +65,7 @@ public:
     // `no` when services_max is reached. A name served before gets the new limits.
     [[nodiscard]] base::Admitted serve(const std::string& name, const Service& service, base::TimePoint now,
                                        InboxEffects& out);
-    // What waits for the service is refused; what it works on may still be answered.
+    // Stops a service and refuses its queued messages. Running ones may still be answered.
     void stop(const std::string& name, base::TimePoint now, InboxEffects& out);
 
     void leave(base::TimePoint now, InboxEffects& out);
@@ -74,7 +74,7 @@ public:
     void on_session_down(const EndpointId& peer, base::TimePoint now, InboxEffects& out);
     void on_deliver(const EndpointId& peer, wire::Deliver frame, base::TimePoint now, InboxEffects& out);
     void on_deliver_large(const EndpointId& peer, wire::DeliverLarge frame, base::TimePoint now, InboxEffects& out);
-    // After TakePayload, of that size.
+    // Passes in the payload that TakePayload requested. It must have the requested size.
     void on_payload(const EndpointId& peer, MessageSequence message, base::Bytes payload, base::TimePoint now,
                     InboxEffects& out);
     // A stream is a message until it is answered: `done` lets its bytes flow. The outcome goes onto the stream itself.
@@ -105,11 +105,11 @@ private:
         explicit Served(std::size_t quantum) : queue(quantum) {}
         ServiceId id;
         Service limits;
-        FairQueue queue;          // By sender; of a lane, only its first.
-        std::size_t waiting = 0;  // Those behind the first of a lane included.
+        FairQueue queue;          // One flow per sender. Holds only the first message of each lane.
+        std::size_t waiting = 0;  // Includes messages waiting in lanes.
         std::size_t running = 0;
-        std::size_t open_bytes = 0;  // Of both.
-        std::size_t reserved = 0;    // For their replies.
+        std::size_t open_bytes = 0;  // Cost of waiting and running messages.
+        std::size_t reserved = 0;    // Bytes reserved for replies.
     };
     enum class Stage : std::uint8_t { receiving, waiting, running, answered };
     // A message as it comes: its payload is in the frame, or follows.
@@ -136,7 +136,7 @@ private:
         std::size_t cost = 0;
         std::size_t reserved = 0;  // Of reply_bytes_max.
         std::size_t large = 0;     // Of large_bytes_max; until answered.
-        bool is_past = false;      // Its deadline has passed, and it marks where its lane is.
+        bool is_past = false;      // Expired, but kept to mark its lane's position.
         std::optional<Lanes::iterator> lane;
         base::TraceContext context;
         std::optional<wire::AnswerTimes> times;
@@ -156,7 +156,7 @@ private:
         std::size_t reply_bytes = 0;
         std::size_t large_bytes = 0;
         base::TimePoint last_used;
-        std::optional<base::TimePoint> check_at;  // Whether it may be forgotten.
+        std::optional<base::TimePoint> check_at;  // When to check whether it can be removed.
     };
     struct Session {
         Incarnation incarnation;
@@ -165,7 +165,7 @@ private:
         bool active = false;
         bool admitted = false;  // Within sessions_max.
     };
-    // Zero as a sequence: a sender's check_at.
+    // Deadline, sender number and sequence. Sequence zero stands for the sender's check_at.
     using Due = std::tuple<base::TimePoint, std::uint64_t, MessageSequence>;
 
     [[nodiscard]] Sender* find_sender(const EndpointId& peer, Incarnation incarnation);
@@ -179,18 +179,18 @@ private:
                                                      const Arrival& arrival) const;
     [[nodiscard]] bool may_open(const Sender& sender, const Served& service, std::size_t cost) const;
     [[nodiscard]] static bool is_next(const Sender& sender, const wire::Deliver& frame);
-    // Not handled: they are not remembered, and copies that come again may be taken by whoever handles them then.
-    // Of one service, or of all; how many they were.
+    // Rejects the unhandled messages of one service, or of all, and returns their number. Their ids are forgotten, so a
+    // retry can be accepted.
     std::size_t give_back(Sender& sender, std::optional<ServiceId> service, const wire::Outcome& answer,
                           InboxEffects& out);
     void arrive(const EndpointId& peer, Arrival arrival, base::TimePoint now, InboxEffects& out);
     void receive(const EndpointId& peer, Sender* sender, BusyCause otherwise, Arrival arrival, base::TimePoint now,
                  InboxEffects& out);
-    // True if what is remembered decides about the message.
+    // Handles duplicate and settled messages. Returns true if the message needs no further processing.
     [[nodiscard]] bool recall(Sender& sender, const wire::Deliver& frame, InboxEffects& out);
     void judge(Sender& sender, Arrival arrival, base::TimePoint now, InboxEffects& out);
     void take(Sender& sender, Served& service, Arrival arrival, base::TimePoint now, InboxEffects& out);
-    // What is whole and not behind another one of its lane has its turn.
+    // Queues the message for its handler if it is complete and not behind another in its lane.
     void push_if_ready(const Sender& sender, MessageSequence sequence, const Entry& entry);
     void say_busy(const EndpointId& peer, MessageSequence sequence, BusyCause cause, InboxEffects& out);
     void repeat(const Sender& sender, MessageSequence sequence, const Entry& entry, InboxEffects& out);
@@ -209,7 +209,7 @@ private:
     void conclude(Sender& sender, MessageSequence sequence, Entry& entry, wire::OutcomeCode code, base::Bytes payload,
                   InboxEffects& out);
     void free_reply(Sender& sender, Entry& entry, std::size_t bytes);
-    // From waiting or running: it counts no longer as open, and the next of its lane has its turn.
+    // Stops counting the message as open, and lets the next one in its lane proceed.
     void close(Sender& sender, MessageSequence sequence, Entry& entry);
     void erase(Sender& sender, Entries::iterator entry);
     [[nodiscard]] static wire::Outcome outcome_of(MessageSequence sequence, const Entry& entry);

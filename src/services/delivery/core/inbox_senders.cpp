@@ -1,4 +1,4 @@
-// Who sends: sessions and their windows, lives of peers, and what ends at its time.
+// The inbox's senders: sessions, windows, incarnations and expiry.
 
 #include <algorithm>
 #include <bit>
@@ -13,7 +13,7 @@ namespace grapevine::delivery {
 
 namespace {
 
-// This many for each of `sharers`, as a power of two, within [least, most].
+// Divides `whole` among `sharers`, rounded down to a power of two and kept within [least, most].
 std::uint32_t share(std::size_t whole, std::size_t sharers, std::size_t least, std::size_t most) {
     const std::size_t part = std::clamp(whole / std::max<std::size_t>(sharers, 1), least, most);
     const std::size_t rounded = std::max(std::bit_floor(part), least);
@@ -69,7 +69,7 @@ void Inbox::check_idle(base::TimePoint now, InboxEffects& out) {
     for (auto& [peer, session] : sessions_) {
         if (!session.active) continue;
         base::TimePoint idle_at = session.last_message + config_.idle_after;
-        // What is still open could fill the small window. Then its sender could send nothing, and never get more.
+        // Open messages could fill the idle window. The sender could then never send again to get a larger one.
         const Sender* sender = find_sender(peer, session.incarnation);
         if (idle_at <= now && sender != nullptr && sender->open_messages > 0) idle_at = now + config_.idle_after;
         if (idle_at <= now)
@@ -80,7 +80,7 @@ void Inbox::check_idle(base::TimePoint now, InboxEffects& out) {
     regrant(out);
 }
 
-// A session that found no place gets one that became free.
+// Admits waiting sessions to free slots, and recomputes the windows.
 void Inbox::regrant(InboxEffects& out) {
     std::size_t active = 0;
     for (auto& [peer, session] : sessions_) {
@@ -167,7 +167,7 @@ void Inbox::expire(base::TimePoint now, InboxEffects& out) {
     }
 }
 
-// Whoever was not handed over was not handled, so that its sequence says nothing about others.
+// A message that never reached a handler does not advance `forgotten`.
 void Inbox::expire_entry(Sender& sender, MessageSequence sequence, InboxEffects& out) {
     const auto found = sender.entries.find(sequence);
     Entry& entry = found->second;
@@ -206,7 +206,7 @@ void Inbox::set_check(Sender& sender, std::optional<base::TimePoint> at) {
     if (at) due_.emplace(*at, sender.number, MessageSequence{});
 }
 
-// With a session or with ids it is looked at again when those go.
+// Removes an unused sender. One that still has a session or ids is checked again when those are gone.
 void Inbox::check_sender(Sender& sender, base::TimePoint now) {
     set_check(sender, {});
     if (has_session(sender) || !sender.entries.empty()) return;

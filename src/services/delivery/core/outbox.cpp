@@ -28,7 +28,7 @@ Ending ending_of(ResolveFailure failure) {
     return Ending::unreachable;
 }
 
-// Three quarters: so that who waits for room does not come back for one place.
+// Requires a quarter to be free, so that a waiting sender is not woken for a single slot.
 bool is_relaxed(std::size_t used, std::size_t limit) {
     return used <= limit - limit / 4;
 }
@@ -208,8 +208,7 @@ Outbox::Choice Outbox::choose(Message& message, const std::vector<Candidate>& ca
     return {draw(fresh, now), {}};
 }
 
-// An instance whose last session failed is as little preferred as one that is suspected, while it may not be
-// dialled.
+// An instance in dial backoff after a failed session ranks as low as a suspected one.
 EndpointId Outbox::draw(const std::vector<Candidate>& candidates, base::TimePoint now) {
     if (candidates.size() == 1) return candidates.front().id;
     const auto tier = [&](const Candidate& candidate) {

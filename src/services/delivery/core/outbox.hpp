@@ -66,12 +66,12 @@ public:
     // Ends the message `cancelled`, unless it has ended. Its receiver is not told.
     void cancel(MessageSequence sequence, base::TimePoint now, OutboxEffects& out);
 
-    // From now on; and for what is left.
+    // leave() stops accepting messages and cancels unsent ones. abandon() ends all that remain.
     void leave(base::TimePoint now, OutboxEffects& out);
     void abandon(base::TimePoint now, OutboxEffects& out);
 
     void on_resolved(QueryId query, const Resolution& resolution, base::TimePoint now, OutboxEffects& out);
-    // A delivery stream may be written to; a window comes soon. A session that was up before is thereby lost.
+    // Reports a new session, whose window follows. Any previous session with the peer counts as lost.
     void on_session_up(const EndpointId& peer, Incarnation incarnation, base::TimePoint now, OutboxEffects& out);
     void on_session_down(const EndpointId& peer, SessionEnd reason, base::TimePoint now, OutboxEffects& out);
     void on_window(const EndpointId& peer, const wire::Window& window, base::TimePoint now, OutboxEffects& out);
@@ -82,12 +82,12 @@ public:
     void on_deadline(base::TimePoint now, OutboxEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Of a message without an outcome, until the next input; else nothing.
+    // Returns a pending message's payload, valid until the next input. Empty if the message has finished.
     [[nodiscard]] base::ByteView payload(MessageSequence message) const;
 
     [[nodiscard]] std::size_t size() const { return messages_.size(); }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    // Queued for, and unanswered by, a peer.
+    // The number of messages queued for the peer or awaiting its answer.
     [[nodiscard]] std::size_t size_at(const EndpointId& peer) const;
     [[nodiscard]] std::size_t peers() const { return peers_.size(); }
     [[nodiscard]] const OutboxCounters& counters() const { return counters_; }
@@ -98,7 +98,7 @@ private:
         held,       // Ordered: behind another one of its lane.
         resolving,  // Waits for the answer to its name's query.
         waiting,    // Backs off until `retry_at`.
-        queued,     // At its peer, not written.
+        queued,     // In its peer's queue, not yet written.
         written,    // On a session that is up.
         stranded,   // On a session that was lost, to the last known incarnation of its peer.
     };
@@ -116,19 +116,19 @@ private:
         base::Bytes payload;
         base::TimePoint deadline;
         base::TraceContext context;
-        std::size_t cost = 0;    // Of windows.
-        std::size_t memory = 0;  // Of bytes_max.
+        std::size_t cost = 0;    // Counted against windows.
+        std::size_t memory = 0;  // Counted against bytes_max.
         Stage stage = Stage::held;
-        Ending cause = Ending::deadline;  // With which it ends if its time passes before it is written.
+        Ending cause = Ending::deadline;  // Reported if it expires before being written.
         std::vector<Receiver> maybe_at;   // Where it was written and may have been handled.
-        EndpointId peer;                  // Queued, written, stranded.
+        EndpointId peer;                  // Valid when queued, written or stranded.
         std::optional<EndpointId> written_to;
         std::uint32_t attempts = 0;
         std::uint32_t backoff_step = 0;
         base::TimePoint retry_at;
-        std::vector<EndpointId> avoid;       // Tried without a pause since the last one.
-        std::vector<EndpointId> refused_by;  // For good.
-        base::Bytes refusal;                 // The text of the last of them.
+        std::vector<EndpointId> avoid;       // Peers tried since the last backoff.
+        std::vector<EndpointId> refused_by;  // These peers are not tried again.
+        base::Bytes refusal;                 // The text of the last refusal.
     };
     struct Name {
         std::string_view text;  // The key of names_.
@@ -136,12 +136,12 @@ private:
         std::size_t messages = 0;
         std::size_t bytes = 0;
         std::optional<QueryId> query;
-        std::vector<MessageSequence> asking;  // May hold some that have ended.
-        std::set<MessageSequence> lane;       // All ordered ones.
-        std::set<MessageSequence> held;       // Those of them that are at no peer: the first one leads.
-        EndpointId instance;                  // Where the others are, while there are any.
+        std::vector<MessageSequence> asking;  // Messages awaiting the query; some may have finished.
+        std::set<MessageSequence> lane;       // All ordered messages.
+        std::set<MessageSequence> held;       // Ordered messages not assigned to a peer.
+        EndpointId instance;                  // The lane's peer, valid while at_instance > 0.
         std::size_t at_instance = 0;
-        std::size_t queued = 0;  // Of those, not written yet.
+        std::size_t queued = 0;  // Ordered messages assigned to `instance` but not yet written.
         bool told_full = false;
         bool touched = false;  // Listed in touched_names_.
     };
@@ -164,7 +164,7 @@ private:
         FairQueue queue;
         std::map<MessageSequence, Flight> in_flight;  // Written and unanswered.
         std::size_t in_flight_bytes = 0;
-        std::map<FairQueue::Flow, Use> used_by;  // The window, by name.
+        std::map<FairQueue::Flow, Use> used_by;  // Window usage per name.
         std::set<MessageSequence> stranded;
         std::size_t stranded_bytes = 0;
         std::size_t deficit = 0;
@@ -178,7 +178,7 @@ private:
         MessageSequence message;
         std::size_t cost = 0;
     };
-    // Neither: later.
+    // If neither field is set, retry later.
     struct Choice {
         std::optional<EndpointId> peer;
         std::optional<Ending> ending;
@@ -208,9 +208,9 @@ private:
                 OutboxEffects& out);
     void detach(MessageSequence sequence, Message& message);
 
-    // It was not taken by `peer`, which is not asked again at once, or not at all.
+    // Records that `peer` did not accept the message. The peer is avoided for now, or permanently if it refused.
     static void blame(Message& message, const EndpointId& peer, Ending cause);
-    // The same, for one that was written: it is tried again.
+    // Calls blame() for a message that was written, and retries it.
     void try_again(MessageSequence sequence, Message& message, const EndpointId& peer, Ending cause,
                    base::TimePoint now, OutboxEffects& out);
     void put_back(MessageSequence sequence, Message& message);
@@ -255,7 +255,7 @@ private:
     std::set<std::pair<base::TimePoint, MessageSequence>> deadlines_;
     std::set<std::pair<base::TimePoint, MessageSequence>> retries_;
     std::set<std::pair<base::TimePoint, EndpointId>> dials_;
-    // What this input may have left without a use; looked at in its end, so that no reference dies earlier.
+    // Peers and names that may now be unused. They are removed at the end of the input, so references stay valid.
     std::vector<EndpointId> touched_peers_;
     std::vector<Name*> touched_names_;
     bool told_full_ = false;

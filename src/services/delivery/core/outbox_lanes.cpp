@@ -1,4 +1,4 @@
-// What was not taken, and what waits behind it.
+// Retries of rejected messages, and ordering within lanes.
 
 #include <algorithm>
 #include <vector>
@@ -25,12 +25,12 @@ void Outbox::try_again(MessageSequence sequence, Message& message, const Endpoin
     if (!ordered) return resolve(sequence, message, out);
     put_back(sequence, message);
     Name& name = *message.name;
-    // Those behind it follow it, so that one pause is enough for all.
+    // Only the first held message backs off; the rest wait behind it.
     if (*name.held.begin() == sequence && name.at_instance > 0) back_off(sequence, message, now);
     advance_lane(name, now, out);
 }
 
-// An ordered message leaves its instance; so do those behind it that were not written yet.
+// Moves an ordered message back to `held`, along with the unwritten messages behind it.
 void Outbox::put_back(MessageSequence sequence, Message& message) {
     Name& name = *message.name;
     message.stage = Stage::held;
@@ -52,7 +52,7 @@ void Outbox::hold_back_after(MessageSequence sequence, Name& name) {
     }
 }
 
-// The first of those that are at no peer leads: it goes where the others are, or asks where to go.
+// Queues held messages in order at the lane's current instance. If there is none, the first one starts a lookup.
 void Outbox::advance_lane(Name& name, base::TimePoint now, OutboxEffects& out) {
     while (!leaving_ && !name.held.empty()) {
         const MessageSequence sequence = *name.held.begin();
@@ -62,7 +62,7 @@ void Outbox::advance_lane(Name& name, base::TimePoint now, OutboxEffects& out) {
             resolve(sequence, message, out);
             return;
         }
-        // A small one would overtake the large one before it, which has another stream, and be refused for that.
+        // A small message could overtake the preceding large one, which has its own stream, and would be refused.
         const auto is_large = [this](const Message& each) { return each.payload.size() > config_.large_above; };
         const auto own = name.lane.find(sequence);
         if (!is_large(message) && own != name.lane.begin() && is_large(messages_.at(*std::prev(own)))) return;

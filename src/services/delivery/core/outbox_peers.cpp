@@ -17,7 +17,7 @@ bool contains(const std::vector<T>& items, const T& item) {
     return std::find(items.begin(), items.end(), item) != items.end();
 }
 
-// What is left is positive and at most kDeadlineMax.
+// `left` is positive and at most kDeadlineMax.
 std::uint32_t time_left_ms(base::Duration left) {
     return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(left).count());
 }
@@ -68,7 +68,7 @@ void Outbox::on_session_up(const EndpointId& id, Incarnation incarnation, base::
     expire(now, out);
     Peer& peer = peer_of(id);
     touched_peers_.push_back(id);
-    // What was written on the session before this one may be lost with it. What was not may go now.
+    // Messages written on the previous session may be lost. Queued ones can use the new session.
     if (peer.session == Session::up) strand_written(id, peer, now, out);
     peer.session = Session::up;
     peer.window = {};
@@ -95,7 +95,7 @@ void Outbox::lose_session(const EndpointId& id, Peer& peer, SessionEnd reason, b
     peer.session = Session::none;
     peer.needed = false;
     peer.deficit = 0;
-    // Before messages look for another place, so that they prefer one that may be dialled.
+    // Start the dial backoff before rerouting messages, so that they prefer other peers.
     if (peer.size() > 0) {
         if (peer.dial_at) dials_.erase({*peer.dial_at, id});
         peer.dial_at = now + backoff(peer.dial_step++);
@@ -149,7 +149,7 @@ void Outbox::give_up_stranded(const EndpointId& id, Peer& peer, base::TimePoint 
 void Outbox::give_up_queued(const EndpointId& id, Peer& peer, Ending cause, base::TimePoint now, OutboxEffects& out) {
     std::vector<FairQueue::Item> items = peer.queue.drain();
     std::sort(items.begin(), items.end(), [](const auto& a, const auto& b) { return a.message < b.message; });
-    // First all of them leave, so that a lane sees what is left of it there.
+    // Detach all messages before rerouting any, so that each lane's counts are up to date.
     for (const auto& item : items) {
         Message& message = messages_.at(item.message);
         ++(cause == Ending::refused ? counters_.retries_refused : counters_.retries_unreachable);
@@ -223,7 +223,7 @@ void Outbox::take_outcome(MessageSequence sequence, Message& message, const Endp
     const OutcomeCode code = outcome.code;
     const Receiver life{id, peer_of(id).incarnation};
     if (code == OutcomeCode::in_doubt) doubt(message, life);
-    // Who is sure that it did not handle this message has not handled an earlier copy either.
+    // These codes guarantee that this incarnation did not handle an earlier copy either.
     if (code == OutcomeCode::too_large || code == OutcomeCode::refused || code == OutcomeCode::busy)
         std::erase(message.maybe_at, life);
     switch (code) {

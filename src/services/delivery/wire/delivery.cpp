@@ -91,7 +91,7 @@ void write(Writer& out, const OpenStream& open) {
 
 template <typename Frame>
 base::Bytes encode_one(const Frame& frame) {
-    std::size_t expected = 128;  // Of most frames, but for the payload.
+    std::size_t expected = 128;  // Enough for most frames, excluding the payload.
     if constexpr (requires { frame.payload; }) expected += frame.payload.size();
     Writer payload(expected);
     write(payload, frame);

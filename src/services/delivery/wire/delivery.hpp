@@ -41,10 +41,10 @@ inline constexpr std::size_t kDeliverPayloadMax = 60U * 1024U;        // Bytes o
 inline constexpr std::size_t kLargePayloadMax = 16U * 1024U * 1024U;  // Of a message on a stream of its own.
 inline constexpr std::size_t kTargetNameMax = 200;                    // "mesh.type.digits" with room for later forms.
 inline constexpr std::size_t kOutcomeTextMax = 256;
-// What a message takes of a window's bytes beside its payload and its name; a round figure for what both ends keep.
+// The window cost of a message on top of its payload and name. It approximates the bookkeeping at both ends.
 inline constexpr std::size_t kDeliverOverhead = 64;
 
-// Counts the messages of one incarnation of a sender, from 1, whoever they are for.
+// Numbers the messages of one sender incarnation, from 1, across all receivers.
 struct MessageSequence {
     std::uint64_t value = 0;
     friend auto operator<=>(const MessageSequence&, const MessageSequence&) = default;
@@ -58,8 +58,8 @@ struct Deliver {  // Tag 0x30.
     MessageSequence sequence{1};
     MessageKind kind = MessageKind::send;
     MessageCopy copy = MessageCopy::first;
-    // Zero: in no order. Else the last message of the same lane before this one that has no outcome yet, or this one's
-    // own sequence if there is none. At most `sequence`.
+    // Zero if unordered. Otherwise the preceding unanswered message in the lane, or `sequence` if there is none. At
+    // most `sequence`.
     MessageSequence after;
     MessageSequence settled;  // Less than `sequence`.
     std::uint32_t time_left_ms = 0;
@@ -77,8 +77,8 @@ enum class OutcomeCode : std::uint8_t {
     too_large = 3,       // Not handled: larger than its handler takes.
     busy = 4,            // Not handled: a bound is reached, or the message before it in its lane is not known here.
     deadline = 5,        // Its time passed before its handler answered.
-    // It came again, and what was handled at its first coming is not known any more. Also what the codes of later
-    // releases read as, with a text that says so: whether the message was handled is not known here.
+    // A retransmission arrived, and the receiver no longer knows whether it handled the original. Unknown codes from
+    // later releases also decode as this, with an explanatory text.
     in_doubt = 6,
 };
 inline constexpr std::size_t kOutcomeCodes = 7;
@@ -93,8 +93,8 @@ struct Outcome {  // Tag 0x31.
     friend bool operator==(const Outcome&, const Outcome&) = default;
 };
 
-// How many messages without an outcome the receiver takes from this sender on this session, and how many bytes of them
-// (window_cost); replaces the window before. Until the first one comes, nothing may be sent.
+// The number of unanswered messages, and their bytes (window_cost), that the receiver accepts on this session. Replaces
+// the previous window. Until the first one arrives, the sender uses kFirstWindow (delivery_streams.hpp).
 struct Window {  // Tag 0x32.
     std::uint32_t messages = 0;
     std::uint32_t bytes = 0;
@@ -103,7 +103,7 @@ struct Window {  // Tag 0x32.
 
 struct OpenStream {  // Tag 0x33.
     MessageSequence sequence{1};
-    std::uint32_t time_left_ms = 0;  // For the Outcome; the stream may live on.
+    std::uint32_t time_left_ms = 0;  // Deadline for the Outcome, not for the stream.
     std::string name;
     base::TraceContext context{};
     friend bool operator==(const OpenStream&, const OpenStream&) = default;
@@ -119,15 +119,15 @@ using DeliveryFrame = std::variant<Deliver, Outcome, Window, OpenStream, Deliver
 
 // Whether a stream whose first byte is `tag` carries frames of this kind.
 [[nodiscard]] bool is_delivery_tag(std::uint8_t tag);
-// Whether that frame is OpenStream, or DeliverLarge, and the stream one of its own.
+// Whether `tag` is that of OpenStream or DeliverLarge, respectively. Each starts a dedicated stream.
 [[nodiscard]] bool is_open_stream_tag(std::uint8_t tag);
 [[nodiscard]] bool is_large_tag(std::uint8_t tag);
-// What a message takes of a window's bytes. What of a payload is over kDeliverPayloadMax has room of its own.
+// Returns the window bytes that a message uses. Payload beyond kDeliverPayloadMax is accounted separately.
 [[nodiscard]] std::size_t window_cost(std::size_t name_size, std::size_t payload_size);
 // 1 to kTargetNameMax printable ASCII characters, no space.
 [[nodiscard]] bool is_target_name(std::string_view text);
 
-// A caller keeps to the limits and rules above.
+// The caller must respect the limits and rules above.
 base::Bytes encode(const DeliveryFrame& frame);
 // One frame's tag and payload.
 base::Result<DeliveryFrame> decode_delivery_frame(std::uint8_t tag, base::ByteView payload);
@@ -141,7 +141,7 @@ public:
     // True when the stream may end here: no half frame is held.
     [[nodiscard]] bool at_boundary() const { return splitter_.at_boundary(); }
     [[nodiscard]] std::size_t allocated_bytes() const { return splitter_.allocated_bytes(); }
-    // How many frames of later releases were passed over since this was last asked.
+    // Returns the number of unknown frames skipped since the last call.
     std::size_t take_unknown() { return splitter_.take_unknown(); }
     // The raw bytes behind the last frame of a stream that OpenStream began.
     base::Bytes take_rest() { return splitter_.take_rest(); }

@@ -10,7 +10,7 @@ namespace grapevine::fabric {
 
 namespace {
 
-// Room that is never jumped over, so that the sequence cannot reach its end.
+// Jumps stop below this limit, so that the sequence number cannot overflow.
 constexpr std::uint64_t kSequenceMax = std::numeric_limits<std::uint64_t>::max() - (std::uint64_t{1} << 32U);
 constexpr double kRefreshMin = 0.9;
 
@@ -19,7 +19,7 @@ bool same_types(const wire::Summary& a, const wire::Summary& b) {
                       [](const auto& x, const auto& y) { return x.type == y.type; });
 }
 
-// What matters at once: all but counts, and the ticket, which is each gateway's own.
+// Compares the fields whose changes are urgent. Ignores the counts, and the ticket, which differs per gateway.
 bool same_but_counts(const wire::Summary& a, const wire::Summary& b) {
     return a.gateways == b.gateways && a.authority == b.authority && a.holdings == b.holdings && same_types(a, b);
 }
@@ -84,7 +84,7 @@ bool Announcer::on_fellow(const wire::Summary& summary, base::TimePoint now) {
     return true;
 }
 
-// Nothing else makes a gateway repeat itself so early.
+// An unchanged summary that comes before the refresh is due must be a greeting.
 bool Announcer::is_greeting(const wire::Summary& summary, base::TimePoint now) const {
     return settled_ && same_but_counts(summary, *settled_) && now - settled_at_ < times(config_.refresh, kRefreshMin);
 }
@@ -116,7 +116,7 @@ std::optional<base::TimePoint> Announcer::next_deadline() const {
     return next ? std::optional(next->at) : std::nullopt;
 }
 
-// Of the reasons to speak, the one that comes first.
+// Returns the earliest scheduled announcement.
 std::optional<Announcer::Plan> Announcer::plan() const {
     if (!on_duty()) return std::nullopt;
     const base::TimePoint soonest = said_ ? said_at_ + config_.change_interval : base::TimePoint::min();
@@ -166,7 +166,7 @@ bool Announcer::changed(base::TimePoint now) const {
     return said_->gateways != current_.gateways || said_->ticket != current_.ticket;
 }
 
-// Keeps the earlier moment when facts change again before they are said.
+// Schedules the announcement of a change. A further change does not postpone it.
 void Announcer::reconsider(base::TimePoint now) {
     const auto set = [](std::optional<base::TimePoint>& at, base::TimePoint moment) {
         at = at ? std::min(*at, moment) : moment;

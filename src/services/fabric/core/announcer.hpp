@@ -34,13 +34,13 @@ public:
     Announcer(const BackboneConfig& config, const base::SecretKey& key, base::Rng& rng);
 
     void set_facts(const OwnFacts& facts, base::TimePoint now);
-    // Somebody on duty said `summary` of this mesh. True if it is what this node would say.
+    // Handles a summary of this mesh from another gateway on duty. Returns true if it matches our own.
     bool on_fellow(const wire::Summary& summary, base::TimePoint now);
     void want_introduction(base::TimePoint now);
     // The next sequence will be above `heard`. False when that is impossible.
     bool jump_above(wire::Sequence heard, base::TimePoint now);
 
-    // Why to speak now, if there is a reason.
+    // Returns the reason to send a summary now, if there is one.
     [[nodiscard]] std::optional<Occasion> due(base::TimePoint now) const;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     wire::SignedSummary speak(Occasion occasion, const base::TraceContext& context, base::TimePoint now);
@@ -69,9 +69,9 @@ private:
     base::Rng& rng_;
     std::uint64_t next_sequence_;
     wire::Summary current_;                 // Normalized, without sequence and context.
-    std::optional<std::size_t> rank_;       // In the order of duty; absent: not on duty.
-    std::optional<wire::Summary> settled_;  // What was last said as it was right, by whom ever.
-    std::optional<wire::Summary> said_;     // What this node said last.
+    std::optional<std::size_t> rank_;       // Position in the duty order; absent when off duty.
+    std::optional<wire::Summary> settled_;  // Our summary when we or a fellow last announced it.
+    std::optional<wire::Summary> said_;     // The last summary this node sent.
     base::TimePoint settled_at_;
     base::TimePoint said_at_;
     std::optional<base::TimePoint> correct_at_;
@@ -79,7 +79,7 @@ private:
     std::optional<base::TimePoint> counts_at_;
     std::optional<base::TimePoint> introduce_at_;
     base::TimePoint refresh_at_;
-    base::TimePoint greetings_full_at_;  // When all greetings may be said again (the generic cell rate algorithm).
+    base::TimePoint greetings_full_at_;  // When the greeting allowance is full again (generic cell rate algorithm).
 };
 
 }  // namespace grapevine::fabric

@@ -20,19 +20,18 @@ public:
     explicit AnswerCache(const ResolverConfig& config) : config_(config), answers_(config.cache_max) {}
 
     void put(const std::string& name, const Outcome& outcome, base::TimePoint now);
-    // With ages as of now. A use.
+    // Returns the cached answer with its ages updated to `now`, and marks it as recently used.
     std::optional<Outcome> find(const std::string& name, base::TimePoint now);
     // <mesh>.<type>.<digits> of a node that an answer names.
     [[nodiscard]] std::optional<std::string> member(const base::EndpointId& id, base::TimePoint now) const;
-    // The last answer with candidates, however old, if it is not older than `stale`. Good for `negative` more, so that
-    // gateways that do not answer are not asked with every message.
+    // Returns the last answer with candidates, even if expired, unless it is older than `stale`. Extends it by
+    // `negative`, so that unresponsive gateways are not queried for every message.
     std::optional<Outcome> revive(const std::string& name, base::TimePoint now);
     [[nodiscard]] bool can_revive(const std::string& name, base::TimePoint now) const;
-    // This node was not reached. Answers that name others, too, go on without it until they are renewed; those that
-    // name it alone are over.
+    // Removes an unreachable node from the cached answers. Answers with no other candidate expire.
     void forget(const base::EndpointId& id);
     void clear() { answers_ = decltype(answers_)(config_.cache_max); }
-    // Whether somebody is missing in this answer, so that gateways should be asked meanwhile. Once in `negative`.
+    // Whether this answer lost a candidate and should be refreshed. True at most once per `negative`.
     bool should_renew(const std::string& name, base::TimePoint now);
     [[nodiscard]] std::vector<CacheRow> rows(base::TimePoint now) const;
     [[nodiscard]] std::size_t size() const { return answers_.size(); }
@@ -43,7 +42,7 @@ private:
         Outcome outcome;
         base::TimePoint at;
         base::TimePoint until;
-        std::optional<base::TimePoint> renew_at{};  // If somebody is missing.
+        std::optional<base::TimePoint> renew_at{};  // Set if a candidate was removed.
     };
     [[nodiscard]] bool is_of_use(const Kept& kept, base::TimePoint now) const {
         return kept.outcome.verdict == LookupStatus::found && now < kept.at + config_.stale;

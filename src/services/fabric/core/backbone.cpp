@@ -61,7 +61,7 @@ bool Backbone::set_pins(std::vector<Pin> pins, base::TimePoint now, Effects& out
         if (pin.mesh == config_.mesh || !table_.remove_contradicting(pin, now)) continue;
         table_.meshes().contains(pin.mesh) ? void(out.emplace_back(MeshChanged{pin.mesh}))
                                            : tell_gone(pin.mesh, GoneCause::displaced, out);
-        // The true gateways were refused so far. They repeat their summary for what seems a new incarnation.
+        // We have refused the real gateways so far. The jump looks like a restart, so they resend their summaries.
         if (on_duty()) announcer_.jump_above(wire::Sequence{announcer_.sequence().value + kSummariesMissedMax}, now);
     }
     seeds_wait_ = config_.seed_retry_min / 2;
@@ -240,7 +240,7 @@ bool Backbone::contradicts_pin(const wire::Summary& summary) const {
            });
 }
 
-// What does not depend on the order in which summaries were heard.
+// Runs the checks that do not depend on the order in which summaries arrived.
 std::optional<Refusal> Backbone::verify(const wire::SignedSummary& heard) const {
     const wire::Summary& summary = heard.summary;
     if (!names(summary, heard.signer)) return Refusal::not_a_gateway;
@@ -252,7 +252,7 @@ std::optional<Refusal> Backbone::verify(const wire::SignedSummary& heard) const 
     return admitted ? std::nullopt : std::optional(Refusal::not_admitted);
 }
 
-// Whose tickets count in the own mesh, its own policy says.
+// For our own mesh, the admission policy decides which authorities are trusted.
 bool Backbone::may_name_its_authority(const wire::SignedSummary& heard) const {
     const wire::Summary& summary = heard.summary;
     if (summary.mesh == config_.mesh)
@@ -269,7 +269,7 @@ bool Backbone::may_name_its_authority(const wire::SignedSummary& heard) const {
 void Backbone::accept_own(const base::EndpointId& from, const wire::Summary& summary, base::TimePoint now,
                           Effects& out) {
     if (!announcer_.jump_above(summary.sequence, now)) return refuse(from, Refusal::implausible, out);
-    // So far that the others know it for another incarnation.
+    // Jump far enough that other gateways detect a new incarnation.
     announcer_.jump_above(wire::Sequence{summary.sequence.value + kSummariesMissedMax}, now);
     ++counters_.sequence_jumps;
     emit_due(now, out);

@@ -52,11 +52,11 @@ public:
     Backbone(const Backbone&) = delete;
     Backbone& operator=(const Backbone&) = delete;
 
-    // What the own directory knows now, also when nothing changed. Names are valid.
+    // Passes in the current state of our mesh, which may be unchanged. Names must be valid.
     void set_own(const OwnFacts& facts, base::TimePoint now, Effects& out);
-    // Replaces the pins of other meshes. Whoever contradicts one is forgotten. False: nothing has changed.
+    // Replaces the pins of other meshes and removes originators that contradict them. Returns false if unchanged.
     bool set_pins(std::vector<Pin> pins, base::TimePoint now, Effects& out);
-    // A false one is counted as refused.
+    // Checks whether a summary may be forwarded. An invalid one is counted as refused.
     [[nodiscard]] Validity validate(base::ByteView envelope);
     void on_summary(const base::EndpointId& from, base::ByteView envelope, base::TimePoint now, Effects& out);
     // The topic has a new neighbour.
@@ -69,7 +69,7 @@ public:
     std::vector<Side> route(std::string_view mesh, base::TimePoint now) override;
     [[nodiscard]] Authorities authorities(std::string_view mesh) const override;
 
-    // Through whom the topic can be joined: seeds, fellows, and gateways that were heard of. At most kBootstrapMax.
+    // Returns up to kBootstrapMax peers for joining the topic: seeds, fellows and other known gateways.
     [[nodiscard]] std::vector<wire::EndpointAddr> bootstrap() const;
     // Other meshes, sorted by name.
     [[nodiscard]] std::vector<MeshRow> snapshot(base::TimePoint now) const;
@@ -103,10 +103,10 @@ private:
     Announcer announcer_;
     MeshTable table_;
     base::TopicId topic_;
-    base::VerificationMemo memo_{16};            // From validate() to on_summary().
+    base::VerificationMemo memo_{16};            // Saves on_summary() from repeating the signature check of validate().
     base::Bytes said_;                           // This node's last envelope.
     std::vector<base::EndpointId> joined_with_;  // The fellows of the last JoinBackbone.
-    std::optional<base::TimePoint> seeds_at_;    // When to look after the seeds; absent off duty, or without any.
+    std::optional<base::TimePoint> seeds_at_;    // When to retry the seeds; absent if off duty or there are none.
     base::Duration seeds_wait_{};
     bool has_met_ = false;  // Had a neighbour on the topic.
     std::optional<base::TimePoint> greeted_by_;

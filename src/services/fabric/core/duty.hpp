@@ -11,7 +11,7 @@
 
 namespace grapevine::fabric {
 
-// Three survive two losses at once, and one summary names them all (wire::kSummaryGatewaysMax).
+// Three gateways tolerate two simultaneous failures, and fit in one summary (wire::kSummaryGatewaysMax).
 inline constexpr std::size_t kGatewaysOnDuty = 3;
 
 // The topic of a fabric's backbone: BLAKE3 of "grapevine backbone 1 " and the fabric's name.

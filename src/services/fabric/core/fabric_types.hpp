@@ -23,42 +23,40 @@
 
 namespace grapevine::fabric {
 
-// Why a summary is said.
+// Why a summary is sent.
 enum class Occasion : std::uint8_t {
     first,         // This gateway came on duty.
-    change,        // Of the gateways, the authority, the ticket, the types or their counts.
-    introduction,  // Somebody is new on the backbone and has heard nothing yet.
+    change,        // The gateways, authority, ticket, types or counts changed.
+    introduction,  // A new gateway on the backbone needs our summary.
     refresh,
     correction,  // An earlier incarnation had a higher sequence.
 };
 std::string_view name(Occasion occasion);
 
-// Gives the trace context that a summary of this node carries: it is signed with the rest, so it is asked for just
-// before. What the backbone does never depends on it.
+// Supplies the trace context for a summary just before it is signed. It never affects the backbone's behaviour.
 class Contexts {
 public:
     virtual ~Contexts() = default;
     virtual base::TraceContext summary(Occasion occasion) = 0;
 };
 
-// Who may speak for a closed mesh, and who is in it. The answers may change with time; they are asked for each
-// signed message.
+// The result of an admission check for a closed mesh. It can change over time, so each signed message is checked.
 enum class Admission : std::uint8_t { admitted, refused };
 class Admits {
 public:
     virtual ~Admits() = default;
-    // Whether `signer` is a member of the mesh that `authority` closes, by the ticket that came with its summary.
+    // Whether `ticket` from a summary proves that `signer` is a member of `mesh` under `authority`.
     virtual Admission originator(const base::EndpointId& signer, std::string_view mesh,
                                  const base::EndpointId& authority, base::ByteView ticket) = 0;
-    // Whether the author of a digest is a member of the digest's mesh, which `authority` closes.
+    // Whether a digest's author is a member of the digest's mesh under `authority`.
     virtual Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) = 0;
 };
 
-// "This mesh is closed, by this authority, whatever anybody says."
+// Fixes the authority of a closed mesh, regardless of what its summaries claim.
 struct Pin {
     std::string mesh;
     base::EndpointId authority;
-    std::vector<wire::EndpointAddr> gateways{};  // Of that mesh. They count as seeds.
+    std::vector<wire::EndpointAddr> gateways{};  // That mesh's gateways, used as seeds.
     friend bool operator==(const Pin&, const Pin&) = default;
 };
 
@@ -68,43 +66,43 @@ enum class Validity : std::uint8_t { verified, of_later_release, false_ };
 struct BackboneConfig {
     std::string fabric = "default";
     std::string mesh;
-    // Wall time of the start, which is the first sequence: as directory::Config::started.
+    // The start time, used as the first sequence number, like directory::Config::started.
     base::WallTime started;
     std::vector<wire::EndpointAddr> seeds;  // Of the fabric.
     std::vector<Pin> pins;
 
-    // The contract's figures (docs/design/0002-fabric.md). Summaries are refreshed more slowly than digests since they
-    // cross all meshes, and say only where to ask.
+    // Values from docs/design/0002-fabric.md. Summaries are refreshed less often than digests, because they reach all
+    // meshes and only tell where to send lookups.
     base::Duration refresh = std::chrono::seconds(60);
-    double refreshes = 3.15;  // Of them fit into the staleness window: three, and time for the last to arrive.
+    double refreshes = 3.15;  // Staleness window in refresh intervals: three, plus transit time.
     base::Duration change_interval = std::chrono::seconds(2);  // Least time between two summaries of this node.
-    // A change of nothing but counts waits for the refresh, or this long if a type's members more than halved or grew
-    // by half: our own choices. announcer.hpp has the reason.
+    // A change of counts alone waits for the refresh, or for count_interval if a type's count moved by more than the
+    // fraction count_change (see announcer.hpp). The values are our own choice.
     base::Duration count_interval = std::chrono::seconds(10);
     double count_change = 0.5;
     // How long a gateway waits for each that comes before it in the order of duty; some round trips of gossip.
     base::Duration turn = std::chrono::seconds(1);
-    // Newcomers: a few are greeted at once, then one summary in ten seconds, so that an endless row of invented
-    // gateways cannot make every mesh shout. A newcomer waits for its greetings at most that long.
+    // Greetings for newcomers are limited to a burst and then one per interval, so that fake gateways cannot make every
+    // mesh flood the backbone. A newcomer waits at most one interval.
     base::Duration introduction_spread = std::chrono::milliseconds(500);
     base::Duration introduction_interval = std::chrono::seconds(10);
     std::uint32_t introductions_burst = 3;
-    // A seed of the fabric that no summary names is tried again after the first, and doubling up to the second: as the
-    // seeds of a mesh are (net/paths/seeds.hpp). Our own choices.
+    // Exponential backoff for retrying a fabric seed that no summary lists, as for mesh seeds (net/paths/seeds.hpp).
+    // The values are our own choice.
     base::Duration seed_retry_min = std::chrono::seconds(5);
     base::Duration seed_retry_max = std::chrono::seconds(60);
 
     // Policy of a full table (mesh_table.hpp); our own choices.
     base::Duration probation = std::chrono::minutes(2);
     base::Duration used_for = std::chrono::minutes(10);
-    // Long enough that a recorded summary is of little use, short enough for a gateway that comes back with a clock
-    // behind: nobody tells it how high its sequence was.
+    // Long enough to make replaying a summary of little use, but short enough not to lock out a gateway that restarts
+    // with a slow clock.
     base::Duration tombstone_life = std::chrono::minutes(10);
     std::size_t meshes_max = 1024;
-    std::size_t originators_max = 6;  // Of a mesh: both sides of a split one.
+    std::size_t originators_max = 6;  // Per mesh; enough for both sides of a partition.
     std::size_t tombstones_max = 4096;
     base::RateLimit summaries_per_signer{1, 8};
-    base::RateLimit new_originators{50, 2048};  // All together; the burst is a whole fabric that greets a newcomer.
+    base::RateLimit new_originators{50, 2048};  // Global limit; the burst lets a whole fabric greet a newcomer.
 
     base::VerificationMemo* verified = nullptr;  // Shared, outlives the backbone; null: every signature is verified.
     Contexts* contexts = nullptr;                // Null: no summary carries a context.
@@ -113,9 +111,8 @@ struct BackboneConfig {
 
 inline constexpr std::size_t kBootstrapMax = 16;  // Peers named in one JoinBackbone.
 
-// What this node knows of its own mesh. Gateways: those on duty, in order of duty, with the addresses of their digests;
-// this node is one of them or is not on duty. All members should tell the same, hence what the directory holds of this
-// node too, not what the node itself knows better.
+// The state of this node's mesh. `gateways` lists those on duty, in duty order, with their digests' addresses. Even
+// this node's data comes from the directory, so that all gateways report the same.
 struct OwnFacts {
     std::vector<wire::EndpointAddr> gateways;
     std::vector<wire::TypeCount> members;
@@ -135,12 +132,12 @@ enum class Refusal : std::uint8_t {
     bad_name,
     other_fabric,
     duplicate,        // The sequence that is known already.
-    not_newer,        // Below it.
+    not_newer,        // Lower than the known sequence.
     after_removal,    // Not above the sequence with which the signer's entry was removed.
     own_echo,         // This node's own message, echoed back.
     implausible,      // A sequence of ours that leaves no room above it.
     not_a_gateway,    // The signer does not name itself.
-    other_authority,  // Than the pinned one, or the first that was heard.
+    other_authority,  // Differs from the pinned or first-seen authority.
     not_admitted,
     rate_limited,
     table_full,
@@ -166,8 +163,8 @@ struct Remind {
     base::Bytes envelope;
     friend bool operator==(const Remind&, const Remind&) = default;
 };
-// Subscribe to the topic, through these peers. Comes again, with all of them, when this node's fellows change, and with
-// the seeds that nobody names while there are such.
+// Subscribe to the topic through these peers. Emitted again with all peers when the fellows change, and periodically
+// with any seeds that no summary lists.
 struct JoinBackbone {
     base::TopicId topic;
     std::vector<wire::EndpointAddr> peers;  // At most kBootstrapMax.
@@ -181,7 +178,7 @@ struct MeshAppeared {
     std::string mesh;
     friend bool operator==(const MeshAppeared&, const MeshAppeared&) = default;
 };
-// Its gateways, members, holdings or authority are others than before.
+// The mesh's gateways, members, holdings or authority changed.
 struct MeshChanged {
     std::string mesh;
     friend bool operator==(const MeshChanged&, const MeshChanged&) = default;
@@ -191,8 +188,8 @@ struct MeshGone {
     GoneCause cause = GoneCause::stale;
     friend bool operator==(const MeshGone&, const MeshGone&) = default;
 };
-// Somebody speaks for this node's own mesh whom this part of it does not know: the mesh may be split, and these are
-// gateways of the other part, through which it can be joined again.
+// An unknown gateway sent a summary of our mesh, which may be partitioned. The other part can be rejoined through these
+// gateways.
 struct OwnMeshElsewhere {
     std::vector<wire::EndpointAddr> gateways;
     friend bool operator==(const OwnMeshElsewhere&, const OwnMeshElsewhere&) = default;
@@ -208,17 +205,17 @@ using Effect = std::variant<Broadcast, Remind, JoinBackbone, LeaveBackbone, Mesh
                             OwnMeshElsewhere, Refused>;
 using Effects = std::vector<Effect>;
 
-// Gateways that know of each other: one group for a whole mesh, several for a split one. Ask those that come first.
+// The gateways of one partition of a mesh, in order of preference. An unpartitioned mesh has one side.
 struct Side {
     std::vector<wire::EndpointAddr> gateways;
     friend bool operator==(const Side&, const Side&) = default;
 };
 
-// One line of what is known of the meshes.
+// One row in the list of known meshes.
 struct MeshRow {
     std::string mesh;
     std::vector<Side> sides;
-    std::vector<wire::TypeCount> members;  // As the first side said last.
+    std::vector<wire::TypeCount> members;  // From the first side's latest summary.
     std::optional<base::EndpointId> authority;
     base::Duration age{};  // Since it was last heard of.
     friend bool operator==(const MeshRow&, const MeshRow&) = default;
@@ -229,7 +226,7 @@ struct Counters {
     std::array<std::uint64_t, 5> said{};  // By Occasion.
     std::uint64_t accepted = 0;
     std::uint64_t sequence_jumps = 0;
-    std::uint64_t fellows_heard = 0;  // Summaries of the own mesh that said what this node would have said.
+    std::uint64_t fellows_heard = 0;  // Summaries from fellows that matched our own.
     std::uint64_t appeared = 0;
     std::uint64_t gone_stale = 0;
     std::uint64_t gone_displaced = 0;

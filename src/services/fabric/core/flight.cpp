@@ -8,8 +8,8 @@ namespace grapevine::fabric {
 
 namespace {
 
-// How much a verdict without candidates tells: no_such_node comes from a directory, unknown_mesh from a table of the
-// backbone, busy and refused from somebody who did not look.
+// Ranks negative results by how informative they are: no_such_node comes from a directory, unknown_mesh from a backbone
+// table, and busy and refused from a node that did no lookup.
 std::size_t weight(LookupStatus verdict) {
     constexpr std::array<std::size_t, 8> kWeights{0, 4, 5, 6, 2, 3, 1, 0};
     return kWeights[static_cast<std::size_t>(verdict)];
@@ -27,7 +27,7 @@ std::optional<base::TimePoint> Walk::next_deadline() const {
     if (answered) return next;
     for (const Try& one : open) {
         next = base::earliest(next, one.given_up);
-        // Only the last one asked can still be in time for the next one to wait.
+        // Only the latest attempt can still delay the next one.
         if (!left.empty() && &one == &open.back()) next = base::earliest(next, one.next_at);
     }
     return next;
@@ -79,7 +79,7 @@ Outcome Flight::outcome(const wire::NameParts& name, base::TimePoint now) const 
         if (ambiguous) outcome.verdict = LookupStatus::ambiguous;
         return outcome;
     }
-    // A name with digits means one node; two that fit are not told apart here.
+    // A name with digits must identify one node, so several matches are ambiguous.
     const bool unclear = ambiguous || (!name.digits.empty() && found.size() > 1);
     outcome.verdict = unclear ? LookupStatus::ambiguous : LookupStatus::found;
     outcome.text.clear();

@@ -18,13 +18,13 @@ namespace grapevine::fabric {
 
 struct LocalAsker {
     QueryId query;
-    bool wants_new = false;  // What was known before is no answer.
+    bool wants_new = false;  // A cached answer is not acceptable.
 };
 struct PeerAsker {
     base::EndpointId peer;
     AskRef ref;
 };
-struct Renewal {};  // Of a kept answer that lacks somebody: nobody waits for it.
+struct Renewal {};  // Background refresh of a cached answer that lost a candidate.
 struct Waiter {
     std::variant<LocalAsker, PeerAsker, Renewal> who;
     base::TimePoint deadline;
@@ -39,9 +39,9 @@ struct Try {
 
 // The gateways of one side of the target mesh, asked one after another.
 struct Walk {
-    std::vector<wire::EndpointAddr> left;  // To ask; the next one is the last.
+    std::vector<wire::EndpointAddr> left;  // Gateways not yet asked, taken from the back.
     std::vector<Try> open;
-    bool answered = false;  // With candidates; nobody else is asked.
+    bool answered = false;  // A gateway returned candidates, so no more are asked.
 
     // Whether the next gateway should be asked now.
     [[nodiscard]] bool may_ask(base::TimePoint now) const;
@@ -49,7 +49,7 @@ struct Walk {
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 };
 
-// A name with less hops is another query, so that no two gateways can wait for each other.
+// The hop limit is part of the key, so that two gateways cannot wait for each other.
 struct FlightKey {
     std::string name;
     std::uint8_t hops = 0;
@@ -62,14 +62,14 @@ struct Flight {
     std::vector<Walk> walks;
     std::vector<Waiter> waiters;
     std::map<base::EndpointId, Candidate> found;
-    std::map<base::EndpointId, base::TimePoint> heard_at;  // When each candidate's age was right.
-    LookupStatus worst_case = LookupStatus::unreachable;   // What is known if nothing is found.
+    std::map<base::EndpointId, base::TimePoint> heard_at;  // When each candidate's age was reported.
+    LookupStatus worst_case = LookupStatus::unreachable;   // The status to report if nothing is found.
     std::string text;
-    bool ambiguous = false;  // Somebody said so.
+    bool ambiguous = false;  // A gateway reported the name as ambiguous.
     std::optional<base::TimePoint> gathered_at;
     base::TimePoint due = base::TimePoint::max();
 
-    // Takes a verdict that found nothing, if it tells more than what is known.
+    // Records a negative result, unless a more informative one is already known.
     void note(LookupStatus verdict, const std::string& why);
     void take(std::vector<Candidate> candidates, base::TimePoint now);
     void begin_step(const base::EndpointId& gateway, std::uint8_t hops, base::TimePoint now);

@@ -15,19 +15,19 @@ class Lru {
 public:
     explicit Lru(std::size_t limit) : limit_(limit) {}
 
-    // A use. Null when there is none.
+    // Returns the value, or null, and marks it as recently used.
     [[nodiscard]] Value* find(const Key& key) {
         const auto at = entries_.find(key);
         if (at == entries_.end()) return nullptr;
         touch(at);
         return &at->second.value;
     }
-    // Not a use.
+    // Like find(), but does not change the eviction order.
     [[nodiscard]] const Value* peek(const Key& key) const {
         const auto at = entries_.find(key);
         return at == entries_.end() ? nullptr : &at->second.value;
     }
-    // A use, too. Nothing is kept where the limit is zero.
+    // Stores the value as the most recently used. Does nothing if the limit is zero.
     void put(const Key& key, Value value) {
         if (limit_ == 0) return;
         const auto at = entries_.find(key);

@@ -97,7 +97,7 @@ Placed MeshTable::put(const wire::SignedSummary& heard, base::TimePoint now) {
     });
     mesh.authority = summary.authority;
     const auto known = mesh.originators.find(signer);
-    // Each incarnation begins its sequence with the time in milliseconds, and speaks far more seldom.
+    // Sequences start at the wall time in milliseconds and grow far more slowly, so a large gap means a restart.
     placed.has_newcomer |= known != mesh.originators.end() &&
                            summary.sequence.value > known->second.summary.sequence.value + kSummariesMissedMax;
     const bool changed = known == mesh.originators.end() || differs(known->second.summary, summary);
@@ -108,7 +108,7 @@ Placed MeshTable::put(const wire::SignedSummary& heard, base::TimePoint now) {
     return placed;
 }
 
-// Room for the mesh and for the originator, and none for what the signer said of another mesh.
+// Evicts a mesh or an originator if needed, and removes any entry of the signer under another mesh.
 void MeshTable::make_room(const base::EndpointId& signer, const std::string& mesh, base::TimePoint now,
                           Placed& placed) {
     if (const auto former = mesh_of_.find(signer); former != mesh_of_.end() && former->second != mesh) {
@@ -155,7 +155,7 @@ Originator& MeshTable::originator(Mesh& mesh, const base::EndpointId& signer, co
     return originator;
 }
 
-// Whoever is vouched for stays so; if nobody is left, the one known longest is.
+// Vouched status is never withdrawn. If no vouched originator remains, the oldest one becomes vouched.
 void MeshTable::vouch(Mesh& mesh) {
     const auto is_vouched = [](const auto& entry) { return entry.second.vouched; };
     if (std::none_of(mesh.originators.begin(), mesh.originators.end(), is_vouched)) {
@@ -319,7 +319,7 @@ struct Group {
     }
 };
 
-// What is vouched for comes first, then what was heard last.
+// Orders vouched originators first, then the most recently heard.
 bool comes_before(const Originator* a, const Originator* b) {
     if (a->vouched != b->vouched) return a->vouched;
     return a->heard_at > b->heard_at;
@@ -349,7 +349,7 @@ std::vector<Side> MeshTable::sides(std::string_view mesh) const {
     std::vector<Group> groups;
     for (const Originator* originator : originators) {
         Group joined{{originator}};
-        // What the originator has a gateway in common with becomes one group, in the place of the first of them.
+        // Merge all groups that share a gateway with this originator, at the position of the first such group.
         const auto first =
             std::find_if(groups.begin(), groups.end(), [&](const auto& g) { return g.meets(*originator); });
         const auto place = first - groups.begin();

@@ -1,6 +1,6 @@
 #pragma once
 
-// Stores the newest summary of each *originator*, a gateway that has sent one, and tombstones (tombstones) of those
+// Stores the newest summary of each *originator*, a gateway that has sent one, and tombstones of those
 // that are gone.
 //
 // Rules
@@ -47,40 +47,39 @@ struct Originator {
 
 struct Mesh {
     std::map<base::EndpointId, Originator> originators;  // Never empty.
-    std::optional<base::EndpointId> authority;           // As the last originator said.
+    std::optional<base::EndpointId> authority;           // From the latest summary.
     base::TimePoint appeared;
     std::optional<base::TimePoint> used;
 };
 
-// What putting a summary did.
+// The result of MeshTable::put().
 struct Placed {
     enum class Kind : std::uint8_t { appeared, changed, refreshed };
     Kind kind = Kind::refreshed;
-    bool has_newcomer = false;  // A gateway that no originator of this mesh named before, or that was started again.
+    bool has_newcomer = false;  // The summary shows a new or restarted gateway.
     std::vector<std::pair<std::string, GoneCause>> gone;
 };
 
 struct Expired {
     std::vector<std::string> gone;
-    std::vector<std::string> changed;  // They lost an originator, and have others.
+    std::vector<std::string> changed;  // Meshes that lost some but not all originators.
 };
 
-// Of one incarnation, one after the other: an originator that counts further is in another one, and has heard nothing
-// yet.
+// The largest sequence gap expected within one incarnation. A larger gap means that the originator restarted.
 inline constexpr std::uint64_t kSummariesMissedMax = 100;
 
 class MeshTable {
 public:
     MeshTable(const BackboneConfig& config, Counters& counters) : config_(config), counters_(counters) {}
 
-    // What is wrong with a summary that can be told before its signature is checked.
+    // Runs the checks that can precede signature verification.
     [[nodiscard]] std::optional<Refusal> screen(const base::EndpointId& signer, std::string_view mesh,
                                                 wire::Sequence sequence, base::TimePoint now) const;
-    // Each once.
+    // Returns the distinct authorities that the mesh's originators name.
     [[nodiscard]] Authorities authorities_of(std::string_view mesh) const;
     // Whether it is vouched for as an originator of this mesh, or named by one that is.
     [[nodiscard]] bool is_vouched(const base::EndpointId& signer, std::string_view mesh) const;
-    // The summary was screened and is admitted.
+    // Stores a summary, which must have passed screen() and the admission check.
     Placed put(const wire::SignedSummary& heard, base::TimePoint now);
     // The envelope of the newest summary of an originator, also of one that was removed. It counts against
     // summaries_per_signer. Empty if that is used up, or if there is none.
@@ -103,7 +102,7 @@ private:
     struct Tombstone {
         wire::Sequence sequence;
         base::TimePoint until;
-        base::TokenBucket bucket;  // Removal does not refill it.
+        base::TokenBucket bucket;  // Kept so that removal does not reset the rate limit.
         base::Bytes envelope;
     };
 
@@ -120,7 +119,7 @@ private:
     void vouch(Mesh& mesh);
     void supersede(Mesh& mesh, const base::EndpointId& signer, base::TimePoint now);
     void remove_mesh(const std::string& mesh, base::TimePoint now);
-    // True when the mesh went with its last originator.
+    // Returns true if this was the last originator, so that the mesh was removed too.
     bool remove_originator(const base::EndpointId& signer, base::TimePoint now);
     void add_tombstone(const base::EndpointId& signer, const Originator& originator, base::TimePoint now);
 

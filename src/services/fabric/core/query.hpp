@@ -25,17 +25,17 @@
 
 namespace grapevine::fabric {
 
-// A query of this node, named by whoever asks it.
+// Identifies a local query. The caller chooses it.
 struct QueryId {
     std::uint64_t value = 0;
     friend auto operator<=>(const QueryId&, const QueryId&) = default;
 };
-// A query of a peer, named by whoever holds its stream; peer and ref together are unique.
+// Identifies a peer's query, uniquely per peer. The owner of its stream chooses it.
 struct AskRef {
     std::uint64_t value = 0;
     friend auto operator<=>(const AskRef&, const AskRef&) = default;
 };
-// One gateway asked once; never used again.
+// Identifies one request to one gateway. Never reused.
 struct TryId {
     std::uint64_t value = 0;
     friend auto operator<=>(const TryId&, const TryId&) = default;
@@ -49,11 +49,11 @@ enum class LookupStatus : std::uint8_t {
     ambiguous,
     refused,
     busy,
-    unreachable,  // The mesh is known, but nobody asked gave an answer that counts.
-    deadline,     // Its time was over before that was certain. Only of this node's own queries.
+    unreachable,  // The mesh is known, but no gateway gave a valid answer.
+    deadline,     // The query timed out. Local queries only.
 };
 std::string_view name(LookupStatus verdict);
-// Whoever was asked did not know, or did not say; the node may be there all the same.
+// Whether the lookup was inconclusive, so that the node may still exist.
 [[nodiscard]] constexpr bool is_without_word(LookupStatus verdict) {
     return verdict != LookupStatus::found && verdict != LookupStatus::no_such_node &&
            verdict != LookupStatus::ambiguous;
@@ -72,11 +72,11 @@ struct Candidate {
 enum class Origin : std::uint8_t { own_mesh, cache, asked, nowhere };
 std::string_view name(Origin origin);
 
-// How a gateway that was asked answered. Passed over: another answer was enough, or the time was over.
+// How a request to a gateway ended. passed_over means that another answer sufficed, or the query timed out.
 enum class StepEnd : std::uint8_t { answered, lied, failed, overdue, passed_over };
 std::string_view name(StepEnd end);
 
-// One gateway asked; times count from the beginning of the query.
+// One request to a gateway. Times are relative to the start of the query.
 struct Step {
     base::EndpointId gateway;
     std::uint8_t hops = 0;
@@ -90,14 +90,14 @@ struct Step {
 struct Outcome {
     LookupStatus verdict = LookupStatus::deadline;
     std::vector<Candidate> candidates;  // At most wire::kResolvedDigestsMax; of found and ambiguous only.
-    std::string text;                   // For people.
+    std::string text;                   // Human-readable explanation.
     Origin origin = Origin::nowhere;
     base::Duration as_of{};     // How long ago the answer was given.
-    std::vector<Step> steps{};  // Of asked only; at most sides_max * tries_per_side.
+    std::vector<Step> steps{};  // Only for Origin::asked; at most sides_max * tries_per_side.
     friend bool operator==(const Outcome&, const Outcome&) = default;
 };
 
-// What the own directory says of a name of the own mesh.
+// The result of looking up a name in the local directory.
 struct Lookup {
     LookupStatus verdict = LookupStatus::no_such_node;  // found, no_such_node or ambiguous.
     std::vector<Candidate> candidates;
@@ -128,17 +128,17 @@ struct ResolverConfig {
     std::string mesh;
 
     base::Duration digest_age_max = std::chrono::seconds(30);  // directory::Config::staleness.
-    base::Duration positive = std::chrono::seconds(30);        // How long answers are kept; the contract's figures.
+    base::Duration positive = std::chrono::seconds(30);        // How long answers are cached.
     base::Duration negative = std::chrono::seconds(2);
-    base::Duration shared = std::chrono::milliseconds(500);  // How long a kept answer is good for peers.
-    // How long it is better than none, and how long a query then waits for a new one. The second is from RFC 8767,
-    // section 5; the first is days there, but nodes move more often than hosts.
+    base::Duration shared = std::chrono::milliseconds(500);  // Maximum age of a cached answer given to peers.
+    // How long an old answer is kept as a fallback, and how long a query waits for a fresh one before using it. The
+    // latter is from RFC 8767, section 5. The RFC keeps answers for days, but nodes move more often than hosts.
     base::Duration stale = std::chrono::minutes(5);
     base::Duration stale_patience = std::chrono::milliseconds(1800);
 
-    // A gateway of the target mesh answers from memory: what takes longer than a handshake with one lost packet (1 s,
-    // RFC 9002, section 6.2.2) and a round trip is worth asking a second one. A fellow asks in its turn, which takes
-    // both. An answer may still come until `patience` has passed.
+    // A gateway of the target mesh answers from memory, so we ask a second one after the time of a handshake with one
+    // lost packet (1 s, RFC 9002, section 6.2.2) plus a round trip. A fellow needs longer, because it forwards the
+    // query. Late answers are accepted until `patience` has passed.
     base::Duration per_try = std::chrono::milliseconds(1500);
     base::Duration per_try_by_fellow = std::chrono::milliseconds(3500);
     base::Duration patience = std::chrono::milliseconds(3000);
@@ -168,7 +168,7 @@ struct ResolverConfig {
 // How many gateways a query may pass: one of the own mesh, one of the target's.
 inline constexpr std::uint8_t kHopsMax = 2;
 
-// Send a Resolve to this gateway; its fate is told with on_answer or on_failed.
+// Send a Resolve to this gateway, and report the result with on_answer or on_failed.
 struct SendQuery {
     TryId id;
     wire::EndpointAddr to;
@@ -193,7 +193,7 @@ struct Done {
     Outcome outcome;
     friend bool operator==(const Done&, const Done&) = default;
 };
-// A gateway gave an answer that does not count.
+// A gateway gave an invalid answer.
 struct Lied {
     base::EndpointId gateway;
     Lie lie = Lie::bad_signed_message;
@@ -205,10 +205,9 @@ using ResolverEffects = std::vector<ResolverEffect>;
 
 // One line of `grapevine cache`.
 struct CacheRow {
-    std::string asked;  // The name in question.
-    LookupStatus verdict =
-        LookupStatus::found;  // Rows of a verdict without candidates have no more than asked and as_of.
-    std::string member;       // <mesh>.<type>.<six digits>
+    std::string asked;                           // The name in question.
+    LookupStatus verdict = LookupStatus::found;  // Without candidates, only `asked` and `as_of` are also set.
+    std::string member;                          // <mesh>.<type>.<six digits>
     std::string mesh;
     std::string type;
     std::optional<base::EndpointId> id;
@@ -220,11 +219,11 @@ struct CacheRow {
 };
 
 struct ResolverCounters {
-    std::uint64_t asked = 0;                  // Of this node.
-    std::uint64_t served = 0;                 // Of peers.
+    std::uint64_t asked = 0;                  // Local queries.
+    std::uint64_t served = 0;                 // Queries from peers.
     std::array<std::uint64_t, 8> outcomes{};  // By LookupStatus, of this node's queries.
     std::uint64_t cache_hits = 0;
-    std::uint64_t stale = 0;   // Answered with what was known before, because no gateway told more.
+    std::uint64_t stale = 0;   // Queries answered from a stale cache entry.
     std::uint64_t joined = 0;  // Queries that were in flight already.
     std::uint64_t sent = 0;
     std::uint64_t answers = 0;

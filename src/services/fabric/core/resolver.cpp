@@ -101,7 +101,7 @@ void Resolver::on_query(const base::EndpointId& peer, AskRef ref, std::string_vi
         ++counters_.refused_off_duty;
         return tell(waiter, LookupStatus::refused, "not on duty as a gateway", out);
     }
-    // A digest that is too old by now would be taken for a lie.
+    // The peer would reject the answer as invalid if a digest in it has become too old.
     const auto fresh = [&](const Candidate& candidate) { return candidate.age <= config_.digest_age_max; };
     const auto cached = cache_.find(std::string(name), now);
     if (cached && cached->as_of <= config_.shared &&

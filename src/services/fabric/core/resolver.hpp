@@ -54,30 +54,30 @@ public:
 
     // Ends with exactly one Done, at once or by `deadline`.
     void ask(QueryId query, std::string_view name, base::TimePoint deadline, base::TimePoint now, ResolverEffects& out);
-    // Nobody answers where a kept answer says that this node is: gateways are asked where it is now. Ends as ask()
-    // does. False: no kept answer names it, and nothing follows.
+    // Like ask(), but looks up a node that does not respond at its cached address. Returns false, and emits no Done, if
+    // no cached answer lists the node.
     bool ask_again(QueryId query, const base::EndpointId& id, base::TimePoint deadline, base::TimePoint now,
                    ResolverEffects& out);
-    // Nobody waits for it any more; no Done follows.
+    // Cancels the query. No Done follows.
     void cancel(QueryId query, base::TimePoint now, ResolverEffects& out);
 
-    // The node leaves: each query ends now, with what is known of it.
+    // Ends every query with its results so far. Called when the node leaves.
     void end_all(base::TimePoint now, ResolverEffects& out);
 
-    // A peer asks. Ends with exactly one Answer, unless the asker goes.
+    // Handles a peer's query. Exactly one Answer follows, unless on_asker_gone() is called first.
     void on_query(const base::EndpointId& peer, AskRef ref, std::string_view name, std::uint8_t hops,
                   base::TimePoint now, ResolverEffects& out);
     void on_asker_gone(const base::EndpointId& peer, AskRef ref, base::TimePoint now, ResolverEffects& out);
 
-    // The fate of a SendQuery.
+    // Handles the response to a SendQuery.
     void on_answer(TryId id, const wire::Resolved& resolved, base::TimePoint now, ResolverEffects& out);
     // The gateway does not admit this node; on_failed() follows for what it was asked.
     void on_refused(const base::EndpointId& gateway);
     void on_failed(TryId id, base::TimePoint now, ResolverEffects& out);
 
-    // A node that an answer named was not reached: answers that name it are asked for anew.
+    // Reports a node as unreachable, so that cached answers that list it are refreshed.
     void forget(const base::EndpointId& id) { cache_.forget(id); }
-    // The answers so far were checked against other authorities.
+    // Clears the cache, for when the authorities that validated its answers have changed.
     void forget_all() { cache_.clear(); }
 
     void on_deadline(base::TimePoint now, ResolverEffects& out);
@@ -133,10 +133,10 @@ private:
     std::set<std::pair<base::TimePoint, FlightKey>> due_;
     std::map<TryId, FlightKey> tries_;
     std::uint64_t last_try_ = 0;
-    Lru<base::EndpointId, base::TimePoint> doubted_;  // Until when.
+    Lru<base::EndpointId, base::TimePoint> doubted_;  // Gateways to ask last, and until when.
     Lru<base::EndpointId, base::TokenBucket> askers_;
     base::TokenBucket all_askers_;
-    std::optional<base::TimePoint> had_fellows_;  // When it last asked and had any.
+    std::optional<base::TimePoint> had_fellows_;  // When a lookup last had a fellow available.
     ResolverCounters counters_;
 };
 

@@ -1,4 +1,4 @@
-// Queries in flight: whom to ask next, and when it is over.
+// Lookups in flight: choosing the next gateway, and completion.
 
 #include <algorithm>
 #include <utility>
@@ -9,7 +9,7 @@ namespace grapevine::fabric {
 
 Resolver::Plan Resolver::plan_for(const Waiter& waiter, std::string_view mesh, base::TimePoint now) {
     Plan plan;
-    // Off duty, what was heard of other meshes grows old; a fellow knows better.
+    // A node that is off duty receives no summaries, so it prefers to ask a fellow.
     const bool local = !std::holds_alternative<PeerAsker>(waiter.who);
     auto fellows = routes_.fellows();
     if (!fellows.empty()) had_fellows_ = now;
@@ -26,7 +26,7 @@ Resolver::Plan Resolver::plan_for(const Waiter& waiter, std::string_view mesh, b
     return plan;
 }
 
-// In random order, the doubted last; the next to be asked stands at the end.
+// Picks gateways in random order, doubted ones last. The list is reversed, because it is consumed from the back.
 Walk Resolver::walk_over(std::vector<wire::EndpointAddr> gateways, base::TimePoint now) {
     std::erase_if(gateways, [&](const auto& gateway) { return gateway.id == self_; });
     rng_.shuffle(gateways);
@@ -81,7 +81,7 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
     step(key, now, out);
 }
 
-// Nobody can be asked.
+// Returns the outcome for a query that has no gateway to ask.
 Outcome Resolver::without_gateways(base::TimePoint now) const {
     const bool nobody = !routes_.on_duty() && routes_.fellows().empty();
     if (nobody && had_fellows_ && now - *had_fellows_ < config_.stale)
@@ -93,7 +93,7 @@ Outcome Resolver::without_gateways(base::TimePoint now) const {
             {}};
 }
 
-// Does all that is due, and keeps the flight's place among the deadlines. The flight may be gone afterwards.
+// Runs the flight's due work and reschedules it. May remove the flight.
 void Resolver::step(const FlightKey& key, base::TimePoint now, ResolverEffects& out) {
     const auto found = flights_.find(key);
     if (found == flights_.end()) return;
@@ -143,7 +143,7 @@ void Resolver::end_overdue(Flight& flight, Walk& walk, base::TimePoint now, Reso
 
 namespace {
 
-// The walk and the open try of this id; it exists while the id is known.
+// Removes the open attempt `id`, and returns its walk and gateway.
 std::pair<Walk*, base::EndpointId> take_try(Flight& flight, TryId id) {
     for (Walk& walk : flight.walks) {
         const auto is_it = [&](const Try& one) { return one.id == id; };
@@ -214,7 +214,7 @@ void Resolver::take_answer(const FlightKey& key, Flight& flight, Walk& walk, con
     flight.take(*std::move(candidates), now);
     drop_open(walk, out);
     if (!flight.gathered_at) flight.gathered_at = now + config_.gathering;
-    // An id in full fits one node only; no other side can know of another.
+    // A full id matches only one node, so there is no need to wait for other sides.
     if (parts->digits.size() == 2 * base::kIdBytes) flight.gathered_at = now;
 }
 

@@ -12,17 +12,17 @@
 
 namespace grapevine::fabric {
 
-// By whom a mesh is closed: nobody if it is open or not known, and two while it changes from one to the other.
+// The authorities of a mesh: none if it is open or unknown, two during a change of authority.
 using Authorities = std::vector<base::EndpointId>;
 
 class Routes {
 public:
     virtual ~Routes() = default;
-    // Whether this node hears the backbone, so that a mesh unknown to it is unknown.
+    // Whether this node is on the backbone, and so has the full list of meshes.
     [[nodiscard]] virtual bool on_duty() const = 0;
     // The gateways on duty of the own mesh, without this node.
     [[nodiscard]] virtual std::vector<wire::EndpointAddr> fellows() const = 0;
-    // The gateways of another mesh, by sides; none if it is unknown. Somebody wants to ask them.
+    // Returns another mesh's gateways by partition, or none if it is unknown. Marks the mesh as in use.
     virtual std::vector<Side> route(std::string_view mesh, base::TimePoint now) = 0;
     [[nodiscard]] virtual Authorities authorities(std::string_view mesh) const = 0;
 };

@@ -14,10 +14,11 @@ using base::Overloaded;
 
 namespace {
 
-// Else four of five packets on an idle backbone would be announcements. Less than gateways wait for each other.
+// Batches announcements, which would otherwise be four of five packets on an idle backbone. It is shorter than
+// BackboneConfig::turn.
 constexpr base::Duration kBackboneDispatchMax = std::chrono::milliseconds(800);
 
-// A gateway tells of all members. Other nodes only need to know the gateways, and where they are.
+// A gateway's summary depends on all members. Other nodes only track the gateways and their addresses.
 bool changes_fabric(const directory::Effect& effect, const directory::Directory& directory) {
     const auto counts = [&](const base::EndpointId& id) {
         const directory::Entry* entry = directory.find(id);
@@ -81,8 +82,8 @@ void Lookup::on_deadline(base::Now now, node::Work&) {
         overlay_.join_via(fabric_.topic(), attempt.peer, paths::AddressSource::remembered);
 }
 
-// The seeds of the fabric are tried for ever. Of the others, which come and go, each is tried once; those of other
-// meshes again when nobody is left.
+// Fabric seeds are retried indefinitely. Other peers are tried once; gateways of other meshes are retried when no
+// neighbour is left.
 void Lookup::join_backbone(const std::vector<wire::EndpointAddr>& peers) {
     const base::TopicId& topic = fabric_.topic();
     const bool enters = overlay_.gossip().find(topic) == nullptr;
@@ -90,7 +91,7 @@ void Lookup::join_backbone(const std::vector<wire::EndpointAddr>& peers) {
     const auto& seeds = config_.fabric_seeds;
     for (const auto& peer : peers) {
         const auto same = [&](const wire::EndpointAddr& seed) { return seed.id == peer.id; };
-        // A seed that comes again is one that nobody names: neighbours alone do not make it part of the fabric.
+        // A seed is passed again only if no summary lists it. Join through it even if we have other neighbours.
         if (!enters || std::none_of(seeds.begin(), seeds.end(), same))
             overlay_.join_via(topic, peer, paths::AddressSource::ticket);
     }
@@ -187,7 +188,7 @@ void Lookup::carry_out(fabric::ResolverEffects& effects) {
                    effect);
 }
 
-// It is repeated if its session is lost, which may have been with the peer's previous incarnation.
+// The query is resent if its session is lost, since that session may have been with a previous incarnation.
 void Lookup::send(fabric::SendQuery& query) {
     kernel_.learn_address(query.to, paths::AddressSource::directory);
     const auto name = wire::split_name(query.name);
@@ -287,7 +288,7 @@ std::vector<paths::SeedProgress> Lookup::missed_seeds() const {
     return missed;
 }
 
-// Causes that never came up are left out: they are many.
+// There are many causes, so those with a zero count are omitted.
 void Lookup::add_counters(std::vector<node::NamedCounter>& counters) const {
     counters.push_back({"mesh.queries_served", served_});
     const auto& backbone = fabric_.backbone().counters();

@@ -31,7 +31,7 @@ public:
     fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now);
 
     void find(std::string_view name, Traced traced, OnDone done) override;
-    // As find(), past all caches, for a peer that does not answer where it was found. False: it was not found lately.
+    // Like find(), but bypasses the cache, for a peer that stopped responding. Returns false if it is not cached.
     bool find_again(const base::EndpointId& peer, OnDone done);
     void forget(const base::EndpointId& peer) override { fabric_.resolver().forget(peer); }
     [[nodiscard]] const fabric::Backbone& backbone() const override { return fabric_.backbone(); }
@@ -39,18 +39,18 @@ public:
         listeners_.push_back(std::move(listener));
     }
 
-    // Other meshes, and what was found out of their members.
+    // The other known meshes, and the cached lookups of their members.
     [[nodiscard]] std::vector<fabric::MeshRow> meshes(base::TimePoint now) const { return backbone().snapshot(now); }
     [[nodiscard]] std::vector<fabric::CacheRow> cache(base::TimePoint now) const {
         return fabric_.resolver().cache(now);
     }
-    // To look for after a restart.
+    // The gateways to contact after a restart.
     [[nodiscard]] std::vector<paths::KnownPeer> known_gateways(base::TimePoint now) const {
         return fabric_.known_gateways(now);
     }
-    // Of a gateway: the relays of the gateways of other meshes, without those of closed meshes that it may not visit.
+    // On a gateway, returns the relays of other meshes' gateways, except closed meshes that it may not visit.
     [[nodiscard]] std::vector<node::KnownRelay> relays_of_others() const;
-    // Of a gateway on duty that has no neighbour of another mesh: the seeds of the fabric that do not answer.
+    // Returns the unresponsive fabric seeds, if this gateway is on duty and has no neighbour from another mesh.
     [[nodiscard]] std::vector<paths::SeedProgress> missed_seeds() const;
 
 private:
@@ -94,7 +94,7 @@ private:
     std::map<fabric::QueryId, OnDone> waiting_;  // The resolver limits its open lookups.
     std::map<node::ExchangeId, fabric::TryId> ours_;
     std::map<fabric::TryId, node::ExchangeId> by_try_;
-    std::set<node::ExchangeId> theirs_;  // Without an answer.
+    std::set<node::ExchangeId> theirs_;  // Peers' queries not yet answered.
     std::uint64_t last_query_ = 0;
     std::uint64_t served_ = 0;
 };

@@ -9,7 +9,7 @@
 
 namespace grapevine::services {
 
-// The end of a lookup; meshes that come and go; gateways that lie.
+// A lookup finished, a mesh appeared or disappeared, or a gateway gave an invalid answer.
 using FabricReport = std::variant<fabric::Done, fabric::MeshAppeared, fabric::MeshGone, fabric::Lied>;
 
 }  // namespace grapevine::services

@@ -62,7 +62,7 @@ void MeshFabric::refresh(base::TimePoint now, fabric::Effects& out) {
     backbone_.set_own(facts(), now, out);
 }
 
-// Whoever is not on duty tells nothing, so it counts nobody.
+// A node that is off duty sends no summary, so it skips counting members.
 fabric::OwnFacts MeshFabric::facts() const {
     fabric::OwnFacts facts;
     bool on_duty = false;

@@ -31,7 +31,7 @@ namespace grapevine::services {
 
 class MeshFabric : private fabric::Members {
 public:
-    // All outlive this.
+    // Arguments passed by reference must outlive this object.
     MeshFabric(const node::MeshConfig& config, const directory::Directory& directory, Credentials& admission,
                const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
 
@@ -39,7 +39,7 @@ public:
     void refresh(base::TimePoint now, fabric::Effects& out);
     void remember_gateways(std::string_view mesh, base::TimePoint now);
 
-    // An id of the own mesh.
+    // Looks up an id in this node's mesh.
     [[nodiscard]] fabric::Outcome find(const base::EndpointId& id, base::TimePoint now) const;
 
     [[nodiscard]] const base::TopicId& topic() const { return topic_; }
@@ -47,12 +47,12 @@ public:
     [[nodiscard]] const fabric::Backbone& backbone() const { return backbone_; }
     [[nodiscard]] fabric::Resolver& resolver() { return resolver_; }
     [[nodiscard]] const fabric::Resolver& resolver() const { return resolver_; }
-    // Of the backbone's topic: neighbours or none.
+    // Sets whether the backbone topic has any neighbours.
     void set_connectivity(paths::Connectivity connectivity, base::TimePoint now);
     // Gateways of other meshes to join the topic through.
     void try_remembered(base::TimePoint now, std::vector<paths::TryRemembered>& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // At the start: gateways that a former incarnation knew; and those to keep for the next one.
+    // Load and save the gateways that are remembered across restarts.
     void restore(const std::vector<paths::KnownPeer>& gateways, base::TimePoint now);
     [[nodiscard]] std::vector<paths::KnownPeer> known_gateways(base::TimePoint now) const;
 

@@ -40,24 +40,24 @@
 namespace grapevine::services {
 
 inline constexpr std::size_t kWatchesMax = 128;
-inline constexpr std::size_t kWatchGatewaysMax = 16;  // As many as an answer has.
+inline constexpr std::size_t kWatchGatewaysMax = 16;  // The most that a lookup returns.
 inline constexpr std::size_t kWatchBansMax = 16;
 inline constexpr std::size_t kWatchedMeshesMax = 1024;  // BackboneConfig::meshes_max.
-// Our own choices: a ban as long as a recorded summary is of use, and retries as those of seeds.
+// Our own choices. A ban lasts as long as a summary's tombstone, and retries back off as for seeds.
 inline constexpr base::Duration kWatchBan = std::chrono::minutes(10);
 inline constexpr base::Duration kWatchSettled = std::chrono::seconds(10);
 inline constexpr base::Duration kWatchRetryMin = std::chrono::seconds(1);
 inline constexpr base::Duration kWatchRetryMax = std::chrono::seconds(30);
-inline constexpr base::Duration kWatchOpenMax = std::chrono::seconds(5);  // For a gateway to take the stream.
+inline constexpr base::Duration kWatchOpenMax = std::chrono::seconds(5);  // Time for a gateway to accept the stream.
 
-// A watch by what it watches: a mesh, or the meshes (of the own mesh's gateways).
+// Identifies a watch by its subject: a mesh's directory, or the list of meshes.
 struct WatchKey {
     wire::WatchSubject subject = wire::WatchSubject::directory;
     std::string mesh;
     friend auto operator<=>(const WatchKey&, const WatchKey&) = default;
 };
 
-// Who can be asked? on_gateways() follows, perhaps at once.
+// Look up gateways for this watch and call on_gateways(), possibly at once.
 struct SeekGateways {
     WatchKey watch;
 };
@@ -87,22 +87,22 @@ class MeshWatches {
 public:
     using Authority = std::function<fabric::Authorities(std::string_view mesh)>;
 
-    // All outlive this.
+    // Arguments passed by reference must outlive this object.
     MeshWatches(std::string own_mesh, Credentials& admission, Authority authority, base::VerificationMemo* verified,
                 base::Rng& rng, telemetry::Ledger& ledger);
 
-    // no: there are kWatchesMax. Watching twice is watching.
+    // Returns `no` if there are kWatchesMax watches already. Watching a mesh again has no effect.
     [[nodiscard]] base::Admitted watch(const std::string& mesh, base::TimePoint now, WatchEffects& out);
     void unwatch(const std::string& mesh, WatchEffects& out);
     [[nodiscard]] base::Admitted watch_meshes(base::TimePoint now, WatchEffects& out);
     void unwatch_meshes(WatchEffects& out);
 
-    // None: `text` says why.
+    // If `gateways` is empty, `text` gives the reason.
     void on_gateways(const WatchKey& watch, std::vector<base::EndpointId> gateways, std::string_view text,
                      base::TimePoint now, WatchEffects& out);
     void on_backbone(base::TimePoint now, WatchEffects& out);
     void on_asked(const WatchKey& watch, delivery::MessageSequence stream);
-    // The stream is open, or why not. False: it is none of these.
+    // Reports whether the stream opened. Returns false if it belongs to no watch.
     bool on_decided(delivery::MessageSequence stream, StreamFate fate, std::string_view text, base::TimePoint now,
                     WatchEffects& out);
     void on_not_asked(const WatchKey& watch, std::string_view text, base::TimePoint now, WatchEffects& out);
@@ -116,9 +116,9 @@ public:
 
     [[nodiscard]] bool owns(delivery::MessageSequence stream) const { return streams_.contains(stream); }
     [[nodiscard]] std::vector<directory::Row> rows(std::string_view mesh, base::TimePoint now) const;
-    [[nodiscard]] std::vector<WatchSource> sources() const;  // Of meshes; then that of the list of meshes, if watched.
-    [[nodiscard]] std::set<std::string> meshes() const;      // As its gateway tells.
-    [[nodiscard]] std::size_t entries() const;               // Of all.
+    [[nodiscard]] std::vector<WatchSource> sources() const;  // Directory watches first, then the mesh list watch.
+    [[nodiscard]] std::set<std::string> meshes() const;      // As reported by the gateway.
+    [[nodiscard]] std::size_t entries() const;               // Total over all watches.
     [[nodiscard]] std::size_t size() const { return watches_.size(); }
     [[nodiscard]] const WatchCounters& counters() const { return counters_; }
 
@@ -141,14 +141,14 @@ private:
         WatchSource source;
         std::vector<base::EndpointId> round;  // Still to be tried, from the back.
         std::optional<base::EndpointId> failed;
-        std::deque<std::pair<base::EndpointId, base::TimePoint>> bans;  // Until then.
+        std::deque<std::pair<base::EndpointId, base::TimePoint>> bans;  // With their expiry times.
         std::optional<delivery::MessageSequence> stream;
         wire::WatchFrameReader reader;
-        bool begun = false, whole = false;  // Of the list of meshes.
+        bool begun = false, whole = false;  // Progress of the mesh list's snapshot.
         std::set<std::string> meshes, listed;
         std::unique_ptr<Foreign> admission;
         std::unique_ptr<WatchedDirectory> directory;  // Absent for the list of meshes.
-        std::optional<base::TimePoint> due;           // Of silence, or of the next round.
+        std::optional<base::TimePoint> due;           // Silence timeout, or start of the next round.
         base::Duration backoff = kWatchRetryMin;
     };
     using Watches = std::map<WatchKey, Watch>;
@@ -158,7 +158,7 @@ private:
     void seek(const WatchKey& key, Watch& watch, base::TimePoint now, WatchEffects& out);
     void try_next(const WatchKey& key, Watch& watch, std::string_view text, base::TimePoint now, WatchEffects& out);
     void fail_round(Watch& watch, std::string_view text, base::TimePoint now, WatchEffects& out);
-    // What the frame breaks, if it breaks a rule.
+    // Returns the protocol violation, if any.
     std::optional<std::string> on_frame(const WatchKey& key, Watch& watch, const wire::WatchFrame& frame,
                                         base::TimePoint now, WatchEffects& out);
     std::optional<std::string> on_list_frame(Watch& watch, const wire::WatchFrame& frame, WatchEffects& out);

@@ -29,7 +29,7 @@ Watch::Watch(const node::Context& context, Credentials& credentials, Lookups& lo
     lookups.on_backbone_change([this](const fabric::Effects& changes) { on_backbone_change(changes); });
 }
 
-// As the backbone says, else as this node's ticket for that mesh does.
+// Uses the backbone's authorities, or else the one in our visitor ticket for that mesh.
 fabric::Authorities Watch::authorities_of(std::string_view mesh) const {
     auto said = lookups_.backbone().authorities(mesh);
     const auto visited = said.empty() ? credentials_.authority_of_visit(mesh) : std::nullopt;
@@ -126,7 +126,7 @@ void Watch::open_watch(const OpenWatch& open) {
     watches_.on_asked(open.watch, *message);
 }
 
-// One that is still asked for is called off.
+// Cancels the stream if it is still opening, and resets it otherwise.
 void Watch::close_watch(delivery::MessageSequence stream) {
     if (opening_.contains(stream))
         messenger_.call_off(stream);

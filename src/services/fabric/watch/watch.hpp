@@ -19,16 +19,16 @@ namespace grapevine::services {
 
 class Watch final : public node::Service, private NamedStreams::Handler {
 public:
-    // Meshes come and go by the same reports as on the backbone.
+    // Changes to the list of meshes use the same reports as the backbone.
     using Report = std::variant<WatchReport, fabric::MeshAppeared, fabric::MeshGone>;
 
     Watch(const node::Context& context, Credentials& credentials, Lookups& lookups, Messenger& messenger,
           NamedStreams& streams, std::function<void(Report)> report);
 
-    // Errors: not the name of a mesh, the own mesh, or as many as kWatchesMax already.
+    // Fails if the name is invalid or is this node's mesh, or if there are kWatchesMax watches already.
     base::Status watch(std::string_view mesh, base::TimePoint now);
     void unwatch(std::string_view mesh, base::TimePoint now);
-    // The same for the list of meshes, as a gateway of the own mesh has it.
+    // Watches the list of meshes through a gateway of this node's mesh.
     base::Status watch_meshes(base::TimePoint now);
     void unwatch_meshes(base::TimePoint now);
 

@@ -137,7 +137,7 @@ void WatchServer::add_word(Watcher& watcher, Update word) {
     watcher.words_bytes = 0;
 }
 
-// Whose turn is still to come is told as it is then.
+// Entries that the snapshot has not reached need no update: it will send their latest state.
 void WatchServer::accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) {
     for (auto& [stream, watcher] : watchers_) {
         if (watcher.subject != wire::WatchSubject::directory || watcher.dropped) continue;

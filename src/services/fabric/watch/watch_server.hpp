@@ -40,8 +40,8 @@
 namespace grapevine::services {
 
 inline constexpr std::size_t kWatchersMax = 8;
-inline constexpr std::size_t kWatchBehindMax = 256U * 1024U;  // Bytes beside what QUIC holds.
-inline constexpr std::size_t kWatchChunk = 32U * 1024U;       // Said at a time.
+inline constexpr std::size_t kWatchBehindMax = 256U * 1024U;  // Bytes, excluding QUIC's send buffer.
+inline constexpr std::size_t kWatchChunk = 32U * 1024U;       // Bytes per write.
 inline constexpr base::Duration kWatchStalled = std::chrono::seconds(10);
 
 // Codes with which a watch is reset.
@@ -51,7 +51,7 @@ inline constexpr std::uint32_t kWatchOffDuty = 3;
 inline constexpr std::uint32_t kWatchReplaced = 4;
 
 enum class WatchRefusal : std::uint8_t {
-    bad_name,  // Of another node, or of no kind that is known.
+    bad_name,  // The name is for another node or an unknown subject.
     not_admitted,
     not_gateway,
     off_duty,
@@ -86,14 +86,14 @@ public:
 
     [[nodiscard]] directory::Observers observers() const;
 
-    // What changed; said at the next pump().
+    // These queue a change, which the next pump() sends.
     void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) override;
     void on_removed(const base::EndpointId& id, directory::RemovalCause cause, base::TimePoint now);
     void on_mesh(std::string_view mesh, wire::WatchMeshChange change, base::TimePoint now);
     void on_off_duty(ServerEffects& out);
     void pump(base::TimePoint now, ServerEffects& out);
 
-    // Of what was said last; `untaken` is its end.
+    // Reports the result of the last write. `untaken` is the tail that the stream did not accept.
     void on_taken(const OwnStream& stream, base::Bytes untaken, base::TimePoint now, ServerEffects& out);
     void on_room(const OwnStream& stream, base::TimePoint now, ServerEffects& out);
     void on_bytes(const OwnStream& stream, ServerEffects& out);
@@ -107,7 +107,7 @@ public:
 
 private:
     struct Update {
-        base::TimePoint heard;  // Of a signed message.
+        base::TimePoint heard;  // When the signed message arrived.
         wire::WatchFrame frame;
     };
     enum class Stage : std::uint8_t { begin, telling, whole };
@@ -115,11 +115,11 @@ private:
         base::EndpointId peer;
         wire::WatchSubject subject = wire::WatchSubject::directory;
         Stage stage = Stage::begin;
-        std::optional<base::EndpointId> told;  // All up to this one.
+        std::optional<base::EndpointId> told;  // The last id sent in the snapshot.
         std::deque<Update> words;
         std::size_t words_bytes = 0;
         base::Bytes rest;      // What the stream did not take.
-        bool said = false;     // on_taken() is to come.
+        bool said = false;     // A write awaits on_taken().
         bool dropped = false;  // Too slow: ended at the next pump().
         base::TimePoint said_at;
         std::optional<base::TimePoint> blocked_since;

@@ -20,26 +20,26 @@
 
 namespace grapevine::services {
 
-// A gateway says something at least so often; a watcher that hears nothing for so long goes elsewhere: two beats lost,
-// and a second for the way. Our own choices.
+// The gateway's heartbeat interval, and the silence after which a watcher switches gateways: two intervals plus a
+// second for transit. Our own choices.
 inline constexpr base::Duration kWatchBeat = std::chrono::seconds(3);
 inline constexpr base::Duration kWatchSilence = std::chrono::seconds(7);
 
-// Whether a mesh that is watched is known: up, while a gateway tells all that it knows; seeking, while one is looked
-// for; down, when none that was found did. What was known before is kept, as old as it is.
+// A watch is `up` once a gateway has sent a full snapshot, `seeking` while looking for one, and `down` when all
+// candidates failed. The last known entries are kept in every state.
 enum class WatchState : std::uint8_t { seeking, up, down };
 std::string_view name(WatchState state);
 struct WatchSource {
     std::string mesh;
     WatchState state = WatchState::seeking;
-    std::optional<base::EndpointId> gateway{};  // Who tells, or told last.
-    std::string text{};                         // Why it is not up, for people.
-    base::TimePoint since{};                    // Of the state.
+    std::optional<base::EndpointId> gateway{};  // The current or last gateway.
+    std::string text{};                         // Human-readable reason why it is not up.
+    base::TimePoint since{};                    // When this state began.
     friend bool operator==(const WatchSource&, const WatchSource&) = default;
 };
 
-// A member of a watched mesh. unlisted: its gateway does not list it any more, and nobody's signature says why.
-// withdrawn: it is not suspected any more, since nobody would hear its answer.
+// A change to a member of a watched mesh. unlisted: the gateway dropped it without signed evidence. withdrawn: the
+// suspicion was dropped, because we could not receive a refutation.
 enum class WatchedChange : std::uint8_t { joined, updated, left, died, stale, unlisted, suspected, refuted, withdrawn };
 std::string_view name(WatchedChange change);
 struct WatchedChanged {
@@ -54,7 +54,7 @@ struct WatchSourceChanged {
     WatchSource source;
     friend bool operator==(const WatchSourceChanged&, const WatchSourceChanged&) = default;
 };
-// A gateway broke a rule: it is not listened to any more for a while.
+// A gateway violated the protocol and is temporarily banned.
 struct WatchLied {
     std::string mesh;
     base::EndpointId gateway;

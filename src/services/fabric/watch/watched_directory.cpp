@@ -183,7 +183,7 @@ void WatchedDirectory::become_whole(base::TimePoint now, Changes& out) {
     (void)apply(effects, out);
 }
 
-// An orphan may be of the gateway before.
+// An orphaned message may have come from the previous gateway, so check the sender before blaming this one.
 WatchedDirectory::Fault WatchedDirectory::on_refused(const directory::Refused& refused) {
     using directory::Refusal;
     switch (refused.refusal) {
@@ -241,7 +241,7 @@ void WatchedDirectory::on_deadline(base::TimePoint now, Changes& out) {
     const auto due = next_deadline();
     if (!due || *due > now) return;
     directory::Effects effects;
-    directory_->on_deadline(std::min(now, heard_at_ + kWatchedFresh), effects);  // A late wake-up judges no more.
+    directory_->on_deadline(std::min(now, heard_at_ + kWatchedFresh), effects);  // Clamped in case we wake late.
     (void)apply(effects, out);
 }
 

@@ -42,13 +42,13 @@ inline constexpr base::RateLimit kWatchedRate{2000,
                                               2 * kWatchedEntriesMax};  // Frames; the burst is a whole mesh twice.
 inline constexpr std::size_t kWatchedRetries = 64;
 inline constexpr base::Duration kWatchedFresh = std::chrono::milliseconds(250);
-// What a mesh may say of its own staleness; what is beyond counts as the nearest of these.
+// The staleness timeout that a mesh reports is clamped to this range.
 inline constexpr base::Duration kWatchedStalenessMin = std::chrono::seconds(2);
 inline constexpr base::Duration kWatchedStalenessMax = std::chrono::minutes(10);
 
 struct WatchedCounters {
-    std::uint64_t told = 0;      // Signed messages.
-    std::uint64_t accepted = 0;  // Of them.
+    std::uint64_t told = 0;      // Signed messages received.
+    std::uint64_t accepted = 0;  // Signed messages accepted.
     std::uint64_t passed_over = 0;
     std::uint64_t bytes = 0;  // Of signed messages.
 };
@@ -59,7 +59,7 @@ public:
     WatchedDirectory(std::string mesh, directory::Admission* admission, base::VerificationMemo* verified,
                      base::Rng& rng, telemetry::Ledger& ledger);
 
-    // Another stream, of this gateway.
+    // Starts a new stream from this gateway.
     void begin(const base::EndpointId& gateway);
     // The rule that was broken, if one was.
     std::optional<std::string> on_frame(const wire::WatchFrame& frame, base::TimePoint now,

@@ -59,7 +59,7 @@ void write(Writer& out, const Summary& summary) {
     out.varint(summary.holdings.version);
 }
 
-// What can be wrong besides the form; the Reader holds the form's error.
+// Holds the first validation error. Parse errors are held by the Reader.
 struct Check {
     std::optional<SignedMessageError> error;
     void refuse(SignedMessageFault fault, std::string message) {

@@ -36,7 +36,7 @@ inline constexpr std::uint8_t kSummaryKind = 1;  // Of an envelope.
 inline constexpr std::size_t kSummaryGatewaysMax = 3;
 inline constexpr std::size_t kSummaryAddrsMax = 4;        // Of one gateway.
 inline constexpr std::size_t kSummaryAddrBytesMax = 128;  // Of one address as written.
-inline constexpr std::size_t kSummaryTypesMax = 16;       // Types that members are told of.
+inline constexpr std::size_t kSummaryTypesMax = 16;       // Node types with a member count.
 inline constexpr std::size_t kSummaryMax = 3072;          // Bytes of one envelope. Target: 512 with three gateways.
 
 struct TypeCount {
@@ -67,8 +67,8 @@ struct SignedSummary {
     friend bool operator==(const SignedSummary&, const SignedSummary&) = default;
 };
 
-// The summary as it would be signed: what breaks a rule above is left out. Names must be valid, and the ticket within
-// its limit (our own bug otherwise).
+// Returns the summary as it would be signed, omitting anything that breaks the rules above. The caller must pass valid
+// names and a ticket within its size limit.
 Summary normalized(Summary summary);
 // Signs the normalized summary, which is also the one returned.
 SignedSummary sign(const base::SecretKey& key, Summary summary);
@@ -77,8 +77,8 @@ SignedSummary sign(const base::SecretKey& key, Summary summary);
 tl::expected<SignedSummary, SignedMessageError> open_summary(base::ByteView envelope,
                                                              base::VerificationMemo* memo = nullptr);
 
-// A look before the signature is checked, as kernel/wire/peek.hpp: nothing is believed because of it. Nothing when the
-// bytes have not the form above; open_summary then says what is wrong.
+// Fields read before the signature is checked, and so untrusted (see kernel/wire/peek.hpp). peek_summary() returns
+// nothing for malformed input; open_summary() gives the error.
 struct SummaryPeek {
     base::EndpointId signer;
     std::string fabric;

@@ -41,7 +41,7 @@ enum class WatchSubject : std::uint8_t { directory, meshes };
 struct WatchBegin {
     std::uint8_t version = kWatchVersion;  // A higher one only adds fields and frames.
     std::string mesh;                      // The gateway's.
-    std::uint32_t staleness_ms = 0;        // After which a member that is not heard of is dropped there.
+    std::uint32_t staleness_ms = 0;        // How long that mesh keeps a silent member.
     friend bool operator==(const WatchBegin&, const WatchBegin&) = default;
 };
 // Tag 0x51.
@@ -50,25 +50,25 @@ struct WatchTold {
     base::Bytes signed_message;  // Unexamined, at most kSignedMessageMax.
     friend bool operator==(const WatchTold&, const WatchTold&) = default;
 };
-// Tag 0x52: all that was known when the stream began has been told.
+// Tag 0x52: the end of the initial snapshot.
 struct WatchWhole {
     friend bool operator==(const WatchWhole&, const WatchWhole&) = default;
 };
-// What a later release adds reads as `stale`.
+// Unknown values from later releases decode as `stale`.
 enum class WatchGoneCause : std::uint8_t { left = 0, died = 1, stale = 2, displaced = 3, expelled = 4 };
 inline constexpr std::size_t kWatchGoneCauses = 5;
 std::string_view name(WatchGoneCause cause);
-// Tag 0x53: the gateway does not list it any more.
+// Tag 0x53: the gateway removed this member.
 struct WatchGone {
     base::EndpointId id;
     WatchGoneCause cause = WatchGoneCause::left;
     friend bool operator==(const WatchGone&, const WatchGone&) = default;
 };
-// Tag 0x54: there is nothing new.
+// Tag 0x54: a heartbeat.
 struct WatchBeat {
     friend bool operator==(const WatchBeat&, const WatchBeat&) = default;
 };
-// These two for ever: what else may happen to a mesh is told by a frame of its own.
+// Never add values here. Other kinds of change need a new frame type.
 enum class WatchMeshChange : std::uint8_t { appeared = 0, gone = 1 };
 // Tag 0x55.
 struct WatchMesh {
@@ -79,7 +79,7 @@ struct WatchMesh {
 
 using WatchFrame = std::variant<WatchBegin, WatchTold, WatchWhole, WatchGone, WatchBeat, WatchMesh>;
 
-// A caller keeps to the limits above; names are valid.
+// The caller must respect the limits above and pass valid names.
 base::Bytes encode(const WatchFrame& frame);
 // One frame's tag and payload.
 base::Result<WatchFrame> decode_watch_frame(std::uint8_t tag, base::ByteView payload);
@@ -91,7 +91,7 @@ public:
     void feed(base::ByteView data) { splitter_.feed(data); }
     base::Result<std::optional<WatchFrame>> next() { return splitter_.next<WatchFrame>(decode_watch_frame); }
     [[nodiscard]] bool at_boundary() const { return splitter_.at_boundary(); }
-    // How many frames of later releases were passed over since this was last asked.
+    // Returns the number of unknown frames skipped since the last call.
     std::size_t take_unknown() { return splitter_.take_unknown(); }
 
 private:
@@ -105,7 +105,7 @@ struct WatchTarget {
 };
 // "<64 hex>#directory", "<64 hex>#meshes"
 std::string watch_target(const WatchTarget& target);
-// Of whatever node; nothing for other names.
+// Parses a name made by watch_target(), for any node. Returns nothing for other names.
 std::optional<WatchTarget> parse_watch_target(std::string_view name);
 [[nodiscard]] bool is_watch_name(std::string_view name);
 

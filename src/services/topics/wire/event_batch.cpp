@@ -37,7 +37,7 @@ base::Bytes commitment_of(const Position& first, std::string_view topic, base::B
     return out.take();
 }
 
-// The commitments are to be added to it.
+// Starts the data to be signed. The caller appends the commitments.
 Writer begin_signed(const LogId& log, base::ByteView head) {
     Writer out(256);
     write(out, log);

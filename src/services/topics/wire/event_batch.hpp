@@ -66,12 +66,12 @@ void write(Writer& out, const Position& position);
 void write(Writer& out, const LogId& log);
 Position read_position(Reader& in);
 LogId read_log_id(Reader& in);
-// Eight bytes of base::checksum(), and the body; and that body again, unless it is damaged.
+// with_checksum() prepends eight bytes of base::checksum(). behind_checksum() returns the body if the checksum matches.
 [[nodiscard]] base::Bytes with_checksum(base::ByteView body);
 [[nodiscard]] std::optional<base::ByteView> behind_checksum(base::ByteView bytes);
 
 using EventHeaders = std::vector<std::pair<std::string, std::string>>;
-// Sizes; a name is printable ASCII without spaces, and is not empty.
+// Checks sizes, and that header names are non-empty printable ASCII without spaces.
 base::Status check_event(std::size_t payload_bytes, const EventHeaders& headers);
 
 struct BatchHead {
@@ -107,13 +107,13 @@ struct BatchEvent {
     base::ByteView payload;
 };
 
-// Checks the form of all but the events. Nothing is believed before is_authentic(), unless the publisher itself has
-// sent it.
+// Validates the structure, except for the events. Do not trust the result before is_authentic(), unless it came
+// directly from the publisher.
 base::Result<Batch> read_batch(const LogId& log, base::ByteView bytes);
 [[nodiscard]] bool is_authentic(const Batch& batch);
 // Whether an omitted section has a topic that matches.
 [[nodiscard]] bool omits(const Batch& batch, std::span<const std::string> patterns);
-// The batch with the bodies of all sections omitted that do not match.
+// Returns the batch without the bodies of non-matching sections.
 [[nodiscard]] base::Bytes filtered(const Batch& batch, std::span<const std::string> patterns);
 // The events that match, in the order in which they were published.
 base::Result<std::vector<BatchEvent>> read_events(const Batch& batch, std::span<const std::string> patterns);
@@ -126,7 +126,7 @@ public:
     // The event has passed check_topic() and check_event(). The caller keeps to kBatchEventsMax and kBatchBytesMax.
     void add(std::string_view topic, const EventHeaders& headers, base::ByteView payload);
     [[nodiscard]] std::uint32_t count() const { return count_; }
-    // An upper bound of what the events and their sections take.
+    // An upper bound on the encoded size of the events and their sections.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
     // `head.count` is count(), or 1 for a restore marker. The builder is empty afterwards.
     [[nodiscard]] base::Bytes seal(const base::SecretKey& key, const BatchHead& head);

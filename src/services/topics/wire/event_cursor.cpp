@@ -15,7 +15,7 @@ constexpr std::uint8_t kCursorVersion = 1;
 
 enum class EpochForm : std::uint8_t { none, same, other };
 
-// Each remembers the epoch that it has had last.
+// The writer and the reader both remember the previous epoch, so that a repeated epoch takes one byte.
 struct PositionWriter {
     void epoch(std::uint64_t value) {
         const EpochForm form = value == 0 ? EpochForm::none : value == last ? EpochForm::same : EpochForm::other;

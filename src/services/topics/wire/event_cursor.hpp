@@ -27,7 +27,7 @@ inline constexpr std::size_t kCursorRunsMax = 16;
 inline constexpr std::size_t kCursorTextMax = 16U << 20U;
 
 struct LogCursor {
-    RunSet done{};             // What was delivered, or lies before the start. A gap is not: its events may still come.
+    RunSet done{};             // Events delivered or before the start. Excludes gaps, whose events may still arrive.
     Position gap_end{};        // Up to here, a gap beyond done.end() was reported or needs no report.
     std::uint32_t listed = 0;  // Orders the logs of one cursor by when a holder last listed them.
     Position branch_end{};     // The last LogListed::branch_end that was reported as a gap, or needs no report.
@@ -36,18 +36,18 @@ struct LogCursor {
 
 struct Cursor {
     std::string pattern;
-    // Where logs begin that it does not name. An age means nothing at another time, so the text keeps only a Unix time,
-    // and only while the cursor is new. Otherwise such a log is read from its oldest event.
+    // Where to start in logs that the cursor does not list. An age would be meaningless later, so the text form stores
+    // only a Unix time, and only while the cursor is new. Otherwise such a log is read from its oldest event.
     ReadStart start{};
     std::map<LogId, LogCursor> logs{};
-    bool is_new = true;  // It has never caught up. What has expired before it began is then no gap.
+    bool is_new = true;  // Never caught up yet. Events that expired before the start are then not a gap.
     friend bool operator==(const Cursor&, const Cursor&) = default;
 };
 
 std::string cursor_text(const Cursor& cursor);
 // White space around it is ignored. It must be a cursor of this pattern.
 base::Result<Cursor> parse_cursor(std::string_view text, std::string_view pattern);
-// The bytes behind the checksum.
+// Decodes the bytes that follow the checksum.
 base::Result<Cursor> decode_cursor(base::ByteView bytes);
 
 }  // namespace grapevine::wire

@@ -42,7 +42,7 @@ std::uint32_t checksum_of(const LogId& log, base::ByteView record) {
                                       base::siphash(key, base::as_bytes(log.tenant)));
 }
 
-// Up to where the next record may begin.
+// Skips to the next possible start of a record.
 ScannedRecord skip_damage(base::ByteView data) {
     const std::size_t next = base::as_text(data).find(kRecordMagic, 1);
     const std::size_t unsure = std::min(data.size() - 1, kRecordMagic.size() - 1);

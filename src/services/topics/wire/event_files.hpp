@@ -55,14 +55,14 @@ struct SegmentName {
     std::uint64_t stored_ms = 0, published_ms = 0;  // The latest of its batches.
     std::uint64_t filter = 0;                       // A hash of the keeper's patterns. 0: no section is omitted.
     bool has_ids = false;                           // Some event has a kEventIdHeader.
-    Position branch_end{};                          // Only of an expired one: as in LogListed.
+    Position branch_end{};                          // Tombstones only; see LogListed.
 
     [[nodiscard]] Position end() const { return {first.epoch, end_offset}; }
     [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
     friend bool operator==(const SegmentName&, const SegmentName&) = default;
 };
 [[nodiscard]] std::string segment_path(const LogId& log, const SegmentName& name);
-// Nothing for any other path.
+// Returns nullopt if the path is not a segment's.
 [[nodiscard]] std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view path);
 
 enum class RecordKind : std::uint8_t { batch = 'E', ticket = 'T' };
@@ -73,7 +73,7 @@ struct ScannedRecord {
     enum class Kind : std::uint8_t {
         batch,    // `bytes` is its size.
         ticket,   // Likewise.
-        partial,  // `bytes` is how many it takes to say more.
+        partial,  // `bytes` is how many are needed to continue.
         damaged,  // `bytes` is how many to skip, at least one. A record of another log counts as damaged.
     };
     Kind kind = Kind::damaged;
@@ -88,17 +88,17 @@ struct KnownKeeper {
     TenantSet keeps;
     bool is_remote = false;  // It is in another mesh.
     TenantSet sole{};        // As in Holdings.
-    // Readers of these wait for it.
+    // The tenants whose readers wait for this keeper.
     [[nodiscard]] TenantSet awaited() const { return {keeps.bits | sole.bits}; }
     friend bool operator==(const KnownKeeper&, const KnownKeeper&) = default;
 };
-// What a node has had of one log on its disk.
+// The events of one log that a node has stored on disk.
 struct LogInventory {
-    RunSet events{};                             // That it has not let expire. No run is coarse.
+    RunSet events{};                             // Excludes expired events. No run is coarse.
     Position floor{};                            // All before it has expired.
     std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
     Denied denied{};
-    Position copied{};  // Of an own log: up to where a keeper has ever confirmed it.
+    Position copied{};  // Own logs only: the highest position any keeper has confirmed.
     friend bool operator==(const LogInventory&, const LogInventory&) = default;
 };
 // Events that another keeper has listed as gone.
@@ -117,7 +117,7 @@ struct EventState {
     std::map<base::EndpointId, KnownKeeper> keepers{};  // At most kKnownKeepersMax.
     std::map<LogId, LogInventory> logs{};               // At most kSavedLogsMax.
     Patterns keep{};                                    // At most kPatternsMax.
-    Patterns retired{};                                 // That it kept until `retired_ms`; at most kPatternsMax.
+    Patterns retired{};                                 // Patterns kept until `retired_ms`; at most kPatternsMax.
     std::uint64_t retired_ms = 0;
     Patterns publish_grants{};                           // At most kPatternsMax.
     std::map<base::EndpointId, KeeperGaps> peer_gaps{};  // At most kGapKeepersMax.

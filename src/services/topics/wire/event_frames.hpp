@@ -63,11 +63,12 @@ struct Survey {
     std::uint64_t survey = 0;
     friend bool operator==(const Survey&, const Survey&) = default;
 };
-// A keeper has on its disk all that the holder has of its own log in this span. What lies before has expired there.
+// Confirms that a keeper has on disk every event in this span that the holder has of its own log. Earlier events have
+// expired at the keeper.
 struct LogKept {
     std::string tenant;
     Span span;
-    Denied denied{};  // But for these.
+    Denied denied{};  // Events excluded from the confirmation.
     friend bool operator==(const LogKept&, const LogKept&) = default;
 };
 // Asks to close the stream, and to be woken when a log changes.
@@ -90,21 +91,21 @@ enum class CopyState : std::uint8_t {
 };
 struct LogListed {
     LogId log;
-    std::vector<Span> spans;  // That it has, ascending. The first may have holes if there are kListedSpansMax.
-    Position end;             // Of the log as far as it knows, also if it has none of it any more.
+    std::vector<Span> spans;  // Events held, ascending. The first span may have holes if there are kListedSpansMax.
+    Position end;             // The log's known end, even if the holder no longer has any events.
     CopyState state = CopyState::idle;
     bool is_partial = false;     // It keeps only some of the topics that the reader wants.
     std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
-    // The end of the last expired events that no later batch tells of: a restore has cut off their branch, or only an
-    // absent keeper had them.
+    // The end of the last expired events that no later batch refers to, because a restore cut off their branch or only
+    // an absent keeper had them.
     Position branch_end{};
-    std::vector<Span> lost{};  // By it or by an absent keeper, before they expired. Limited as `spans`.
+    std::vector<Span> lost{};  // Events lost before expiry by the holder or an absent keeper. Bounded like `spans`.
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {
     std::uint64_t survey = 0;
     bool keeps_all = false;  // It will keep all of the reader's topics, also of publishers that appear later.
-    std::vector<base::EndpointId> away{};  // Keepers of the reader's tenants that it knows, and that are not there.
+    std::vector<base::EndpointId> away{};  // Known keepers of the reader's tenants that are absent.
     friend bool operator==(const ListEnd&, const ListEnd&) = default;
 };
 // A keeper proves the position by a ReadBatch before this: the batch that ends there, without its bodies.
@@ -130,7 +131,7 @@ struct ReadSkip {
     Span span;
     friend bool operator==(const ReadSkip&, const ReadSkip&) = default;
 };
-// All that it has of the span was sent, and its log ends at this position. Later batches follow as they come.
+// The holder has sent all it has of the span, and its log ends at this position. New batches follow as they arrive.
 struct ReadEnd {
     std::uint64_t read = 0;
     Position position;
@@ -144,8 +145,8 @@ struct Parked {
 struct Wake {
     friend bool operator==(const Wake&, const Wake&) = default;
 };
-// To a subscriber: its own logs will not grow any more, and it has listed their ends. To a keeper: the same of the
-// copies that it no longer keeps.
+// Tells a subscriber that the holder's own logs will not grow and that their ends have been listed. Tells a keeper the
+// same about copies that the holder no longer keeps.
 struct Leaving {
     friend bool operator==(const Leaving&, const Leaving&) = default;
 };
@@ -164,15 +165,15 @@ struct TopicUse {  // Since the holder's start.
 struct ReaderLag {
     base::EndpointId reader;
     ReaderRole role = ReaderRole::subscriber;
-    std::uint64_t events = 0;  // Of the log, that were not sent to it yet.
+    std::uint64_t events = 0;  // Events of the log not yet sent to this reader.
     friend bool operator==(const ReaderLag&, const ReaderLag&) = default;
 };
 // Events of one log that are less safe than they should be.
 struct Shortfall {
-    std::uint64_t missing = 0;         // A keeper has lost them, or lacks them between others.
-    std::uint64_t under_copied = 0;    // A publisher has them, and fewer keepers than it wants.
-    std::uint64_t uncopied = 0;        // Of these, no keeper has them.
-    std::uint64_t uncopied_age_s = 0;  // Of the oldest.
+    std::uint64_t missing = 0;         // Events that a keeper has lost, or that fall in holes.
+    std::uint64_t under_copied = 0;    // Events with fewer copies than the publisher wants.
+    std::uint64_t uncopied = 0;        // The subset that no keeper has.
+    std::uint64_t uncopied_age_s = 0;  // Age of the oldest uncopied event.
     friend bool operator==(const Shortfall&, const Shortfall&) = default;
 };
 struct LogDescribed {

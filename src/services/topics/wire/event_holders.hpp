@@ -58,7 +58,7 @@ base::Result<HoldersPage> decode_holders_page(base::ByteView payload);
 
 // "<64 hex>#holders"
 std::string holders_target(const base::EndpointId& gateway);
-// This one, or one of watch.hpp.
+// Whether `name` is the reserved name above or one from watch.hpp.
 [[nodiscard]] bool is_reserved_name(std::string_view name);
 
 }  // namespace grapevine::wire

@@ -25,7 +25,7 @@ struct Position {
 };
 inline constexpr Position kBeyondAll{std::numeric_limits<std::uint64_t>::max(), 0};
 
-// The events from `from` up to, but without, `to`.
+// The events in the half-open range [from, to).
 struct Span {
     Position from, to;
     friend bool operator==(const Span&, const Span&) = default;
@@ -48,7 +48,8 @@ public:
 
     void add(const Run& run);
     void remove(const Span& span);
-    // Makes coarse runs until there are at most so many: of the oldest that continue each other, else of the oldest.
+    // Merges runs into coarse ones until at most `runs_max` remain, oldest first, preferring runs that continue each
+    // other.
     void limit(std::size_t runs_max);
 
     [[nodiscard]] const std::vector<Run>& runs() const { return runs_; }  // Ascending; they do not touch.
@@ -61,19 +62,20 @@ public:
     [[nodiscard]] bool reaches(Position end) const { return end.epoch == 0 || before(end) != nullptr; }
     // Whether it has the event before `end` and all its ancestors from `from` on.
     [[nodiscard]] bool has_chain(Position from, Position end) const;
-    // The space between two runs that has `position`, which is in no run. The last one ends at kBeyondAll.
+    // The hole containing `position`, which must not be in a run. The last hole ends at kBeyondAll.
     [[nodiscard]] Span hole_at(Position position) const;
-    // The ends of the events that it lacks although it has the ones that follow them.
+    // The end positions of missing events whose successors are in the set.
     [[nodiscard]] std::vector<Position> missing_ends() const;
 
-    // With runs that continue each other joined. If there are more than `spans_max`, the first has holes.
+    // Returns the runs as spans, joining consecutive ones. If there are more than `spans_max`, the first span has
+    // holes.
     [[nodiscard]] std::vector<Span> spans(std::size_t spans_max) const;
-    // The first place, outside `excluded`, where somebody whose spans() are `offered` may have events that this set
-    // lacks. It ends where this set goes on. The event before `needed` is known to exist.
+    // The first span outside `excluded` in which a holder offering `offered` may have events that this set lacks. It
+    // ends at this set's next run. The event before `needed` is known to exist.
     [[nodiscard]] std::optional<Span> first_lacking(std::span<const Span> offered, const RunSet& excluded,
                                                     Position needed = {}) const;
-    // How many of these events it lacks. It may be more if this set has a branch that the spans do not, but not if the
-    // result is 0.
+    // Counts the offered events that this set lacks. A nonzero result may be inexact if this set has a branch that the
+    // spans do not.
     [[nodiscard]] std::uint64_t count_lacking(std::span<const Span> offered) const;
 
     friend bool operator==(const RunSet&, const RunSet&) = default;
