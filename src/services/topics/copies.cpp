@@ -45,9 +45,10 @@ void Copies::on_appended(const wire::Batch& batch) {
 }
 
 std::uint32_t Copies::count(wire::Position event, std::string_view topic) const {
+    const auto is_meant = [&](std::string_view denied) { return wire::overlaps(denied, topic); };
     return static_cast<std::uint32_t>(std::ranges::count_if(keepers_, [&](const auto& entry) {
         const Copy& copy = entry.second;
-        if (event < copy.denied.until && wire::covers(copy.denied.topics, topic)) return false;
+        if (event < copy.denied.until && std::ranges::any_of(copy.denied.topics, is_meant)) return false;
         return copy.span.from <= event && event < copy.span.to && wire::covers(copy.patterns, topic);
     }));
 }

@@ -189,6 +189,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (change == revised && log.id.publisher != self_) watch_.on_copy_changed(log);
     if (change == expired && !holdings_.sole.empty()) is_sole_stale_ = true;
     if (!keeping_) return;
+    if (change == revised || (change == expired && log.floor <= log.purge_until)) keeping_->review_hand_overs();
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
     if (log.id.publisher == self_ && change == written) keeping_->tell_kept(log.id);

@@ -24,9 +24,12 @@ inline constexpr std::size_t kIdsMax = 65536;
 class EventIds {
 public:
     [[nodiscard]] std::optional<wire::Position> find(std::string_view id, std::uint64_t now_ms);
-    void add_newest(std::string_view id, wire::Position position, std::uint64_t stored_ms);
+    void add_newest(std::string_view id, std::string_view topic, wire::Position position, std::uint64_t stored_ms);
     // False: there is no room for older ones.
-    bool add_oldest(std::string_view id, wire::Position position, std::uint64_t stored_ms);
+    bool add_oldest(std::string_view id, std::string_view topic, wire::Position position, std::uint64_t stored_ms);
+
+    // Whether the event with this id, which find() has found, was of this topic.
+    [[nodiscard]] bool was_of(std::string_view id, std::string_view topic) const;
 
 private:
     using Key = std::array<std::uint8_t, 16>;  // Of the id's BLAKE2b.
@@ -38,8 +41,8 @@ private:
     static Key key_of(std::string_view id);
     void drop_oldest();
 
-    std::map<Key, wire::Position> positions_;
-    std::deque<Entry> entries_;  // The oldest first.
+    std::map<Key, std::pair<wire::Position, std::uint64_t>> positions_;  // With a hash of the topic.
+    std::deque<Entry> entries_;                                          // The oldest first.
 };
 
 }  // namespace grapevine::services::topics

@@ -134,10 +134,10 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
             publisher_.on_kept(reader.peer, reader.open->patterns, *kept);
     } else if (std::holds_alternative<wire::Park>(frame)) {
         on_park(link, reader);
-    } else if (std::holds_alternative<wire::HandedOver>(frame)) {
-        reader.has_all = reader.knows_of_leaving;
-        if (reader.has_all && reader.open->role == wire::ReaderRole::keeper)
-            listener_.on_taken_over(reader.peer, reader.open->patterns);
+    } else if (const auto* answer = std::get_if<wire::HandedOver>(&frame)) {
+        reader.has_all = reader.knows_of_leaving && answer->has_all;
+        if (reader.open->role == wire::ReaderRole::keeper)
+            listener_.on_taken_over(reader.peer, reader.has_all ? reader.open->patterns : wire::Patterns());
     } else {
         return base::invalid("a frame that only holders send");
     }

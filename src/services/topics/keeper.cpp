@@ -70,9 +70,13 @@ void Keeper::on_denied(const wire::Batch& batch, std::string_view topic) {
 
 bool Keeper::can_retain(const wire::Batch& batch, base::ByteView ticket) {
     if (store_.can_retain(batch, ticket)) return true;
-    peer_gaps_.on_left_out(batch);
-    holder_.on_changed(batch.log, Holder::Urgency::now);
+    note_gap(batch.log, {batch.first, batch.end()});
     return false;
+}
+
+void Keeper::note_gap(const wire::LogId& log, const wire::Span& span) {
+    peer_gaps_.on_left_out(log, span);
+    holder_.on_changed(log, Holder::Urgency::now);
 }
 
 void Keeper::on_listing(const Source& keeper) {

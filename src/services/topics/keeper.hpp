@@ -50,6 +50,8 @@ private:
     [[nodiscard]] std::optional<wire::LogKept> synced(const wire::LogId& id) override;
     void on_denied(const wire::Batch& batch, std::string_view topic) override;
     [[nodiscard]] bool can_retain(const wire::Batch& batch, base::ByteView ticket) override;
+    void on_lost_by_publisher(const wire::LogId& log, const wire::Span& span) override { note_gap(log, span); }
+    void note_gap(const wire::LogId& log, const wire::Span& span);
     void on_listing(const Source& keeper) override;
     [[nodiscard]] bool has_stored(const wire::LogId& id, std::span<const wire::Span> spans) override;
 

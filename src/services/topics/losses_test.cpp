@@ -111,6 +111,18 @@ TEST_F(Losses, AConfirmationOutlivesACrashOfThePublisher) {
     EXPECT_EQ(publisher.engine->counters().duplicates, 1U);
 }
 
+TEST_F(Losses, ARetryOnAnotherTopicNeedsACopyOfTheOriginal) {
+    start_keeper("acme/b");
+    World::Node& publisher = start();
+    publish_with_id(publisher, "order");
+    ASSERT_TRUE(publisher.engine->publish("acme/b", {{"event-id", "order"}}, {}, AckRequest{7, 1}));
+    world_.settle(publisher);
+    world_.run_for(5s);
+    EXPECT_FALSE(acks_.contains(7));
+    start_keeper();
+    EXPECT_EQ(acks_[7], "stored");
+}
+
 TEST_F(Losses, AWithdrawnGrantIsToldToTheReaderAndThePublisher) {
     World::Node &publisher = start(), &reader = start();
     publish(publisher, {"one"});

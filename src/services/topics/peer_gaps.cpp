@@ -46,14 +46,14 @@ wire::KeeperGaps& PeerGaps::entry_of(const base::EndpointId& keeper) {
     return all[keeper];
 }
 
-void PeerGaps::on_left_out(const wire::Batch& batch) {
+void PeerGaps::on_left_out(const wire::LogId& log, const wire::Span& span) {
     wire::KeeperGaps& own = entry_of({});
     own.seen_ms = state_.now_ms();
-    if (own.logs.size() == wire::kGapLogsMax && !own.logs.contains(batch.log)) own.logs.erase(own.logs.begin());
-    std::vector<wire::Span>& lost = own.logs[batch.log].lost;
-    if (!lost.empty() && lost.back().to >= batch.end()) return;
+    if (own.logs.size() == wire::kGapLogsMax && !own.logs.contains(log)) own.logs.erase(own.logs.begin());
+    std::vector<wire::Span>& lost = own.logs[log].lost;
+    if (!lost.empty() && lost.back().to >= span.to) return;
     if (lost.size() == wire::kListedSpansMax) lost.erase(lost.begin());
-    lost.push_back({batch.first, batch.end()});
+    lost.push_back(span);
     state_.save_paced();
 }
 

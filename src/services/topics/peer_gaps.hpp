@@ -29,8 +29,9 @@ public:
     void on_listing(const Source& keeper);
     // Empty `holdings` mean that the keeper has left.
     void on_holdings(const base::EndpointId& keeper, const wire::Holdings& holdings);
-    // Records a batch that this keeper skipped as too large. It counts as lost by an absent keeper with id zero.
-    void on_left_out(const wire::Batch& batch);
+    // Records events that are too large for this keeper, or that their publisher has lost. They count as lost by an
+    // absent keeper with id zero.
+    void on_left_out(const wire::LogId& log, const wire::Span& span);
     void on_appended(const Log& log);
     // False: no log matches.
     bool purge(const std::function<bool(const wire::LogId&)>& matches);

@@ -66,7 +66,7 @@ bool Publisher::on_disk(const DiskResult& result) {
     id_files_.pop_front();
     OwnLog& own = logs_.at(tenant);
     const Segment* segment = own.log->segment(serial);
-    std::vector<std::tuple<std::string_view, wire::Position, std::uint64_t>> found;
+    std::vector<std::tuple<std::string_view, std::string_view, wire::Position, std::uint64_t>> found;
     for (base::ByteView rest = result.data; !rest.empty();) {
         const wire::ScannedRecord record = wire::scan_record(own.log->id, rest, rest.size());
         rest = rest.subspan(record.bytes);
@@ -75,11 +75,12 @@ bool Publisher::on_disk(const DiskResult& result) {
         for (const wire::BatchEvent& event :
              wire::read_events(*batch, {{"**"}}).value_or(std::vector<wire::BatchEvent>()))
             if (const std::string_view id = wire::id_of(event); !id.empty())
-                found.emplace_back(id, wire::Position{batch->first.epoch, batch->first.offset + event.index},
+                found.emplace_back(id, event.topic,
+                                   wire::Position{batch->first.epoch, batch->first.offset + event.index},
                                    state_.own_time(record.stored_ms));
     }
-    for (const auto& [id, position, stored_ms] : found | std::views::reverse)
-        if (!own.ids.add_oldest(id, position, stored_ms)) {
+    for (const auto& [id, topic, position, stored_ms] : found | std::views::reverse)
+        if (!own.ids.add_oldest(id, topic, position, stored_ms)) {
             std::erase_if(id_files_, [&](const auto& file) { return file.first == own.log->id.tenant; });
             break;
         }
@@ -177,7 +178,7 @@ wire::Position Publisher::add(OwnLog& own, std::string_view topic, const wire::E
     const wire::Position position{own.epoch, own.log->end.offset + own.batch.count()};
     own.batch.add(topic, headers, payload);
     if (const std::string_view id = id_in(headers); !id.empty()) {
-        own.ids.add_newest(id, position, state_.now_ms());
+        own.ids.add_newest(id, topic, position, state_.now_ms());
         own.has_ids = own.uses_ids = true;
     }
     ++counters_.published;
@@ -198,10 +199,12 @@ base::Result<wire::Position> Publisher::publish(std::string_view topic, const wi
     if (!ack) return position;
     if (original) unsealed_.insert(own.log->id.tenant);  // The original may already be durable.
     own.copies.want(ack->copies);
+    std::string kept(ack->copies == 0 ? std::string_view() : topic);
+    if (original && !own.ids.was_of(id_in(headers), topic)) kept = own.log->id.tenant + "/**";  // Its topic is unknown.
     std::deque<Unacknowledged>& awaited = ack->copies == 0 ? own.for_disk : own.for_copies;
     awaited.insert(
         original ? std::ranges::upper_bound(awaited, position, {}, &Unacknowledged::position) : awaited.end(),
-        {position, *ack, std::string(ack->copies == 0 ? std::string_view() : topic)});
+        {position, *ack, std::move(kept)});
     return position;
 }
 

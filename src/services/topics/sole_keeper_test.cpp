@@ -136,6 +136,29 @@ TEST_F(SoleKeeper, ItTakesOverItsOwnEventsWhenItsDiskHasRoomAgain) {
     EXPECT_TRUE(other.engine->holdings().sole.empty());
 }
 
+TEST_F(SoleKeeper, ASuccessorTakesItsWordBackAfterAPurge) {
+    publish(publisher_, {"one"});
+    retire(publisher_);
+    World::Node& next = start_keeper();
+    keep({});
+    world_.run_for(5min);
+    EXPECT_EQ(troubles_of(keeper_), "");
+    purge(next);
+    world_.run_for(2s);
+    EXPECT_NE(troubles_of(keeper_), "");
+}
+
+TEST_F(SoleKeeper, ItTellsWhatAPublisherHasLostAtItsEnd) {
+    retire(keeper_);
+    publish(publisher_, {"one"});
+    publisher_.disk.files.erase(path_with(publisher_, "one"));
+    restart(publisher_);
+    world_.start(keeper_);
+    world_.run_for(2s);
+    retire(publisher_);
+    EXPECT_EQ(read_on(), (Lines{"missing 0..1", "caught up"}));
+}
+
 TEST_F(SoleKeeper, ASmallerKeeperHasNotTakenOverItsOwnEvents) {
     publish(keeper_, Lines(8, std::string(5000, 'x')));
     keep({});

@@ -127,11 +127,24 @@ void Subscription::answer_leaving() {
         Source* source = sources_.find(entry.first);
         const bool is_linked = sources_.find(entry.second) != nullptr;
         if (source == nullptr || (!is_linked && role_ != wire::ReaderRole::keeper)) return true;
-        if (!has_all_of(*source)) return false;
-        if (is_linked) links_.send(entry.second, wire::HandedOver{});
+        const bool has_all = has_all_of(*source);
+        const bool is_first = role_ == wire::ReaderRole::keeper && is_linked &&
+                              source->state != Source::State::parking && answered_.insert(entry.first).second;
+        if (is_linked && (has_all || is_first)) links_.send(entry.second, wire::HandedOver{has_all});
+        if (!has_all) return false;
         if (!is_linked || source->state == Source::State::parking) sources_.need(*source);
         return true;
     });
+}
+
+void Subscription::review_hand_overs() {
+    for (const base::EndpointId& id : std::exchange(answered_, {})) {
+        Source* source = sources_.find(id);
+        if (source == nullptr) continue;
+        leaving_[id] = source->link;
+        if (source->state != Source::State::open) sources_.need(*source);
+    }
+    may_have_caught_up_ = true;
 }
 
 void Subscription::on_deadline() {

@@ -101,6 +101,8 @@ public:
     [[nodiscard]] virtual bool can_retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/) { return true; }
     // Keepers only. The gaps listed by another keeper of this mesh may have changed.
     virtual void on_listing(const Source& /*keeper*/) {}
+    // For a keeper: the publisher lists these events as lost, and no holder has them.
+    virtual void on_lost_by_publisher(const wire::LogId& /*log*/, const wire::Span& /*span*/) {}
     // Keepers only. Returns whether these events are on disk.
     [[nodiscard]] virtual bool has_stored(const wire::LogId& /*log*/, std::span<const wire::Span> /*spans*/) {
         return true;
@@ -131,6 +133,8 @@ public:
     // has fewer or more events than it was given.
     void tell_kept(const wire::LogId& log);
     void set_done(const wire::LogId& log, wire::RunSet done);
+    // Makes a keeper check again whether it has all events of the former keepers.
+    void review_hand_overs();
     void on_awaited_changed() { may_have_caught_up_ = true; }
     // is_settled(): all present sources have answered. is_offered(): some source lists events of this log.
     [[nodiscard]] bool is_settled() const;
@@ -269,6 +273,7 @@ private:
     std::set<LinkId> ready_;
     std::map<base::EndpointId, LinkId> leaving_;  // Sources that wait to hear that all was read.
     std::set<base::EndpointId> relisted_;         // For Sink::on_listing().
+    std::set<base::EndpointId> answered_;         // Former keepers whose last answer from this keeper still holds.
     std::set<wire::LogId> dirty_;
     std::set<wire::LogId> behind_;  // Tracks that are neither dirty nor caught up.
     bool was_full_ = false;

@@ -240,7 +240,10 @@ void Subscription::report_lost_end(const wire::LogId& log, Track& track, const s
     }
     if (end <= cursor.done.end() || end <= cursor.gap_end) return;
     track.is_behind = !may_pass(log, track, end, Sources::Thorough::yes);
-    if (!track.is_behind) report_lost(log, {cursor.done.end(), end});
+    if (track.is_behind) return;
+    report_lost(log, {cursor.done.end(), end});
+    const Holding* own = sources[0]->info.id == log.publisher ? holding_of(*sources[0], log) : nullptr;
+    if (own != nullptr && !own->lost.empty()) sink_.on_lost_by_publisher(log, own->lost.back());
 }
 
 void Subscription::report_lost_branches(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {

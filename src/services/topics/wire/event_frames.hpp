@@ -80,6 +80,7 @@ struct Woken {
 };
 // Answers Leaving, when the reader has all that the holder has listed.
 struct HandedOver {
+    bool has_all = true;  // False, from a keeper: it lacks some, whatever it has said before.
     friend bool operator==(const HandedOver&, const HandedOver&) = default;
 };
 
