@@ -246,6 +246,7 @@ TEST_F(Issuers, ANewAuthorityTakesOverOnlyTheMembersThatWereThere) {
     renew_all();
     EXPECT_EQ(wire::read_ticket(w.saved_ticket(early))->authority, next);
     EXPECT_NE(wire::read_ticket(w.saved_ticket(late))->authority, next);
+    EXPECT_FALSE(remove(hub, late)) << "its ticket is of the former authority";
 }
 
 TEST(ClosedYear, InAMonthNoHonestNodeIsShutOutAndNoRemovedOneComesBack) {

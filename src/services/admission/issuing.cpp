@@ -145,7 +145,13 @@ base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) 
     const auto ticket = wire::read_ticket(member != nullptr ? member->ticket : base::ByteView());
     const auto record = self->remove(node, ticket ? &ticket->value : nullptr, wall());
     if (!record) return base::fail(record.error().code, name_of(node) + ": " + record.error().message);
-    return exchange_.publish(record->envelope, now);
+    const base::Status told = exchange_.publish(record->envelope, now);
+    if (!told || !ticket || !gatekeeper().trusts(ticket->authority) ||
+        gatekeeper().records().voiding(ticket->authority, ticket->value) != nullptr)
+        return told;
+    return base::fail(base::ErrorCode::denied, name_of(node) + ": is still admitted, by authority " +
+                                                   ticket->authority.short_hex() +
+                                                   "; add --authority with that one's file");
 }
 
 base::Status Issuing::peer(wire::Peering peering, base::TimePoint now) {
