@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/units.hpp"
+
 namespace grapevine::services::topics {
 
 Holder::Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit, Listener& listener)
@@ -122,7 +124,10 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
         if (!std::holds_alternative<wire::Wake>(frame)) return base::invalid("the stream has no beginning");
         listener_.on_wake(reader.peer);
         finish(link, reader, wire::Woken{});
-    } else if (const auto* read = std::get_if<wire::ReadLog>(&frame)) {
+    } else if (auto* read = std::get_if<wire::ReadLog>(&frame)) {
+        if (auto* start = std::get_if<wire::ReadStart>(&read->what))  // Its age is as of the link's beginning.
+            start->older_than_ms = std::min(start->older_than_ms, wire::kStoredMsMax) +
+                                   static_cast<std::uint64_t>(base::in_ms(port_.now() - links_.opened_at(link)));
         return on_read(reader, *read);
     } else if (const auto* stop = std::get_if<wire::StopRead>(&frame)) {
         end_read(reader, stop->read);

@@ -25,6 +25,7 @@ std::optional<LinkId> Links::accept(const base::EndpointId& peer) {
     const LinkId id{++last_};
     if (!acceptor_.on_incoming(id, peer)) return std::nullopt;
     links_.emplace(id, Link{&acceptor_, wire::LogFrameReader(wire::LogFrameReader::Batches::refused), true});
+    links_.at(id).opened_at = port_.now();
     return id;
 }
 

@@ -88,13 +88,14 @@ void Subscription::choose_start(const wire::LogId& log, Track& track, const std:
     track.is_behind = best != nullptr;
     if (best == nullptr || track.reading) return;
     if (best->state != Source::State::open) return sources_.need(*best);
-    // Err towards an earlier start: the request takes time to arrive, and clocks count whole milliseconds. Only the
-    // wall clock advances while this host is suspended.
+    // The holder counts the age back from when it accepted the link, which was before its listing arrived. So a delay
+    // of this request skips nothing. Clocks count whole milliseconds, and only the wall clock advances during suspend.
+    const base::TimePoint listed_at = links_.opened_at(best->link) + best->round_trip;
     const std::uint64_t by_wall_ms = port_.unix_ms() - std::min(port_.unix_ms(), began_unix_ms_);
     const auto running_ms = static_cast<std::uint64_t>(base::in_ms(port_.now() - began_));
     wire::ReadStart start = cursor_.start;
     start.older_than_ms +=
-        std::max(running_ms, by_wall_ms) + static_cast<std::uint64_t>(base::in_ms(best->round_trip)) + 1;
+        std::max(running_ms, by_wall_ms) - static_cast<std::uint64_t>(base::in_ms(port_.now() - listed_at)) + 2;
     read(log, track, *best, start);
 }
 
