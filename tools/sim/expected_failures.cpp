@@ -10,7 +10,7 @@ namespace {
 
 constexpr ExpectedFailure kExpectedFailures[] = {
     {"an-issuer-whose-clock-was-ahead-is-shut-out", ": wrong_clock ahead",
-     "of calm, node .* does not know node|ended refused in the calm"},
+     "of calm, node .* does not know node|ended (refused|no_such_node) in the calm"},
     {"a-clock-that-was-ahead-forgets-a-removal", ": wrong_clock ahead", "which was removed"},
     {"a-ticket-counts-as-expired-after-the-clock-is-right", ": wrong_clock ahead", "still reports ticket_expired"},
     {"an-expired-ticket-is-called-a-lie", ": wrong_clock |: away ", "a liar: not_admitted"},
@@ -19,7 +19,6 @@ constexpr ExpectedFailure kExpectedFailures[] = {
      "admission_file: .* is damaged|no token can be made: issuer certificate"},
     {"a-node-that-was-away-is-not-renewed", ": away ", "still reports ticket_expired"},
     {"a-refusal-stays-in-health-after-a-removal", ": remove ", "still reports not_admitted"},
-    {"a-removal-is-called-a-lie", ": remove ", "a liar: not_admitted"},
     {"removed-members-do-not-come-to-rest", ": remove ", "do not come to rest"},
     {"a-node-that-booted-with-its-clock-behind-stays-outside", ": wrong_clock behind .* at boot",
      "of calm, node .* does not know node"},
@@ -30,7 +29,6 @@ constexpr ExpectedFailure kExpectedFailures[] = {
     {"a-removal-on-a-full-disk-is-forgotten-in-a-crash", ": remove .* no space left", "which was removed"},
     {"a-peering-is-refused-after-a-restore", ": restore ", "to mesh[23].* ended refused in the calm"},
     {"a-cloned-node-stays-outside-after-a-revocation", ": revoke serial", "225 s of calm, node .* does not know node"},
-    {"a-node-that-restarts-while-joining-stays-outside", ": delegate ", "of calm, node .* does not know node"},
 };
 
 bool has_match(const std::string& text, std::string_view pattern) {
