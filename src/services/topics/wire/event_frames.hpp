@@ -30,6 +30,7 @@ enum class ReaderRole : std::uint8_t { subscriber, keeper, inspector };
 
 // Where a reader begins in a log of which it has read nothing. It skips the batches for which both conditions hold, up
 // to the first for which they do not. By default it skips none.
+// In a ReadLog, the age counts back from when the holder accepted the stream.
 struct ReadStart {
     std::uint64_t published_before_ms = 0;  // A Unix time, by the publisher's clock.
     std::uint64_t older_than_ms = 0;        // By the holder's running clock, so a batch never seems older than it is.
