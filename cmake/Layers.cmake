@@ -55,7 +55,7 @@ foreach(service IN LISTS GRAPEVINE_SERVICES)
 endforeach()
 list(TRANSFORM GRAPEVINE_SERVICES PREPEND services_)
 
-grapevine_place(platform src/platform ABOVE quic paths EXTERNAL asio cares)
+grapevine_place(platform src/platform ABOVE quic paths EXTERNAL asio cares json)
 
 grapevine_place(stack src/host/stack ABOVE services_common ${GRAPEVINE_SERVICES})
 grapevine_place(host src/host ABOVE stack platform otlp relay EXTERNAL asio beast gnutls json toml zlib)

@@ -1,1 +1,1 @@
-grapevine_layer(platform DEPENDS quic paths EXTERNAL asio cares)
+grapevine_layer(platform DEPENDS quic paths EXTERNAL asio cares json)
