@@ -162,7 +162,7 @@ bool Workload::has_other_keeper(std::size_t node) const {
     return false;
 }
 
-// A keeper does not fetch its own events, or those that it has purged.
+// A keeper does not fetch events that it has purged.
 bool Workload::can_hand_over(std::size_t node) {
     for (std::size_t keeper = 0; keeper < size(); ++keeper) {
         if (!is_member(keeper) || !members_[keeper].is_keeper || members_[keeper].lies ||
@@ -172,8 +172,7 @@ bool Workload::can_hand_over(std::size_t node) {
         const auto& logs = owner_.services(keeper).topics.engine().store().logs();
         const auto is_never_fetched = [&](const EventId& event) {
             const auto log = logs.find({event.first, "test"});
-            return !held.contains(event) &&
-                   (event.first == world_.id(keeper) || (log != logs.end() && event.second < log->second.floor));
+            return !held.contains(event) && log != logs.end() && event.second < log->second.floor;
         };
         if (std::ranges::none_of(owner_.disk(node).events(), is_never_fetched)) return true;
     }

@@ -13,14 +13,20 @@ constexpr std::uint64_t kMarksPerAge = 64;  // So a year takes about a thousand 
 }  // namespace
 
 Copies::Copies(const Log& log, const StateFile& state) : log_(log), state_(state) {
-    if (log.end != wire::Position()) topics_[log.id.tenant + "/**"] = {{}, log.end};
+    if (log.end != wire::Position()) on_restored(log.end);
+}
+
+void Copies::on_restored(wire::Position end) {
+    wire::Span& span = topics_[log_.id.tenant + "/**"];
+    span = {{}, std::max(span.to, end)};
 }
 
 void Copies::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept) {
     const wire::Span& span = kept.span;
     if (!keepers_.contains(keeper) && keepers_.size() >= wire::kKnownKeepersMax)
         keepers_.erase(std::ranges::min_element(keepers_, {}, [](const auto& entry) { return entry.second.span.to; }));
-    keepers_[keeper] = {patterns, {span.from, std::min(std::max(span.from, span.to), log_.end)}, kept.denied};
+    keepers_[keeper] = {
+        patterns, {span.from, std::min(std::max(span.from, span.to), log_.end)}, kept.denied, kept.skipped};
 }
 
 void Copies::on_appended(const wire::Batch& batch) {
@@ -49,8 +55,48 @@ std::uint32_t Copies::count(wire::Position event, std::string_view topic) const 
     return static_cast<std::uint32_t>(std::ranges::count_if(keepers_, [&](const auto& entry) {
         const Copy& copy = entry.second;
         if (event < copy.denied.until && std::ranges::any_of(copy.denied.topics, is_meant)) return false;
-        return copy.span.from <= event && event < copy.span.to && wire::covers(copy.patterns, topic);
+        return copy.span.from <= event && event < end_of(copy) && wire::covers(copy.patterns, topic);
     }));
+}
+
+wire::Position Copies::end_of(const Copy& copy) const {
+    if (copy.skipped.empty()) return copy.span.to;
+    wire::Position expired_everywhere = log_.inventory.copied;
+    for (const auto& [id, other] : keepers_)
+        expired_everywhere = std::min(expired_everywhere, other.span.from);
+    for (const wire::Span& span : copy.skipped) {
+        const wire::Position from = std::max(span.from, expired_everywhere);
+        const Extent* held = log_.extent_after(from);
+        if (held != nullptr && std::max(from, held->from) < std::min(span.to, copy.span.to))
+            return std::max(from, held->from);
+    }
+    return copy.span.to;
+}
+
+// A keeper's floor in a branch that this log has lost is not final: a restore marker lowers it.
+bool Copies::refuses(const Copy& copy, wire::Position event) const {
+    if (log_.inventory.events.before(copy.span.from) == nullptr) return false;
+    const wire::Position end = end_of(copy);
+    return event < copy.span.from || (end < copy.span.to && end <= event);
+}
+
+bool Copies::is_refused(wire::Position event) const {
+    return std::ranges::any_of(keepers_, [&](const auto& entry) { return refuses(entry.second, event); });
+}
+
+std::uint32_t Copies::count_possible(wire::Position event, std::string_view topic) const {
+    return static_cast<std::uint32_t>(std::ranges::count_if(state_.keepers(), [&](const auto& entry) {
+        const auto copy = keepers_.find(entry.first);
+        if (copy == keepers_.end()) return entry.second.keeps.may_contain(log_.id.tenant);
+        return wire::covers(copy->second.patterns, topic) && !refuses(copy->second, event);
+    }));
+}
+
+std::optional<wire::Position> Copies::first_skipped() const {
+    std::optional<wire::Position> first;
+    for (const auto& [id, copy] : keepers_)
+        if (const wire::Position end = end_of(copy); end < copy.span.to) first = std::min(first.value_or(end), end);
+    return first;
 }
 
 wire::Position Copies::confirmed_by(std::uint32_t keepers, std::string_view topic) const {
@@ -58,7 +104,7 @@ wire::Position Copies::confirmed_by(std::uint32_t keepers, std::string_view topi
     std::vector<wire::Position> ends;
     for (const auto& [id, copy] : keepers_)
         if (topic.empty() || (wire::covers(copy.patterns, topic) && std::ranges::none_of(copy.denied.topics, is_meant)))
-            ends.push_back(copy.span.to);
+            ends.push_back(end_of(copy));
     std::ranges::sort(ends, std::greater());
     return keepers <= ends.size() ? ends[keepers - 1] : wire::Position();
 }
@@ -77,13 +123,19 @@ wire::Position Copies::reached_by(std::uint32_t keepers) const {
 
 wire::Position Copies::end_of(const base::EndpointId& keeper) const {
     const auto copy = keepers_.find(keeper);
-    return copy == keepers_.end() ? wire::Position() : copy->second.span.to;
+    return copy == keepers_.end() ? wire::Position() : end_of(copy->second);
 }
 
+// A keeper does not wait for what it has skipped.
 wire::Position Copies::awaited_from() const {
     wire::Position from = reached_by(wanted());
-    for (const auto& [id, keeper] : state_.keepers())
-        if (!keeper.is_remote && keeper.keeps.may_contain(log_.id.tenant)) from = std::min(from, end_of(id));
+    for (const auto& [id, copy] : keepers_)
+        if (from == end_of(copy)) from = copy.span.to;
+    for (const auto& [id, keeper] : state_.keepers()) {
+        const auto copy = keepers_.find(id);
+        if (!keeper.is_remote && keeper.keeps.may_contain(log_.id.tenant))
+            from = std::min(from, copy == keepers_.end() ? wire::Position() : copy->second.span.to);
+    }
     return from;
 }
 

@@ -5,12 +5,18 @@
 // A keeper confirms a position only when it has all that the publisher has before it (keeper.hpp). So a copy of an
 // event is also one of all earlier events of the topics that this keeper keeps. For other topics its confirmation
 // counts only when all known keepers have confirmed as much, because then none wants them.
+//
+// A keeper fetches nothing that is older than what it has let expire. If it has *skipped* an event in this way, its
+// confirmation stops at that event for as long as the publisher has it. The exception is an event that was confirmed
+// once and has expired on all keepers, so that replacing a keeper does not block its publishers.
 
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "services/topics/log.hpp"
 #include "services/topics/state_file.hpp"
@@ -31,8 +37,16 @@ public:
     // Records that an event requested this many copies.
     void want(std::uint32_t copies) { wanted_ = std::max(wanted_, copies); }
     void on_appended(const wire::Batch& batch);
+    // Call when the log has gained older events, of unknown topics, up to `end`.
+    void on_restored(wire::Position end);
 
     [[nodiscard]] std::uint32_t count(wire::Position event, std::string_view topic) const;
+    // Whether some keeper will never confirm this event, because it has expired there or follows a skipped one.
+    [[nodiscard]] bool is_refused(wire::Position event) const;
+    // The number of known keepers that have confirmed this event, or still can.
+    [[nodiscard]] std::uint32_t count_possible(wire::Position event, std::string_view topic) const;
+    // The first event that a keeper has skipped.
+    [[nodiscard]] std::optional<wire::Position> first_skipped() const;
     // Up to where this keeper has confirmed the log.
     [[nodiscard]] wire::Position end_of(const base::EndpointId& keeper) const;
     // The position up to which `keepers` keepers have stored or expired the log.
@@ -53,12 +67,16 @@ private:
         wire::Patterns patterns;
         wire::Span span;
         wire::Denied denied;
+        std::vector<wire::Span> skipped;
     };
     struct Mark {
         wire::Position first;
         std::uint64_t stored_ms = 0;
     };
 
+    // The end of the confirmed span, or else the first skipped event.
+    [[nodiscard]] wire::Position end_of(const Copy& copy) const;
+    [[nodiscard]] bool refuses(const Copy& copy, wire::Position event) const;
     // The position confirmed by `keepers` keepers of `topic`. An empty topic matches any keeper.
     [[nodiscard]] wire::Position confirmed_by(std::uint32_t keepers, std::string_view topic) const;
 

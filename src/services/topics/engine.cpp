@@ -41,7 +41,7 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
       holder_(
           {config_, port, links_, store_, state_, publisher_, peer_gaps_, counters_}, self_,
           [this](DiskOp op) { return submit(std::move(op)); }, *this),
-      keeper_(port, store_, holder_, peer_gaps_, counters_),
+      keeper_({port, store_, publisher_, holder_, peer_gaps_, counters_}, self_),
       watch_({config_, port, store_, state_, publisher_, holdings_}, [this] { return away_keepers(config_.keep); }),
       hand_over_({config_, port, state_, publisher_, holder_, counters_}) {
     for (const std::string& pattern : config_.keep)
@@ -88,7 +88,7 @@ void Engine::on_loaded() {
     if (config_.keep.empty() || is_draining_) return;
     for (const auto& [id, log] : store_.logs())
         if (!wire::within_tenant(config_.keep, id.tenant).empty()) keeper_.review_room(log);
-    keeping_.emplace(parts(), keeper_, wire::ReaderRole::keeper, config_.keep, keeper_.cursor(self_));
+    keeping_.emplace(parts(), keeper_, wire::ReaderRole::keeper, config_.keep, keeper_.cursor());
     introduce_holders(*keeping_);
 }
 
@@ -192,8 +192,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (change == revised || (change == expired && log.floor <= log.purge_until)) keeping_->review_hand_overs();
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
-    if (log.id.publisher == self_ && change == written) keeping_->tell_kept(log.id);
-    if (log.id.publisher == self_ || change == failed) return;
+    if (change == failed) return;
     if (change == written) keeper_.retry_denied(log);
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
     if (change == written || change == revised || change == cleared) keeping_->tell_kept(log.id);

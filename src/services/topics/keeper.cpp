@@ -5,10 +5,24 @@
 
 namespace grapevine::services::topics {
 
-wire::Cursor Keeper::cursor(const base::EndpointId& self) const {
+Keeper::Keeper(const Parts& parts, const base::EndpointId& self)
+    : port_(parts.port),
+      store_(parts.store),
+      publisher_(parts.publisher),
+      holder_(parts.holder),
+      peer_gaps_(parts.peer_gaps),
+      counters_(parts.counters),
+      self_(self) {}
+
+wire::RunSet Keeper::stored(const wire::LogId& own) {
+    const Log* log = store_.find(own);
+    return log == nullptr ? wire::RunSet() : log->done();
+}
+
+wire::Cursor Keeper::cursor() const {
     wire::Cursor cursor;
     for (const auto& [id, log] : store_.logs())
-        if (id.publisher != self) cursor.logs[id].done = log.done();
+        cursor.logs[id].done = log.done();
     return cursor;
 }
 
@@ -27,6 +41,7 @@ bool Keeper::review_room(const Log& log) {
 // A keeper that has only fallen behind for a moment stays `current`.
 bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
     const bool is_new = store_.find(id) == nullptr;
+    if (id.publisher == self_) return is_new || review_room(*store_.find(id));
     const auto log = store_.find_or_add(id);
     if (is_new) note(kNewLogs, log ? base::Status() : tl::unexpected(log.error()));
     if (!log) return false;
@@ -43,7 +58,10 @@ bool Keeper::take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView 
     const auto log = store_.find_or_add(batch.log);
     if (!log) return false;
     counters_.kept += batch.count;
-    store_.append(**log, batch, std::move(bytes), {ticket});
+    if (batch.log.publisher == self_)
+        publisher_.restore(batch, std::move(bytes));
+    else
+        store_.append(**log, batch, std::move(bytes), {ticket});
     return true;
 }
 
@@ -59,7 +77,7 @@ void Keeper::take(const Complaint& complaint) {
 // A keeper's only coarse run is the expired part of the log.
 wire::RunSet Keeper::reopen(const wire::LogId& id, wire::Position /*end*/, const wire::RunSet& done) {
     Log* log = store_.find(id);
-    if (log == nullptr) return done;
+    if (log == nullptr || id.publisher == self_) return done;
     store_.lower_floor(*log);
     return log->done();
 }
@@ -110,7 +128,8 @@ std::optional<wire::LogKept> Keeper::synced(const wire::LogId& id) {
     };
     if (log->tail.empty() && std::ranges::any_of(log->inventory.denied.topics, is_granted)) store_.reopen_denied(*log);
     if (log->suspects > 0) return std::nullopt;
-    return wire::LogKept{id.tenant, {log->floor, log->first_unwritten()}, log->inventory.denied};
+    return wire::LogKept{
+        id.tenant, {log->floor, log->first_unwritten()}, log->inventory.denied, log->inventory.skipped};
 }
 
 }  // namespace grapevine::services::topics

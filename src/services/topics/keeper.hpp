@@ -22,12 +22,18 @@ inline constexpr std::uint64_t kKeeperUnwrittenMax = 32U << 20U;  // Of all logs
 
 class Keeper final : public Sink {
 public:
-    // All outlive this.
-    Keeper(Port& port, Store& store, Holder& holder, PeerGaps& peer_gaps, Counters& counters)
-        : port_(port), store_(store), holder_(holder), peer_gaps_(peer_gaps), counters_(counters) {}
+    struct Parts {  // All outlive the keeper.
+        Port& port;
+        Store& store;
+        Publisher& publisher;
+        Holder& holder;
+        PeerGaps& peer_gaps;
+        Counters& counters;
+    };
+    Keeper(const Parts& parts, const base::EndpointId& self);
 
     // Returns a cursor covering all events that the store need not fetch.
-    [[nodiscard]] wire::Cursor cursor(const base::EndpointId& self) const;
+    [[nodiscard]] wire::Cursor cursor() const;
     [[nodiscard]] bool has_stopped() const { return !stopped_.empty(); }
     // Reports to health whether the log's tenant has room, even when no holder offers more events.
     bool review_room(const Log& log);
@@ -50,6 +56,10 @@ private:
     [[nodiscard]] std::optional<wire::LogKept> synced(const wire::LogId& id) override;
     void on_denied(const wire::Batch& batch, std::string_view topic) override;
     [[nodiscard]] bool can_retain(const wire::Batch& batch, base::ByteView ticket) override;
+    [[nodiscard]] wire::RunSet stored(const wire::LogId& own) override;
+    [[nodiscard]] bool prepare_restore(const wire::Batch& batch, wire::Position listed_end) override {
+        return publisher_.prepare_restore(batch, listed_end);
+    }
     void on_lost_by_publisher(const wire::LogId& log, const wire::Span& span) override { note_gap(log, span); }
     void note_gap(const wire::LogId& log, const wire::Span& span);
     void on_listing(const Source& keeper) override;
@@ -57,9 +67,11 @@ private:
 
     Port& port_;
     Store& store_;
+    Publisher& publisher_;
     Holder& holder_;
     PeerGaps& peer_gaps_;
     Counters& counters_;
+    base::EndpointId self_;
     std::set<base::EndpointId> asked_;  // Keepers, for rule 3; at most wire::kKnownKeepersMax.
     std::set<wire::LogId> to_retry_;
     std::set<std::string> stopped_;  // Health subjects currently reported.

@@ -83,6 +83,21 @@ void Log::note_stored(const wire::Span& span, std::uint64_t stored_ms) {
     inventory.events.add({from, span.to, from.epoch});
 }
 
+bool Log::note_skipped(wire::Position until) {
+    wire::RunSet had = inventory.events;
+    had.add({{}, floor});
+    std::vector<wire::Span>& skipped = inventory.skipped;
+    const std::size_t before = skipped.size();
+    for (auto extent = extents.begin(); extent != extents.end() && extent->from < until; ++extent)
+        if (const wire::Position hole_end = extent->previous_end(); hole_end.offset > 0 && !had.reaches(hole_end))
+            skipped.push_back({had.hole_at({hole_end.epoch, hole_end.offset - 1}).from, hole_end});
+    if (skipped.size() == before) return false;
+    std::ranges::sort(skipped, {}, &wire::Span::to);
+    for (; skipped.size() > wire::kSkippedSpansMax; skipped.erase(skipped.begin()))
+        skipped[1].from = skipped[0].from;
+    return true;
+}
+
 void Log::expire(wire::Position until) {
     floor = until;
     extents.erase(extents.begin(), std::ranges::upper_bound(extents, floor, {}, &Extent::to));

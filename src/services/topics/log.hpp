@@ -90,6 +90,8 @@ struct Log {
     void rebuild_extents();
     // Records that these events, all of one epoch, were stored on disk.
     void note_stored(const wire::Span& span, std::uint64_t stored_ms);
+    // Records the holes that a floor at `until` would hide. Returns false if there are none.
+    bool note_skipped(wire::Position until);
     // Raises the floor.
     void expire(wire::Position until);
     // The next span to expire: the first extent, or else lost events. Returns nullopt if everything has expired.

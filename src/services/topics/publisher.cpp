@@ -225,6 +225,26 @@ void Publisher::seal(OwnLog& own) {
     append(own, 1);
 }
 
+// New events must stay at the end of the log, so a batch beyond it needs a restore marker first (rule 3).
+bool Publisher::prepare_restore(const wire::Batch& batch, wire::Position listed_end) {
+    const auto is_servable = [&](const wire::BatchSection& section) {
+        return !section.body.empty() && port_.may(key_.id(), wire::TopicRight::publish, section.topic);
+    };
+    if (!std::ranges::all_of(batch.sections, is_servable) || !own_log(batch.log.tenant)) return false;
+    OwnLog& own = logs_.at(batch.log.tenant);
+    const std::uint64_t epoch = std::max(batch.first.epoch, listed_end.epoch < kEpochJumpMax ? listed_end.epoch : 0);
+    if (own.log->highest_epoch == 0) own.log->highest_epoch = epoch;
+    go_on_above(own, epoch);
+    seal(own);
+    return own.epoch == 0 ? batch.first.epoch <= own.log->highest_epoch : batch.end() <= own.log->end;
+}
+
+void Publisher::restore(const wire::Batch& batch, base::Bytes bytes) {
+    OwnLog& own = logs_.at(batch.log.tenant);
+    own.copies.on_restored(batch.end());
+    store_.append(*own.log, batch, std::move(bytes), {});
+}
+
 void Publisher::run() {
     for (const std::string& tenant : std::exchange(unsealed_, {})) {
         seal(logs_.at(tenant));
@@ -242,6 +262,23 @@ void Publisher::fail_if(std::deque<Unacknowledged>& awaited, const std::function
         return true;
     });
     if (!failed.tokens.empty()) port_.report(std::move(failed));
+}
+
+// Keepers refuse the oldest events, which have expired there, or the newest, which follow a skipped one.
+void Publisher::fail_refused(OwnLog& own) {
+    const Copies& copies = own.copies;
+    const auto is_hopeless = [&](const Unacknowledged& event) {
+        return copies.is_refused(event.position) &&
+               copies.count_possible(event.position, event.topic) < event.ack.copies;
+    };
+    if (own.for_copies.empty() || (!is_hopeless(own.for_copies.front()) && !is_hopeless(own.for_copies.back()))) return;
+    const auto skipped = copies.first_skipped();
+    fail_if(own.for_copies, is_hopeless,
+            {base::ErrorCode::failed,
+             skipped ? "a keeper never stored the event at offset " + std::to_string(skipped->offset) +
+                           ", which is now older than all that it retains. It copies later events, but they do not "
+                           "count until that one expires here or is purged. Read it from this node, or add a keeper"
+                     : "the event has already expired on a keeper, or was purged there; see its --retention-size"});
 }
 
 void Publisher::acknowledge(OwnLog& own) {
@@ -264,6 +301,7 @@ void Publisher::acknowledge(OwnLog& own) {
         own.for_copies.erase(std::remove_if(own.for_copies.begin(), end, is_safe), end);
     }
     if (!done.tokens.empty()) port_.report(std::move(done));
+    fail_refused(own);
     const auto pay = [&](bool& owes, bool has_room) {
         if ((has_room || own.log->error) && std::exchange(owes, false)) port_.report(PublishRoom{});
     };
@@ -335,15 +373,18 @@ bool Publisher::on_read(const std::string& tenant, wire::Position position) {
     OwnLog& own = found->second;
     own.was_read = true;
     if (own.epoch != 0 && position.epoch == own.epoch) return position.offset <= own.log->end.offset;
-    if (position.epoch <= own.log->highest_epoch || position.epoch >= kEpochJumpMax) return true;
-    if (own.jumps++ >= kEpochJumpsMax) return true;
-    own.log->highest_epoch = position.epoch;
+    go_on_above(own, position.epoch);
+    return true;
+}
+
+void Publisher::go_on_above(OwnLog& own, std::uint64_t epoch) {
+    if (epoch <= own.log->highest_epoch || epoch >= kEpochJumpMax || own.jumps++ >= kEpochJumpsMax) return;
+    own.log->highest_epoch = epoch;
     own.owes_marker = true;
-    unsealed_.insert(tenant);
+    unsealed_.insert(own.log->id.tenant);
     port_.report(Warning{"log " + text_of(own.log->id) +
                          ": a reader has seen a later epoch, so this log was restored, was cloned or has lost its end; "
                          "it goes on above that"});
-    return true;
 }
 
 void Publisher::abandon(const base::Error& error) {

@@ -4,10 +4,9 @@
 //
 // Rules
 //  1. The events of one turn become one batch, at its end. No timer waits for more.
-//  2. A log gets a new epoch with its first event after each start, because nothing proves that the disk has the log's
-//     true end: it may have lost a write, or be restored from a backup. An epoch is the time in milliseconds, followed
-//     by 20 random bits. If that is not above the last epoch, it is that one plus 32 random bits. So the clock only
-//     suggests an order for the branches of a restored log; readers get both in any case.
+//  2. The first event after each start begins a new epoch. The disk may have lost the end of the log, in a power cut or
+//     a restore, and the new epoch keeps the lost positions from being used twice. An epoch is the Unix time in
+//     milliseconds followed by 20 random bits. If the clock is behind, it is the last epoch plus a random 32-bit number.
 //  3. A reader that has seen a higher epoch makes the log go on above it, with a restore marker, at most kEpochJumpsMax
 //     times. Otherwise its events could lie within a coarse run of that reader.
 //  4. Publishing is refused as `busy` while kUnwrittenBytesMax of the log, or kAwaitedMax events, wait for the disk. An
@@ -15,6 +14,7 @@
 //  5. An event whose id is known (event_ids.hpp) is not written again. It is acknowledged as the first one would be.
 //     Readers get events with ids only when they are on disk, or a crash would make this node forget an id that they
 //     have.
+//  6. A node that is a keeper fetches its own lost events back, if it keeps and may publish all topics of their batch.
 
 #include <cstdint>
 #include <deque>
@@ -66,6 +66,10 @@ public:
     base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
                                          base::ByteView payload, std::optional<AckRequest> ack);
 
+    // Rule 6. `listed_end` is the furthest end of this log on another keeper. restore() may follow if this is true.
+    [[nodiscard]] bool prepare_restore(const wire::Batch& batch, wire::Position listed_end);
+    void restore(const wire::Batch& batch, base::Bytes bytes);
+
     void on_changed(const Log& log, Store::Change change);
     void on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept);
     void forget_keeper(const base::EndpointId& keeper);
@@ -114,9 +118,11 @@ private:
     void note_duplicate(OwnLog& own, std::string_view id);
     wire::Position add(OwnLog& own, std::string_view topic, const wire::EventHeaders& headers, base::ByteView payload);
     void begin_epoch(OwnLog& own);
+    void go_on_above(OwnLog& own, std::uint64_t epoch);
     void append(OwnLog& own, std::uint32_t count);
     void seal(OwnLog& own);
     void acknowledge(OwnLog& own);
+    void fail_refused(OwnLog& own);
     void on_copies_changed(OwnLog& own);
     void fail_if(std::deque<Unacknowledged>& awaited, const std::function<bool(const Unacknowledged&)>& fails,
                  const base::Error& error);

@@ -70,10 +70,9 @@ struct Source {
     bool keeps_all = false;
     bool has_partial = false;  // It has listed a partial log at some point.
     std::map<wire::LogId, Holding> logs{};
-    std::map<wire::LogId, Holding> own_logs{};  // Keepers only: copies of this node's logs, which are not read.
-    std::vector<base::EndpointId> away{};       // Keepers that the source reports as absent.
-    std::set<std::uint64_t> reads{};            // On its link.
-    std::string error{};                        // Why it is not listed.
+    std::vector<base::EndpointId> away{};  // Keepers that the source reports as absent.
+    std::set<std::uint64_t> reads{};       // On its link.
+    std::string error{};                   // Why it is not listed.
 
     bool is_due = false;     // Its link should be opened.
     bool is_needed = false;  // Dial it even if it would otherwise only be audited.

@@ -88,6 +88,7 @@ std::uint64_t Store::last_published_ms(const Log& log, wire::Position floor) con
 
 // The tombstone comes first, so that a crash does not make the log forget its end.
 void Store::expire_to(Log& log, wire::Position floor) {
+    if (log.id.publisher != self_ && log.note_skipped(floor)) journal(log);
     wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
     tombstone.published_ms = last_published_ms(log, floor);
     tombstone.branch_end = log.branch_end(floor);
@@ -168,6 +169,7 @@ void Store::lower_floor(Log& log) {
     expired_logs_ -= has_only_tombstone(log) ? 1U : 0U;
     submit(Purpose::other, {DiskOp::Kind::remove}, log, *std::exchange(log.tombstone, std::nullopt));
     log.floor = log.purge_until = {};
+    log.inventory.skipped.clear();
     state_.save_soon();  // Otherwise expired events would appear lost after a crash.
 }
 

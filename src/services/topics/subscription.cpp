@@ -117,8 +117,7 @@ void Subscription::run() {
 bool Subscription::has_all_of(const Source& source) {
     if (role_ != wire::ReaderRole::keeper) return !has_unread(source);
     const auto is_stored = [&](const auto& entry) { return sink_.has_stored(entry.first, entry.second.spans); };
-    return source.keeps() && std::ranges::all_of(source.logs, is_stored) &&
-           std::ranges::all_of(source.own_logs, is_stored);
+    return source.keeps() && std::ranges::all_of(source.logs, is_stored);
 }
 
 // A former keeper asks again on each new link, so a keeper that has parked meanwhile dials it.
@@ -255,10 +254,6 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     const bool is_own = listed.log.publisher == source.info.id;
     const Cover cover = cover_of(source, listed.log);
     if (cover == Cover::none) return;
-    if (role_ == wire::ReaderRole::keeper && listed.log.publisher == self_) {
-        if (source.own_logs.size() < 2 * kTenantsMax) source.own_logs[listed.log].spans = std::move(listed.spans);
-        return;
-    }
     const bool has_gaps = !listed.lost.empty() || listed.branch_end != wire::Position();
     if (listed.end == wire::Position() && !has_gaps && listed.state == wire::CopyState::idle && !is_own) {
         if (source.logs.erase(listed.log) > 0) dirty_.insert(listed.log);

@@ -99,6 +99,11 @@ public:
     virtual void on_denied(const wire::Batch& /*batch*/, std::string_view /*topic*/) {}
     // Keepers only. If this returns false, the batch is skipped as if its source lacked it.
     [[nodiscard]] virtual bool can_retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/) { return true; }
+    // Keepers only, for this node's own logs: what need not be fetched, and whether a lost batch can be taken back.
+    [[nodiscard]] virtual wire::RunSet stored(const wire::LogId& /*own*/) { return {}; }
+    [[nodiscard]] virtual bool prepare_restore(const wire::Batch& /*batch*/, wire::Position /*listed_end*/) {
+        return false;
+    }
     // Keepers only. The gaps listed by another keeper of this mesh may have changed.
     virtual void on_listing(const Source& /*keeper*/) {}
     // For a keeper: the publisher lists these events as lost, and no holder has them.
@@ -189,6 +194,10 @@ private:
     void on_changed(const Source& source) override;
     [[nodiscard]] bool has_read_from(const base::EndpointId& publisher) const override;
 
+    // A keeper reads its own logs only where it has lost events. They also grow without being read.
+    [[nodiscard]] bool is_restoring(const wire::LogId& log) const {
+        return role_ == wire::ReaderRole::keeper && log.publisher == self_;
+    }
     void read_link(LinkId link);
     void answer_leaving();
     [[nodiscard]] bool has_all_of(const Source& source);

@@ -66,6 +66,7 @@ void Subscription::on_batch(Source& source, const wire::LogId& log, base::Bytes&
     Holding& holding = source.logs[log];
     holding.lack({std::exchange(asked.from, batch->end()), batch->first});
     holding.note_sent(batch->run());
+    if (is_restoring(log)) cursor_.logs.at(log).done = sink_.stored(log);
     const wire::Run* done = cursor_.logs.at(log).done.at(batch->first);
     if (holding.is_partial && !is_whole_and_next(source, *batch)) {
         holding.lack({batch->first, std::max(holding.end, batch->end())});
@@ -79,7 +80,8 @@ void Subscription::take_batch(Source& source, const wire::Batch& batch, base::By
     const wire::LogId& log = batch.log;
     wire::LogCursor& cursor = cursor_.logs.at(log);
     const auto ticket = ticket_for(source, batch);
-    const bool fits = sink_.can_retain(batch, ticket ? *ticket : port_.ticket_of(log.publisher));
+    const bool fits = sink_.can_retain(batch, ticket ? *ticket : port_.ticket_of(log.publisher)) &&
+                      (!is_restoring(log) || sink_.prepare_restore(batch, tracks_.at(log).target));
     if (fits && !ticket && role_ == wire::ReaderRole::keeper && source.info.id == log.publisher)
         return take_without_denied(source, batch);
     std::optional<GapReason> unusable;

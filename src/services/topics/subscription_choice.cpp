@@ -202,6 +202,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
         if (cursor_.start != wire::ReadStart()) return choose_start(log, track, sources);
         if (!make_cursor_room()) return;
     }
+    if (is_restoring(log)) cursor_.logs[log].done = sink_.stored(log);
     const wire::Position top = cursor_.logs[log].done.end();
     if (role_ == wire::ReaderRole::keeper && !follow(log, track, sources)) return end_read(track);
     const std::vector<Offer> all = offers(log, track, sources);
@@ -218,7 +219,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
     track.is_behind = least || track.blocked_at;
     if (!track.is_behind) report_lost_end(log, track, sources);
     if (!track.is_behind && role_ == wire::ReaderRole::subscriber) report_lost_branches(log, track, sources);
-    if (all.empty() || all.front().rank == kUnfit || track.blocked_at) {
+    if (all.empty() || all.front().rank == kUnfit || track.blocked_at || (!least && is_restoring(log))) {
         track.stall_at.reset();
         return end_read(track);
     }

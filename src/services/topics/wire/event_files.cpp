@@ -63,6 +63,21 @@ Patterns read_kept_patterns(Reader& in) {
     return patterns;
 }
 
+void write_spans(Writer& out, const std::vector<Span>& spans) {
+    out.varint(spans.size());
+    for (const Span& span : spans) {
+        write(out, span.from);
+        write(out, span.to);
+    }
+}
+
+std::vector<Span> read_spans(Reader& in, std::size_t spans_max) {
+    std::vector<Span> spans(in.count("spans", spans_max));
+    for (Span& span : spans)
+        span = {read_position(in), read_position(in)};
+    return spans;
+}
+
 void write_inventory(Writer& out, const LogInventory& inventory) {
     out.varint(inventory.events.runs().size());
     for (const Run& run : inventory.events.runs()) {
@@ -75,6 +90,7 @@ void write_inventory(Writer& out, const LogInventory& inventory) {
     write_kept_patterns(out, inventory.denied.topics);
     write(out, inventory.denied.until);
     write(out, inventory.copied);
+    write_spans(out, inventory.skipped);
 }
 
 LogInventory read_inventory(Reader& in) {
@@ -89,8 +105,13 @@ LogInventory read_inventory(Reader& in) {
     }
     const Position floor = read_position(in);
     if (floor >= kBeyondAll) in.fail("floor", "is out of range");
-    return {std::move(events), floor, in.u64("oldest"), in.u64("newest"), {read_kept_patterns(in), read_position(in)},
-            read_position(in)};
+    return {std::move(events),
+            floor,
+            in.u64("oldest"),
+            in.u64("newest"),
+            {read_kept_patterns(in), read_position(in)},
+            read_position(in),
+            read_spans(in, kSkippedSpansMax)};
 }
 
 void write_keeper_gaps(Writer& out, const KeeperGaps& keeper) {
@@ -98,11 +119,7 @@ void write_keeper_gaps(Writer& out, const KeeperGaps& keeper) {
     out.varint(keeper.logs.size());
     for (const auto& [log, gaps] : keeper.logs) {
         write(out, log);
-        out.varint(gaps.lost.size());
-        for (const Span& span : gaps.lost) {
-            write(out, span.from);
-            write(out, span.to);
-        }
+        write_spans(out, gaps.lost);
         write(out, gaps.expired_end);
     }
 }
@@ -111,9 +128,7 @@ KeeperGaps read_keeper_gaps(Reader& in) {
     KeeperGaps keeper{in.u64("seen")};
     for (std::size_t left = in.count("logs with gaps", kGapLogsMax); left > 0 && in.ok(); --left) {
         LogGaps& gaps = keeper.logs[read_log_id(in)];
-        gaps.lost.resize(in.count("lost", kListedSpansMax));
-        for (Span& span : gaps.lost)
-            span = {read_position(in), read_position(in)};
+        gaps.lost = read_spans(in, kListedSpansMax);
         gaps.expired_end = read_position(in);
     }
     return keeper;

@@ -99,6 +99,8 @@ struct LogInventory {
     std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
     Denied denied{};
     Position copied{};  // Own logs only: the highest position any keeper has confirmed.
+    // Events below the floor that were never stored, ascending. Beyond kSkippedSpansMax, the oldest spans are merged.
+    std::vector<Span> skipped{};
     friend bool operator==(const LogInventory&, const LogInventory&) = default;
 };
 // Events that another keeper has listed as gone.

@@ -129,8 +129,10 @@ void fields_of(auto& io, T& frame) {
     }
     if constexpr (kIsFrame<T, HandedOver>) io.flag(frame.has_all);
     if constexpr (requires { frame.span; }) fields_of_part(io, frame.span);
-    if constexpr (kIsFrame<T, LogKept>)
+    if constexpr (kIsFrame<T, LogKept>) {
         fields_of_list(io, frame.denied.topics, 0, kPatternsMax), io(frame.denied.until);
+        fields_of_list(io, frame.skipped, 0, kSkippedSpansMax);
+    }
     if constexpr (requires { frame.position; }) io(frame.position);
     if constexpr (requires { frame.survey; }) io(frame.survey);
     if constexpr (kIsFrame<T, ListEnd>) io.flag(frame.keeps_all), fields_of_list(io, frame.away, 0, kAwayKeepersMax);

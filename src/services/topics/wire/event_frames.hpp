@@ -23,6 +23,7 @@ namespace grapevine::wire {
 inline constexpr std::uint8_t kOpenLogsTag = 0x61;  // The others follow in the order of LogFrame.
 inline constexpr std::uint8_t kWakeTag = 0x62;
 inline constexpr std::size_t kListedSpansMax = 64;
+inline constexpr std::size_t kSkippedSpansMax = 8;  // Each confirmation repeats them.
 inline constexpr std::size_t kAwayKeepersMax = 16;
 inline constexpr std::size_t kDescribedMax = 64;  // Topics, and readers, in one frame.
 
@@ -69,7 +70,8 @@ struct Survey {
 struct LogKept {
     std::string tenant;
     Span span;
-    Denied denied{};  // Events excluded from the confirmation.
+    Denied denied{};              // Events excluded from the confirmation.
+    std::vector<Span> skipped{};  // As in LogInventory.
     friend bool operator==(const LogKept&, const LogKept&) = default;
 };
 // Asks to close the stream, and to be woken when a log changes.
