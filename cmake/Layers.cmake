@@ -14,7 +14,7 @@ macro(grapevine_place name folder)
     endforeach()
 endmacro()
 
-grapevine_place(base src/base EXTERNAL sodium)
+grapevine_place(base src/base EXTERNAL json sodium)
 grapevine_place(base_wire src/base/wire ABOVE base)
 
 grapevine_place(telemetry src/telemetry ABOVE base)
@@ -54,6 +54,7 @@ foreach(service IN LISTS GRAPEVINE_SERVICES)
     grapevine_place(services_${service} src/services/${service} ABOVE services_common)
 endforeach()
 list(TRANSFORM GRAPEVINE_SERVICES PREPEND services_)
+list(APPEND GRAPEVINE_ALLOWED_services_forward services_delivery)  # It uses delivery as an application does.
 
 grapevine_place(platform src/platform ABOVE quic paths EXTERNAL asio cares json)
 

@@ -283,6 +283,11 @@ grapevine_error* grapevine_finish(grapevine_node node, grapevine_handle stream);
 /* Gives up both directions, tells the peer `code`, and closes the handle. */
 grapevine_error* grapevine_reset(grapevine_node node, grapevine_handle stream, uint32_t code);
 
+/* Runs an operation of docs/reference/operations.md, such as "status", "invite" or "remove". `arguments` is a JSON object,
+ * or NULL. DONE has the result as a JSON object in `data`, or the error that the command line would print. It counts
+ * as a message that is under way. */
+grapevine_error* grapevine_call(grapevine_node node, uint64_t tag, const char* operation, const char* arguments);
+
 /* Replaces the rules by which TCP connections are carried (docs/concepts/forwarding.md). `rules` are settings with the keys
  * "expose", "allow", "proxy_protocol" and "forward". After an invalid rule, nothing has changed. After the error of an
  * address that cannot be listened at, all other rules hold. */

@@ -16,6 +16,7 @@
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "cli/shared/programs.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
@@ -114,7 +115,7 @@ private:
 base::Error unknown_scenario(const sim::CommandOptions& options) {
     const std::vector<std::string> names = sim::list_scenarios(options.folder).value_or(std::vector<std::string>{});
     const std::vector<std::string_view> views(names.begin(), names.end());
-    const std::string_view near = cli::closest(options.scenario, views);
+    const std::string_view near = base::closest(options.scenario, views);
     const std::string hint = near.empty() ? "; see grapevine sim --list" : "; did you mean " + std::string(near) + "?";
     return {base::ErrorCode::not_found,
             "SCENARIO: no '" + base::printable(options.scenario) + "' in " + options.folder + hint};

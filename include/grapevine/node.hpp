@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include <map>
 #include "grapevine/endpoint.hpp"
 #include "grapevine/events.hpp"
 #include "grapevine/stream.hpp"
@@ -126,6 +127,8 @@ struct NodeOptions {
     /// With `token`: the mesh forgets this node when it leaves, and does not renew its ticket once it has expired. That
     /// is so without `data_dir`, too.
     bool ephemeral = false;
+    /// The settings of services that were added to this build (HACKING.md), by key, as in the configuration file.
+    std::map<std::string, std::vector<std::string>, std::less<>> service_settings{};
 };
 
 /// One row of the directory: a node as this node knows it.
@@ -374,16 +377,13 @@ public:
     /// The source of each watched mesh. The entry for this node's mesh is the source of the list of meshes.
     [[nodiscard]] std::vector<MeshSource> mesh_sources() const;
     void on_watch(std::function<void(const WatchEvent&)> listener);
-    /// Installs a ticket at run time, for this node's mesh or one that it visits. If `authority` is given, it becomes
-    /// the only authority of this node's mesh, and members it has not admitted are expelled. On error nothing changes.
-    Status admit(std::string_view ticket, std::string_view authority = {});
-    /// Start or stop accepting tickets from this authority, to rotate the mesh's authority
-    /// (docs/concepts/closed-meshes.md).
-    Status trust(std::string_view authority);
-    Status distrust(std::string_view authority);
-    /// Broadcasts a record printed by `grapevine mesh revoke`. The tickets it covers become invalid immediately. Fails
-    /// if the record is malformed or not from this mesh's authority.
-    Status revoke(std::string_view record);
+    /// Runs an operation of docs/reference/operations.md, such as "status", "invite" or "remove". `arguments` is a JSON
+    /// object, or empty. `done` is called once, in a later turn, with the result as a JSON object or with the error
+    /// that the command line would print. It is not called if the node is destroyed first.
+    void call(std::string_view operation, std::string_view arguments, std::function<void(Result<std::string>)> done);
+
+    /// Installs a ticket at run time, for this node's mesh or one that it visits. On error nothing changes.
+    Status admit(std::string_view ticket);
     /// Called when somebody asks the node to stop through its control socket. Without a handler the process gets
     /// SIGTERM.
     void on_stop_request(std::function<void()> handler);

@@ -4,6 +4,7 @@ import array
 import asyncio
 import ctypes
 import functools
+import json
 import logging
 import math
 import os
@@ -349,6 +350,28 @@ class Node:
         if item.code:
             raise item.error()
         return item
+
+    async def call(self, operation: str, /, **arguments: object) -> dict[str, Any]:
+        """Runs an operation of this node, and returns its result: `await node.call("invite", type="db")`.
+
+        `grapevine call` lists the operations and their arguments, which are values of JSON. Raises Error, with the
+        words that the command line would print. If the call is cancelled, the operation still runs.
+        """
+        queue, name, given = self._on_loop(), native.text("operation", operation), json.dumps(arguments).encode()
+        tag, ended = queue.new_tag(), queue.loop.create_future()
+
+        def begin() -> int | None:
+            failed: int | None = native.call(queue.node, tag, name, given)
+            if not failed:
+                queue.receivers[tag] = functools.partial(_on_delivered, queue, ended)
+            return failed
+
+        if not queue.messages.try_now(begin):
+            await queue.messages.wait(begin)
+        item: Item = await ended
+        if item.code:
+            raise item.error()
+        return dict(json.loads(item.data))
 
     async def request(
         self, name: str, data: Buffer, *, timeout: float = 10, idempotent: bool = False, ordered: bool = False

@@ -14,7 +14,7 @@ import contextlib
 import inspect
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import grapevine
 
@@ -160,6 +160,10 @@ class Node:
     def wait_for(self, name: str, *, count: int = 1, timeout: float = 10) -> list[grapevine.Member]:
         """Waits up to `timeout` seconds until `count` members fit a name."""
         return self._runner.wait(lambda: self._node.wait_for(name, count=count, timeout=timeout))
+
+    def call(self, operation: str, /, **arguments: object) -> dict[str, Any]:
+        """Runs an operation of this node, and returns its result."""
+        return self._runner.wait(lambda: self._node.call(operation, **arguments))
 
     def request(
         self, name: str, data: Buffer, *, timeout: float = 10, idempotent: bool = False, ordered: bool = False

@@ -1,1 +1,1 @@
-grapevine_layer(base EXTERNAL sodium)
+grapevine_layer(base EXTERNAL json sodium)

@@ -15,7 +15,7 @@ namespace {
 std::string as_json(const cli::Settings& settings) {
     boost::json::array rows;
     for (const cli::Setting& setting : cli::settings_table()) {
-        const cli::SettingValue& value = settings.at(setting.id);
+        const cli::SettingValue& value = settings.at(setting.key);
         rows.emplace_back(boost::json::object{{"key", cli::json_text(setting.key)},
                                               {"value", cli::json_texts(value.items)},
                                               {"origin", cli::json_text(value.origin)},
@@ -34,11 +34,11 @@ std::string as_table(const cli::Settings& settings) {
     std::size_t value_width = 0;
     for (const cli::Setting& setting : cli::settings_table()) {
         key_width = std::max(key_width, setting.key.size());
-        value_width = std::max(value_width, std::min<std::size_t>(settings.at(setting.id).text().size(), 32));
+        value_width = std::max(value_width, std::min<std::size_t>(settings.at(setting.key).text().size(), 32));
     }
     std::string out;
     for (const cli::Setting& setting : cli::settings_table()) {
-        const cli::SettingValue& value = settings.at(setting.id);
+        const cli::SettingValue& value = settings.at(setting.key);
         const std::string text = value.items.empty() ? "-" : value.text();
         out += padded(std::string(setting.key), key_width + 2) + padded(text + "  ", value_width + 2) + value.origin +
                "\n";

@@ -6,7 +6,7 @@
 #include "base/units.hpp"
 #include "host/control/health_view.hpp"
 #include "host/events/event_desk.hpp"
-#include "host/forward/forwarder.hpp"
+#include "host/forward_port.hpp"
 #include "net/paths/relay_addrs.hpp"
 #include "platform/files/fd.hpp"
 #include "telemetry/catalogue.hpp"
@@ -42,10 +42,9 @@ void note_flow(Host& host, const stack::Event& event) {
     if (const auto* behind = std::get_if<stack::TopicPeerBehind>(flow)) {
         const std::string text = host.stack().node().name_of(behind->peer) +
                                  " takes gossip so slowly that the others no longer wait for it: it misses messages";
-        host.health().raise(telemetry::HealthCode::peer_behind, flow_subject(behind->peer, behind->topic), text,
-                            host.now());
+        host.health().raise(telemetry::kPeerBehind, flow_subject(behind->peer, behind->topic), text, host.now());
     } else if (const auto* missed = std::get_if<stack::TopicPeerMissed>(flow)) {
-        host.health().clear(telemetry::HealthCode::peer_behind, flow_subject(missed->peer, missed->topic));
+        host.health().clear(telemetry::kPeerBehind, flow_subject(missed->peer, missed->topic));
         if (missed->messages == 0) return;
         host.runtime().log().write(LogLevel::warn, "gossip.peer_missed", "%s was behind and has lost %llu messages",
                                    host.stack().node().name_of(missed->peer).c_str(),
@@ -74,7 +73,6 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
       rng_(seeded_rng()),
       side_sockets_(runtime, [this](UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
       advertise_(config.advertise),
-      forwarder_(std::make_unique<Forwarder>(*this, config)),
       events_(std::make_unique<EventDesk>(*this, *share_, config.events_dir)) {
     if (config.stack.mesh) {
         wire::Load budget;
@@ -87,7 +85,7 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
 }
 
 Host::~Host() {
-    in_turn_ = true;  // Members that end after this body may call touch(), which must not ask for another turn.
+    in_turn_ = true;  // Makes touch() do nothing, in case the destructor of a member calls it.
     for (const Socket& socket : sockets_)
         runtime_.unwatch(socket.watch);
     for (const auto& task : {turn_task_, finish_task_})
@@ -107,6 +105,8 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
             stack.mesh->verified = &share_->verified();
         }
         stack_ = std::make_unique<stack::Stack>(stack, key, rng_, ledger_);
+        view_ = std::make_unique<stack::StackView>(*stack_, health_, mesh_health_, [this] { return now(); });
+        if (stack.mesh) forwarding_ = std::make_unique<ForwardPort>(*this, config);
         RelayLinksConfig relay = config.relay;
         relay.health = &health_;
         relays_ = std::make_unique<NodeRelays>(
@@ -157,6 +157,10 @@ void Host::open_event_logs() {
             events_->execute_now(*op);
         else
             early_events_.push_back(std::move(*event));
+}
+
+forward::Forwarder& Host::forwarder() const {
+    return forwarding_->forwarder();
 }
 
 void Host::touch() {
@@ -269,7 +273,7 @@ bool Host::report_events() {
         note_flow(*this, *event);
         if (auto* report = std::get_if<stack::EventReport>(&*event))
             events_->on_report(*report);
-        else if (!forwarder_->on_event(*event))
+        else if (!forwarding_ || !forwarder().on_event(*event))
             listener_.on_event(*event);
     }
     if (has_directory_changed) relays_->on_directory_changed();
@@ -318,23 +322,23 @@ void Host::sample_load() {
 void Host::judge_lag() {
     const auto lateness = stack_->node().health().overload(now());
     if (lateness && !is_overloaded_) {
-        health_.raise(telemetry::HealthCode::overloaded, "",
+        health_.raise(telemetry::kOverloaded, "",
                       "its timers ran " + std::to_string(base::in_ms(*lateness)) +
                           " ms late; it waits longer before it takes a peer for dead",
                       now());
     } else if (!lateness && is_overloaded_) {
-        health_.clear(telemetry::HealthCode::overloaded);
+        health_.clear(telemetry::kOverloaded);
     }
     is_overloaded_ = lateness.has_value();
     const auto& slow = runtime_.lag().slow_turns().harmful;
     if (slow && now() - slow->ended < kLagShown) {
         if (lagged_ != slow->ended) {
             lagged_ = slow->ended;
-            health_.raise(telemetry::HealthCode::loop_lag, "", runtime_.lag().describe_slow_turn(), now());
+            health_.raise(telemetry::kLoopLag, "", runtime_.lag().describe_slow_turn(), now());
         }
     } else if (lagged_) {
         lagged_.reset();
-        health_.clear(telemetry::HealthCode::loop_lag);
+        health_.clear(telemetry::kLoopLag);
     }
 }
 

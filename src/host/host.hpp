@@ -31,6 +31,7 @@
 #include "host/relay/node_relays.hpp"
 #include "host/stack/mesh_health.hpp"
 #include "host/stack/stack.hpp"
+#include "host/stack/stack_view.hpp"
 #include "host/telemetry/leak_watch.hpp"
 #include "host/telemetry/node_telemetry.hpp"
 #include "platform/loop/runtime.hpp"
@@ -42,10 +43,14 @@
 #include "telemetry/ledger.hpp"
 #include "telemetry/steps.hpp"
 
+namespace grapevine::services::forward {
+class Forwarder;
+}
+
 namespace grapevine::io {
 
 class EventDesk;
-class Forwarder;
+class ForwardPort;
 
 struct HostConfig {
     stack::Config stack;
@@ -60,7 +65,7 @@ struct HostConfig {
     std::vector<wire::RelayUrl> relays;
     RelayLinksConfig relay;
     bool serve_relay = false;          // For others.
-    bool dumbpipe = false;             // Set by speak_dumbpipe() (forward/dumbpipe.hpp).
+    bool dumbpipe = false;             // Set by speak_dumbpipe() (forward_port.hpp).
     std::filesystem::path events_dir;  // Of the event logs, if `stack.topics` has a disk.
     // Outlives the host; null: nothing is recorded.
     NodeTelemetry* telemetry = nullptr;
@@ -96,6 +101,7 @@ public:
 
     [[nodiscard]] stack::Stack& stack() { return *stack_; }
     [[nodiscard]] const stack::Stack& stack() const { return *stack_; }
+    [[nodiscard]] stack::StackView& view() const { return *view_; }
     void touch();
     // Calls stack().leave() and removes the port mapping. A Left event follows.
     void leave();
@@ -118,8 +124,8 @@ public:
     // changes and notifies its listener.
     [[nodiscard]] telemetry::HealthBoard& health() { return health_; }
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
-    // Only a node of a mesh may give it rules.
-    [[nodiscard]] Forwarder& forwarder() { return *forwarder_; }
+    // Only of a node of a mesh.
+    [[nodiscard]] services::forward::Forwarder& forwarder() const;
     [[nodiscard]] EventDesk& events() const { return *events_; }  // Likewise.
     [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
     // The router's port mapping, if any. One is requested when peers see this node behind a NAT.
@@ -194,7 +200,8 @@ private:
     std::vector<base::SocketAddr> sources_;  // announced_addrs.hpp
     std::unique_ptr<stack::Stack> stack_;
     std::unique_ptr<NodeRelays> relays_;
-    std::unique_ptr<Forwarder> forwarder_;
+    std::unique_ptr<stack::StackView> view_;
+    std::unique_ptr<ForwardPort> forwarding_;
     std::unique_ptr<EventDesk> events_;
     std::deque<stack::Event> early_events_;  // From before the event logs were open.
     PacketFaultCounters fault_counters_;

@@ -12,6 +12,7 @@
 
 #include "host/control/control.hpp"
 #include "host/control/node_control.hpp"
+#include "host/stack/modules.hpp"
 #include "host/telemetry/load_runner_testing.hpp"
 #include "host/telemetry/node_metrics.hpp"
 #include "platform/files/temp_dir_testing.hpp"
@@ -155,9 +156,8 @@ TEST(Host, MeshNodesFindEachOtherAndAnswerTheControlSocket) {
     NodeRecord record;
     record.data_dir = temp.path().string();
     record.mesh = "mesh1";
-    auto control = NodeControl::start(*one.host, record, loads, [&] { stopped = true; });
-    ASSERT_TRUE(control) << control.error().message;
-    one.control = std::move(*control);
+    one.control = std::make_unique<NodeControl>(*one.host, record, loads, [&] { stopped = true; });
+    ASSERT_TRUE(one.control->listen());
     auto client = ControlClient::connect(temp.path(), 1s);
     ASSERT_TRUE(client);
     const auto ask = [&](const std::string& request) {
@@ -201,8 +201,8 @@ TEST(Host, EveryCounterBecomesAPointOfAMetric) {
     }
     NodeTelemetry telemetry(runtime, environment, {});
     telemetry.start_export({}, [] { return std::vector<telemetry::Metric>{}; });
-    EXPECT_EQ(telemetry::unmapped(one.host->named_counters()), std::vector<std::string>{});
-    EXPECT_EQ(telemetry::unmapped(telemetry.named_counters()), std::vector<std::string>{});
+    EXPECT_EQ(telemetry::unmapped(one.host->named_counters(), stack::metric_tables()), std::vector<std::string>{});
+    EXPECT_EQ(telemetry::unmapped(telemetry.named_counters(), stack::metric_tables()), std::vector<std::string>{});
     std::map<std::string_view, int> names;
     for (const telemetry::Metric& metric : collect_metrics(*one.host, telemetry))
         ++names[metric.spec->name];

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "telemetry/health_codes.hpp"
-
 namespace grapevine::telemetry {
 
 namespace {
@@ -47,7 +45,7 @@ std::vector<HealthIssue> HealthBoard::issues() const {
 std::optional<Severity> HealthBoard::worst() const {
     std::optional<Severity> worst;
     for (const Entry& entry : entries_)
-        worst = std::max(worst.value_or(Severity::warning), severity(entry.issue.code));
+        worst = std::max(worst.value_or(Severity::warning), entry.issue.code.severity);
     return worst;
 }
 
@@ -61,7 +59,7 @@ HealthBoard::Raised HealthBoard::raise(HealthCode code, std::string_view subject
         known->issue.text = std::move(text);
         return Raised::known;
     }
-    const std::size_t room = kIssuesMax + (severity(code) == Severity::critical ? kCriticalRoom : 0);
+    const std::size_t room = kIssuesMax + (code.severity == Severity::critical ? kCriticalRoom : 0);
     if (entries_.size() >= room) {
         ++refused_;
         return Raised::refused_full;

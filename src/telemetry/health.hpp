@@ -31,7 +31,12 @@ enum class Severity : std::uint8_t {
 
 std::string_view name(Severity severity);
 
-enum class HealthCode : std::uint8_t;  // Its members are in health_codes.hpp, so that a new one rebuilds little.
+// A kind of issue. Each is a constant in a health_codes.hpp.
+struct HealthCode {
+    std::string_view name;  // For programs, such as "no_neighbor".
+    Severity severity = Severity::warning;
+    friend auto operator<=>(const HealthCode&, const HealthCode&) = default;
+};
 
 struct HealthIssue {
     HealthCode code{};

@@ -19,7 +19,7 @@ struct Place {  // Where a counter belongs.
 };
 
 // The label value for `counter`, or nullopt if it does not match `source`.
-std::optional<std::string> value_of(const Source& source, std::string_view counter) {
+std::optional<std::string> value_of(const MetricSource& source, std::string_view counter) {
     std::string_view prefix = source.counter;
     if (prefix.starts_with('*')) {
         prefix.remove_prefix(1);
@@ -33,8 +33,9 @@ std::optional<std::string> value_of(const Source& source, std::string_view count
 }
 
 // The first matching source wins. Drops are checked first.
-std::optional<Place> find_place(std::string_view counter) {
-    for (const Drop& drop : kDropped) {
+std::optional<Place> find_place(std::string_view counter, std::span<const MetricRow> rows,
+                                std::span<const DropRow> drops) {
+    for (const DropRow& drop : drops) {
         auto cause = value_of(drop.source, counter);
         if (!cause) continue;
         const std::string_view layer = drop.layer.empty() ? counter.substr(0, counter.find('.')) : drop.layer;
@@ -42,8 +43,8 @@ std::optional<Place> find_place(std::string_view counter) {
         if (!drop.signal.empty()) place.attributes.push_back({"signal", std::string(drop.signal)});
         return place;
     }
-    for (const Row& row : kRows) {
-        for (const Source& source : row.sources) {
+    for (const MetricRow& row : rows) {
+        for (const MetricSource& source : row.sources) {
             if (source.counter.empty()) break;
             auto value = value_of(source, counter);
             if (!value) continue;
@@ -56,7 +57,9 @@ std::optional<Place> find_place(std::string_view counter) {
 }
 
 // Gossip counters also get a topic label: "gossip.x" belongs to the mesh topic, "topic.<hex>.x" to another.
-std::optional<Place> place_of(std::string counter) {
+std::optional<Place> place_of(std::string counter, std::span<const MetricTable* const> services) {
+    for (const MetricTable* table : services)
+        if (auto place = find_place(counter, table->rows, table->drops)) return place;
     constexpr std::string_view kOther = "topic.";
     std::string topic = counter.starts_with("gossip.") ? "mesh" : "";
     if (const std::size_t end = counter.find('.', kOther.size());
@@ -64,7 +67,7 @@ std::optional<Place> place_of(std::string counter) {
         topic = counter.substr(kOther.size(), end - kOther.size());
         counter.replace(0, end, "gossip");
     }
-    auto place = find_place(counter);
+    auto place = find_place(counter, kRows, kDropped);
     if (place && !topic.empty()) place->attributes.push_back({"topic", std::move(topic)});
     return place;
 }
@@ -78,10 +81,10 @@ void add_point(std::vector<Metric>& metrics, const MetricSpec& spec, Point point
     it->points.push_back(std::move(point));
 }
 
-std::vector<Metric> metrics_of(std::span<const NamedCounter> counters) {
+std::vector<Metric> metrics_of(std::span<const NamedCounter> counters, std::span<const MetricTable* const> services) {
     std::vector<Metric> metrics;
     for (const NamedCounter& counter : counters) {
-        auto place = place_of(counter.name);
+        auto place = place_of(counter.name, services);
         if (!place) continue;
         Point point{std::move(place->attributes), counter.value};
         if (place->unit != 0) point.value = static_cast<double>(counter.value) * place->unit;

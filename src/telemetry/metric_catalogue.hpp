@@ -20,9 +20,46 @@ struct NamedCounter {
     std::uint64_t value = 0;
 };
 
-// Metrics that are not derived from counters.
+// Selects the counters that become a metric's points. "quic.handshakes_*" matches by prefix, and "*.timeouts" matches
+// in every component. The label's value is the one given, else the text matched by the trailing '*', else everything
+// after the counter's first word.
+struct MetricSource {
+    std::string_view counter;
+    std::string_view value = {};
+};
+
+// A metric, and the counters that are its points.
+struct MetricRow {
+    MetricSpec spec;
+    std::string_view label;   // The key of the label in which the points differ. Empty: none.
+    MetricSource sources[8];  // An empty entry ends the list.
+    double unit = 0;          // Of the counters; 0: integers, exported as they are.
+};
+
+// Counters that are points of the metric mesh.drops.
+struct DropRow {
+    MetricSource source;           // The value is its cause.
+    std::string_view layer = {};   // Without it, the counter's first word.
+    std::string_view signal = {};  // Of what the exporter dropped.
+};
+
+struct MetricTable {
+    std::span<const MetricRow> rows{};
+    std::span<const DropRow> drops{};
+};
+
 namespace metrics {
 
+// Metrics to which several services contribute.
+inline constexpr MetricSpec kBytesSent{"mesh.bytes_sent", "By", "Bytes of frames sent, by kind of operation."};
+inline constexpr MetricSpec kBytesReceived{"mesh.bytes_received", "By", "Bytes of frames received."};
+inline constexpr MetricSpec kFramesSent{"mesh.frames_sent", "{frame}", "Frames sent, by kind of operation."};
+inline constexpr MetricSpec kFramesReceived{"mesh.frames_received", "{frame}", "Frames received."};
+inline constexpr MetricSpec kQueueDepth{"mesh.queue.depth", "{item}", "What waits in a queue now.", Instrument::gauge};
+inline constexpr MetricSpec kQueueSize{"mesh.queue.size", "By", "What a queue occupies now.", Instrument::gauge};
+inline constexpr MetricSpec kAdmissions{"mesh.admissions", "{event}", "What the gatekeeper of a mesh did."};
+
+// Metrics that are not derived from counters.
 inline constexpr MetricSpec kPeerRtt{"mesh.peer.rtt_ms", "ms", "Round trips of pings to mesh services.",
                                      Instrument::histogram};
 inline constexpr MetricSpec kPeerSmoothedRtt{"mesh.peer.srtt_ms", "ms",
@@ -42,8 +79,9 @@ inline constexpr MetricSpec kRamBudget{"mesh.node.ram_budget_gb", "GBy", "Memory
 }  // namespace metrics
 
 // One metric for each spec that occurs, its points in the order of the counters. A counter that the table does not know
-// is not exported: see unmapped().
-std::vector<Metric> metrics_of(std::span<const NamedCounter> counters);
+// is not exported: see unmapped(). The tables of `services` come before the built-in one, and outlive the result.
+std::vector<Metric> metrics_of(std::span<const NamedCounter> counters,
+                               std::span<const MetricTable* const> services = {});
 
 // Adds a point to the metric of this spec, which is made if need be.
 void add_point(std::vector<Metric>& metrics, const MetricSpec& spec, Point point);

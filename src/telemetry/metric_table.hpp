@@ -1,6 +1,6 @@
 #pragma once
 
-// Which metric each counter is exported as. Only metric_catalogue.cpp reads this table.
+// The metrics of the counters that belong to no service. Only metric_catalogue.cpp reads this table.
 
 #include <string_view>
 
@@ -8,32 +8,11 @@
 
 namespace grapevine::telemetry::metric_table {
 
-// Selects the counters that become a metric's points. "quic.handshakes_*" matches by prefix, and "*.timeouts" matches
-// in every component. The label's value is the one given, else the text matched by the trailing '*', else everything
-// after the counter's first word.
-struct Source {
-    std::string_view counter;
-    std::string_view value = {};
-};
-
-struct Row {
-    MetricSpec spec;
-    std::string_view label;  // The key of the label in which the points differ. Empty: none.
-    Source sources[15];      // An empty entry ends the list.
-    double unit = 0;         // Of the counters; 0: integers, exported as they are.
-};
-
-struct Drop {
-    Source source;                 // The value is its cause.
-    std::string_view layer = {};   // Without it, the counter's first word.
-    std::string_view signal = {};  // Of what the exporter dropped.
-};
-
 constexpr auto kGauge = Instrument::gauge;
 constexpr MetricSpec kStalls{"mesh.loop.stalls", "{event}", "Moments in which this node itself was late."};
 
 constexpr MetricSpec kDrops{"mesh.drops", "{item}", "What was refused or lost, by layer and cause."};
-constexpr Drop kDropped[] = {
+constexpr DropRow kDropped[] = {
     {{"gossip.spoofed"}},
     {{"gossip.lazy_queue_dropped", "lazy_queue_full"}},
     {{"gossip.announcements_refused", "announcements_full"}},
@@ -54,34 +33,9 @@ constexpr Drop kDropped[] = {
     {{"mesh.connections_refused", "connections_full"}},
     {{"mesh.silent"}},
     {{"rates.displaced"}},
-    {{"admission.denied.*"}},
-    {{"admission.foreign_denied.*"}, "admission.foreign"},
-    {{"admission.introductions_failed", "introduction_failed"}},
-    {{"admission.held_dropped", "held_full"}},
-    {{"fabric.busy"}},
-    {{"fabric.unanswered"}},
-    {{"delivery.refused_full", "outbox_full"}},
-    {{"delivery.no_handler"}},
-    {{"delivery.late", "deadline"}},
-    {{"delivery.busy.*"}},
-    {{"payloads.not_wanted"}},
-    {{"streams.busy_peer"}},
-    {{"streams.busy_all"}},
     {{"history.events_forgotten", "old_event"}},
     {{"history.subjects_forgotten", "old_subject"}},
     {{"history.dials_unwatched", "dial"}},
-    {{"events.refused"}},
-    {{"events.readers_refused"}},
-    {{"events.forged"}},
-    {{"events.damaged"}},
-    {{"events.dropped_uncopied"}},
-    {{"watchers.slow"}},
-    {{"watchers.rubbish"}},
-    {{"watch.refused_full", "full"}},
-    {{"watch.not_opened"}},
-    {{"watch.silent"}},
-    {{"watch.liars", "liar"}},
-    {{"watch.rounds_failed", "round"}},
     {{"paths.endpoints_displaced", "address_book_full"}},
     {{"paths.addresses_displaced", "address_list_full"}},
     {{"paths.addresses_left_out", "dial_full"}},
@@ -108,65 +62,20 @@ constexpr Drop kDropped[] = {
     {{"*.violations", "violation"}},
 };
 
-constexpr Row kRows[] = {
+constexpr MetricRow kRows[] = {
     // Traffic of the mesh.
-    {{"mesh.bytes_sent", "By", "Bytes of frames sent, by kind of operation."},
-     "op_kind",
-     {{"links.bytes_sent", "gossip"},
-      {"mesh.bytes_sent", "mesh"},
-      {"delivery.bytes_sent", "delivery"},
-      {"streams.bytes_sent", "stream"},
-      {"payloads.bytes_sent", "payload"},
-      {"watchers.bytes", "watch"}}},
-    {{"mesh.bytes_received", "By", "Bytes of frames received."},
-     "op_kind",
-     {{"links.bytes_received", "gossip"},
-      {"mesh.bytes_received", "mesh"},
-      {"delivery.bytes_received", "delivery"},
-      {"streams.bytes_received", "stream"},
-      {"payloads.bytes_received", "payload"},
-      {"watch.bytes", "watch"}}},
-    {{"mesh.frames_sent", "{frame}", "Frames sent, by kind of operation."},
-     "op_kind",
-     {{"links.messages_sent", "gossip"},
-      {"mesh.frames_sent", "mesh"},
-      {"delivery.frames_sent", "delivery"},
-      {"payloads.sent", "payload"},
-      {"watchers.signed_messages", "watch"}}},
-    {{"mesh.frames_received", "{frame}", "Frames received."},
-     "op_kind",
-     {{"links.messages_received", "gossip"},
-      {"mesh.frames_received", "mesh"},
-      {"delivery.frames_received", "delivery"},
-      {"payloads.received", "payload"},
-      {"watch.frames", "watch"}}},
-    {{"mesh.queue.depth", "{item}", "What waits in a queue now.", kGauge},
+    {metrics::kBytesSent, "op_kind", {{"links.bytes_sent", "gossip"}, {"mesh.bytes_sent", "mesh"}}},
+    {metrics::kBytesReceived, "op_kind", {{"links.bytes_received", "gossip"}, {"mesh.bytes_received", "mesh"}}},
+    {metrics::kFramesSent, "op_kind", {{"links.messages_sent", "gossip"}, {"mesh.frames_sent", "mesh"}}},
+    {metrics::kFramesReceived, "op_kind", {{"links.messages_received", "gossip"}, {"mesh.frames_received", "mesh"}}},
+    {metrics::kQueueDepth,
      "queue",
      {{"links.queued", "links"},
-      {"fabric.in_flight", "queries"},
-      {"delivery.waiting", "outbox"},
-      {"delivery.open", "inbox"},
-      {"streams.live", "streams"},
-      {"forward.live", "forwarded_connections"},
-      {"payloads.live", "payloads"},
       {"history.subjects", "stories"},
-      {"events.links", "event_links"},
-      {"watchers.live", "watchers"},
-      {"watch.live", "watches"},
-      {"watch.entries", "watched_members"},
       {"telemetry.spans_waiting", "spans"},
       {"telemetry.logs_waiting", "logs"},
       {"export.batches_held", "export"}}},
-    {{"mesh.queue.size", "By", "What a queue occupies now.", kGauge},
-     "queue",
-     {{"delivery.waiting_bytes", "outbox"},
-      {"delivery.open_bytes", "inbox"},
-      {"quic.stream_memory_bytes", "streams"},
-      {"delivery.large_bytes", "payloads"},
-      {"events.stored_bytes", "event_logs"},
-      {"events.unwritten_bytes", "event_writes"},
-      {"watchers.waiting_bytes", "watchers"},
-      {"telemetry.bytes_waiting", "telemetry"}}},
+    {metrics::kQueueSize, "queue", {{"quic.stream_memory_bytes", "streams"}, {"telemetry.bytes_waiting", "telemetry"}}},
 
     // Peers.
     {{"mesh.peers", "{peer}", "Peers in a topic's views.", kGauge},
@@ -219,21 +128,7 @@ constexpr Row kRows[] = {
     {{"mesh.hellos", "{hello}", "Hellos accepted."},
      "standing",
      {{"mesh.members_greeted", "member"}, {"mesh.visitors_greeted", "visitor"}}},
-    {{"mesh.admissions", "{event}", "What the gatekeeper of a mesh did."},
-     "result",
-     {{"mesh.closed_by_admission", "session_closed"},
-      {"admission.granted"},
-      {"admission.revoked"},
-      {"admission.expired"},
-      {"admission.withdrawn"},
-      {"admission.put_out"},
-      {"admission.redeemed"},
-      {"admission.renewed"},
-      {"admission.introductions", "introduced"}}},
-    {{"mesh.grants", "{grant}", "Peers that are admitted to a closed mesh.", kGauge},
-     "use",
-     {{"admission.members", "member"}, {"admission.visitors", "visitor"}}},
-    {{"mesh.records", "{record}", "Removals and peerings that are kept.", kGauge}, {}, {{"admission.records"}}},
+    {metrics::kAdmissions, "result", {{"mesh.closed_by_admission", "session_closed"}}},
     {{"mesh.requests_served", "{request}", "Requests of peers answered, by kind."},
      "kind",
      {{"mesh.pings_answered", "ping"},
@@ -271,61 +166,6 @@ constexpr Row kRows[] = {
      {{"gossip.evictions", "eviction"},
       {"gossip.isolations", "isolation"},
       {"gossip.request_timeouts", "request_timeout"}}},
-
-    // Deliveries, streams and events.
-    {{"mesh.deliver.messages", "{message}", "Messages of this node that ended, by outcome."},
-     "outcome",
-     {{"delivery.ended.*"}}},
-    {{"mesh.deliver.writes", "{message}", "Messages written, by attempt."},
-     "attempt",
-     {{"delivery.written", "any"}, {"delivery.written_again", "again"}}},
-    {{"mesh.deliver.taken", "{message}", "Messages for this node, by step."},
-     "step",
-     {{"delivery.accepted"}, {"delivery.handed_over"}, {"delivery.answered"}, {"delivery.repeated"}}},
-    {{"mesh.stream.steps", "{stream}", "Streams by name, by what became of them."},
-     "step",
-     {{"streams.opened"}, {"streams.accepted"}, {"streams.finished"}, {"streams.reset"}, {"streams.lost"}}},
-    {{"mesh.forward.connections", "{connection}", "Forwarded connections, by how they ended."},
-     "outcome",
-     {{"forward.ended.*"}}},
-    {{"mesh.events.count", "{event}",
-      "Events, by step: published here, taken by subscribers here, copied by the keeper."},
-     "step",
-     {{"events.published"}, {"events.received"}, {"events.kept"}}},
-    {{"mesh.events.io", "By", "Batches of events exchanged with other nodes, by direction."},
-     "direction",
-     {{"events.bytes_sent", "transmit"}, {"events.bytes_received", "receive"}}},
-    {{"mesh.events.steps", "{step}", "What has happened to event logs and their readers, by step."},
-     "step",
-     {{"events.gaps", "gap"},
-      {"events.duplicates", "duplicate"},
-      {"events.stalls", "stall"},
-      {"events.wakes", "wake"},
-      {"events.syncs", "sync"},
-      {"events.disk_errors", "disk_error"},
-      {"events.segments_expired", "segment_expired"}}},
-    {{"mesh.events.at_risk", "{event}",
-      "Events that this keeper lacks, that have fewer copies than this publisher wants, and that have none.", kGauge},
-     "state",
-     {{"events.missing"}, {"events.under_copied"}, {"events.uncopied"}}},
-    {{"mesh.events.uncopied_age", "s", "Of this publisher's oldest event that no keeper has.", kGauge},
-     {},
-     {{"events.uncopied_age_s"}}},
-
-    // Other meshes.
-    {{"mesh.watch.steps", "{stream}", "Watches of directories, here and by others, by what became of them."},
-     "step",
-     {{"watchers.taken"}, {"watchers.replaced"}, {"watch.opened"}, {"watch.ended"}}},
-    {{"mesh.fabric.meshes", "{mesh}", "Other meshes that gateways told of.", kGauge}, {}, {{"fabric.meshes"}}},
-    {{"mesh.fabric.summaries", "{summary}", "Summaries of meshes, by step: said or accepted."},
-     "step",
-     {{"fabric.said"}, {"fabric.accepted"}}},
-    {{"mesh.fabric.lookups", "{lookup}", "Names of other meshes looked for by this node, by outcome."},
-     "outcome",
-     {{"fabric.ended.*"}}},
-    {{"mesh.fabric.asked", "{query}", "Lookups by step: sent to gateways, answered from the cache, or of peers."},
-     "step",
-     {{"fabric.sent"}, {"fabric.cache_hits", "cache"}, {"fabric.stale_answers", "stale"}, {"fabric.served"}}},
 
     // The directory.
     {{"mesh.directory.size", "{node}", "Members known, this node included.", kGauge}, {}, {{"directory.size"}}},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/toolkit/text.hpp"
 #include "tools/chaos/meanwhile.hpp"
@@ -74,7 +75,7 @@ base::Result<const TestSpec*> find_test(std::string_view name) {
         if (test.name == name) return &test;
         names.push_back(test.name);
     }
-    const std::string_view near = cli::closest(name, names);
+    const std::string_view near = base::closest(name, names);
     return base::invalid("no test '" + base::printable(name) + "'" +
                          (near.empty() ? "; see grapevine test ls" : "; did you mean " + std::string(near) + "?"));
 }

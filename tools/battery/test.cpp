@@ -9,6 +9,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/parsing.hpp"
 #include "base/units.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/numbers.hpp"
@@ -193,7 +194,7 @@ void run_tests(const std::vector<TestRun>& runs, Ground& ground, Reporter& repor
 
 int run_test_run(const cli::Parsed& parsed) {
     const auto runs = chosen_runs(parsed);
-    const auto seed = cli::parse_number("--seed", parsed.text("--seed", "1"), 0, UINT64_MAX);
+    const auto seed = base::parse_number("--seed", parsed.text("--seed", "1"), 0, UINT64_MAX);
     if (!runs) return cli::fail_with(runs.error());
     if (!seed) return cli::fail_with(seed.error());
     if (const auto supervisor = connect_supervisor(parsed); !supervisor) return fail_query(supervisor.error());

@@ -7,7 +7,7 @@
 #include <boost/json/object.hpp>
 
 #include "base/encoding.hpp"
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::console {
@@ -22,7 +22,7 @@ tl::unexpected<BadBody> bad(std::string field, std::string message) {
 }
 
 Decoded<Object> object_of(std::string_view body) {
-    auto object = io::parse_json_object("body", body);
+    auto object = base::parse_json_object("body", body);
     if (!object) return bad("", object.error().message);
     return std::move(*object);
 }
@@ -37,7 +37,7 @@ Decoded<std::string> only(const Object& object, std::initializer_list<std::strin
 }
 
 Decoded<std::string> name_member(const Object& object, const std::string& field) {
-    const auto text = io::string_member(object, field);
+    const auto text = base::string_member(object, field);
     if (!text) return bad(field, field + ": is required, as a string");
     const auto name = wire::parse_name(field, *text);
     if (!name) return bad(field, name.error().message);
@@ -47,7 +47,7 @@ Decoded<std::string> name_member(const Object& object, const std::string& field)
 Decoded<std::uint64_t> number_member(const Object& object, const std::string& field, std::uint64_t low,
                                      std::uint64_t high, std::uint64_t absent) {
     if (!object.contains(field)) return absent;
-    const auto number = io::unsigned_member(object, field);
+    const auto number = base::unsigned_member(object, field);
     if (!number || *number < low || *number > high)
         return bad(field, field + ": must be a number from " + std::to_string(low) + " to " + std::to_string(high));
     return *number;
@@ -138,7 +138,7 @@ Decoded<Object> decode_experiment(std::string_view body) {
         return bad("", "body: more than " + std::to_string(kExperimentBytesMax) + " bytes");
     auto object = object_of(body);
     if (!object) return object;
-    if (!io::string_member(*object, "kind")) return bad("kind", "kind: is required, as a string");
+    if (!base::string_member(*object, "kind")) return bad("kind", "kind: is required, as a string");
     if (object->contains("op")) return bad("op", "unknown member 'op'");
     return object;
 }
@@ -147,7 +147,7 @@ Decoded<std::string> decode_seen(std::string_view body) {
     const auto object = object_of(body);
     if (!object) return tl::unexpected(object.error());
     if (const auto known = only(*object, {"alert"}); !known) return known;
-    auto alert = io::string_member(*object, "alert");
+    auto alert = base::string_member(*object, "alert");
     return alert && !alert->empty() ? Decoded<std::string>(std::move(*alert))
                                     : bad("alert", "alert: is required, as the id of one");
 }

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/ids.hpp"
+#include "base/json.hpp"
 #include "base/utf8.hpp"
-#include "host/control/json.hpp"
 #include "tools/console/action_request.hpp"
 
 namespace grapevine::console {
@@ -22,7 +22,7 @@ httpd::HttpResponse refuse(const BadBody& bad) {
 }
 
 std::string text_of(const json::object& detail, std::string_view name) {
-    return io::string_member(detail, name).value_or("");
+    return base::string_member(detail, name).value_or("");
 }
 
 std::optional<NodeAction> action_of(std::string_view word) {

@@ -2,8 +2,8 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/json.hpp"
 #include "host/control/control_request.hpp"
-#include "host/control/json.hpp"
 
 namespace grapevine::console {
 
@@ -14,9 +14,9 @@ std::vector<httpd::HttpRoute> MemberApi::routes() {
 }
 
 httpd::HttpResponse MemberApi::change(const httpd::HttpRequest& request) {
-    const auto asked = io::parse_json_object("body", request.body);
+    const auto asked = base::parse_json_object("body", request.body);
     if (!asked) return httpd::http_error(400, asked.error().message);
-    const std::string op = io::string_member(*asked, "op").value_or("");
+    const std::string op = base::string_member(*asked, "op").value_or("");
     if (op != "invite" && op != "withdraw" && op != "remove")
         return httpd::http_error(400, "op: must be invite, withdraw or remove", "op");
     if (const auto valid = io::decode_control_request(request.body); !valid)
@@ -44,7 +44,7 @@ httpd::HttpResponse MemberApi::ask(const httpd::HttpRequest& request, const boos
         const auto answered = [this, exchange, outcome](const boost::json::object& answers,
                                                         const boost::json::object& errors) {
             const boost::json::object* answer = answers.at("it").if_object();
-            const std::string error = io::string_member(errors, "it").value_or("");
+            const std::string error = base::string_member(errors, "it").value_or("");
             if (outcome) outcome(answer, error);
             parts_.reply(exchange, answer != nullptr ? httpd::json_response(*answer) : httpd::http_error(409, error));
         };

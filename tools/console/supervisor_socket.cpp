@@ -7,9 +7,9 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "host/control/control_request.hpp"
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 #include "host/control/supervisor_registry.hpp"
+#include "services/common/operation.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -44,31 +44,32 @@ std::vector<std::string> strings_in(const json::object& object, std::string_view
 
 std::optional<ProcessFact> decode_process(const json::object& object) {
     ProcessFact out;
-    out.name = io::string_member(object, "name").value_or("");
-    out.mesh = io::string_member(object, "mesh").value_or("");
-    out.id = io::string_member(object, "id").value_or("");
-    out.type = io::string_member(object, "type").value_or("");
-    out.event = io::string_member(object, "event").value_or("");
-    out.text = io::string_member(object, "how").value_or("");
-    const std::string word = out.event.empty() ? io::string_member(object, "state").value_or("") : out.event;
+    out.name = base::string_member(object, "name").value_or("");
+    out.mesh = base::string_member(object, "mesh").value_or("");
+    out.id = base::string_member(object, "id").value_or("");
+    out.type = base::string_member(object, "type").value_or("");
+    out.event = base::string_member(object, "event").value_or("");
+    out.text = base::string_member(object, "how").value_or("");
+    const std::string word = out.event.empty() ? base::string_member(object, "state").value_or("") : out.event;
     const auto found = std::find_if(kStates.begin(), kStates.end(),
                                     [&](const auto& state) { return !word.empty() && state.first == word; });
     if (found == kStates.end() || out.name.empty()) return std::nullopt;
     out.state = found->second;
-    out.asked = io::string_member(object, "asked").has_value();
-    out.ended_ago_ms = io::unsigned_member(object, "ended_ago_ms").value_or(0);
+    out.asked = base::string_member(object, "asked").has_value();
+    out.ended_ago_ms = base::unsigned_member(object, "ended_ago_ms").value_or(0);
     return out;
 }
 
 std::optional<ExperimentFact> decode_experiment_news(const json::object& object) {
     const json::value* run = object.if_contains("run");
     const json::value* news = object.if_contains("news");
-    if (io::string_member(object, "event") != "experiment" || run == nullptr || !run->is_object()) return std::nullopt;
+    if (base::string_member(object, "event") != "experiment" || run == nullptr || !run->is_object())
+        return std::nullopt;
     ExperimentFact out;
-    out.is_over = io::string_member(run->get_object(), "state") == "ended";
+    out.is_over = base::string_member(run->get_object(), "state") == "ended";
     out.json = json::serialize(json::object{{"run", *run}, {"news", news != nullptr ? *news : json::value()}});
     if (news == nullptr || !news->is_object()) return out;
-    out.event = io::string_member(news->get_object(), "event").value_or("");
+    out.event = base::string_member(news->get_object(), "event").value_or("");
     const json::value* control = news->get_object().if_contains("control");
     out.is_control = control != nullptr && control->is_bool() && control->get_bool();
     out.faults = strings_in(news->get_object(), "faults");
@@ -154,13 +155,13 @@ void SupervisorSocket::on_readable() {
 
 // Handles events and the answers to `watch` and `list`. Returns false if the connection is lost.
 bool SupervisorSocket::on_line(std::string_view line) {
-    const auto object = io::parse_json_object("supervisor", line);
+    const auto object = base::parse_json_object("supervisor", line);
     if (!object) return true;
     if (object->contains("event")) {
         tell(*object);
         return true;
     }
-    const auto answer = io::decode_control_answer("supervisor", line);
+    const auto answer = services::decode_control_answer("supervisor", line);
     if (!answer) {
         lose(answer.error().message);
         return false;
@@ -195,7 +196,7 @@ void SupervisorSocket::ask(const json::object& request, const Done& done) {
     auto asked = io::ControlAsk::start(runtime_, std::move(*client), json::serialize(request), kAnswerWithin,
                                        [this, id, done](const base::Result<std::string>& line) {
                                            const auto keep = asks_.extract(id);
-                                           done(line ? io::decode_control_answer("supervisor", *line)
+                                           done(line ? services::decode_control_answer("supervisor", *line)
                                                      : base::Result<json::object>(tl::unexpected(line.error())));
                                        });
     if (!asked) {

@@ -195,7 +195,7 @@ std::optional<chaos::View> ChaosCluster::ask(const std::string& name) {
         if (const auto other = world_.find(row.id)) view.neighbors.push_back({members_[*other].name, row.remote_text});
     member.health->check(stack, *member.board, now());
     for (const auto& issue : member.board->issues())
-        view.issues.emplace_back(telemetry::name(issue.code));
+        view.issues.emplace_back(issue.code.name);
     return view;
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// A node on a machine of a StackWorld: what its user has installed, and its process. The process has the same deciding
-// parts as io::Host and the library around it.
+// One simulated node. An Installation is its disk and settings, which outlast restarts. A HostProcess is one run of it,
+// with the same sans-IO objects that a real node has.
 
 #include <deque>
 #include <functional>
@@ -10,12 +10,14 @@
 #include <string>
 #include <vector>
 
-#include "host/stack/admission_health.hpp"
 #include "host/stack/mesh_health.hpp"
 #include "host/stack/relay_plan.hpp"
+#include "host/stack/services.hpp"
 #include "host/stack/stack.hpp"
+#include "host/stack/stack_view.hpp"
 #include "host/stack/state/saved_state.hpp"
 #include "net/relay/relay_client.hpp"
+#include "services/admission/admission_health.hpp"
 #include "tools/sim/disk.hpp"
 
 namespace grapevine::sim {
@@ -45,16 +47,19 @@ struct RelayConnection {
 
 struct HostProcess {
     HostProcess(const stack::Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger,
-                std::vector<wire::RelayUrl> named_relays, base::TimePoint now)
+                std::vector<wire::RelayUrl> named_relays, const std::function<base::TimePoint()>& clock)
         : stack(config, key, rng, ledger),
-          plan(stack, std::move(named_relays), now),
-          admission_health(stack, health, config.mesh ? config.mesh->mesh : "") {}
+          plan(stack, std::move(named_relays), clock()),
+          view(stack, health, mesh_health, clock) {
+        if (config.mesh) admission_health.emplace(stack.services()->admission, view, health, config.mesh->mesh);
+    }
 
     stack::Stack stack;
     stack::RelayPlan plan;
     telemetry::HealthBoard health;
     stack::MeshHealth mesh_health;
-    stack::AdmissionHealth admission_health;
+    stack::StackView view;
+    std::optional<services::AdmissionHealth> admission_health;
     std::optional<stack::StateWriter> state;
 
     std::map<wire::RelayUrl, RelayConnection> relays;

@@ -4,6 +4,8 @@
 
 #include "host/stack/services.hpp"
 #include "net/paths/relay_addrs.hpp"
+#include "services/delivery/health_codes.hpp"
+#include "services/fabric/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
 #include "tools/sim/reach_sites.hpp"
 #include "tools/sim/reach_trial.hpp"
@@ -192,13 +194,13 @@ TEST(Reach, MessagesThatFailBetweenMeshesAreAnIssueWithACause) {
     EXPECT_TRUE(busy.run(10s).empty());
     busy.world.change_network();
     auto issues = busy.run(11s);
-    EXPECT_NE(issues[HealthCode::delivery_failing].find("firewall"), std::string::npos);
-    EXPECT_TRUE(busy.run(10s).contains(HealthCode::fabric_cut_off));
+    EXPECT_NE(issues[services::kDeliveryFailing].find("firewall"), std::string::npos);
+    EXPECT_TRUE(busy.run(10s).contains(services::kFabricCutOff));
 }
 
 TEST(Reach, AGatewayThatOtherMeshesCannotConnectToSaysSo) {
     BusyWorld busy({.meshes = Meshes::two, .router_b = Router::symmetric, .gateway = GatewayPlace::inside});
-    EXPECT_TRUE(busy.run(20s).contains(HealthCode::not_reachable));
+    EXPECT_TRUE(busy.run(20s).contains(telemetry::kNotReachable));
 }
 
 }  // namespace

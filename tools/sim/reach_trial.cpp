@@ -171,7 +171,7 @@ private:
     [[nodiscard]] std::string issues_of(Role role) {
         std::string said;
         for (const telemetry::HealthIssue& issue : world_.health(role).issues())
-            said += "\n    " + std::string(kRoleNames[role]) + ", " + std::string(name(issue.code)) + ": " + issue.text;
+            said += "\n    " + std::string(kRoleNames[role]) + ", " + std::string(issue.code.name) + ": " + issue.text;
         return said;
     }
 

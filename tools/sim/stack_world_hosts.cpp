@@ -59,7 +59,8 @@ void StackWorld::boot(std::size_t node) {
     if (configure_) configure_(node, config);
     if (own.serves_relay) config.quic.alpns.emplace_back(quic::kAddressDiscoveryAlpn);
 
-    processes_[node] = std::make_unique<HostProcess>(config, m.key, *m.rng, *m.ledger, named_relays(node), now());
+    processes_[node] =
+        std::make_unique<HostProcess>(config, m.key, *m.rng, *m.ledger, named_relays(node), [this] { return now(); });
     HostProcess& process = *processes_[node];
     if (own.serves_relay) process.plan.serve(base::SocketAddr::v4(0, 0, 0, 0, m.addr.port));
     const std::vector<base::SocketAddr> announced = own.advertise.empty() ? sockets(node) : own.advertise;
@@ -147,7 +148,7 @@ void StackWorld::on_stack_event(std::size_t node, stack::Event& event) {
     if (const auto* trouble = stack::report_in<services::topics::LogTrouble, stack::EventReport>(event))
         stack::note_trouble(*trouble, process.health, now());
     if (process.state) process.state->on_event(event, now());
-    process.admission_health.on_event(event, now());
+    if (process.admission_health) process.admission_health->on_event(event);
     if (std::holds_alternative<stack::DirectoryChanged>(event) && process.plan.candidate_links().empty())
         process.refresh_at = now();
     if (listen_) listen_(node, event);

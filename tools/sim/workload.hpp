@@ -1,7 +1,8 @@
 #pragma once
 
 // A randomized test of whole nodes, as people run them. The seed picks a deployment of two or three meshes, and a
-// subset of the operations and faults (Groce and others, "Swarm Testing", 2012). The judge knows only what users know.
+// subset of the operations and faults (Groce and others, "Swarm Testing", 2012). The checks use only what a user
+// could observe.
 //
 // A run has two phases. The plan is a list of numbered operations. Each has its own time and random generator, so
 // leaving some out does not change the others, and a failing plan can be shrunk. Then all faults end, and

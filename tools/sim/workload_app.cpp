@@ -3,8 +3,9 @@
 #include <algorithm>
 
 #include "base/overloaded.hpp"
-#include "host/stack/caller.hpp"
 #include "host/stack/services.hpp"
+#include "host/stack/stack_view.hpp"
+#include "services/common/caller.hpp"
 #include "services/delivery/byte_streams.hpp"
 #include "tools/sim/workload_impl.hpp"
 
@@ -27,6 +28,11 @@ std::size_t size_of(std::uint64_t number) {
 }  // namespace
 
 void Workload::hear(std::size_t node, const stack::Event& event) {
+    if (app(node).programs)
+        if (stack::Event copy = event; app(node).programs->forwarder().on_event(copy)) {
+            app(node).handed += stack::report_in<delivery::Handle>(event) != nullptr ? 1U : 0U;
+            return;
+        }
     const NodeRun self = life(node);
     std::visit(Overloaded{
                    [&](const stack::Left&) {
@@ -88,7 +94,7 @@ bool Workload::is_allowed(std::size_t node, const delivery::Handle& handle) {
     const bool is_let_in = stack::caller_of(stack(node), handle.from).is_among(rule);
     const auto caller = world_.find(handle.from);
     if (is_let_in && caller < size() &&
-        !stack::Caller{handle.from, members_[*caller].mesh, members_[*caller].type}.is_among(rule))
+        !services::Caller{handle.from, members_[*caller].mesh, members_[*caller].type}.is_among(rule))
         judge_.find(to_text(life(node)) + " lets a caller use its service whom no rule names");
     return is_let_in;
 }

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "host/stack/caller.hpp"
 #include "host/stack/duplicate_key_silence.hpp"
 #include "host/stack/services.hpp"
+#include "services/common/caller.hpp"
 #include "tools/sim/workload_impl.hpp"
 
 namespace grapevine::sim {
@@ -144,7 +144,7 @@ void Workload::calm() {
     judge_.on_well(now());
     for (const auto check :
          {&Workload::check_siege, &Workload::check_rest, &Workload::check_health, &Workload::check_service,
-          &Workload::check_removed, &Workload::check_events, &Workload::check_watch,
+          &Workload::check_removed, &Workload::check_events, &Workload::check_watch, &Workload::check_forwarding,
           &Workload::check_lost_acknowledgements, &Workload::end_all, &Workload::check_keepers})
         if (judge_.findings().empty()) (this->*check)();
 }
@@ -227,7 +227,8 @@ void Workload::check_service() {
             if (!must_reach(node, other)) continue;
             const auto& allowed = members_[other].allowed;
             const bool may_call =
-                allowed && stack::Caller{world_.id(node), members_[node].mesh, members_[node].type}.is_among(*allowed);
+                allowed &&
+                services::Caller{world_.id(node), members_[node].mesh, members_[node].type}.is_among(*allowed);
             asked.emplace_back(
                 life(node),
                 request(node, stack(other).node().own_name() + (may_call ? kWorkloadService : ""), kServiceMax));

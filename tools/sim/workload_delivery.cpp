@@ -112,6 +112,7 @@ std::string expose(Workload& w, std::size_t node, base::Rng& rng) {
     auto& allowed = w.member(node).allowed;
     if (allowed && rng.chance(0.3)) {
         allowed.reset();
+        w.programs(node).expose({});
         w.stack(node).services()->delivery.stop_serving(kWorkloadService, w.now());
         return "nothing any more";
     }
@@ -121,6 +122,7 @@ std::string expose(Workload& w, std::size_t node, base::Rng& rng) {
     allowed->push_back(
         std::array{caller.mesh, caller.mesh + '.' + caller.type, w.world().id(other).hex()}[rng.index(3)]);
     (void)w.stack(node).services()->delivery.serve(kWorkloadService, {}, w.now());
+    w.programs(node).expose(*allowed);
     return "a service to " + allowed->back();
 }
 
@@ -128,7 +130,10 @@ std::string call(Workload& w, std::size_t node, base::Rng& rng) {
     std::size_t other = rng.index(w.size());
     for (std::size_t tried = 0; tried < w.size() && !w.member(other).allowed; ++tried)
         other = (other + 1) % w.size();
-    return submit_to(w.member(other).mesh + '.' + w.member(other).type + kWorkloadService, w, node, rng);
+    const std::string name = w.member(other).mesh + '.' + w.member(other).type;
+    if (rng.chance(0.5)) return submit_to(name + kWorkloadService, w, node, rng);
+    w.programs(node).connect_client(name, rng.index(rng.chance(0.2) ? 300'000 : 3000));
+    return name + " by a forwarded connection";
 }
 
 }  // namespace grapevine::sim::operation

@@ -26,6 +26,7 @@ void Workload::start(std::size_t node) {
         judge_.find(to_text(life(node)) + " may not serve");
     own.app.services.insert("");
     if (own.allowed) (void)stack(node).services()->delivery.serve(kWorkloadService, {}, now());
+    if (own.allowed) programs(node).expose(*own.allowed);
     resume_reading(node);
     world_.turn(node);
 }

@@ -1,5 +1,6 @@
 // What a workload's nodes spend at rest, and whether their health tells the truth.
 
+#include "services/topics/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
 #include "tools/sim/workload_impl.hpp"
 
@@ -20,7 +21,7 @@ constexpr std::uint64_t kRestBytesMax = 240'000;
 std::string Workload::health_of(std::size_t node) const {
     std::string codes;
     for (const telemetry::HealthIssue& issue : world_.process(node).health.issues())
-        codes += ' ' + std::to_string(node) + ':' + std::string(name(issue.code));
+        codes += ' ' + std::to_string(node) + ':' + std::string(issue.code.name);
     return codes;
 }
 
@@ -73,24 +74,21 @@ void Workload::check_rest() {
 
 // Whether the issue is justified after all faults have ended.
 bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) {
-    using enum telemetry::HealthCode;
-    switch (issue.code) {
-        case seed_silent: return !is_member(*world_.find(*base::EndpointId::parse(issue.subject)));
-        case no_neighbor:
-        case mesh_lost: return world_.process(node).stack.node().directory_size() == 1;
-        case not_reachable: return !members_[node].is_fixed && world_.process(node).reached_at.empty();
-        case events_at_risk:
-            if (issue.subject.starts_with("keeper "))
-                return !is_member(*world_.find(*base::EndpointId::parse(issue.subject.substr(7))));
-            if (issue.subject.starts_with("holes ") && members_[node].has_lost_data) {
-                // It waits for a keeper that is away, and may have them.
-                const auto names_keeper = [](const auto& other) { return other.subject.starts_with("keeper "); };
-                if (std::ranges::any_of(world_.process(node).health.issues(), names_keeper)) return true;
-            }
-            if (issue.subject.starts_with("copies left ") && !can_hand_over(node)) return true;
-            return members_[node].lies || (issue.subject.starts_with("copies ") && !has_other_keeper(node));
-        default: return false;
+    const telemetry::HealthCode code = issue.code;
+    if (code == telemetry::kSeedSilent) return !is_member(*world_.find(*base::EndpointId::parse(issue.subject)));
+    if (code == telemetry::kNoNeighbor || code == telemetry::kMeshLost)
+        return world_.process(node).stack.node().directory_size() == 1;
+    if (code == telemetry::kNotReachable) return !members_[node].is_fixed && world_.process(node).reached_at.empty();
+    if (code != services::kEventsAtRisk) return false;
+    if (issue.subject.starts_with("keeper "))
+        return !is_member(*world_.find(*base::EndpointId::parse(issue.subject.substr(7))));
+    if (issue.subject.starts_with("holes ") && members_[node].has_lost_data) {
+        // It waits for a keeper that is away, and may have them.
+        const auto names_keeper = [](const auto& other) { return other.subject.starts_with("keeper "); };
+        if (std::ranges::any_of(world_.process(node).health.issues(), names_keeper)) return true;
     }
+    if (issue.subject.starts_with("copies left ") && !can_hand_over(node)) return true;
+    return members_[node].lies || (issue.subject.starts_with("copies ") && !has_other_keeper(node));
 }
 
 // Some issues are shown for minutes after their cause, so that somebody sees them.
@@ -100,7 +98,7 @@ void Workload::check_health() {
             for (const auto& issue :
                  is_member(node) ? world_.process(node).health.issues() : std::vector<telemetry::HealthIssue>())
                 if (!is_true(node, issue))
-                    return to_text(life(node)) + " still reports " + std::string(name(issue.code)) + ": " + issue.text;
+                    return to_text(life(node)) + " still reports " + std::string(issue.code.name) + ": " + issue.text;
         return "";
     };
     if (!besiegers_.empty() || run_until([&] { return false_issue().empty(); }, 15min)) return;

@@ -17,6 +17,7 @@
 #include "base/ed25519.hpp"
 #include "base/rng.hpp"
 #include "services/topics/wire/event_batch.hpp"
+#include "tools/sim/forwarded_programs.hpp"
 #include "tools/sim/operator.hpp"
 #include "tools/sim/stack_world.hpp"
 #include "tools/sim/workload.hpp"
@@ -51,7 +52,8 @@ struct App {
     std::map<std::uint64_t, EventId> unacknowledged;  // By token.
     std::vector<delivery::MessageSequence> messages;
     std::set<std::string> services;
-    std::uint64_t handed = 0;  // Messages that its handlers were given.
+    std::unique_ptr<ForwardedPrograms> programs;  // Made on first use.
+    std::uint64_t handed = 0;                     // Messages that its handlers were given.
 };
 
 // A subscriber that stores its cursor with its results, and so outlives its node's process.
@@ -123,6 +125,7 @@ public:
     WorkloadJudge& judge() { return judge_; }
     stack::Stack& stack(std::size_t node) { return world_.stack(node); }
     App& app(std::size_t node) { return members_[node].app; }
+    ForwardedPrograms& programs(std::size_t node);
     Member& member(std::size_t node) { return members_[node]; }
     [[nodiscard]] std::size_t size() const { return members_.size(); }
     [[nodiscard]] NodeRun life(std::size_t node) const { return {node, members_[node].lives}; }
@@ -248,6 +251,7 @@ private:
     std::uint64_t request(std::size_t node, const std::string& name, base::Duration deadline);
     void wait_for(const std::vector<std::pair<NodeRun, std::uint64_t>>& asked, base::Duration limit);
     void check_service();
+    void check_forwarding();
     void check_lost_acknowledgements();
     void check_events();
     void check_watch();

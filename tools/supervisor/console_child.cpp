@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/json.hpp"
 #include "cli/mesh/mesh_options.hpp"
-#include "host/control/json.hpp"
 #include "platform/files/files.hpp"
 #include "tools/supervisor/cluster.hpp"
 
@@ -75,10 +75,10 @@ base::Status ConsoleChild::launch() {
 }
 
 void ConsoleChild::on_ready_line(std::string_view line) {
-    const auto object = io::parse_json_object("console", line);
-    const auto url = object ? io::string_member(*object, "url") : std::nullopt;
+    const auto object = base::parse_json_object("console", line);
+    const auto url = object ? base::string_member(*object, "url") : std::nullopt;
     constexpr std::string_view kScheme = "http://";
-    const auto link = object ? io::string_member(*object, "link") : std::nullopt;
+    const auto link = object ? base::string_member(*object, "link") : std::nullopt;
     if (state_ != State::starting || !link || !url || !url->starts_with(kScheme)) {
         process_->note("not a ready line on stdout");
         return;

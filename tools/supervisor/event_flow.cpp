@@ -5,9 +5,9 @@
 
 #include <sys/socket.h>
 
+#include "base/json.hpp"
 #include "cli/events/frames.hpp"
 #include "cli/shared/json_rows.hpp"
-#include "host/control/json.hpp"
 
 namespace grapevine::apps {
 
@@ -49,7 +49,7 @@ void EventFlow::exchange(End& end, const std::string& request) {
 }
 
 void EventFlow::take(End& end, const std::string& text) {
-    const auto line = io::parse_json_object("node", text).value_or(boost::json::object());
+    const auto line = base::parse_json_object("node", text).value_or(boost::json::object());
     if (flag_in(line, "ok") && !std::exchange(end.has_begun, true)) {
         if (&end == &publisher_) stored_before_ = shown_.stored;
         if (&end == &subscriber_) append_client_frame(end.out, cursor_);

@@ -8,12 +8,12 @@
 
 #include <boost/json.hpp>
 
+#include "base/json.hpp"
 #include "cli/shared/event_text.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/toolkit/json.hpp"
-#include "host/control/json.hpp"
 #include "host/control/node_follower.hpp"
 #include "platform/loop/runtime.hpp"
 #include "tools/program.hpp"
@@ -68,7 +68,7 @@ private:
             const auto line = supervisor_.try_line();
             if (!line) return end(cli::fail_with(line.error()));
             if (!*line) return;
-            if (const auto told = io::parse_json_object("supervisor", **line)) take(*told);
+            if (const auto told = base::parse_json_object("supervisor", **line)) take(*told);
         }
     }
 

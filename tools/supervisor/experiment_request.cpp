@@ -19,7 +19,7 @@ namespace {
 constexpr std::array<std::string_view, 3> kExperimentKinds{"chaos-run", "chaos-soak", "test"};
 
 // Absent is an empty list.
-std::vector<std::string> wished_names(io::RequestReader& in, std::string_view member) {
+std::vector<std::string> wished_names(RequestReader& in, std::string_view member) {
     const boost::json::value* list = in.find(member);
     std::vector<std::string> out;
     if (list == nullptr) return out;
@@ -36,7 +36,7 @@ std::vector<std::string> wished_names(io::RequestReader& in, std::string_view me
     return out;
 }
 
-std::optional<ExperimentKind> decode_kind(io::RequestReader& in) {
+std::optional<ExperimentKind> decode_kind(RequestReader& in) {
     const auto found = std::find(kExperimentKinds.begin(), kExperimentKinds.end(), in.text("kind", 32));
     if (found != kExperimentKinds.end()) return static_cast<ExperimentKind>(found - kExperimentKinds.begin());
     in.refuse("request: 'kind' must be chaos-run, chaos-soak or test");
@@ -47,11 +47,11 @@ bool is_plain(std::string_view word) {
     return std::all_of(word.begin(), word.end(), [](char c) { return c > ' ' && c < 0x7F; });
 }
 
-void append_seed(io::RequestReader& in, std::vector<std::string>& words) {
+void append_seed(RequestReader& in, std::vector<std::string>& words) {
     words.insert(words.end(), {"--seed", std::to_string(in.number("seed", {0, kExperimentSeedMax}, 1))});
 }
 
-void decode_fault(io::RequestReader& in, std::vector<std::string>& words) {
+void decode_fault(RequestReader& in, std::vector<std::string>& words) {
     const chaos::Fault fault = in.take("", chaos::parse_fault(in.text("fault", chaos::kFaultBytesMax)));
     if (fault.primitive == chaos::Primitive::count_) return;  // It was refused.
     for (const std::string& target : fault.targets)
@@ -65,7 +65,7 @@ void decode_fault(io::RequestReader& in, std::vector<std::string>& words) {
     }
 }
 
-void decode_soak(io::RequestReader& in, std::vector<std::string>& words) {
+void decode_soak(RequestReader& in, std::vector<std::string>& words) {
     const auto most = static_cast<std::uint64_t>(kExperimentLengthMax / std::chrono::milliseconds(1));
     const std::uint64_t length = in.number("for_ms", {1000, most}, 60'000);
     words.insert(words.end(), {"--for", base::written(std::chrono::milliseconds(length))});
@@ -83,7 +83,7 @@ std::string_view name(ExperimentKind kind) {
     return kExperimentKinds.at(static_cast<std::size_t>(kind));
 }
 
-ExperimentRequest decode_experiment(io::RequestReader& in) {
+ExperimentRequest decode_experiment(RequestReader& in) {
     const std::optional<ExperimentKind> kind = decode_kind(in);
     if (!kind) return {};
     ExperimentRequest out{*kind, {}, true};
@@ -110,7 +110,7 @@ ExperimentRequest decode_experiment(io::RequestReader& in) {
     return out;
 }
 
-ExperimentEventRequest decode_reported_event(io::RequestReader& in) {
+ExperimentEventRequest decode_reported_event(RequestReader& in) {
     ExperimentEventRequest out{decode_kind(in).value_or(ExperimentKind::test),
                                in.text("command", kExperimentCommandMax)};
     if (const boost::json::value* event = in.find("event"); event != nullptr && event->is_object())

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "host/control/request_reader.hpp"
 #include "tools/chaos/fault.hpp"
+#include "tools/supervisor/request_reader.hpp"
 
 namespace grapevine::apps {
 
@@ -44,7 +44,7 @@ struct ExperimentsRequest {
     static constexpr std::string_view kOp = "experiments";
 };
 
-ExperimentRequest decode_experiment(io::RequestReader& in);
-ExperimentEventRequest decode_reported_event(io::RequestReader& in);
+ExperimentRequest decode_experiment(RequestReader& in);
+ExperimentEventRequest decode_reported_event(RequestReader& in);
 
 }  // namespace grapevine::apps

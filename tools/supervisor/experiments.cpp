@@ -10,11 +10,11 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/text.hpp"
 #include "cli/toolkit/text.hpp"
-#include "host/control/control_request.hpp"
-#include "host/control/json.hpp"
+#include "services/common/operation.hpp"
 #include "tools/supervisor/experiment_views.hpp"
 
 namespace grapevine::apps {
@@ -38,13 +38,13 @@ base::ErrorCode error_code_of(int wait_status) {
 
 std::optional<object> decode_experiment_event(std::string_view line) {
     if (line.size() > Experiments::kLineMax) return std::nullopt;
-    auto event = io::parse_json_object("event", line);
+    auto event = base::parse_json_object("event", line);
     if (!event) return std::nullopt;
     const std::string name = text_in(*event, "event");
     const bool is_name =
         !name.empty() && name.size() <= kEventNameMax &&
         std::all_of(name.begin(), name.end(), [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; });
-    if (!is_name || !io::unsigned_member(*event, "at")) return std::nullopt;
+    if (!is_name || !base::unsigned_member(*event, "at")) return std::nullopt;
     return std::move(*event);
 }
 
@@ -130,7 +130,7 @@ base::Status Experiments::start(io::ClientId client, const ExperimentRequest& wa
 }
 
 void Experiments::refuse(io::ClientId client, const base::Error& error) {
-    effects_.answer(client, io::encode_control_error(error));
+    effects_.answer(client, services::encode_control_error(error));
 }
 
 void Experiments::on_late() {

@@ -3,9 +3,10 @@
 #include <string>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
+#include "base/parsing.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "host/control/json.hpp"
 #include "tools/program.hpp"
 #include "tools/supervisor/supervisor_request.hpp"
 
@@ -22,15 +23,15 @@ int follow(io::ControlClient& supervisor) {
     for (;;) {
         const auto line = supervisor.next_line(kForever);
         if (!line) return cli::fail_with(line.error());
-        const auto event = io::parse_json_object("supervisor", *line);
-        const auto text = event ? io::string_member(*event, "text") : std::nullopt;
+        const auto event = base::parse_json_object("supervisor", *line);
+        const auto text = event ? base::string_member(*event, "text") : std::nullopt;
         if (print(text ? shown(*text) : std::string("[a line that was too long]\n")) != 0) return 0;
     }
 }
 
 int run_logs(const cli::Parsed& parsed) {
     const auto lines =
-        cli::parse_number("--lines", parsed.text("--lines", std::to_string(kLogLinesDefault)), 0, kLogLinesMax);
+        base::parse_number("--lines", parsed.text("--lines", std::to_string(kLogLinesDefault)), 0, kLogLinesMax);
     if (!lines) return cli::fail_with(lines.error());
     const std::string& node = parsed.positionals[0];
     auto supervisor = connect_supervisor(parsed);

@@ -6,6 +6,7 @@
 #include <boost/json.hpp>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "kernel/wire/digest.hpp"
@@ -24,7 +25,7 @@ base::Result<std::uint32_t> parse_memory(std::string_view flag, std::string_view
     static constexpr std::array<Unit, 3> kUnits{{{'K', 1}, {'M', 1024}, {'G', 1024 * 1024}}};
     for (const Unit& unit : kUnits) {
         if (text.ends_with(unit.letter)) {
-            const auto count = cli::parse_number(flag, text.substr(0, text.size() - 1), 1, UINT32_MAX / unit.kib);
+            const auto count = base::parse_number(flag, text.substr(0, text.size() - 1), 1, UINT32_MAX / unit.kib);
             if (!count) return tl::unexpected(count.error());
             return static_cast<std::uint32_t>(*count * unit.kib);
         }
@@ -34,7 +35,7 @@ base::Result<std::uint32_t> parse_memory(std::string_view flag, std::string_view
 
 base::Status parse_budgets(const cli::Parsed& parsed, Budgets& out) {
     if (parsed.has("--cpu")) {
-        const auto cpu = cli::parse_number("--cpu", parsed.text("--cpu"), 1, kMillicoresMax);
+        const auto cpu = base::parse_number("--cpu", parsed.text("--cpu"), 1, kMillicoresMax);
         if (!cpu) return tl::unexpected(cpu.error());
         out.cpu_millicores = static_cast<std::uint32_t>(*cpu);
     }
@@ -57,7 +58,7 @@ base::Result<SpawnRequest> parse_spawn(const cli::Parsed& parsed) {
     if (!mesh || !type) return tl::unexpected(mesh ? type.error() : mesh.error());
     out.mesh = *mesh;
     out.type = *type;
-    const auto count = cli::parse_number("--count", parsed.text("--count", "1"), 1, Supervisor::kChildrenMax);
+    const auto count = base::parse_number("--count", parsed.text("--count", "1"), 1, Supervisor::kChildrenMax);
     if (!count) return tl::unexpected(count.error());
     out.count = *count;
     if (const auto budgets = parse_budgets(parsed, out.budgets); !budgets) return tl::unexpected(budgets.error());

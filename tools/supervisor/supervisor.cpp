@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
 #include "cli/node_types/presets.hpp"
 #include "cli/shared/numbers.hpp"
-#include "host/control/json.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::apps {
@@ -115,12 +115,13 @@ std::vector<std::string> Supervisor::command_of(const NodeSpec& spec, const Seed
     }
     if (!spec.keep.empty()) command.insert(command.end(), {"--keep", spec.keep});
     if (spec.allow_faults) command.emplace_back("--allow-faults");
-    const auto append_budget = [&append](const char* flag, std::uint32_t given, std::uint32_t of_type) {
-        if (given != 0 || of_type != 0) append(flag, std::to_string(given != 0 ? given : of_type));
+    const auto append_budget = [&append](const char* flag, std::uint32_t given, std::uint32_t of_type,
+                                         const char* unit) {
+        if (given != 0 || of_type != 0) append(flag, std::to_string(given != 0 ? given : of_type) + unit);
     };
     const NodePreset preset = preset_of(spec.type);
-    append_budget("--cpu-budget", spec.budgets.cpu_millicores, preset.cpu_budget_millicores);
-    append_budget("--memory-budget", spec.budgets.memory_kib, preset.memory_budget_kib);
+    append_budget("--cpu-budget", spec.budgets.cpu_millicores, preset.cpu_budget_millicores, "");
+    append_budget("--memory-budget", spec.budgets.memory_kib, preset.memory_budget_kib, "KiB");
     return command;
 }
 
@@ -207,14 +208,14 @@ void Supervisor::give_up(ChildId id, std::string trouble) {
 void Supervisor::on_ready_line(ChildId id, std::string_view line) {
     Entry* found = entry(id);
     if (found == nullptr || found->child.state != ChildState::starting) return;
-    const auto object = io::parse_json_object("ready line", line);
-    if (!object || io::string_member(*object, "event") != "ready") {
+    const auto object = base::parse_json_object("ready line", line);
+    if (!object || base::string_member(*object, "event") != "ready") {
         found->process->note("not a ready line on stdout");
         return;
     }
-    found->child.name = io::string_member(*object, "name").value_or("");
-    found->child.endpoint_id = io::string_member(*object, "id").value_or("");
-    found->child.ticket = io::string_member(*object, "ticket").value_or("");
+    found->child.name = base::string_member(*object, "name").value_or("");
+    found->child.endpoint_id = base::string_member(*object, "id").value_or("");
+    found->child.ticket = base::string_member(*object, "ticket").value_or("");
     found->child.state = ChildState::ready;
     listener_(found->child, Event::ready);
 }

@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
+#include "base/json.hpp"
 #include "host/control/control.hpp"
-#include "host/control/json.hpp"
 #include "host/files/data_dir.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "tools/supervisor/supervisor_testing.hpp"
@@ -47,7 +47,7 @@ struct SupervisorControlTest : ::testing::Test {
             got = tried ? *tried : std::optional<std::string>("{}");
             return got.has_value();
         }));
-        const auto parsed = io::parse_json_object("answer", got.value_or("{}"));
+        const auto parsed = base::parse_json_object("answer", got.value_or("{}"));
         return parsed ? *parsed : object{};
     }
     object ask(io::ControlClient& client, std::string_view request) {
@@ -59,7 +59,7 @@ struct SupervisorControlTest : ::testing::Test {
         return ask(client, request);
     }
     static std::string text(const object& from, std::string_view member) {
-        return io::string_member(from, member).value_or("");
+        return base::string_member(from, member).value_or("");
     }
     static std::string error_of(const object& answer, std::string_view member) {
         const auto* error = answer.if_contains("error");

@@ -8,10 +8,10 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
 #include "cli/toolkit/json.hpp"
-#include "host/control/json.hpp"
-#include "host/control/request_reader.hpp"
 #include "kernel/wire/digest.hpp"
+#include "tools/supervisor/request_reader.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -20,11 +20,11 @@ using boost::json::object;
 
 constexpr std::array<std::string_view, 5> kActions{"stop", "kill", "restart", "wedge", "resume"};
 
-std::string name_member(io::RequestReader& in, std::string_view member) {
+std::string name_member(RequestReader& in, std::string_view member) {
     return in.take("", wire::parse_name(member, in.text(member)));
 }
 
-SupervisorRequest decode_spawn(io::RequestReader& in) {
+SupervisorRequest decode_spawn(RequestReader& in) {
     SpawnRequest out;
     out.mesh = name_member(in, "mesh");
     out.type = name_member(in, "type");
@@ -39,7 +39,7 @@ base::Result<std::vector<TypeCount>> decode_types(const object& from) {
     for (const auto& member : from) {
         const auto type = wire::parse_name("type", member.key());
         if (!type) return tl::unexpected(type.error());
-        const auto count = io::unsigned_member(from, *type);
+        const auto count = base::unsigned_member(from, *type);
         if (!count || *count == 0 || *count > Supervisor::kChildrenMax) {
             return base::invalid("request: 'per_mesh': '" + *type + "' must be a number from 1 to " +
                                  std::to_string(Supervisor::kChildrenMax));
@@ -52,7 +52,7 @@ base::Result<std::vector<TypeCount>> decode_types(const object& from) {
 
 base::Result<MeshLayout> decode_layout(const boost::json::value& value) {
     if (!value.is_object()) return base::invalid("request: an item of 'meshes' must be an object");
-    io::RequestReader in(value.get_object());
+    RequestReader in(value.get_object());
     if (in.has("op")) in.refuse("request: unknown member 'op' in 'meshes'");
     MeshLayout out;
     out.mesh = name_member(in, "mesh");
@@ -98,12 +98,12 @@ base::Result<std::vector<MeshLayout>> decode_layouts(const boost::json::value* m
     return out;
 }
 
-SupervisorRequest decode_logs(io::RequestReader& in) {
+SupervisorRequest decode_logs(RequestReader& in) {
     return LogsRequest{in.text("node", kNodeNameMax), in.number("lines", {0, kLogLinesMax}, kLogLinesDefault),
                        in.flag("follow") ? Follow::yes : Follow::no};
 }
 
-std::vector<std::string> decode_nodes(io::RequestReader& in) {
+std::vector<std::string> decode_nodes(RequestReader& in) {
     const boost::json::value* list = in.find("nodes");
     std::vector<std::string> out;
     if (list != nullptr && list->is_array())
@@ -117,7 +117,7 @@ std::vector<std::string> decode_nodes(io::RequestReader& in) {
     return out;
 }
 
-SupervisorRequest decode_action(io::RequestReader& in, Action action) {
+SupervisorRequest decode_action(RequestReader& in, Action action) {
     ActionRequest out{action, {}, in.has("nodes"), Lasts::until_undone};
     if (out.is_list)
         out.nodes = decode_nodes(in);
@@ -142,11 +142,11 @@ std::string_view name(Action action) {
 }
 
 base::Result<SupervisorRequest> decode_supervisor_request(std::string_view line) {
-    const auto from = io::parse_json_object("request", line);
+    const auto from = base::parse_json_object("request", line);
     if (!from) return tl::unexpected(from.error());
-    const auto op = io::string_member(*from, "op");
+    const auto op = base::string_member(*from, "op");
     if (!op) return base::invalid("request: 'op' must be a string");
-    io::RequestReader in(*from);
+    RequestReader in(*from);
     if (*op == ListRequest::kOp) return in.done<SupervisorRequest>(ListRequest{});
     if (*op == EventsRequest::kOp) return in.done<SupervisorRequest>(EventsRequest{});
     if (*op == ReleaseRequest::kOp) return in.done<SupervisorRequest>(ReleaseRequest{});
@@ -191,7 +191,7 @@ std::string encode(const ReleaseRequest&) {
 std::string encode(const ActionRequest& request) {
     object out = request_of(name(request.action));
     if (request.is_list)
-        out["nodes"] = io::array_of(request.nodes, [](const std::string& node) { return cli::json_text(node); });
+        out["nodes"] = base::array_of(request.nodes, [](const std::string& node) { return cli::json_text(node); });
     else
         out["node"] = cli::json_text(request.nodes.front());
     if (request.lasts == Lasts::while_connected) out["while_connected"] = true;

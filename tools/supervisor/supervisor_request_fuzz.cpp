@@ -11,8 +11,8 @@
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "base/overloaded.hpp"
-#include "host/control/control_request.hpp"
 #include "kernel/wire/digest.hpp"
+#include "services/common/operation.hpp"
 #include "tools/supervisor/supervisor_request.hpp"
 
 using namespace grapevine;
@@ -61,7 +61,7 @@ void check_again(const Request& request) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto request = apps::decode_supervisor_request(base::as_text({data, size}));
     if (!request) {
-        const std::string answer = io::encode_control_error(request.error());
+        const std::string answer = services::encode_control_error(request.error());
         GRAPEVINE_ASSERT(!request.error().message.empty(), "a refusal says why");
         GRAPEVINE_ASSERT(answer.find('\n') == std::string::npos, "an answer is one line");
         return 0;

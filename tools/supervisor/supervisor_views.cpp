@@ -5,8 +5,7 @@
 
 #include "base/units.hpp"
 #include "cli/toolkit/json.hpp"
-#include "host/control/control_request.hpp"
-#include "host/control/control_view.hpp"
+#include "services/common/operation.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -25,7 +24,7 @@ bool has_process(const Child& child) {
 }
 
 object error_object(const base::Error& error) {
-    return {{"code", io::name(error.code)}, {"message", cli::json_text(error.message)}};
+    return {{"code", services::name(error.code)}, {"message", cli::json_text(error.message)}};
 }
 
 object child_object(const Child& child, base::TimePoint now) {

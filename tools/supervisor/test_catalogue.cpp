@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/json.hpp"
 #include "cli/shared/json_rows.hpp"
-#include "host/control/json.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::apps {
@@ -20,7 +20,7 @@ std::vector<TestCatalogue::Test> TestCatalogue::decode(std::string_view text) {
     std::vector<Test> out;
     for (std::size_t begin = 0; begin < text.size() && out.size() < kTestsMax;) {
         const std::size_t end = std::min(text.find('\n', begin), text.size());
-        const auto row = io::parse_json_object("test", text.substr(begin, end - begin));
+        const auto row = base::parse_json_object("test", text.substr(begin, end - begin));
         begin = end + 1;
         if (!row) continue;
         if (const auto name = wire::parse_name("name", text_in(*row, "name")))

@@ -9,10 +9,10 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/json.hpp"
 #include "base/units.hpp"
 #include "cli/shared/stdio.hpp"
 #include "cli/shared/terminal.hpp"
-#include "host/control/json.hpp"
 #include "host/telemetry/load_sampler.hpp"
 #include "tools/supervisor/console_child.hpp"
 #include "tools/supervisor/in_process_cluster.hpp"

@@ -7,6 +7,7 @@
 #include "api/cpp/node_main_settings.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "tools/commands/console/alert_hook.hpp"
 #include "tools/supervisor/console_child.hpp"
@@ -22,9 +23,9 @@ constexpr std::uint64_t kEventRateMax = 1000;
 base::Result<TypeCount> parse_type_count(std::string_view item) {
     const std::size_t equals = item.find('=');
     TypeCount out{std::string(item.substr(0, equals)), 0};
-    const auto count = cli::parse_number("--per-mesh", equals == std::string_view::npos ? "" : item.substr(equals + 1),
-                                         1, Supervisor::kChildrenMax);
-    if (!cli::is_name(out.type) || !count)
+    const auto count = base::parse_number("--per-mesh", equals == std::string_view::npos ? "" : item.substr(equals + 1),
+                                          1, Supervisor::kChildrenMax);
+    if (!services::is_name(out.type) || !count)
         return base::invalid("--per-mesh: '" + base::printable(item) + "' is not TYPE=COUNT, as in broker=3");
     out.count = *count;
     return out;
@@ -64,11 +65,11 @@ base::Result<InProcessPlan> parse_in_process(const cli::Parsed& parsed) {
     for (const std::string flag :
          {"--per-mesh", "--produce", "--events", "--respawn", "--closed", "--relays", "--allow-faults"})
         if (parsed.has(flag)) return base::invalid(flag + ": cannot be used with --in-process");
-    const auto nodes = cli::parse_number("--in-process", parsed.text("--in-process"), 1, InProcessPlan::kNodesMax);
+    const auto nodes = base::parse_number("--in-process", parsed.text("--in-process"), 1, InProcessPlan::kNodesMax);
     if (!nodes) return tl::unexpected(nodes.error());
     if (!parsed.has("--meshes")) return InProcessPlan{*nodes};
-    const auto meshes = cli::parse_number("--meshes", parsed.text("--meshes"), 1,
-                                          std::min<std::uint64_t>(*nodes, InProcessPlan::kMeshesMax));
+    const auto meshes = base::parse_number("--meshes", parsed.text("--meshes"), 1,
+                                           std::min<std::uint64_t>(*nodes, InProcessPlan::kMeshesMax));
     if (!meshes) return tl::unexpected(meshes.error());
     return InProcessPlan{*nodes, *meshes};
 }
@@ -114,7 +115,7 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
         options.in_process = *plan;
     }
     const std::string meshes_text = options.in_process ? "1" : parsed.text("--meshes", "2");
-    const auto meshes = cli::parse_number("--meshes", meshes_text, 1, Cluster::kMeshesMax);
+    const auto meshes = base::parse_number("--meshes", meshes_text, 1, Cluster::kMeshesMax);
     const auto per_mesh = parse_per_mesh(parsed.text("--per-mesh", kDefaultPerMesh));
     if (!meshes || !per_mesh) return tl::unexpected(!meshes ? meshes.error() : per_mesh.error());
     options.cluster.meshes = *meshes;
@@ -133,7 +134,7 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
     for (const auto& [flag, value, most] : {std::tuple("--produce", &options.produce, std::uint64_t{kRateMax}),
                                             std::tuple("--events", &options.events, kEventRateMax)}) {
         if (!parsed.has(flag)) continue;
-        const auto rate = cli::parse_number(flag, parsed.text(flag), 1, most);
+        const auto rate = base::parse_number(flag, parsed.text(flag), 1, most);
         if (!rate) return tl::unexpected(rate.error());
         if (!has_type(options.cluster, "gateway") || !has_type(options.cluster, "broker"))
             return base::invalid(std::string(flag) + ": needs a gateway and a broker in each mesh (--per-mesh)");

@@ -7,6 +7,7 @@
 
 #include "api/c/arguments.hpp"
 #include "api/c/node_thread.hpp"
+#include "host/control/control.hpp"
 #include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::capi {
@@ -240,6 +241,18 @@ grapevine_error* grapevine_reset(grapevine_node node, grapevine_handle stream, u
         worker.close(stream);
     };
     return posting(node, reset, {"stream", stream, kStream, true});
+}
+
+grapevine_error* grapevine_call(grapevine_node node, uint64_t tag, const char* operation, const char* arguments) {
+    return guarded([&] {
+        const std::string json = arguments != nullptr ? text_of("arguments", arguments, io::kControlLineMax) : "";
+        auto begin = [name = text_of("operation", operation), json](Worker& worker, const OperationPtr& call) {
+            worker.node().call(name, json, [call](Result<std::string> result) {
+                result ? call->finish({.data = std::move(*result)}) : call->fail(failure_of(result.error()));
+            });
+        };
+        find_node(node)->begin(tag, {Lane::messages, json.size()}, std::move(begin));
+    });
 }
 
 grapevine_error* grapevine_set_forwarding(grapevine_node node, const char* const* rules) {

@@ -149,7 +149,10 @@ private:
         grapevine_error* error = nullptr;
         const char* name = text();
         const std::vector<std::uint32_t> sizes(byte() % 5U, static_cast<std::uint32_t>(data.size() / 4));
-        switch (byte() % 7) {
+        switch (byte() % 8) {
+            case 7:
+                error = grapevine_call(node_, tag, byte() < 128 ? "status" : name, byte() < 128 ? nullptr : text());
+                break;
             case 0: error = grapevine_send(node_, tag, name, data.data(), data.size(), maybe(send)); break;
             case 1: error = grapevine_request(node_, tag, name, data.data(), data.size(), maybe(send)); break;
             case 2: error = grapevine_connect(node_, tag, name, maybe(send)); break;

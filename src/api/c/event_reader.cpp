@@ -146,8 +146,8 @@ std::string EventReader::cursor(std::uint64_t count) const {
         const wire::Position first{run.positions[taken].epoch, run.positions[taken].offset};
         untaken.push_back({{*publisher, run.tenant}, run.is_gap ? std::nullopt : std::optional(first)});
     }
-    return wire::cursor_text(rewind(value_of(lift(wire::parse_cursor(cursor_after_, pattern_))),
-                                    value_of(lift(wire::parse_cursor(cursor_before_, pattern_))), untaken));
+    return wire::cursor_text(rewind(value_of(wire::parse_cursor(cursor_after_, pattern_)),
+                                    value_of(wire::parse_cursor(cursor_before_, pattern_)), untaken));
 }
 
 std::vector<Item> EventReader::waiting_for() const {

@@ -34,7 +34,7 @@ std::size_t index_of(Lane lane) {
 
 Mailbox::Mailbox(std::function<void()> wake)
     : wake_(std::move(wake)), ready_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
-    if (!ready_.valid()) throw failure_of(lift(io::system_error("the queue's descriptor", "cannot be made", errno)));
+    if (!ready_.valid()) throw failure_of(io::system_error("the queue's descriptor", "cannot be made", errno));
 }
 
 Mailbox::OpenHandle* Mailbox::check(const HandleUse& use, Lane lane) {

@@ -30,26 +30,26 @@ Pairs read_pairs(const std::string& argument, const char* const* texts) {
 
 void add(cli::Parsed& flags, const std::string& key, const std::string& value) {
     const auto& table = cli::settings_table();
-    const auto* setting = std::ranges::find(table, key, &cli::Setting::key);
+    const auto setting = std::ranges::find(table, key, &cli::Setting::key);
     if (setting == table.end()) {
         std::string keys;
         for (const cli::Setting& known : table)
             keys += (keys.empty() ? "" : ", ") + std::string(known.key);
         refuse(base::printable(key), "is no setting; there are " + keys);
     }
-    if (setting->arity == cli::Arity::none && value == "false") return;
-    if (setting->arity == cli::Arity::none && value != "true") refuse(key, "must be true or false");
-    flags.values[std::string(setting->name)].push_back(value);
+    if (setting->arity == cli::Setting::Arity::none && value == "false") return;
+    if (setting->arity == cli::Setting::Arity::none && value != "true") refuse(key, "must be true or false");
+    flags.values[std::string(setting->flag)].push_back(value);
 }
 
 // Replaces the flag name at the start of an error with the key, which is what the caller wrote.
 template <typename T>
 T in_terms_of_keys(base::Result<T>&& result) {
     if (result) return std::move(*result);
-    Failure failure = failure_of(lift(result.error()));
+    Failure failure = failure_of(result.error());
     const std::string first = failure.message.substr(0, failure.message.find_first_of(": "));
     for (const cli::Setting& setting : cli::settings_table())
-        if (setting.name == first) failure.message.replace(0, first.size(), setting.key);
+        if (setting.flag == first) failure.message.replace(0, first.size(), setting.key);
     throw failure;
 }
 

@@ -14,20 +14,7 @@ namespace grapevine {
 
 namespace {
 
-constexpr std::size_t kTicketShown = 24;  // Characters of a ticket in an error.
 constexpr std::size_t kHostBytesMax = 253;
-
-// Parses "<64 hex>@<ip:port>", the form for typing by hand and for configuration without tickets.
-base::Result<wire::EndpointAddr> parse_id_at_addr(std::string_view text, std::size_t at) {
-    const auto id = base::EndpointId::parse(text.substr(0, at));
-    const auto addr = base::SocketAddr::parse(text.substr(at + 1));
-    const std::string prefix = "peer '" + base::printable(text) + "': ";
-    if (!id) return base::invalid(prefix + id.error().message);
-    if (!addr) return base::invalid(prefix + addr.error().message);
-    if (addr->port == 0 || addr->is_unspecified())
-        return base::invalid(prefix + "the address must name a host and a port");
-    return wire::EndpointAddr{*id, {*addr}};
-}
 
 bool is_host_name(std::string_view text) {
     const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
@@ -49,23 +36,13 @@ std::optional<std::pair<std::string_view, std::uint16_t>> split_host(std::string
 
 }  // namespace
 
-Error lift(const base::Error& error) {
-    static_assert(static_cast<int>(Error::Code::denied) == static_cast<int>(base::ErrorCode::denied));
-    return Error{static_cast<Error::Code>(error.code), error.message};
-}
-
-base::Result<wire::EndpointAddr> parse_peer(std::string_view text) {
-    if (const std::size_t at = text.find('@'); at != std::string_view::npos) return parse_id_at_addr(text, at);
-    return parse_dialable_ticket(text);
-}
-
 base::Result<SeedText> parse_seed(std::string_view text) {
     const std::size_t at = text.find('@');
     const auto id = base::EndpointId::parse(text.substr(0, at));
     if (id && at == std::string_view::npos) return SeedText{{*id, {}}};
     const auto host = id ? split_host(text.substr(at + 1)) : std::nullopt;
     if (host) return SeedText{{*id, {}}, std::string(host->first), host->second};
-    auto addr = parse_peer(text);
+    auto addr = wire::parse_peer(text);
     if (!addr) return tl::unexpected(addr.error());
     return SeedText{std::move(*addr)};
 }
@@ -76,27 +53,6 @@ base::Result<io::HostPort> parse_host_port(std::string_view text) {
     if (addr && addr->port != 0 && addr->family == base::IpFamily::v4)
         return io::HostPort{std::string(text.substr(0, text.rfind(':'))), addr->port};
     return base::invalid("'" + base::printable(text) + "': must be HOST:PORT, or an IPv4 address with its port");
-}
-
-base::Result<wire::EndpointAddr> parse_dialable_ticket(std::string_view text) {
-    auto addr = wire::parse_ticket(text);
-    const auto can_be_dialled = [](const wire::TransportAddr& one) {
-        return !std::holds_alternative<wire::CustomAddr>(one);
-    };
-    if (!addr || std::any_of(addr->addrs.begin(), addr->addrs.end(), can_be_dialled)) return addr;
-    const std::string subject = "ticket '" + base::printable(text, kTicketShown) + "': ";
-    if (addr->addrs.empty()) {
-        return base::invalid(subject + "it names only the id " + addr->id.short_hex() +
-                             ", and no address at which to find it");
-    }
-    return base::invalid(subject + "it names neither an IP address nor a relay");
-}
-
-base::Result<base::SocketAddr> parse_bind(std::string_view text) {
-    auto addr = base::SocketAddr::parse(text);
-    if (addr && addr->is_multicast())
-        return base::invalid("address '" + base::printable(text) + "': is a multicast or reserved address");
-    return addr;
 }
 
 base::Result<base::SocketAddr> parse_advertised(std::string_view text) {

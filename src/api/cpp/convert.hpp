@@ -14,6 +14,7 @@
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
 #include "net/wire/addr.hpp"
+#include "net/wire/peer_text.hpp"
 #include "platform/net/host_resolver.hpp"
 
 namespace grapevine::io {
@@ -22,20 +23,7 @@ struct HostConfig;
 
 namespace grapevine {
 
-Error lift(const base::Error& error);
-
-template <typename T>
-Result<T> lift(base::Result<T>&& result) {
-    if (!result) return tl::unexpected(lift(result.error()));
-    if constexpr (std::is_void_v<T>)
-        return {};
-    else
-        return std::move(*result);
-}
-
-// A ticket ("endpoint..."), or "<64 hex>@<ip:port>", with at least one direct address.
-base::Result<wire::EndpointAddr> parse_peer(std::string_view text);
-// A seed: any form that parse_peer accepts, "<64 hex>@<host:port>", or a bare id that discovery must resolve.
+// A seed: any form that wire::parse_peer accepts, "<64 hex>@<host:port>", or a bare id that discovery must resolve.
 struct SeedText {
     wire::EndpointAddr addr;
     std::string host{};  // Empty unless it was given by name.
@@ -44,10 +32,6 @@ struct SeedText {
 base::Result<SeedText> parse_seed(std::string_view text);
 // "<host>:<port>", where the host is a name or an IPv4 address.
 base::Result<io::HostPort> parse_host_port(std::string_view text);
-// A ticket with an address that can be dialled; the error says what it has instead (a relay, or an id alone).
-base::Result<wire::EndpointAddr> parse_dialable_ticket(std::string_view text);
-// An address to listen at.
-base::Result<base::SocketAddr> parse_bind(std::string_view text);
 // NodeOptions::advertise: port 0 stands for the bound port. Errors: no address, or one at which nobody can be reached.
 base::Result<base::SocketAddr> parse_advertised(std::string_view text);
 // Applies the relay options of a node or endpoint. Errors name the URL or the file.

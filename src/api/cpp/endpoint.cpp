@@ -16,7 +16,7 @@ quic::StreamRef ref_of(const Stream& stream) {
 }
 
 Result<Stream> value_of(const Connection& connection, const base::Result<quic::StreamRef>& stream) {
-    if (!stream) return tl::unexpected(lift(stream.error()));
+    if (!stream) return tl::unexpected(stream.error());
     return Stream{connection, stream->value};
 }
 
@@ -43,18 +43,18 @@ void TopicListener::on_neighbor_missed(std::string_view, std::string_view, std::
 
 Result<std::unique_ptr<Endpoint>> Endpoint::create(Loop& loop, const EndpointOptions& options) {
     io::HostConfig config;
-    const auto bind = parse_all(options.bind, parse_bind);
-    if (!bind) return tl::unexpected(lift(bind.error()));
+    const auto bind = parse_all(options.bind, wire::parse_bind);
+    if (!bind) return tl::unexpected(bind.error());
     config.bind = *bind;
     if (const auto set = set_relays(config, options.relays, options.relay_ca.string()); !set)
-        return tl::unexpected(lift(set.error()));
+        return tl::unexpected(set.error());
     config.stack.quic.alpns = options.alpns;
     config.stack.quic.zero_rtt = options.zero_rtt;
     const auto key = options.key_file.empty() ? base::Result<base::SecretKey>(base::SecretKey::generate())
                                               : io::load_or_mint_key(options.key_file);
-    if (!key) return tl::unexpected(lift(key.error()));
+    if (!key) return tl::unexpected(key.error());
     auto impl = Impl::start(loop.runtime(), config, *key);
-    if (!impl) return tl::unexpected(lift(impl.error()));
+    if (!impl) return tl::unexpected(impl.error());
     return std::unique_ptr<Endpoint>(new Endpoint(std::move(*impl)));
 }
 
@@ -139,7 +139,7 @@ Status Endpoint::join(std::string_view topic, const std::vector<std::string>& ti
 }
 Status Endpoint::broadcast(std::string_view topic, std::span<const std::uint8_t> content) {
     const auto id = base::TopicId::parse(topic);
-    if (!id) return tl::unexpected(lift(id.error()));
+    if (!id) return tl::unexpected(id.error());
     return impl().touched(impl().stack().broadcast(*id, content, impl().now()));
 }
 void Endpoint::leave(std::string_view topic) {

@@ -190,10 +190,10 @@ Status Endpoint::Impl::serve(std::string_view alpn, Protocol& protocol) {
 }
 
 Result<Connection> Endpoint::Impl::connect(std::string_view ticket, std::string_view alpn, Protocol& protocol) {
-    const auto peer = parse_peer(ticket);
-    if (!peer) return tl::unexpected(lift(peer.error()));
+    const auto peer = wire::parse_peer(ticket);
+    if (!peer) return tl::unexpected(peer.error());
     const auto connection = stack().connect(*peer, alpn, now());
-    if (!connection) return tl::unexpected(lift(connection.error()));
+    if (!connection) return tl::unexpected(connection.error());
     connections_[*connection] = &protocol;
     host_->touch();
     return value_of(*connection);
@@ -213,15 +213,15 @@ void Endpoint::Impl::resume(quic::ConnectionRef connection, quic::StreamRef stre
 
 Status Endpoint::Impl::join(std::string_view topic, const std::vector<std::string>& tickets, TopicListener& listener) {
     const auto id = base::TopicId::parse(topic);
-    if (!id) return tl::unexpected(lift(id.error()));
-    const auto peers = parse_all(tickets, parse_peer);
-    if (!peers) return tl::unexpected(lift(peers.error()));
+    if (!id) return tl::unexpected(id.error());
+    const auto peers = parse_all(tickets, wire::parse_peer);
+    if (!peers) return tl::unexpected(peers.error());
     auto joined = stack().join_topic(*id, *peers, now());
     if (joined) {
         topics_.insert_or_assign(*id, &listener);
         host_->touch();
     }
-    return lift(std::move(joined));
+    return joined;
 }
 
 void Endpoint::Impl::leave(std::string_view topic) {

@@ -61,7 +61,7 @@ public:
     template <typename T>
     Result<T> touched(base::Result<T>&& done) {
         host_->touch();
-        return lift(std::move(done));
+        return std::move(done);
     }
 
     // The value that connections refer to; set once, right after construction.

@@ -16,15 +16,14 @@ namespace {
 
 constexpr std::string_view kKeptOrigin = "kept in ";
 
-bool is_never_kept(SettingId id) {
-    using enum SettingId;
-    return id == data_dir || id == token || id == join_timeout || id == ephemeral;
+bool is_never_kept(std::string_view key) {
+    return key == "data_dir" || key == "token" || key == "join_timeout" || key == "ephemeral";
 }
 
 // A JSON string is a TOML string, too.
-std::string kept_item(SettingId id, const std::string& item) {
+std::string kept_item(std::string_view key, const std::string& item) {
     std::error_code ignored;
-    const bool is_path = id == SettingId::ticket || id == SettingId::relay_ca;
+    const bool is_path = key == "ticket" || key == "relay_ca";
     return boost::json::serialize(
         boost::json::string_view(is_path ? std::filesystem::absolute(item, ignored).string() : item));
 }
@@ -44,13 +43,13 @@ base::Status Settings::add_kept(const std::filesystem::path& data_dir) {
     if (const auto known = io::check_data_format(data_dir); !known) return known;  // Before a new key is rejected.
     std::vector<std::string_view> keys;
     for (const Setting& setting : settings_table())
-        if (!is_never_kept(setting.id)) keys.push_back(setting.key);
+        if (!is_never_kept(setting.key)) keys.push_back(setting.key);
     const auto kept = read_config_file(path, keys);
     if (!kept) return tl::unexpected(kept.error());
     for (const Setting& setting : settings_table()) {
-        SettingValue& value = values_[static_cast<std::size_t>(setting.id)];
+        SettingValue& value = values_[setting.key];
         if (value.origin != "default") continue;
-        if (setting.id == SettingId::data_dir) value.items = {data_dir.string()};
+        if (setting.key == "data_dir") value.items = {data_dir.string()};
         if (const auto found = kept->find(setting.key); found != kept->end())
             value = {found->second.items,
                      std::string(kKeptOrigin) + path.string() + ":" + std::to_string(found->second.line)};
@@ -61,14 +60,15 @@ base::Status Settings::add_kept(const std::filesystem::path& data_dir) {
 std::string Settings::kept_text() const {
     std::string text = "# The settings of this node, which you may change. `grapevine config` lists all keys.\n";
     for (const Setting& setting : settings_table()) {
-        const SettingValue& value = at(setting.id);
+        const SettingValue& value = at(setting.key);
         const bool was_given = value.origin.starts_with("flag") || value.origin.starts_with("environment") ||
                                value.origin.starts_with(kKeptOrigin);
-        if (is_never_kept(setting.id) || !(was_given || setting.id == SettingId::type)) continue;
+        if (is_never_kept(setting.key) || !(was_given || setting.key == "type")) continue;
         std::string items;
         for (const std::string& item : value.items)
-            items += (items.empty() ? "" : ", ") + kept_item(setting.id, item);
-        text += std::string(setting.key) + " = " + (setting.arity == Arity::many ? '[' + items + ']' : items) + '\n';
+            items += (items.empty() ? "" : ", ") + kept_item(setting.key, item);
+        text += std::string(setting.key) + " = " + (setting.arity == Setting::Arity::many ? '[' + items + ']' : items) +
+                '\n';
     }
     return text;
 }

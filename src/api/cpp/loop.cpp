@@ -18,7 +18,7 @@ void Loop::run() {
 }
 Result<int> Loop::descriptor() {
     runtime_->check_thread(std::source_location::current());
-    return lift(runtime_->descriptor());
+    return runtime_->descriptor();
 }
 bool Loop::run_ready() {
     return runtime_->run_ready();

@@ -6,10 +6,12 @@
 #include "api/cpp/mesh_part.hpp"
 #include "base/encoding.hpp"
 #include "host/control/node_views.hpp"
-#include "host/forward/forwarder.hpp"
-#include "host/stack/caller.hpp"
 #include "host/stack/services.hpp"
+#include "host/stack/stack_view.hpp"
 #include "kernel/wire/names.hpp"
+#include "services/common/caller.hpp"
+#include "services/delivery/operations.hpp"
+#include "services/forward/forwarder.hpp"
 #include "services/topics/wire/event_holders.hpp"
 
 namespace grapevine {
@@ -40,7 +42,7 @@ Result<MessageId> MeshPart::submit(delivery::Submission submission, DeliveryDone
     const std::string name = submission.target.name;
     const auto id = host_.stack().services()->delivery.submit(std::move(submission), host_.now());
     host_.touch();
-    if (!id) return tl::unexpected(lift(io::delivery_error(id.error(), name)));
+    if (!id) return tl::unexpected(services::delivery_error(id.error(), name));
     incarnation_ = id->incarnation;
     deliveries_.emplace(id->sequence, Submitted{std::move(done), std::move(listener)});
     return MessageId{id->incarnation.value, id->sequence.value};
@@ -119,7 +121,7 @@ delivery::Answered MeshPart::answer(delivery::HandleId handle, Answer given) {
 }
 
 Caller MeshPart::caller_of(const base::EndpointId& peer) {
-    const stack::Caller caller = stack::caller_of(host_.stack(), peer);
+    const services::Caller caller = stack::caller_of(host_.stack(), peer);
     return {caller.name(), caller.mesh, caller.type, caller.is_vouched};
 }
 

@@ -110,13 +110,13 @@ Result<std::unique_ptr<Subscription>> Node::subscribe(std::string_view pattern, 
                                                       std::function<void(Subscription&)> readable) {
     io::EventDesk& desk = mesh_of(impl()).events();
     auto cursor = cursor_for(pattern, options);
-    if (!cursor) return tl::unexpected(lift(cursor.error()));
+    if (!cursor) return tl::unexpected(cursor.error());
     std::unique_ptr<Subscription> subscription(new Subscription);
     const auto tell = [&runtime = impl().runtime(), &self = *subscription, readable = std::move(readable)] {
         if (readable) run_user_code(runtime, "the callback of Node::subscribe", [&] { readable(self); });
     };
     const auto id = desk.subscribe(std::move(*cursor), wire::ReaderRole::subscriber, tell);
-    if (!id) return tl::unexpected(lift(id.error()));
+    if (!id) return tl::unexpected(id.error());
     subscription->impl_->part = mesh_of(impl()).weak();
     subscription->impl_->id = *id;
     (void)subscription->cursor();
@@ -130,18 +130,18 @@ Result<Position> Node::publish(std::string_view topic, std::span<const std::uint
     if (stored)
         tell = [&runtime = part.runtime(), stored = std::move(stored)](const base::Status& status) {
             run_user_code(runtime, "the callback of Node::publish",
-                          [&] { stored(status ? Status() : tl::unexpected(lift(status.error()))); });
+                          [&] { stored(status ? Status() : tl::unexpected(status.error())); });
         };
     const auto position = part.events().publish(topic, options.headers, payload, options.copies, std::move(tell));
     if (position) return to_position(*position);
     if (position.error().code == base::ErrorCode::busy) part.await_publish_room();
-    return tl::unexpected(lift(position.error()));
+    return tl::unexpected(position.error());
 }
 
 void Node::shutdown(std::function<void(const Status&)> done) {
     Endpoint::shutdown([this, done = std::move(done)] {
         const base::Status result = mesh_of(impl()).events().engine().hand_over().result();
-        if (done) done(result ? Status() : tl::unexpected(lift(result.error())));
+        if (done) done(result ? Status() : tl::unexpected(result.error()));
     });
 }
 

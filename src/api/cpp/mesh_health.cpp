@@ -14,10 +14,10 @@ using telemetry::HealthNews;
 
 Issue convert(const telemetry::HealthIssue& held, base::Duration age) {
     Issue issue;
-    issue.code = std::string(telemetry::name(held.code));
+    issue.code = std::string(held.code.name);
     issue.subject = held.subject;
     issue.text = held.text;
-    issue.critical = telemetry::severity(held.code) == telemetry::Severity::critical;
+    issue.critical = held.code.severity == telemetry::Severity::critical;
     issue.age = std::chrono::duration_cast<std::chrono::milliseconds>(age);
     return issue;
 }

@@ -6,7 +6,8 @@
 #include <boost/json/serialize.hpp>
 
 #include "api/cpp/mesh_part.hpp"
-#include "host/control/control_request.hpp"
+#include "services/common/operation.hpp"
+#include "services/delivery/operations.hpp"
 
 namespace grapevine {
 namespace {
@@ -52,22 +53,19 @@ void append(json::object& out, const ProducerReport& report, const LatencySummar
     out["latency_us"] = latency_object(latency);
 }
 
-ProducerOptions to_options(const io::ProduceRequest& request) {
-    using std::chrono::duration_cast;
-    using std::chrono::milliseconds;
+ProducerOptions to_options(const services::Arguments& in) {
     ProducerOptions out;
-    out.name = request.name;
-    out.kind =
-        request.kind == delivery::MessageKind::request ? ProducerOptions::Kind::request : ProducerOptions::Kind::send;
-    out.rate = request.rate;
-    out.duration = duration_cast<milliseconds>(request.duration);
-    out.size = request.payload_bytes;
-    out.unanswered_max = request.unanswered_max;
-    out.report_every = duration_cast<milliseconds>(request.report_every);
-    out.outcomes_file = request.outcomes_file;
-    out.delivery = {duration_cast<milliseconds>(request.options.deadline),
-                    static_cast<DeliveryOptions::Repetition>(request.options.repetition),
-                    static_cast<DeliveryOptions::Ordering>(request.options.ordering)};
+    out.name = in.text("name");
+    out.kind = in.text("kind") == "request" ? ProducerOptions::Kind::request : ProducerOptions::Kind::send;
+    out.rate = in.integer<std::uint32_t>("rate");
+    out.duration = in.milliseconds("duration_ms");
+    out.size = in.integer<std::size_t>("payload_bytes");
+    out.unanswered_max = in.integer<std::uint32_t>("unanswered_max");
+    out.report_every = in.milliseconds("report_ms");
+    out.outcomes_file = in.text("outcomes_file");
+    const delivery::Options options = services::delivery_options(in);
+    out.delivery = {in.milliseconds("deadline_ms"), static_cast<DeliveryOptions::Repetition>(options.repetition),
+                    static_cast<DeliveryOptions::Ordering>(options.ordering)};
     return out;
 }
 
@@ -80,32 +78,28 @@ std::string progress_line(const ProducerReport& report) {
     return json::serialize(out);
 }
 
-// {"ok":true,...}, or an error if it ended early.
-std::string end_line(const ProducerReport& report) {
-    if (!report.error.empty()) return io::encode_control_error({base::ErrorCode::failed, report.error});
+services::CallResult load_result(const ProducerReport& report) {
+    if (!report.error.empty()) return base::fail(report.error);
     json::object out;
-    out["ok"] = true;
     append(out, report, report.whole);
     out["unsubmitted"] = report.due - report.submitted;
     out["lost"] = report.unanswered;
-    return json::serialize(out);
+    return out;
 }
 
 }  // namespace
 
-void MeshPart::start_load(io::ClientId client, const io::ProduceRequest& request) {
+void MeshPart::start_load(const services::Call& call, const services::Reply& reply) {
+    const io::ClientId client{call.client()};
+    if (loads_.contains(client)) return reply(base::fail(base::ErrorCode::busy, "this caller runs a load already"));
     auto load = Producer::start(
-        *node_, to_options(request),
+        *node_, to_options(call),
         [this, client](const ProducerReport& report) { control_->say(client, progress_line(report)); },
-        [this, client](const ProducerReport& report) {
-            control_->answer(client, end_line(report));
+        [this, client, reply](const ProducerReport& report) {
+            reply(load_result(report));
             loads_.erase(client);
         });
-    if (!load) {
-        const auto code = static_cast<base::ErrorCode>(load.error().code);
-        control_->answer(client, io::encode_control_error({code, load.error().message}));
-        return;
-    }
+    if (!load) return reply(tl::unexpected(load.error()));
     loads_.emplace(client, std::move(*load));
 }
 

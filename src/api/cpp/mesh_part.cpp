@@ -23,7 +23,7 @@ MeshPart::MeshPart(io::Host& host, const NodeOptions& options, std::optional<io:
       allows_faults_(options.allow_faults),
       started_unix_ms_(host.runtime().wall_now().unix_ms),
       data_dir_(std::move(data_dir)),
-      admission_health_(host.stack(), host.health(), options.mesh),
+      admission_health_(host.stack().services()->admission, host.view(), host.health(), options.mesh),
       gate_(std::make_shared<NodeGate>(host.runtime())),
       self_(std::make_shared<MeshPart*>(this)) {}
 
@@ -46,10 +46,11 @@ io::NodeRecord MeshPart::make_record() const {
         record.addresses.push_back(addr.text());
     record.pid = ::getpid();
     record.started_unix_ms = started_unix_ms_;
+    record.version = cli::version_number();
+    if (!data_dir_) return record;
     std::error_code error;
     const auto absolute = std::filesystem::absolute(data_dir_->path(), error);
     record.data_dir = (error ? data_dir_->path() : absolute).string();
-    record.version = cli::version_number();
     return record;
 }
 
@@ -61,13 +62,12 @@ void MeshPart::publish() {
     upkeep_.emplace(host_.runtime(), [this] { stay_published(); });
 }
 
-base::Status MeshPart::start_control() {
-    if (control_) return control_->stay_reachable();
-    auto control = io::NodeControl::start(host_, record_, *this, [this] { request_stop(); });
-    if (!control) return tl::unexpected(control.error());
-    control_ = std::move(*control);
+io::NodeControl& MeshPart::control() {
+    if (control_) return *control_;
+    io::LoadRunner& loads = *this;
+    control_ = std::make_unique<io::NodeControl>(host_, make_record(), loads, [this] { request_stop(); });
     if (allows_faults_) control_->allow_faults();
-    return {};
+    return *control_;
 }
 
 // Writes missing records. Existing ones are kept, unless a crashed node left them rather than this process.
@@ -89,16 +89,16 @@ void MeshPart::stay_published() {
             ? base::Status{}
             : base::fail(io::file_subject("data directory", data_dir_->path()) +
                          ": was removed or taken over while this node runs; its key is only in memory now");
-    const base::Status control = ours ? start_control() : ours;
+    const base::Status listening = ours ? control().listen() : ours;
     const base::Status records = ours ? write_records() : ours;
-    const base::Status& published = control ? records : control;
+    const base::Status& published = listening ? records : listening;
     if (!published) {
-        host_.health().raise(telemetry::HealthCode::not_published, "",
+        host_.health().raise(telemetry::kNotPublished, "",
                              published.error().message + "; commands on this machine may not find this node",
                              host_.now());
         return;
     }
-    host_.health().clear(telemetry::HealthCode::not_published);
+    host_.health().clear(telemetry::kNotPublished);
 }
 
 void MeshPart::refresh_record() {
@@ -131,7 +131,7 @@ void MeshPart::on_event(stack::Event& event) {
     if (is_renamed) refresh_record();
     if (discovery_) discovery_->on_event(event);
     if (state_) save(event);
-    admission_health_.on_event(event, host_.now());
+    admission_health_.on_event(event);
     const NameOf name_of = [this](const base::EndpointId& id) { return host_.stack().node().name_of(id); };
     log_event(host_.runtime().log(), event, name_of);
     if (!listeners_.on_event) return;
@@ -174,7 +174,7 @@ void MeshPart::on_leaving() {
 void MeshPart::ping(std::string_view name, PingDone done) {
     const auto peer = host_.stack().node().resolve(name);
     if (!peer) {
-        const Error error = lift(peer.error());
+        const Error error = peer.error();
         host_.runtime().defer([&runtime = host_.runtime(), done = std::move(done), error] {
             run_user_code(runtime, "the callback of Node::ping", [&] { done(tl::unexpected(error)); });
         });

@@ -22,9 +22,9 @@
 #include "host/discovery/discovery.hpp"
 #include "host/files/data_dir.hpp"
 #include "host/files/directory_files.hpp"
-#include "host/stack/admission_health.hpp"
 #include "host/stack/state/saved_state.hpp"
 #include "platform/loop/upkeep.hpp"
+#include "services/admission/admission_health.hpp"
 
 namespace grapevine {
 
@@ -70,6 +70,7 @@ public:
     // Owned here, and by handles and answerers, which may outlive the node.
     [[nodiscard]] const std::shared_ptr<NodeGate>& gate() const { return gate_; }
     [[nodiscard]] io::Runtime& runtime() const { return host_.runtime(); }
+    [[nodiscard]] io::NodeControl& control();
     void ping(std::string_view name, PingDone done);
 
     // mesh_delivery.cpp
@@ -101,7 +102,6 @@ private:
     }
     io::NodeRecord make_record() const;
     void refresh_record();
-    base::Status start_control();
     base::Status write_records();
     void stay_published();
     void save(const stack::Event& event);
@@ -130,7 +130,7 @@ private:
     void take_watch(const stack::WatchReport& report);
     void take_fabric(const stack::FabricReport& report);
     // mesh_loads.cpp
-    void start_load(io::ClientId client, const io::ProduceRequest& request) override;
+    void start_load(const services::Call& call, const services::Reply& reply) override;
     void stop_load(io::ClientId client) override;
 
     io::Host& host_;
@@ -143,11 +143,11 @@ private:
     std::optional<stack::StateWriter> state_;
     std::optional<io::Discovery> discovery_;
     std::optional<io::DirectoryFiles> files_;  // Set if there is a data directory.
-    stack::AdmissionHealth admission_health_;
+    services::AdmissionHealth admission_health_;
     io::NodeRecord record_;
     std::vector<base::SocketAddr> published_at_;  // The record's addresses.
     bool is_registered_ = false;
-    std::unique_ptr<io::NodeControl> control_;  // None while its socket cannot be made.
+    std::unique_ptr<io::NodeControl> control_;  // Made on first use.
     std::optional<io::Upkeep> upkeep_;
     Node* node_ = nullptr;
     std::map<io::ClientId, std::unique_ptr<Producer>> loads_;  // At most one a client.

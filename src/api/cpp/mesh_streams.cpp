@@ -11,9 +11,9 @@
 #include "base/encoding.hpp"
 #include "base/overloaded.hpp"
 #include "host/control/node_views.hpp"
-#include "host/forward/forwarder.hpp"
 #include "host/stack/services.hpp"
 #include "kernel/wire/names.hpp"
+#include "services/forward/forwarder.hpp"
 
 namespace grapevine {
 
@@ -106,7 +106,7 @@ MeshPart::OpenStream* MeshPart::find(const ByteStream& stream) {
 Result<std::size_t> MeshPart::write(const ByteStream& stream, std::span<const std::uint8_t> data, node::Last last) {
     auto taken = host_.stack().services()->streams.write(ref_of(stream), data, last, host_.now());
     host_.touch();
-    return lift(std::move(taken));
+    return taken;
 }
 
 void MeshPart::pause(const ByteStream& stream) {
@@ -145,7 +145,8 @@ Status MeshPart::serve_streams(const std::string& name, StreamHandler handler) {
 }
 
 base::Status MeshPart::set_forwarding(const ForwardingOptions& options) {
-    auto rules = io::parse_forward_rules({options.expose, options.allow, options.proxy_protocol, options.forward});
+    auto rules = services::forward::parse_forward_rules(
+        {options.expose, options.allow, options.proxy_protocol, options.forward});
     if (!rules) return tl::unexpected(rules.error());
     return host_.forwarder().configure(std::move(*rules));
 }

@@ -1,5 +1,6 @@
 #include <grapevine/node.hpp>
 
+#include <boost/json/serialize.hpp>
 #include "api/cpp/convert.hpp"
 #include "api/cpp/endpoint_impl.hpp"
 #include "api/cpp/joining.hpp"
@@ -8,7 +9,6 @@
 #include "base/encoding.hpp"
 #include "host/control/node_control.hpp"
 #include "host/control/node_views.hpp"
-#include "host/control/why_view.hpp"
 #include "host/stack/services.hpp"
 #include "services/admission/wire/admission.hpp"
 
@@ -30,7 +30,7 @@ DirectoryEntry to_entry(const stack::DirectoryRow& row) {
     entry.mesh = row.mesh;
     entry.type = row.type;
     for (const wire::TransportAddr& addr : row.addrs)
-        entry.addresses.push_back(io::text_of(addr));
+        entry.addresses.push_back(wire::addr_text(addr));
     entry.neighbors = hex_of(row.neighbors);
     entry.cpu_millicores = row.load.cpu_millicores;
     entry.memory_kib = row.load.memory_kib;
@@ -70,7 +70,7 @@ Result<delivery::Submission> to_submission(std::string_view name, delivery::Mess
                           static_cast<delivery::Ordering>(options.ordering)};
     if (options.traceparent.empty()) return submission;
     const auto context = base::TraceContext::parse(options.traceparent);
-    if (!context) return tl::unexpected(lift(context.error()));
+    if (!context) return tl::unexpected(context.error());
     submission.context = *context;
     return submission;
 }
@@ -80,7 +80,7 @@ Result<delivery::Submission> to_submission(std::string_view name, delivery::Mess
 Result<std::unique_ptr<Node>> Node::start(Loop& loop, const NodeOptions& options) {
     if (options.token.empty()) return NodeStart(loop, options, std::nullopt).run({});
     const auto joined = join_mesh(options);
-    if (!joined) return tl::unexpected(lift(joined.error().error));
+    if (!joined) return tl::unexpected(joined.error().error);
     NodeStart start(loop, joined->options, std::nullopt);
     start.set_key(joined->key);
     return start.run({});
@@ -103,12 +103,12 @@ NodeHandle Node::handle() const {
 
 Result<std::string> Node::resolve(std::string_view name) const {
     const auto id = impl().stack().node().resolve(name);
-    if (!id) return tl::unexpected(lift(id.error()));
+    if (!id) return tl::unexpected(id.error());
     return id->hex();
 }
 
 std::string Node::why_not(std::string_view name) const {
-    return io::why_not_reached(impl().host(), std::string(name));
+    return impl().host().view().why_not_reached(std::string(name));
 }
 
 void Node::on_event(std::function<void(const NodeEvent&)> listener) {
@@ -135,32 +135,19 @@ void Node::ping(std::string_view name, std::function<void(Result<std::chrono::na
     mesh_of(impl()).ping(name, std::move(done));
 }
 
-Status Node::admit(std::string_view ticket, std::string_view authority) {
+void Node::call(std::string_view operation, std::string_view arguments, std::function<void(Result<std::string>)> done) {
+    const auto reply = [&runtime = loop_.runtime(), done = std::move(done)](const services::CallResult& result) {
+        Result<std::string> text =
+            result ? Result<std::string>(boost::json::serialize(*result)) : tl::unexpected(result.error());
+        if (done) run_user_code(runtime, "the callback of Node::call", [&] { done(std::move(text)); });
+    };
+    mesh_of(impl()).control().call(operation, arguments, reply);
+}
+
+Status Node::admit(std::string_view ticket) {
     const auto parsed = wire::parse_admission_text(ticket);
-    if (!parsed) return tl::unexpected(lift(parsed.error()));
-    if (authority.empty())
-        return impl().touched(impl().stack().services()->admission.take_ticket(*parsed, impl().now()));
-    const auto by = base::EndpointId::parse(authority);
-    if (!by) return tl::unexpected(lift(by.error()));
-    return impl().touched(impl().stack().services()->admission.set_admission(*by, parsed->envelope, impl().now()));
-}
-
-Status Node::trust(std::string_view authority) {
-    const auto id = base::EndpointId::parse(authority);
-    if (!id) return tl::unexpected(lift(id.error()));
-    return impl().touched(impl().stack().services()->admission.trust(*id, impl().now()));
-}
-
-Status Node::distrust(std::string_view authority) {
-    const auto id = base::EndpointId::parse(authority);
-    if (!id) return tl::unexpected(lift(id.error()));
-    return impl().touched(impl().stack().services()->admission.distrust(*id, impl().now()));
-}
-
-Status Node::revoke(std::string_view record) {
-    const auto parsed = wire::parse_record_text(record);
-    if (!parsed) return tl::unexpected(lift(parsed.error()));
-    return impl().touched(impl().stack().services()->records.publish(parsed->envelope, impl().now()));
+    if (!parsed) return tl::unexpected(parsed.error());
+    return impl().touched(impl().stack().services()->admission.take_ticket(*parsed, impl().now()));
 }
 
 Result<MessageId> Node::send(std::string_view name, std::span<const std::uint8_t> payload,

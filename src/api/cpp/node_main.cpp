@@ -27,6 +27,7 @@
 #include "api/cpp/node_reload.hpp"
 #include "api/cpp/node_start.hpp"
 #include "api/cpp/service_report.hpp"
+#include "base/parsing.hpp"
 #include "cli/toolkit/flags.hpp"
 #include "cli/toolkit/json.hpp"
 #include "cli/toolkit/version.hpp"
@@ -56,10 +57,6 @@ constexpr base::Duration kTicketLast = std::chrono::seconds(8);          // Paus
 
 const char* environment_of(const char* name) {
     return std::getenv(name);
-}
-
-int fail_with(const Error& error) {
-    return cli::fail_with({static_cast<base::ErrorCode>(error.code), error.message});
 }
 
 std::string line_of(std::string_view event, const Node& node) {
@@ -208,9 +205,9 @@ int run_settings(const cli::Settings& settings, const NodePreset& preset, NodeSt
     const auto announce = [&service](const Node& node) { return service.announce(node); };
     auto node = options->data_dir.empty() ? start_in_free_dir(loop, *options, before, announce)
                                           : NodeStart(loop, *options, before).run(announce);
-    if (!node) return fail_with(node.error());
+    if (!node) return cli::fail_with(node.error());
     if (const auto status = preset.on_start ? preset.on_start(**node) : Status{}; !status)
-        return fail_with(status.error());
+        return cli::fail_with(status.error());
     if (on_started) on_started();
     const bool alone = options->seeds.empty();
     return service.run(std::move(*node), alone ? ServiceReport::Expects::nobody : ServiceReport::Expects::peers,
@@ -246,7 +243,7 @@ public:
         std::error_code ignored;
         for (const auto& other : std::filesystem::directory_iterator(*parent, ignored)) {
             const auto pid =
-                static_cast<pid_t>(cli::parse_number("", other.path().filename().string(), 1, INT_MAX).value_or(1));
+                static_cast<pid_t>(base::parse_number("", other.path().filename().string(), 1, INT_MAX).value_or(1));
             const bool is_over = pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH);
             if (is_over && !io::data_dir_holder(other.path())) std::filesystem::remove_all(other.path(), ignored);
         }
@@ -320,7 +317,7 @@ int run_any(const NodePreset& preset, const cli::Parsed& parsed, OtherToken othe
     if (!settings) return cli::fail_with(settings.error());
     for (const std::string& name : cli::unknown_variables(environ))
         cli::complain("warning: " + name + ": no such setting, ignored");
-    if (!settings->at(cli::SettingId::token).items.empty()) return join_and_run(preset, parsed, *settings, other_token);
+    if (!settings->at("token").items.empty()) return join_and_run(preset, parsed, *settings, other_token);
     if (other_token == OtherToken::refuse)
         return cli::fail_usage("TOKEN: is required (or MESH_TOKEN); 'grapevine invite' prints one");
     return run_settings(*settings, preset, began, load);

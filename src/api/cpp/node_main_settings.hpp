@@ -24,67 +24,20 @@
 #include "base/time.hpp"
 #include "cli/toolkit/file.hpp"
 #include "cli/toolkit/flags.hpp"
+#include "services/common/setting.hpp"
 
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {
 
-enum class SettingId : std::uint8_t {
-    mesh,
-    type,
-    bind,
-    seeds,
-    data_dir,
-    gossip_interval,
-    staleness,
-    cpu_budget,
-    memory_budget,
-    log,
-    log_format,
-    clock_offset,
-    mdns,
-    fabric,
-    fabric_seeds,
-    authority,
-    ticket,
-    advertise,
-    relays,
-    relay_ca,
-    serve_relay,
-    dns_origin,
-    pkarr,
-    dht_bootstrap,
-    allow_faults,
-    stream_outage,
-    stream_memory,
-    expose,
-    allow,
-    proxy_protocol,
-    forward,
-    dumbpipe,
-    keep,
-    retention_size,
-    retention_age,
-    quota,
-    token,
-    join_timeout,
-    ephemeral
-};
-inline constexpr std::size_t kSettingCount = 39;
+using services::Setting;
 
-struct Setting {
-    SettingId id;
-    std::string_view name;  // The flag, such as "--mesh". This and the next three fields are as in Flag.
-    Arity arity;
-    std::string_view value;
-    std::string_view help;
-    std::string_view fallback;  // The default, empty for none.
-    std::string_view variable;  // "MESH_ID"
-    std::string_view key;       // In the file: "mesh"
-    base::Status (*check)(const Setting& setting, const std::string& item);
+struct SettingGroup {
+    std::string_view title;
+    std::vector<Setting> settings;
 };
-
-// In the order of SettingId.
-const std::array<Setting, kSettingCount>& settings_table();
+// In the order of the help.
+std::vector<SettingGroup> setting_groups();
+std::vector<Setting> settings_table();
 
 struct SettingValue {
     std::vector<std::string> items;
@@ -104,7 +57,7 @@ public:
     static base::Result<Settings> load(const Parsed& flags, const Environment& environment, const NodePreset& preset,
                                        Home home = Home::default_node_dir);
 
-    [[nodiscard]] const SettingValue& at(SettingId id) const { return values_[static_cast<std::size_t>(id)]; }
+    [[nodiscard]] const SettingValue& at(std::string_view key) const { return values_.at(key); }
     // The configuration file that was read, empty if there is none.
     [[nodiscard]] const std::filesystem::path& file() const { return file_; }
     // Reads the files that settings name. Errors: mesh or type missing, staleness under three gossip intervals, a file
@@ -124,14 +77,15 @@ private:
                                     const FileValues& file, const NodePreset& preset) const;
     base::Status add_kept(const std::filesystem::path& data_dir);
     base::Status check() const;
-    void write_times();
-    [[nodiscard]] std::uint64_t number(SettingId id) const;
-    [[nodiscard]] bool is_on(SettingId id) const { return at(id).text() == "true" || at(id).text() == "1"; }
-    [[nodiscard]] base::Duration time(SettingId id) const;
+    [[nodiscard]] std::uint64_t number(std::string_view key) const;
+    [[nodiscard]] std::uint64_t size(std::string_view key) const {
+        return base::parse_size("", at(key).text()).value_or(0);
+    }
+    [[nodiscard]] bool is_on(std::string_view key) const { return at(key).text() == "true" || at(key).text() == "1"; }
+    [[nodiscard]] base::Duration time(std::string_view key) const;
     base::Status read_admission(NodeOptions& options) const;
-    [[nodiscard]] base::Error blame(SettingId id, const base::Error& error) const;
 
-    std::array<SettingValue, kSettingCount> values_;
+    std::map<std::string_view, SettingValue> values_;  // By key.
     std::filesystem::path file_;
     std::string token_;  // Its value in values_ is a placeholder, so that nothing can show it.
 };
@@ -141,9 +95,6 @@ std::vector<Flag> node_flags(std::string_view fixed_type);
 
 // Names of MESH_* variables in `environment` ("NAME=value") that no setting has.
 std::vector<std::string> unknown_variables(char** environment);
-
-// The mesh and type rule: [a-z0-9][a-z0-9-]{0,62}.
-bool is_name(std::string_view text);
 
 // $XDG_CONFIG_HOME/grapevine/config.toml, or under ~/.config; empty without a home.
 std::filesystem::path default_config_file(const Environment& environment);

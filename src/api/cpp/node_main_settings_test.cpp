@@ -6,6 +6,7 @@
 
 #include "cli/toolkit/flags_testing.hpp"
 
+#include <set>
 #include "cli/toolkit/file.hpp"
 
 namespace grapevine::cli {
@@ -31,20 +32,22 @@ std::string error_of(const base::Result<Settings>& settings) {
     return settings ? std::string("no error") : settings.error().message;
 }
 
-TEST(Settings, TheTableIsInTheOrderOfItsIds) {
-    for (std::size_t i = 0; i < kSettingCount; ++i)
-        EXPECT_EQ(static_cast<std::size_t>(settings_table()[i].id), i);
+TEST(Settings, NoTwoShareAName) {
+    std::set<std::string_view> names;
+    for (const Setting& setting : settings_table())
+        for (const std::string_view name : {setting.key, setting.flag, setting.variable})
+            EXPECT_TRUE(names.insert(name).second) << name;
 }
 
 TEST(Settings, FlagWinsOverEnvironmentWinsOverDefault) {
     const Variables variables{{"MESH_ID", "env"}, {"MESH_GOSSIP_INTERVAL_MS", "500"}, {"MESH_LOG", ""}};
     const auto settings = load({"--mesh", "flag"}, variables);
     ASSERT_TRUE(settings.has_value()) << error_of(settings);
-    EXPECT_EQ(settings->at(SettingId::mesh).text(), "flag");
-    EXPECT_EQ(settings->at(SettingId::mesh).origin, "flag --mesh");
-    EXPECT_EQ(settings->at(SettingId::gossip_interval).origin, "environment MESH_GOSSIP_INTERVAL_MS");
-    EXPECT_EQ(settings->at(SettingId::log).text(), "info");
-    EXPECT_EQ(settings->at(SettingId::log).origin, "default");
+    EXPECT_EQ(settings->at("mesh").text(), "flag");
+    EXPECT_EQ(settings->at("mesh").origin, "flag --mesh");
+    EXPECT_EQ(settings->at("gossip_interval_ms").origin, "environment MESH_GOSSIP_INTERVAL_MS");
+    EXPECT_EQ(settings->at("log").text(), "info");
+    EXPECT_EQ(settings->at("log").origin, "default");
 }
 
 TEST(Settings, FaultsAreAllowedOnlyWhereThatIsSaid) {
@@ -105,7 +108,7 @@ TEST(Settings, OptionsCarryTheValues) {
 
 TEST(Settings, APresetFixesTheTypeAndGivesBudgets) {
     const NodePreset preset{.type = "broker", .cpu_budget_millicores = 500, .memory_budget_kib = 1024};
-    const auto settings = load({"--mesh", "m", "--memory-budget", "7"}, {{"MESH_NODE_TYPE", "other"}}, preset);
+    const auto settings = load({"--mesh", "m", "--memory-budget", "7KiB"}, {{"MESH_NODE_TYPE", "other"}}, preset);
     ASSERT_TRUE(settings.has_value()) << error_of(settings);
     const auto options = settings->node_options();
     ASSERT_TRUE(options.has_value());
@@ -194,9 +197,9 @@ TEST(Settings, FilesThatSettingsNameAreReadAndBlamed) {
 
 TEST(Settings, TheLogIsALevelOrAFilter) {
     for (const char* text : {"off", "trace", "info,gossip=debug", "sync=off,warn"})
-        EXPECT_EQ(load({"--log", text})->at(SettingId::log).text(), text);
-    EXPECT_EQ(load({}, {{"MESH_LOG", "info,gossip=debug"}})->at(SettingId::log).text(), "info,gossip=debug");
-    EXPECT_EQ(load({}, {{"MESH_LOG_FORMAT", "json"}})->at(SettingId::log_format).text(), "json");
+        EXPECT_EQ(load({"--log", text})->at("log").text(), text);
+    EXPECT_EQ(load({}, {{"MESH_LOG", "info,gossip=debug"}})->at("log").text(), "info,gossip=debug");
+    EXPECT_EQ(load({}, {{"MESH_LOG_FORMAT", "json"}})->at("log_format").text(), "json");
 }
 
 TEST(Settings, ManySeedsAreRefused) {

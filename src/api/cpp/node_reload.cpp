@@ -11,11 +11,8 @@ namespace grapevine {
 
 namespace {
 
-using cli::SettingId;
-
 constexpr const char* kSite = "node.reload";
-constexpr SettingId kAtOnce[] = {SettingId::log,   SettingId::log_format,     SettingId::ticket, SettingId::expose,
-                                 SettingId::allow, SettingId::proxy_protocol, SettingId::forward};
+constexpr std::string_view kAtOnce[] = {"log", "log_format", "ticket", "expose", "allow", "proxy_protocol", "forward"};
 
 bool is_file(const std::string& path) {
     std::error_code error;
@@ -24,7 +21,7 @@ bool is_file(const std::string& path) {
 
 // A ticket file that cannot be read again, such as a pipe. Empty: there is none.
 std::string find_unreadable(const cli::Settings& settings) {
-    const auto& files = settings.at(SettingId::ticket).items;
+    const auto& files = settings.at("ticket").items;
     const auto found = std::ranges::find_if_not(files, is_file);
     return found == files.end() ? std::string() : *found;
 }
@@ -41,8 +38,8 @@ bool log_outcome(io::Log& log, const char* what, const Status& done) {
 }  // namespace
 
 void configure_log(io::Log& log, const cli::Settings& settings) {
-    log.set_filter(telemetry::Filter::parse(settings.at(SettingId::log).text()).value_or(telemetry::Filter()));
-    log.set_format(io::parse_log_format(settings.at(SettingId::log_format).text()).value_or(io::LogFormat::human));
+    log.set_filter(telemetry::Filter::parse(settings.at("log").text()).value_or(telemetry::Filter()));
+    log.set_format(io::parse_log_format(settings.at("log_format").text()).value_or(io::LogFormat::human));
 }
 
 void NodeReload::run(Node& node, io::Log& log) {
@@ -74,10 +71,10 @@ void NodeReload::run(Node& node, io::Log& log) {
 
 void NodeReload::name_the_rest(const cli::Settings& fresh, io::Log& log) const {
     for (const cli::Setting& setting : cli::settings_table()) {
-        const bool at_once = std::find(std::begin(kAtOnce), std::end(kAtOnce), setting.id) != std::end(kAtOnce);
-        if (!at_once && fresh.at(setting.id).items != settings_.at(setting.id).items) {
+        const bool at_once = std::find(std::begin(kAtOnce), std::end(kAtOnce), setting.key) != std::end(kAtOnce);
+        if (!at_once && fresh.at(setting.key).items != settings_.at(setting.key).items) {
             log.write(io::LogLevel::warn, kSite, "%s: changed; this counts from the next start",
-                      std::string(setting.name).c_str());
+                      std::string(setting.flag).c_str());
         }
     }
 }

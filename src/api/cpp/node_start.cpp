@@ -10,7 +10,8 @@
 #include "api/cpp/mesh_part.hpp"
 #include "cli/toolkit/version.hpp"
 #include "host/files/directory_files.hpp"
-#include "host/forward/dumbpipe.hpp"
+#include "host/forward_port.hpp"
+#include "host/stack/modules.hpp"
 #include "host/telemetry/node_metrics.hpp"
 #include "kernel/wire/digest.hpp"
 #include "services/admission/mesh_admission.hpp"
@@ -57,7 +58,7 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
     }
     const auto fabric = wire::parse_name("fabric", options.fabric);
     if (!fabric) return tl::unexpected(fabric.error());
-    auto fabric_seeds = parse_all(options.fabric_seeds, parse_peer);
+    auto fabric_seeds = parse_all(options.fabric_seeds, wire::parse_peer);
     if (!fabric_seeds) return tl::unexpected(fabric_seeds.error());
     stack::MeshConfig config{*mesh,
                              *type,
@@ -125,7 +126,7 @@ std::string host_name() {
 base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms) {
     auto mesh = mesh_config(options, started_unix_ms);
     if (!mesh) return tl::unexpected(mesh.error());
-    auto bind = parse_all(options.bind, parse_bind);
+    auto bind = parse_all(options.bind, wire::parse_bind);
     if (!bind) return tl::unexpected(bind.error());
     auto advertise = parse_all(options.advertise, parse_advertised);
     if (!advertise) return tl::unexpected(advertise.error());
@@ -146,6 +147,9 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
     config.stack.quic.outage_max = options.stream_outage;
     config.stack.quic.limits.stream_memory_bytes = std::uint64_t{options.stream_memory_mib} << 20U;
     if (const auto set = set_event_logs(config, options); !set) return tl::unexpected(set.error());
+    if (const auto valid = stack::check_module_settings(options.service_settings); !valid)
+        return tl::unexpected(valid.error());
+    config.stack.settings = options.service_settings;
     config.stack.quic.alpns = options.alpns;
     config.stack.mesh = std::move(*mesh);
     return config;
@@ -175,7 +179,7 @@ Result<std::unique_ptr<Node>> NodeStart::run(const Announce& announce) {
     for (const auto step : {&NodeStart::open_identity, &NodeStart::create, &NodeStart::publish}) {
         if (const auto done = (this->*step)(); !done) {
             recorder_.end(std::move(root_.fail(done.error().message)));
-            return tl::unexpected(lift(done.error()));
+            return tl::unexpected(done.error());
         }
     }
     return finish(announce);

@@ -8,13 +8,14 @@
 #include <unistd.h>
 #include <boost/json.hpp>
 
+#include "base/json.hpp"
+#include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/events/frames.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/stdio.hpp"
 #include "cli/toolkit/json.hpp"
-#include "host/control/json.hpp"
 #include "platform/files/files.hpp"
 #include "services/topics/wire/event_batch.hpp"
 
@@ -23,7 +24,7 @@ namespace {
 
 base::Result<std::string> pub_request(const cli::Parsed& parsed) {
     if (const auto valid = wire::check_topic(parsed.positionals[0]); !valid) return tl::unexpected(valid.error());
-    const auto copies = cli::parse_number("--copies", parsed.text("--copies", "0"), 0, 16);
+    const auto copies = base::parse_number("--copies", parsed.text("--copies", "0"), 0, 16);
     if (!copies) return tl::unexpected(copies.error());
     boost::json::object headers;
     for (const std::string& header : parsed.list("--header")) {
@@ -112,7 +113,7 @@ private:
     void read_answers() {
         auto line = node_.socket.try_line();
         for (; line && *line; line = node_.socket.try_line()) {
-            const auto answer = io::parse_json_object("node", **line).value_or(boost::json::object());
+            const auto answer = base::parse_json_object("node", **line).value_or(boost::json::object());
             if (answer.contains("error")) error_ = error_in(answer);
             stored_ = std::max(stored_, number_in(answer, "stored"));
             duplicates_ = std::max(duplicates_, number_in(answer, "duplicates"));
@@ -156,7 +157,8 @@ int run_pub(const cli::Parsed& parsed) {
     if (done) return 0;
     if (done.error().code == base::ErrorCode::busy)
         done.error().message += parsed.text("--copies", "0") != "0"
-                                    ? " waiting for keepers; what the node has accepted is still copied when they come"
+                                    ? " waiting for keepers; the node keeps what it has accepted, and 'grapevine "
+                                      "topics' shows what they lack"
                                     : " waiting for the node's disk";
     if (!*event) done.error().message += " (the first " + std::to_string(publishing.stored()) + " lines are stored)";
     return fail_query(done.error());

@@ -14,6 +14,8 @@
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/json.hpp"
+#include "base/parsing.hpp"
 #include "base/units.hpp"
 #include "base/utf8.hpp"
 #include "cli/command.hpp"
@@ -21,7 +23,6 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/toolkit/json.hpp"
-#include "host/control/json.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
 #include "services/admission/core/calendar.hpp"
@@ -59,7 +60,7 @@ base::Result<std::string> sub_request(const cli::Parsed& parsed) {
     if (const auto valid = wire::check_pattern(parsed.positionals[0]); !valid) return tl::unexpected(valid.error());
     boost::json::object request{{"op", "sub"}, {"pattern", parsed.positionals[0]}, {"cursor", parsed.has("--cursor")}};
     if (parsed.has("--count")) {
-        const auto count = cli::parse_number("--count", parsed.text("--count"), 1, std::uint64_t{1} << 53U);
+        const auto count = base::parse_number("--count", parsed.text("--count"), 1, std::uint64_t{1} << 53U);
         if (!count) return tl::unexpected(count.error());
         request["count"] = *count;
     }
@@ -167,7 +168,7 @@ private:
     void take_all() {
         std::string_view rest = in_;
         for (std::size_t end = rest.find('\n'); end != std::string_view::npos && !code_; end = rest.find('\n')) {
-            auto line = io::parse_json_object("node", rest.substr(0, end)).value_or(boost::json::object());
+            auto line = base::parse_json_object("node", rest.substr(0, end)).value_or(boost::json::object());
             const bool is_message = text_in(line, "event") == "message";
             const std::size_t bytes = is_message ? number_in(line, "bytes") + 1 : 0;
             if (rest.size() - end - 1 < bytes) break;

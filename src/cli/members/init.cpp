@@ -70,18 +70,16 @@ int run_init(const cli::Parsed& given) {
     const auto settings = cli::Settings::load(parsed, environment, {});
     const auto limits = certificate_of(parsed, "--issuer-for");
     if (!settings || !limits) return cli::fail_with(settings ? limits.error() : settings.error());
-    const auto is_default = [&](cli::SettingId id) { return settings->at(id).origin == "default"; };
-    const fs::path data_dir = is_default(cli::SettingId::data_dir)
-                                  ? cli::default_node_dir(environment)
-                                  : fs::path(settings->at(cli::SettingId::data_dir).text());
+    const auto is_default = [&](std::string_view key) { return settings->at(key).origin == "default"; };
+    const fs::path data_dir =
+        is_default("data_dir") ? cli::default_node_dir(environment) : fs::path(settings->at("data_dir").text());
     if (data_dir.empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
     if (is_inhabited(data_dir) || io::data_dir_holder(data_dir)) return cli::fail_with(lives_there(data_dir));
-    const std::string type =
-        is_default(cli::SettingId::type) ? std::string(kFirstType) : settings->at(cli::SettingId::type).text();
+    const std::string type = is_default("type") ? std::string(kFirstType) : settings->at("type").text();
     parsed.values["--data-dir"] = {data_dir.string()};
     parsed.values["--type"] = {type};
-    if (is_default(cli::SettingId::relays) && is_default(cli::SettingId::serve_relay)) parsed.values["--serve-relay"];
-    if (is_default(cli::SettingId::keep) && !parsed.has("--no-keep")) parsed.values["--keep"] = {"**"};
+    if (is_default("relays") && is_default("serve_relay")) parsed.values["--serve-relay"];
+    if (is_default("keep") && !parsed.has("--no-keep")) parsed.values["--keep"] = {"**"};
     const fs::path authority_file =
         parsed.text("--authority-file", (data_dir / (authority.mesh + ".authority")).string());
     DataDirDraft draft(data_dir);

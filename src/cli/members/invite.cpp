@@ -1,6 +1,7 @@
 // `grapevine invite` and `invites`: the tokens of an issuer.
 
 #include "base/durations.hpp"
+#include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/members/member_text.hpp"
 #include "cli/mesh/mesh_options.hpp"
@@ -28,7 +29,7 @@ std::string token_line(const boost::json::object& answer) {
 int run_invite(const cli::Parsed& parsed) {
     const auto life = base::parse_duration("--for", parsed.text("--for", "1h"),
                                            {std::chrono::seconds(1), std::chrono::seconds(wire::kIssuerPeriodMaxS)});
-    const auto uses = cli::parse_number("--uses", parsed.text("--uses", "1"), 1, 1'000'000);
+    const auto uses = base::parse_number("--uses", parsed.text("--uses", "1"), 1, 1'000'000);
     if (!life || !uses) return cli::fail_with(life ? uses.error() : life.error());
     boost::json::object request{{"op", "invite"},
                                 {"type", cli::json_text(parsed.text("--type", "node"))},

@@ -98,8 +98,7 @@ SortedRecords sort_records(const boost::json::object& known, const std::vector<K
                            const base::EndpointId& issuer, std::uint64_t since) {
     SortedRecords sorted;
     for (const boost::json::object* row : objects_in(known, "records")) {
-        const auto record =
-            wire::read_record(base::base64_decode(text_in(*row, "record_base64")).value_or(base::Bytes()));
+        const auto record = wire::parse_record_text(text_in(*row, "record"));
         if (!record || record->value.mesh != text_in(known, "mesh")) continue;
         const bool is_issuers = wire::rests_on(*record, issuer);
         if (!is_issuers || number_in(*row, "learned_unix_s") < since) {
@@ -189,8 +188,8 @@ int remove_by_authority(const cli::Parsed& parsed) {
     if (!plan) return fail_query(plan.error());
     const bool is_dry = parsed.has("--dry-run");
     for (const wire::SignedRecord& record : is_dry ? std::vector<wire::SignedRecord>() : plan->records) {
-        const auto told = node->ask(boost::json::serialize(
-            boost::json::object{{"op", "record"}, {"record_base64", base::base64_encode(record.envelope)}}));
+        const auto told = node->ask(boost::json::serialize(boost::json::object{
+            {"op", "record"}, {"record", wire::record_text(record)}, {"more", record != plan->records.back()}}));
         if (!told) return fail_query(told.error());
         if (record == plan->records.back()) warn_if_alone(told->value);
     }

@@ -62,8 +62,7 @@ int give(const wire::SignedTicket& ticket, const MeshNode& node, const cli::Pars
 int give(const wire::SignedRecord& record, const MeshNode& node, const cli::Parsed& parsed) {
     if (admission::has_expired(record.value.expires_unix_s, wall_now()))
         return refuse("record: expired " + admission::utc_text(record.value.expires_unix_s), cli::Exit::not_ready);
-    const auto told =
-        tell_mesh_node(node.id.hex(), {{"op", "record"}, {"record_base64", base::base64_encode(record.envelope)}});
+    const auto told = tell_mesh_node(node.id.hex(), {{"op", "record"}, {"record", wire::record_text(record)}});
     if (!told) return fail_query(told.error());
     return print(
         parsed.has("--json")

@@ -26,7 +26,7 @@ using boost::json::object;
 
 int run_create(const cli::Parsed& parsed) {
     const std::string& mesh = parsed.positionals[0];
-    if (!cli::is_name(mesh)) {
+    if (!services::is_name(mesh)) {
         return cli::fail_usage("NAME: '" + base::printable(mesh) +
                                "' is no name: at most 63 of a-z, 0-9 and '-', and the first is no '-'");
     }

@@ -12,13 +12,13 @@
 #include <boost/json.hpp>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/health_text.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
-#include "host/control/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
 
@@ -50,14 +50,14 @@ void add_crashed(const io::SupervisorRecord& supervisor, base::Duration timeout,
     const auto line =
         client ? client->ask(kAskSupervisor, timeout) : base::Result<std::string>(tl::unexpected(client.error()));
     const auto answer =
-        line ? io::parse_json_object("supervisor", *line) : base::Result<object>(tl::unexpected(line.error()));
+        line ? base::parse_json_object("supervisor", *line) : base::Result<object>(tl::unexpected(line.error()));
     if (!answer) {
         patients.push_back({"grapevine up in " + base::printable(supervisor.run_dir, 400), {}, {}, answer.error()});
         return;
     }
     for_each_row(*answer, "nodes", [&](const object& node) {
         const std::string how = text_in(node, "how");
-        if (text_in(node, "state") == "ended" && !io::string_member(node, "asked") && !io::ended_in_order(how)) {
+        if (text_in(node, "state") == "ended" && !base::string_member(node, "asked") && !io::ended_in_order(how)) {
             const std::string text = "its process has ended: " + how;
             patients.push_back({text_in(node, "name"),
                                 {},

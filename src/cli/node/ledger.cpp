@@ -10,12 +10,12 @@
 
 #include <boost/json.hpp>
 
+#include "base/json.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "host/control/json.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -23,14 +23,14 @@ namespace {
 using boost::json::object;
 
 std::string duration_or_dash(const object& from, std::string_view key) {
-    const auto milliseconds = io::unsigned_member(from, key);
+    const auto milliseconds = base::unsigned_member(from, key);
     return milliseconds ? duration_text(*milliseconds) : "-";
 }
 
 std::string limit_text(const object& row) {
-    const auto limit = io::unsigned_member(row, "limit");
+    const auto limit = base::unsigned_member(row, "limit");
     if (!limit) return "-";
-    const auto age = io::unsigned_member(row, "oldest_limit_ms");
+    const auto age = base::unsigned_member(row, "oldest_limit_ms");
     return std::to_string(*limit) + (age ? ", " + duration_text(*age) : std::string());
 }
 

@@ -8,6 +8,7 @@
 
 #include "api/cpp/node_main.hpp"
 #include "base/durations.hpp"
+#include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/node/exec_jobs.hpp"
 #include "cli/node/handled_log.hpp"
@@ -99,8 +100,8 @@ base::Status read_service(const cli::Parsed& parsed, ServeOptions& options) {
         options.delay = *delay;
     }
     const std::string fallback = options.exec ? std::to_string(ExecOptions{}.jobs_max) : "64";
-    const auto at_once = cli::parse_number("--at-once", parsed.text("--at-once", fallback), 1,
-                                           options.exec ? kExecAtOnceMax : kAtOnceMax);
+    const auto at_once = base::parse_number("--at-once", parsed.text("--at-once", fallback), 1,
+                                            options.exec ? kExecAtOnceMax : kAtOnceMax);
     if (!at_once) return tl::unexpected(at_once.error());
     options.service.concurrency = static_cast<std::uint32_t>(*at_once);
     if (options.exec) options.exec->jobs_max = *at_once;

@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/health_text.hpp"
 #include "cli/shared/json_rows.hpp"
@@ -128,7 +129,7 @@ std::string ping_line(const cli::Parsed& parsed, const object& answer, std::uint
 
 // Sends pings back to back and stops at the first failure.
 int run_ping(const cli::Parsed& parsed) {
-    const auto count = cli::parse_number("--count", parsed.text("--count", "1"), 1, kPingsMax);
+    const auto count = base::parse_number("--count", parsed.text("--count", "1"), 1, kPingsMax);
     if (!count) return cli::fail_with(count.error());
     auto node = connect_nearest(parsed, Target::node);
     if (!node) return fail_query(node.error());

@@ -14,8 +14,8 @@
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
-#include "host/forward/forward_rules.hpp"
 #include "net/wire/addr.hpp"
+#include "services/forward/forward_rules.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -179,7 +179,8 @@ int show(const cli::Parsed& parsed, const base::Result<Reply>& reply) {
 // Extracts the id from a ticket or a prefixed dumbpipe name.
 std::string subject_of(const std::string& word) {
     if (const auto ticket = wire::parse_ticket(word)) return ticket->id.hex();
-    return word.substr(word.starts_with(io::kDumbpipePrefix) ? io::kDumbpipePrefix.size() : 0);
+    return word.substr(word.starts_with(services::forward::kDumbpipePrefix) ? services::forward::kDumbpipePrefix.size()
+                                                                            : 0);
 }
 
 int run_one(const cli::Parsed& parsed) {

@@ -11,6 +11,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/relay/relay_access.hpp"
 #include "cli/toolkit/json.hpp"
@@ -59,7 +60,7 @@ base::Status read_tls(const cli::Parsed& parsed, io::RelayHostConfig& config) {
 
 base::Result<relay::ByteRate> read_rate(const cli::Parsed& parsed, std::string_view flag) {
     if (!parsed.has(flag)) return relay::ByteRate{};
-    const auto bytes = cli::parse_size(flag, parsed.text(flag));
+    const auto bytes = base::parse_size(flag, parsed.text(flag));
     if (!bytes) return tl::unexpected(bytes.error());
     if (*bytes < wire::kRelayFrameMax)
         return base::invalid(std::string(flag) + ": must be 64KiB or more, the largest frame");
@@ -67,8 +68,8 @@ base::Result<relay::ByteRate> read_rate(const cli::Parsed& parsed, std::string_v
 }
 
 base::Status read_limits(const cli::Parsed& parsed, relay::RelayServerConfig& server) {
-    const auto clients = cli::parse_number("--clients", parsed.text("--clients", "16384"), 1, 1'000'000);
-    const auto memory = cli::parse_size("--queue-memory", parsed.text("--queue-memory", "64MiB"));
+    const auto clients = base::parse_number("--clients", parsed.text("--clients", "16384"), 1, 1'000'000);
+    const auto memory = base::parse_size("--queue-memory", parsed.text("--queue-memory", "64MiB"));
     const auto each = read_rate(parsed, "--client-rate");
     const auto all = read_rate(parsed, "--total-rate");
     if (!clients) return tl::unexpected(clients.error());

@@ -7,13 +7,14 @@
 #include <boost/json.hpp>
 
 #include "base/durations.hpp"
+#include "base/json.hpp"
+#include "base/parsing.hpp"
 #include "base/units.hpp"
 #include "cli/command.hpp"
 #include "cli/send/load_view.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
-#include "host/control/json.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -42,7 +43,7 @@ base::Status read_numbers(const cli::Parsed& parsed, object& request) {
                                           {"--timeout", "10", 1, kDeadlineSecondsMax, "deadline_ms"}};
     for (const Number& number : kNumbers) {
         const auto value =
-            cli::parse_number(number.flag, parsed.text(number.flag, number.fallback), number.low, number.high);
+            base::parse_number(number.flag, parsed.text(number.flag, number.fallback), number.low, number.high);
         if (!value) return tl::unexpected(value.error());
         request[number.member] = *value;
     }
@@ -95,7 +96,7 @@ int follow(const cli::Parsed& parsed, io::ControlClient& client, base::Duration 
     Screen screen(STDOUT_FILENO);
     while (true) {
         const auto line = client.next_line(patience);
-        const auto object = line ? io::parse_json_object("node", *line) : tl::unexpected(line.error());
+        const auto object = line ? base::parse_json_object("node", *line) : tl::unexpected(line.error());
         if (!object || !object->contains("event")) return show_end(parsed, read_reply(line), screen);
         if (parsed.has("--json")) {
             if (print(*line + "\n") != 0) return cli::exit_code(cli::Exit::failed);

@@ -1,9 +1,9 @@
 #include "cli/send/load_view.hpp"
 
+#include "base/json.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
-#include "host/control/json.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -124,7 +124,7 @@ void LoadFollower::on_readable() {
 }
 
 bool LoadFollower::take(const std::string& line) {
-    const auto object = io::parse_json_object("node", line);
+    const auto object = base::parse_json_object("node", line);
     if (object && object->contains("event")) {
         view_ = read_load(*object);
         return true;

@@ -4,17 +4,18 @@
 
 #include <gtest/gtest.h>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 
 namespace grapevine::apps {
 namespace {
 
 std::string supervisor(const std::string& line) {
-    return supervisor_event_text(*io::parse_json_object("test", line));
+    return supervisor_event_text(*base::parse_json_object("test", line));
 }
 
 std::string node(const std::string& line) {
-    return node_event_text(*io::parse_json_object("test", line), [](const std::string& id) { return "<" + id + ">"; });
+    return node_event_text(*base::parse_json_object("test", line),
+                           [](const std::string& id) { return "<" + id + ">"; });
 }
 
 TEST(EventText, OfTheSupervisor) {

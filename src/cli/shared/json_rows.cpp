@@ -5,7 +5,7 @@
 #include <boost/json/value.hpp>
 
 #include "base/encoding.hpp"
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -33,11 +33,11 @@ void for_each_in(const object& row, std::string_view key, Use use) {
 }  // namespace
 
 std::string text_in(const object& row, std::string_view key) {
-    return io::string_member(row, key).value_or("");
+    return base::string_member(row, key).value_or("");
 }
 
 std::string text_or_dash(const object& row, std::string_view key) {
-    return io::string_member(row, key).value_or("-");
+    return base::string_member(row, key).value_or("-");
 }
 
 std::string shown_in(const object& row, std::string_view key) {
@@ -45,7 +45,7 @@ std::string shown_in(const object& row, std::string_view key) {
 }
 
 std::uint64_t number_in(const object& row, std::string_view key) {
-    return io::unsigned_member(row, key).value_or(0);
+    return base::unsigned_member(row, key).value_or(0);
 }
 
 std::int64_t integer_in(const object& row, std::string_view key) {

@@ -2,20 +2,20 @@
 
 #include <boost/json.hpp>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 
 namespace grapevine::apps {
 
 base::Result<IdSet> decode_ids(std::string_view line, std::string_view list) {
-    const auto object = io::parse_json_object("node", line);
+    const auto object = base::parse_json_object("node", line);
     if (!object) return tl::unexpected(object.error());
     const boost::json::value* items = object->if_contains(list);
     if (items == nullptr || !items->is_array()) return base::fail("node: no '" + std::string(list) + "' in the answer");
     IdSet ids;
     for (const boost::json::value& item : items->get_array()) {
-        const auto id = item.is_object() ? io::string_member(item.get_object(), "id") : std::nullopt;
+        const auto id = item.is_object() ? base::string_member(item.get_object(), "id") : std::nullopt;
         if (!id) return base::fail("node: an item of '" + std::string(list) + "' without an id");
-        if (io::string_member(item.get_object(), "type") != kObserverType) ids.insert(*id);
+        if (base::string_member(item.get_object(), "type") != kObserverType) ids.insert(*id);
     }
     return ids;
 }
@@ -34,8 +34,8 @@ NodeView::NodeView(io::Runtime& runtime, std::filesystem::path data_dir, std::fu
 // A refreshed digest ("updated") changes nothing of what is shown here, and asking for each would keep an idle node
 // busy.
 void NodeView::on_event(const boost::json::object& event) {
-    const std::string kind = io::string_member(event, "event").value_or("");
-    const std::string id = io::string_member(event, "id").value_or("");
+    const std::string kind = base::string_member(event, "event").value_or("");
+    const std::string id = base::string_member(event, "id").value_or("");
     if (kind == "neighbor_up")
         neighbors_.insert(id);
     else if (kind == "neighbor_down")

@@ -13,16 +13,16 @@
 #include "api/cpp/node_main_settings.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/json.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/node_choice.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/version.hpp"
-#include "host/control/control_request.hpp"
-#include "host/control/json.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "host/files/data_dir.hpp"
 #include "kernel/wire/names.hpp"
+#include "services/common/operation.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -36,14 +36,14 @@ base::ErrorCode code_named(std::string_view text) {
     using base::ErrorCode;
     for (const ErrorCode code :
          {ErrorCode::invalid, ErrorCode::not_found, ErrorCode::exhausted, ErrorCode::busy, ErrorCode::denied})
-        if (io::name(code) == text) return code;
+        if (services::name(code) == text) return code;
     return ErrorCode::failed;
 }
 
 // True if the node answers and its health is not critical.
 bool is_fit(io::ControlClient& client, base::Duration patience) {
     const auto line = client.ask(R"({"op":"health"})", patience);
-    const auto answer = line ? io::parse_json_object("node", *line) : base::Result<boost::json::object>();
+    const auto answer = line ? base::parse_json_object("node", *line) : base::Result<boost::json::object>();
     return line && answer && text_in(*answer, "state") != "critical";
 }
 
@@ -120,7 +120,7 @@ base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration 
 base::Error error_in(const boost::json::object& answer, std::string_view who) {
     const boost::json::object* error = object_in(answer, "error");
     if (error == nullptr) return {base::ErrorCode::failed, std::string(who) + ": refused without a reason"};
-    return {code_named(text_in(*error, "code")), io::string_member(*error, "message").value_or("refused")};
+    return {code_named(text_in(*error, "code")), base::string_member(*error, "message").value_or("refused")};
 }
 
 bool is_ok(const boost::json::object& answer) {
@@ -232,7 +232,7 @@ base::Error refused_by(const boost::json::object& status, base::Error error) {
     const auto begin = error.message.find('\'');
     const auto end = error.message.find('\'', begin + 1);
     if (version == own || end == std::string::npos) return error;
-    return {base::ErrorCode::failed, io::string_member(status, "name").value_or("the node") + " runs grapevine " +
+    return {base::ErrorCode::failed, base::string_member(status, "name").value_or("the node") + " runs grapevine " +
                                          version + ", which does not know " +
                                          error.message.substr(begin, end + 1 - begin) + "; this command is of " + own};
 }
@@ -240,13 +240,13 @@ base::Error refused_by(const boost::json::object& status, base::Error error) {
 base::Error refused_by(io::ControlClient& client, base::Error error, base::Duration timeout) {
     if (!error.message.starts_with("request: unknown ")) return error;
     const auto line = client.ask(R"({"op":"status"})", timeout);
-    const auto status = line ? io::parse_json_object("node", *line) : base::Result<boost::json::object>();
+    const auto status = line ? base::parse_json_object("node", *line) : base::Result<boost::json::object>();
     return status && is_ok(*status) ? refused_by(*status, std::move(error)) : error;
 }
 
 base::Result<Reply> read_reply(const base::Result<std::string>& line) {
     if (!line) return tl::unexpected(line.error());
-    auto value = io::parse_json_object("node", *line);
+    auto value = base::parse_json_object("node", *line);
     if (!value) return tl::unexpected(value.error());
     return is_ok(*value) ? base::Result<Reply>(Reply{*line, std::move(*value)}) : tl::unexpected(error_in(*value));
 }

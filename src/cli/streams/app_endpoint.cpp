@@ -4,6 +4,7 @@
 
 #include "api/cpp/convert.hpp"
 #include "base/ed25519.hpp"
+#include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/toolkit/json.hpp"
 #include "net/wire/addr.hpp"
@@ -43,7 +44,7 @@ std::vector<cli::Flag> app_flags() {
 base::Result<EndpointSettings> app_settings(const cli::Parsed& parsed) {
     EndpointSettings settings;
     for (const std::string& text : parsed.list("--bind")) {
-        const auto addr = parse_bind(text);
+        const auto addr = wire::parse_bind(text);
         if (!addr) return base::invalid("--bind: " + addr.error().message);
         settings.bind.push_back(*addr);
     }
@@ -52,7 +53,7 @@ base::Result<EndpointSettings> app_settings(const cli::Parsed& parsed) {
     settings.key_file = parsed.text("--key");
     settings.alpn = parsed.text("--alpn", kDefaultAlpn);
     settings.close.reason = parsed.text("--close-reason");
-    const auto code = cli::parse_number("--close-code", parsed.text("--close-code", "0"), 0, kCloseCodeMax);
+    const auto code = base::parse_number("--close-code", parsed.text("--close-code", "0"), 0, kCloseCodeMax);
     if (!code) return tl::unexpected(code.error());
     settings.close.code = *code;
     if (const auto checked = check_alpn(settings.alpn); !checked) return tl::unexpected(checked.error());

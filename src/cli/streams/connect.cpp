@@ -13,6 +13,7 @@
 #include "api/cpp/convert.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/streams/app_endpoint.hpp"
 #include "cli/streams/pipe.hpp"
@@ -338,7 +339,7 @@ base::Status read_mode(const cli::Parsed& parsed, ConnectOptions& options) {
     const int given = static_cast<int>(parsed.has("--streams")) + static_cast<int>(parsed.has("--hold")) +
                       static_cast<int>(parsed.has("--uni"));
     if (given > 1) return base::invalid("--streams, --hold, --uni: at most one of them");
-    const auto streams = cli::parse_number("--streams", parsed.text("--streams", "1"), 1, kStreamsMax);
+    const auto streams = base::parse_number("--streams", parsed.text("--streams", "1"), 1, kStreamsMax);
     const auto hold = base::parse_duration("--hold", parsed.text("--hold", "0s"), {base::Duration::zero(), kHoldMax});
     if (!streams || !hold) return tl::unexpected(!streams ? streams.error() : hold.error());
     options.streams = *streams;
@@ -352,7 +353,7 @@ base::Status read_mode(const cli::Parsed& parsed, ConnectOptions& options) {
 
 int run_connect(const cli::Parsed& parsed) {
     ConnectOptions options;
-    auto peer = parse_dialable_ticket(parsed.positionals[0]);
+    auto peer = wire::parse_dialable_ticket(parsed.positionals[0]);
     if (!peer) return cli::fail_with(peer.error());
     auto settings = app_settings(parsed);
     if (!settings) return cli::fail_with(settings.error());

@@ -155,7 +155,7 @@ base::Result<EndpointOptions> endpoint_options(const cli::Parsed& parsed) {
     EndpointOptions options;
     options.bind = parsed.list("--bind");
     for (const std::string& text : options.bind)
-        if (const auto addr = parse_bind(text); !addr) return base::invalid("--bind: " + addr.error().message);
+        if (const auto addr = wire::parse_bind(text); !addr) return base::invalid("--bind: " + addr.error().message);
     options.relays = parsed.list("--relay");
     options.relay_ca = parsed.text("--relay-ca");
     if (parsed.has("--key")) {
@@ -166,7 +166,7 @@ base::Result<EndpointOptions> endpoint_options(const cli::Parsed& parsed) {
 }
 
 base::Status check_ticket(std::string_view what, std::string_view ticket) {
-    const auto addr = parse_dialable_ticket(ticket);
+    const auto addr = wire::parse_dialable_ticket(ticket);
     return addr ? base::Status{} : base::Status(base::invalid(std::string(what) + ": " + addr.error().message));
 }
 

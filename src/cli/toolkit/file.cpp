@@ -11,6 +11,7 @@
 
 #include "base/encoding.hpp"
 #include "base/lines.hpp"
+#include "base/parsing.hpp"
 #include "base/toml_text.hpp"
 #include "base/utf8.hpp"
 #include "cli/toolkit/flags.hpp"
@@ -55,7 +56,7 @@ base::Result<FileValues> values_of(const toml::table& table, const std::string& 
     for (const auto& [name, node] : table) {
         const std::string key = base::from_toml_parser(name.str());
         if (std::find(keys.begin(), keys.end(), key) == keys.end()) {
-            const std::string_view near = closest(key, keys);
+            const std::string_view near = base::closest(key, keys);
             return base::invalid(place(path, node) + ": " + base::printable(key) + ": unknown key" +
                                  (near.empty() ? "" : "; did you mean " + std::string(near) + "?"));
         }

@@ -8,6 +8,7 @@
 #include <CLI/CLI.hpp>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -171,23 +172,17 @@ std::string below_root(const Entry& entry) {
     return space == std::string::npos ? std::string{} : entry.path.substr(space + 1);
 }
 
-std::string did_you_mean(std::string_view word, const std::vector<std::string>& candidates) {
-    const std::vector<std::string_view> views(candidates.begin(), candidates.end());
-    const std::string_view near = closest(word, views);
-    return near.empty() ? std::string{} : "; did you mean " + std::string(near) + "?";
-}
-
 base::Error invalid(std::string message) {
     return {base::ErrorCode::invalid, std::move(message)};
 }
 
 base::Error unknown_flag(const Entry& entry, std::string_view word) {
-    std::vector<std::string> names{"--help"};
+    std::vector<std::string_view> names{"--help"};
     for (const Flag& flag : entry.line->flags)
         names.emplace_back(flag.name);
     if (!entry.line->version.empty()) names.emplace_back("--version");
     const std::string_view name = word.substr(0, word.find('='));
-    std::string hint = did_you_mean(name, names);
+    std::string hint = base::did_you_mean(name, names);
     if (hint.empty() && !entry.line->commands.empty()) hint = "; see " + entry.path + " --help";
     return invalid(base::printable(name) + ": unknown option" + hint);
 }
@@ -195,10 +190,10 @@ base::Error unknown_flag(const Entry& entry, std::string_view word) {
 base::Error unknown_word(const Entry& entry, const std::string& word) {
     if (word.size() > 1 && word.front() == '-') return unknown_flag(entry, word);
     if (entry.line->commands.empty()) return invalid(base::printable(word) + ": unexpected argument");
-    std::vector<std::string> names;
+    std::vector<std::string_view> names;
     for (const CommandLine& command : entry.line->commands)
         names.push_back(command.name);
-    std::string hint = did_you_mean(word, names);
+    std::string hint = base::did_you_mean(word, names);
     if (hint.empty()) hint = "; see " + entry.path + " --help";
     const std::string noun = below_root(entry);
     return invalid((noun.empty() ? "" : noun + " ") + base::printable(word) + ": unknown command" + hint);

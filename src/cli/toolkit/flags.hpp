@@ -33,6 +33,7 @@ struct Flag {
     std::string_view fallback = {};  // For the help: the value without the flag.
     std::string_view variable = {};  // For the help: the environment variable that gives it too.
     std::string_view letter = {};    // The short form: "-n".
+    std::string_view group = {};     // Its heading in the help, if not "Options".
 };
 
 // A part of the list of commands in --help.

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/parsing.hpp"
 #include "cli/toolkit/flags_testing.hpp"
 
 namespace grapevine::cli {
@@ -91,10 +92,10 @@ TEST(Flags, ManyWordsAreRefused) {
 }
 
 TEST(Numbers, OnlyWholeDecimalsWithinBounds) {
-    EXPECT_EQ(parse_number("--n", "7", 1, 9).value_or(0), 7U);
+    EXPECT_EQ(base::parse_number("--n", "7", 1, 9).value_or(0), 7U);
     for (const char* text : {"", "0", "10", "-1", "+1", "1.5", "0x5", " 5", "5 ", "99999999999999999999"})
-        EXPECT_FALSE(parse_number("--n", text, 1, 9).has_value()) << text;
-    EXPECT_EQ(parse_number("--n", "ten", 1, 9).error().message, "--n: 'ten' is not a number from 1 to 9");
+        EXPECT_FALSE(base::parse_number("--n", text, 1, 9).has_value()) << text;
+    EXPECT_EQ(base::parse_number("--n", "ten", 1, 9).error().message, "--n: 'ten' is not a number from 1 to 9");
 }
 
 TEST(Help, WrapsAtTheWidth) {
@@ -173,8 +174,8 @@ TEST(Help, ComesEvenIfSomethingIsMissing) {
 
 TEST(Closest, OffersOnlyWhatIsNear) {
     const std::vector<std::string_view> names{"gossip", "listen"};
-    EXPECT_EQ(closest("gosip", names), "gossip");
-    EXPECT_EQ(closest("connect", names), "");
+    EXPECT_EQ(base::closest("gosip", names), "gossip");
+    EXPECT_EQ(base::closest("connect", names), "");
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -26,53 +27,10 @@ constexpr std::size_t kColumnsDefault = 80;
 
 std::atomic<bool> output_lost = false;  // Of the process, as standard output itself is.
 
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-    std::vector<std::size_t> row(b.size() + 1);
-    for (std::size_t j = 0; j <= b.size(); ++j)
-        row[j] = j;
-    for (std::size_t i = 1; i <= a.size(); ++i) {
-        std::size_t diagonal = std::exchange(row[0], i);
-        for (std::size_t j = 1; j <= b.size(); ++j) {
-            const std::size_t substituted = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-            diagonal = std::exchange(row[j], std::min({row[j] + 1, row[j - 1] + 1, substituted}));
-        }
-    }
-    return row.back();
-}
-
 }  // namespace
 
 int exit_code(Exit code) {
     return static_cast<int>(code);
-}
-
-base::Result<std::uint64_t> parse_number(std::string_view what, std::string_view text, std::uint64_t low,
-                                         std::uint64_t high) {
-    std::uint64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc{} || end != text.data() + text.size() || value < low || value > high) {
-        return base::invalid(std::string(what) + ": '" + base::printable(text) + "' is not a number from " +
-                             std::to_string(low) + " to " + std::to_string(high));
-    }
-    return value;
-}
-
-base::Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text) {
-    static constexpr std::array<std::pair<std::string_view, std::uint64_t>, 8> kUnits{{{"KiB", 1ULL << 10U},
-                                                                                       {"MiB", 1ULL << 20U},
-                                                                                       {"GiB", 1ULL << 30U},
-                                                                                       {"kB", 1000},
-                                                                                       {"MB", 1'000'000},
-                                                                                       {"GB", 1'000'000'000},
-                                                                                       {"B", 1},
-                                                                                       {"", 1}}};
-    for (const auto& [unit, size] : kUnits) {
-        const auto number =
-            parse_number("", text.substr(0, text.size() - std::min(unit.size(), text.size())), 1, (1ULL << 50U) / size);
-        if (text.ends_with(unit) && number) return *number * size;
-    }
-    return base::invalid(std::string(flag) + ": '" + base::printable(text) +
-                         "' is no size, as in 64MiB, 500MB or 1GiB");
 }
 
 void complain(std::string_view message) {
@@ -123,7 +81,7 @@ std::size_t help_columns() {
     if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0)
         columns = size.ws_col;
     else if (const char* text = std::getenv("COLUMNS"))
-        columns = parse_number("COLUMNS", text, kColumnsMin, kColumnsMax).value_or(kColumnsDefault);
+        columns = base::parse_number("COLUMNS", text, kColumnsMin, kColumnsMax).value_or(kColumnsDefault);
     return std::clamp(columns, kColumnsMin, kColumnsMax);
 }
 
@@ -150,19 +108,6 @@ void note_output_error(int fd, int error) {
 
 int closing_code(int code) {
     return code == exit_code(Exit::done) && output_lost ? exit_code(Exit::failed) : code;
-}
-
-std::string_view closest(std::string_view word, std::span<const std::string_view> candidates) {
-    std::string_view best;
-    std::size_t best_distance = 3;  // Suggest nothing beyond two edits, or half the word.
-    for (const std::string_view candidate : candidates) {
-        const std::size_t distance = edit_distance(word.substr(0, 64), candidate);
-        if (distance < best_distance && 2 * distance <= candidate.size()) {
-            best_distance = distance;
-            best = candidate;
-        }
-    }
-    return best;
 }
 
 }  // namespace grapevine::cli

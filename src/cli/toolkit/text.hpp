@@ -17,12 +17,6 @@ namespace [[gnu::visibility("hidden")]] cli {
 enum class Exit : int { done = 0, failed = 1, usage = 2, not_ready = 3, not_found = 4, denied = 5, timed_out = 124 };
 int exit_code(Exit code);
 
-// A decimal number within [low, high]; errors name `what` and the bounds.
-base::Result<std::uint64_t> parse_number(std::string_view what, std::string_view text, std::uint64_t low,
-                                         std::uint64_t high);
-// "64MiB", "1GiB", "500MB", "1000000": bytes. Errors name `flag`.
-base::Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text);
-
 // "grapevine: <message>" on stderr, control bytes escaped, always one line.
 void complain(std::string_view message);
 
@@ -44,9 +38,6 @@ bool write_all(int fd, std::string_view text);
 void note_output_error(int fd, int error);
 // The exit code of a program that is done: `code`, or 1 instead of 0 if output was lost.
 int closing_code(int code);
-
-// The closest of `candidates`, or nothing when none is near: for "did you mean".
-std::string_view closest(std::string_view word, std::span<const std::string_view> candidates);
 
 }  // namespace cli
 }  // namespace grapevine

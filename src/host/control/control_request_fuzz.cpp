@@ -6,9 +6,11 @@
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "host/control/control_request.hpp"
+#include "host/control/fault_request.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "host/events/event_clients.hpp"
+#include "services/admission/wire/card.hpp"
 
 using namespace grapevine;
 
@@ -16,11 +18,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::string_view text = base::as_text({data, size});
     const auto request = io::decode_control_request(text);
     if (!request) {
-        const std::string answer = io::encode_control_error(request.error());
+        const std::string answer = services::encode_control_error(request.error());
         GRAPEVINE_ASSERT(!request.error().message.empty(), "a refusal says why");
         GRAPEVINE_ASSERT(answer.find('\n') == std::string::npos, "an answer is one line");
     }
-    if (const auto card = io::parse_card(text))
+    if (request && request->operation().name == "fault") (void)io::decode_fault(*request);
+    if (const auto card = wire::parse_card(text))
         GRAPEVINE_ASSERT(card->authority.has_value(), "a card names an authority");
     if (const auto frame = io::peek_client_frame({data, size}); frame && *frame)
         GRAPEVINE_ASSERT(io::kClientFrameHeadBytes + (*frame)->size() <= size, "a frame lies within what has come");

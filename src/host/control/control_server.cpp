@@ -24,18 +24,6 @@ bool is_own_user(int fd) {
 
 }  // namespace
 
-base::Status ControlHandler::on_line(ClientId client, std::string_view line) {
-    const auto request = decode_control_request(line);
-    if (!request) return tl::unexpected(request.error());
-    on_request(client, *request);
-    return {};
-}
-
-bool ControlHandler::may_take_long(std::string_view line) const {
-    const auto request = decode_control_request(line);
-    return request && waits_for_others(*request);
-}
-
 base::Result<std::unique_ptr<ControlServer>> ControlServer::listen(Runtime& runtime,
                                                                    const std::filesystem::path& data_dir,
                                                                    LineHandler& handler, telemetry::Ledger& ledger,
@@ -125,7 +113,7 @@ void ControlServer::admit(Fd socket) {
     if (clients_.size() >= kClientsMax) {
         ++counters_.refused_full;
         const std::string line =
-            encode_control_error({base::ErrorCode::busy, "control socket: too many clients"}) + '\n';
+            services::encode_control_error({base::ErrorCode::busy, "control socket: too many clients"}) + '\n';
         static_cast<void>(::send(socket.get(), line.data(), line.size(), MSG_NOSIGNAL | MSG_DONTWAIT) >= 0);
         return;
     }
@@ -227,7 +215,7 @@ bool ControlServer::has_room_for(std::string_view line) const {
 }
 
 void ControlServer::refuse(ClientId id, const base::Error& error) {
-    answer(id, encode_control_error(error));
+    answer(id, services::encode_control_error(error));
 }
 
 void ControlServer::answer(ClientId id, std::string_view line) {
@@ -318,6 +306,20 @@ void ControlServer::write(ClientId id) {
     } else if (client->ending) {
         drop(id);
     }
+}
+
+boost::json::object control_object(const ControlServer& server) {
+    const ControlCounters& counters = server.counters();
+    return {{"clients", server.clients()},
+            {"watchers", server.watchers()},
+            {"accepted", counters.accepted},
+            {"requests", counters.requests},
+            {"refused_requests", counters.refused_requests},
+            {"refused_full", counters.refused_full},
+            {"refused_user", counters.refused_user},
+            {"dropped_overlong", counters.dropped_overlong},
+            {"dropped_idle", counters.dropped_idle},
+            {"dropped_slow", counters.dropped_slow}};
 }
 
 }  // namespace grapevine::io

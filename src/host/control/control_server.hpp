@@ -1,7 +1,6 @@
 #pragma once
 
-// The server of a control socket. It passes lines between local clients and a handler, which interprets them: a
-// ControlHandler for a node, or any other LineHandler.
+// The server of a control socket. It passes lines between local clients and a handler, which interprets them.
 //
 //  1. Only processes of the server's own user or root are served (SO_PEERCRED).
 //  2. It serves at most kClientsMax clients; further ones get an error. At most kLongMax of them may watch or wait, so
@@ -25,10 +24,10 @@
 
 #include "base/result.hpp"
 #include "host/control/control.hpp"
-#include "host/control/control_request.hpp"
 #include "host/control/control_socket.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime.hpp"
+#include "services/common/operation.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::io {
@@ -49,15 +48,6 @@ public:
     virtual void on_gone(ClientId) {}
     // Whether the answer depends on something outside this process.
     [[nodiscard]] virtual bool may_take_long(std::string_view) const { return false; }
-};
-
-// Handles a node's requests (control_request.hpp).
-class ControlHandler : public LineHandler {
-public:
-    base::Status on_line(ClientId client, std::string_view line) final;
-    [[nodiscard]] bool may_take_long(std::string_view line) const final;
-    // Answers as on_line() does.
-    virtual void on_request(ClientId client, const ControlRequest& request) = 0;
 };
 
 // What a watcher gets: every published line, or lines of its own (tell()).
@@ -156,5 +146,8 @@ private:
     std::map<ClientId, Client> clients_;
     ControlCounters counters_;
 };
+
+// The member `control` of `status`.
+boost::json::object control_object(const ControlServer& server);
 
 }  // namespace grapevine::io

@@ -21,7 +21,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // Answers `ls` at once, remembers pings, and makes watchers of those who watch.
-class FakeNode : public ControlHandler {
+class FakeNode : public LineHandler {
 public:
     explicit FakeNode(const std::filesystem::path& dir, base::Duration idle = ControlServer::kIdle) {
         auto made = ControlServer::listen(runtime, dir, *this, ledger, idle);
@@ -29,17 +29,26 @@ public:
         server = std::move(*made);
     }
 
-    void on_request(ClientId client, const ControlRequest& request) override {
-        if (std::holds_alternative<PingRequest>(request)) {
+    bool may_take_long(std::string_view line) const override {
+        const auto request = decode_control_request(line);
+        return request && std::holds_alternative<services::Operation::Waiting>(request->operation().run);
+    }
+
+    base::Status on_line(ClientId client, std::string_view line) override {
+        const auto request = decode_control_request(line);
+        if (!request) return tl::unexpected(request.error());
+        const std::string_view op = request->operation().name;
+        if (op == "ping") {
             pings.push_back(client);
-        } else if (std::holds_alternative<WatchRequest>(request)) {
+        } else if (op == "watch") {
             server->start_watching(client, R"({"ok":true})");
-        } else if (std::holds_alternative<ProduceRequest>(request)) {
+        } else if (op == "produce") {
             server->say(client, R"({"event":"progress"})");
             loading.push_back(client);
         } else {
             server->answer(client, listing);
         }
+        return {};
     }
 
     void on_gone(ClientId client) override { gone.push_back(client); }
@@ -66,96 +75,6 @@ ControlClient connected(const std::filesystem::path& dir) {
     auto client = ControlClient::connect(dir, 5s);
     EXPECT_TRUE(client) << (client ? "" : client.error().message);
     return std::move(*client);
-}
-
-TEST(ControlRequest, DecodesEachOperation) {
-    EXPECT_TRUE(std::holds_alternative<LsRequest>(*decode_control_request(R"({"op":"ls"})")));
-    EXPECT_TRUE(std::holds_alternative<StatusRequest>(*decode_control_request(R"({"op":"status"})")));
-    EXPECT_TRUE(std::holds_alternative<WatchRequest>(*decode_control_request(R"({"op":"watch"})")));
-    EXPECT_TRUE(std::holds_alternative<StopRequest>(*decode_control_request(R"( {"op":"stop"} )")));
-    const auto ping = decode_control_request(R"({"op":"ping","name":"mesh1.broker"})");
-    EXPECT_EQ(std::get<PingRequest>(*ping).name, "mesh1.broker");
-    const std::string authority = R"("authority":")" + std::string(64, 'a') + '"';
-    EXPECT_TRUE(std::holds_alternative<TrustRequest>(*decode_control_request(R"({"op":"trust",)" + authority + '}')));
-    const auto distrust = decode_control_request(R"({"op":"distrust","force":true,)" + authority + '}');
-    EXPECT_TRUE(std::get<DistrustRequest>(*distrust).force);
-    const auto publish = decode_control_request(R"({"op":"pub","topic":"acme/a","headers":{"k":"v"}})");
-    EXPECT_EQ(std::get<PubRequest>(*publish).headers, (wire::EventHeaders{{"k", "v"}}));
-}
-
-TEST(ControlRequest, RefusesEverythingElseByName) {
-    const std::vector<std::pair<std::string, std::string>> bad = {
-        {"", "not JSON"},
-        {"{", "not JSON"},
-        {"[]", "must be a JSON object"},
-        {"{\"op\":1}", "'op' must be a string"},
-        {"{}", "'op' must be a string"},
-        {R"({"op":"reboot"})", "unknown op 'reboot'"},
-        {R"({"op":"admit"})", "is empty"},
-        {R"({"op":"admit","ticket":"revokeabc"})", "must begin with 'admit'"},
-        {R"({"op":"trust","authority":"ab"})", "'authority': "},
-        {R"({"op":"trust","authority":"ab","force":true})", "unknown member 'force'"},
-        {R"({"op":"distrust"})", "'authority': "},
-        {R"({"op":"ls","all":true})", "unknown member 'all'"},
-        {R"({"op":"send","name":"x","payload_base64":"!"})", "'payload_base64' must be base64"},
-        {R"({"op":"pub","topic":"a/*"})", "'*' is for patterns only"},
-        {R"({"op":"sub","pattern":"a/**","from":"then"})", "'from' must be start or now"},
-        {R"({"op":"topics","name":"x"})", "unknown member 'name'"},
-        {R"({"op":"ping"})", "'name' must be a string of 1 to 256 bytes"},
-        {R"({"op":"ping","name":""})", "'name' must be a string of 1 to 256 bytes"},
-        {R"({"op":"ping","name":")" + std::string(257, 'a') + "\"}", "'name' must be a string of 1 to 256 bytes"},
-        {R"({"op":"why"})", "'name' must be a string of 1 to 256 bytes"},
-        {R"({"op":"why","name":"a","deep":1})", "unknown member 'deep'"},
-        {R"({"op":"ls"}{"op":"ls"})", "not JSON"},
-        {std::string(100, '[') + std::string(100, ']'), "not JSON"},
-    };
-    for (const auto& [line, rule] : bad) {
-        const auto request = decode_control_request(line);
-        ASSERT_FALSE(request) << line;
-        EXPECT_EQ(request.error().code, base::ErrorCode::invalid);
-        EXPECT_NE(request.error().message.find(rule), std::string::npos) << request.error().message;
-    }
-}
-
-TEST(ControlRequest, ALoadIsDecodedWithItsDefaults) {
-    const auto plain = decode_control_request(R"({"op":"produce","name":"mesh2.broker"})");
-    ASSERT_TRUE(plain) << plain.error().message;
-    const auto& load = std::get<ProduceRequest>(*plain);
-    EXPECT_EQ(load.name, "mesh2.broker");
-    EXPECT_EQ(load.kind, delivery::MessageKind::send);
-    EXPECT_EQ(load.rate, 1000U);
-    EXPECT_EQ(load.duration, 0s);
-    EXPECT_EQ(load.payload_bytes, 200U);
-    EXPECT_EQ(load.unanswered_max, 2048U);
-    EXPECT_EQ(load.report_every, 1s);
-    EXPECT_EQ(load.options.deadline, 10s);
-    const auto full = decode_control_request(
-        R"({"op":"produce","name":"n","kind":"request","rate":0,"duration_ms":5,"payload_bytes":7,"unanswered_max":9,)"
-        R"("report_ms":100,"outcomes_file":"/a","deadline_ms":11,"ordered":true,"idempotent":true})");
-    ASSERT_TRUE(full) << full.error().message;
-    const auto& all = std::get<ProduceRequest>(*full);
-    EXPECT_EQ(all.kind, delivery::MessageKind::request);
-    EXPECT_EQ(all.rate, 0U);
-    EXPECT_EQ(all.duration, 5ms);
-    EXPECT_EQ(all.payload_bytes, 7U);
-    EXPECT_EQ(all.unanswered_max, 9U);
-    EXPECT_EQ(all.report_every, 100ms);
-    EXPECT_EQ(all.outcomes_file, "/a");
-    EXPECT_EQ(all.options.deadline, 11ms);
-    EXPECT_EQ(all.options.ordering, delivery::Ordering::lane);
-    EXPECT_EQ(all.options.repetition, delivery::Repetition::idempotent);
-    for (const auto& [line, rule] : std::vector<std::pair<std::string, std::string>>{
-             {R"({"op":"produce"})", "'name' must be a string"},
-             {R"({"op":"produce","name":"n","rate":-1})", "'rate' must be a number up to 4294967295"},
-             {R"({"op":"produce","name":"n","rate":4294967296})", "'rate' must be a number up to 4294967295"},
-             {R"({"op":"produce","name":"n","duration_ms":"1"})", "'duration_ms' must be a number"},
-             {R"({"op":"produce","name":"n","kind":"stream"})", "'kind' must be send or request"},
-             {R"({"op":"produce","name":"n","outcomes_file":1})", "'outcomes_file' must be a string"},
-             {R"({"op":"produce","name":"n","deadline_ms":60001})", "'deadline_ms' must be a number up to 60000"}}) {
-        const auto refused = decode_control_request(line);
-        ASSERT_FALSE(refused) << line;
-        EXPECT_NE(refused.error().message.find(rule), std::string::npos) << refused.error().message;
-    }
 }
 
 TEST(ControlSocket, LinesComeAheadOfTheAnswerAndWhoGoesAwayIsNoticed) {

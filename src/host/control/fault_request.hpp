@@ -6,11 +6,10 @@
 
 #include <boost/json/object.hpp>
 
-#include "host/control/control_request.hpp"
-#include "host/control/request_reader.hpp"
 #include "host/faults/fault_spec.hpp"
 #include "host/faults/node_faults.hpp"
 #include "host/host.hpp"
+#include "services/common/operation.hpp"
 
 namespace grapevine::io {
 
@@ -21,14 +20,18 @@ inline constexpr base::Duration kFlapPhaseMin = std::chrono::milliseconds(10);
 inline constexpr base::Duration kFlapPhaseMax = std::chrono::minutes(10);
 inline constexpr base::Duration kClockSkewMax = std::chrono::hours(10 * 365 * 24);  // Beyond the end of most tickets.
 
-FaultRequest decode_fault(RequestReader& in);
+struct FaultRequest {
+    FaultSpec spec;    // Empty if `end` is set.
+    bool end = false;  // End all faults of this client.
+};
+
+std::vector<services::Parameter> fault_parameters();
+base::Result<FaultRequest> decode_fault(const services::Arguments& in);
 
 // {"number","text","age_ms", and the members of the request}
 boost::json::object fault_object(const ActiveFault& fault, base::TimePoint now);
 // The answer to a request that started a fault. Includes the known addresses of the affected peers.
-std::string encode_begun(const ActiveFault& fault, const Host& host);
-// The answer to a request that ended `faults` faults.
-std::string encode_ended(std::size_t faults);
+boost::json::object begun_result(const ActiveFault& fault, const Host& host);
 // One line for watchers. `event`: "fault_began" or "fault_ended".
 std::string encode_fault_event(std::string_view event, const ActiveFault& fault, Host& host);
 

@@ -19,7 +19,7 @@ const std::string kFaultyPeer(64, 'a');
 base::Result<FaultRequest> fault_of(const std::string& members) {
     const auto request = decode_control_request(R"({"op":"fault",)" + members + "}");
     if (!request) return tl::unexpected(request.error());
-    return std::get<FaultRequest>(*request);
+    return decode_fault(*request);
 }
 
 TEST(FaultRequest, DecodesAllThatCanBeAskedFor) {
@@ -56,18 +56,18 @@ TEST(FaultRequest, WhatIsWrongIsNamedWithItsRule) {
         {R"("peers":[")" + kFaultyPeer + "\"]", "'peers' needs one of"},
         {R"("peers":[],"loss":1)", "'peers' must be a list of 1 to 256 ids"},
         {R"("peers":["mesh1.broker"],"loss":1)", "'peers': endpoint id"},
-        {R"("peers":[1],"loss":1)", "'peers': endpoint id"},
+        {R"("peers":[1],"loss":1)", "'peers' must be a list of strings"},
         {R"("peers":[")" + kFaultyPeer + "\",\"" + kFaultyPeer + R"("],"loss":1)", "names a node twice"},
         {R"("loss":0)", "'loss' must be a share above 0, up to 1"},
         {R"("loss":1.01)", "'loss' must be a share above 0, up to 1"},
-        {R"("loss":"half")", "'loss' must be a share above 0, up to 1"},
+        {R"("loss":"half")", "'loss' must be a number"},
         {R"("loss":1,"direction":"up")", "'direction' must be one of in, out, both"},
         {R"("delay_ms":0)", "'delay_ms' must be a number from 1 to 10000"},
         {R"("delay_ms":10001)", "'delay_ms' must be a number from 1 to 10000"},
         {R"("loss":1,"cycles":2)", "go together"},
         {R"("loss":1,"cycles":2,"down_ms":9,"up_ms":10)", "'down_ms' must be a number from 10 to 600000"},
         {R"("firewall":1)", "'firewall' must be true or false"},
-        {R"("clock_skew_ms":0)", "'clock_skew_ms' must be a number from -"},
+        {R"("clock_skew_ms":0)", "names no fault"},
         {R"("clock_skew_ms":1e300)", "'clock_skew_ms' must be a number from -"},
         {R"("relay":"")", "'relay' must be one of drop, shut"},
         {R"("disk_full":true,"end":true)", "'end' stands alone"},

@@ -7,7 +7,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::io {
@@ -19,8 +19,8 @@ using telemetry::HealthIssue;
 using telemetry::HealthNews;
 
 void put_issue(json::object& out, const HealthIssue& issue) {
-    out["code"] = telemetry::name(issue.code);
-    out["severity"] = telemetry::name(telemetry::severity(issue.code));
+    out["code"] = issue.code.name;
+    out["severity"] = telemetry::name(issue.code.severity);
     out["subject"] = issue.subject;
     out["text"] = issue.text;
 }
@@ -42,19 +42,14 @@ json::array seeds_array(const Host& host) {
         seeds.emplace_back(json::object{
             {"id", seed.id.hex()},
             {"state", stack::name(seed.state)},
-            {"addrs", array_of(seed.addrs, [&](const base::SocketAddr& addr) { return addr.text(); })},
-            {"missed_ms", seed.missed_since ? json::value(json_ms(host.now() - *seed.missed_since)) : json::value()}});
+            {"addrs", base::array_of(seed.addrs, [&](const base::SocketAddr& addr) { return addr.text(); })},
+            {"missed_ms",
+             seed.missed_since ? json::value(base::json_ms(host.now() - *seed.missed_since)) : json::value()}});
     }
     return seeds;
 }
 
 }  // namespace
-
-std::string lasted_text(base::Duration duration) {
-    const std::int64_t seconds = json_ms(duration) / 1000;
-    if (seconds < 120) return std::to_string(seconds) + " s";
-    return seconds < 7200 ? std::to_string(seconds / 60) + " min" : std::to_string(seconds / 3600) + " h";
-}
 
 std::string_view health_state(const Host& host) {
     const auto worst = host.health().worst();
@@ -68,7 +63,7 @@ std::string health_line(const Host& host) {
     text += ", " + situation_text(host);
     if (issues.empty()) return text;
     const auto worst = std::find_if(issues.begin(), issues.end(), [&](const HealthIssue& issue) {
-        return telemetry::severity(issue.code) == host.health().worst();
+        return issue.code.severity == host.health().worst();
     });
     text += ": " + worst->text;
     return issues.size() == 1 ? text : text + " (and " + std::to_string(issues.size() - 1) + " more)";
@@ -79,7 +74,7 @@ json::object health_object(const Host& host) {
     for (const HealthIssue& issue : host.health().issues()) {
         json::object row;
         put_issue(row, issue);
-        row["age_ms"] = json_ms(host.now() - issue.since);
+        row["age_ms"] = base::json_ms(host.now() - issue.since);
         issues.emplace_back(std::move(row));
     }
     return {{"state", health_state(host)},
@@ -89,14 +84,13 @@ json::object health_object(const Host& host) {
             {"seeds", seeds_array(host)}};
 }
 
-std::string encode_health(const Host& host) {
+json::object health_result(const Host& host) {
     json::object answer;
-    answer["ok"] = true;
     answer["name"] = host.stack().node().own_name();
     answer["id"] = host.stack().id().hex();
     for (auto& member : health_object(host))
         answer[member.key()] = std::move(member.value());
-    return json::serialize(answer);
+    return answer;
 }
 
 std::optional<std::string> encode_health_news(const HealthNews& news, base::WallTime now) {
@@ -105,15 +99,15 @@ std::optional<std::string> encode_health_news(const HealthNews& news, base::Wall
     out["unix_ms"] = now.unix_ms;
     out["event"] = news.kind == HealthNews::Kind::began ? "issue_began" : "issue_ended";
     put_issue(out, news.issue);
-    out["lasted_ms"] = json_ms(news.lasted);
+    out["lasted_ms"] = base::json_ms(news.lasted);
     return json::serialize(out);
 }
 
 void log_health(Log& log, const HealthNews& news) {
-    const bool critical = telemetry::severity(news.issue.code) == telemetry::Severity::critical;
+    const bool critical = news.issue.code.severity == telemetry::Severity::critical;
     const LogLevel level = critical ? LogLevel::error : LogLevel::warn;
-    const std::string code(telemetry::name(news.issue.code));
-    const std::string lasted = lasted_text(news.lasted);
+    const std::string code(news.issue.code.name);
+    const std::string lasted = stack::lasted_text(news.lasted);
     switch (news.kind) {
         case HealthNews::Kind::began:
             log.write(level, "node.health", "%s: %s", code.c_str(), news.issue.text.c_str());

@@ -12,8 +12,6 @@
 
 namespace grapevine::io {
 
-// "45 s", "3 min", "5 h".
-std::string lasted_text(base::Duration duration);
 // The severity of the worst issue; without any "healthy". "joining" while the node still looks for its mesh, unless an
 // issue is critical: a warning must not make it seem ready.
 std::string_view health_state(const Host& host);
@@ -21,7 +19,7 @@ std::string_view health_state(const Host& host);
 std::string health_line(const Host& host);
 // {"state","text","issues":[...],"refused","seeds":[...]}
 boost::json::object health_object(const Host& host);
-std::string encode_health(const Host& host);
+boost::json::object health_result(const Host& host);
 // One line for watchers; nothing for reminders.
 std::optional<std::string> encode_health_news(const telemetry::HealthNews& news, base::WallTime now);
 

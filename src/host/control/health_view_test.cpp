@@ -14,7 +14,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using boost::json::object;
-using telemetry::HealthCode;
 using telemetry::HealthNews;
 
 class HealthViewTest : public ControlledNode {
@@ -30,33 +29,33 @@ protected:
 TEST_F(HealthViewTest, AFirstNodeThatIsAloneIsHealthy) {
     ControlClient asker = client();
     const object answer = ask(asker, R"({"op":"health"})");
-    EXPECT_EQ(string_member(answer, "state"), "healthy");
-    EXPECT_EQ(string_member(answer, "text"), "alone, waits for others");
-    EXPECT_EQ(string_member(answer, "name"), host_->stack().node().own_name());
+    EXPECT_EQ(base::string_member(answer, "state"), "healthy");
+    EXPECT_EQ(base::string_member(answer, "text"), "alone, waits for others");
+    EXPECT_EQ(base::string_member(answer, "name"), host_->stack().node().own_name());
     EXPECT_TRUE(answer.at("issues").as_array().empty());
 }
 
 TEST_F(HealthViewTest, AnIssueIsToldWhenItBeginsAndWhenItEnds) {
     ControlClient watcher = client();
     ask(watcher, R"({"op":"watch"})");
-    host_->health().raise(HealthCode::duplicate_key, "there", "two nodes have one key", host_->now());
+    host_->health().raise(telemetry::kDuplicateKey, "there", "two nodes have one key", host_->now());
     const object began = next(watcher);
-    EXPECT_EQ(string_member(began, "event"), "issue_began");
-    EXPECT_EQ(string_member(began, "code"), "duplicate_key");
-    EXPECT_EQ(string_member(began, "severity"), "critical");
+    EXPECT_EQ(base::string_member(began, "event"), "issue_began");
+    EXPECT_EQ(base::string_member(began, "code"), "duplicate_key");
+    EXPECT_EQ(base::string_member(began, "severity"), "critical");
 
     ControlClient asker = client();
     for (const object& answer :
          {ask(asker, R"({"op":"health"})"), object(ask(asker, R"({"op":"status"})").at("health").as_object())}) {
-        EXPECT_EQ(string_member(answer, "state"), "critical");
+        EXPECT_EQ(base::string_member(answer, "state"), "critical");
         const auto& issues = answer.at("issues").as_array();
         ASSERT_EQ(issues.size(), 1U);
-        EXPECT_EQ(string_member(issues[0].as_object(), "text"), "two nodes have one key");
-        EXPECT_EQ(string_member(issues[0].as_object(), "subject"), "there");
+        EXPECT_EQ(base::string_member(issues[0].as_object(), "text"), "two nodes have one key");
+        EXPECT_EQ(base::string_member(issues[0].as_object(), "subject"), "there");
     }
 
-    host_->health().clear(HealthCode::duplicate_key, "there");
-    EXPECT_EQ(string_member(next(watcher), "event"), "issue_ended");
+    host_->health().clear(telemetry::kDuplicateKey, "there");
+    EXPECT_EQ(base::string_member(next(watcher), "event"), "issue_ended");
     EXPECT_EQ(heard_, (std::vector<HealthNews::Kind>{HealthNews::Kind::began, HealthNews::Kind::ended}));
 }
 

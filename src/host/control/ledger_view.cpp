@@ -6,7 +6,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 #include "host/telemetry/leak_watch.hpp"
 #include "platform/loop/process_ledger.hpp"
 
@@ -39,10 +39,10 @@ json::object row(Kind kind, const telemetry::Count& count, const Judged& invaria
     json::object out;
     out["kind"] = telemetry::name(kind);
     put_tally(out, count.tally);
-    out["oldest_ms"] = count.oldest ? json::value(json_ms(now - *count.oldest)) : json::value();
+    out["oldest_ms"] = count.oldest ? json::value(base::json_ms(now - *count.oldest)) : json::value();
     out["limit"] = invariant.allowed ? json::value(invariant.allowed->alive_max) : json::value();
     const bool aged = invariant.allowed && invariant.allowed->age_max;
-    out["oldest_limit_ms"] = aged ? json::value(json_ms(*invariant.allowed->age_max)) : json::value();
+    out["oldest_limit_ms"] = aged ? json::value(base::json_ms(*invariant.allowed->age_max)) : json::value();
     out["invariant"] = telemetry::invariant(kind);
     out["state"] = !invariant.allowed ? "none" : invariant.broken ? "broken" : "ok";
     return out;
@@ -67,7 +67,7 @@ json::object ledger_object(const telemetry::Census& census) {
     return all;
 }
 
-std::string encode_ledger(const Host& host) {
+json::object ledger_result(const Host& host) {
     const telemetry::Census census = host.leak_watch().census();
     const telemetry::Allowances stack = host.stack().allowances();
     const telemetry::Allowances edge = host.leak_watch().allowances();
@@ -76,14 +76,12 @@ std::string encode_ledger(const Host& host) {
         const auto kind = static_cast<Kind>(i);
         kinds.emplace_back(row(kind, census[i], judged(host, stack, edge, kind), host.now()));
     }
-    return json::serialize(json::object{
-        {"ok", true},
-        {"name", host.stack().node().own_name()},
-        {"kinds", std::move(kinds)},
-        {"invariants_broken", host.stack().leak_limits().broken() + host.leak_watch().leak_limits().broken()},
-        {"invariants_broken_ever",
-         host.stack().leak_limits().broken_ever() + host.leak_watch().leak_limits().broken_ever()},
-        {"kernel", kernel_object()}});
+    return {{"name", host.stack().node().own_name()},
+            {"kinds", std::move(kinds)},
+            {"invariants_broken", host.stack().leak_limits().broken() + host.leak_watch().leak_limits().broken()},
+            {"invariants_broken_ever",
+             host.stack().leak_limits().broken_ever() + host.leak_watch().leak_limits().broken_ever()},
+            {"kernel", kernel_object()}};
 }
 
 }  // namespace grapevine::io

@@ -12,7 +12,7 @@
 namespace grapevine::io {
 
 // The answer of `ledger`.
-std::string encode_ledger(const Host& host);
+boost::json::object ledger_result(const Host& host);
 // The member `ledger` of `status`: by kind.
 boost::json::object ledger_object(const telemetry::Census& census);
 

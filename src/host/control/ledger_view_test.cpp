@@ -29,7 +29,7 @@ protected:
         std::map<std::string, object> all;
         const object answer = ask(client, R"({"op":"ledger"})");
         for (const auto& row : answer.at("kinds").as_array())
-            all[string_member(row.as_object(), "kind").value_or("")] = row.as_object();
+            all[base::string_member(row.as_object(), "kind").value_or("")] = row.as_object();
         return all;
     }
     std::uint64_t counter(const std::string& name) {
@@ -47,20 +47,20 @@ TEST_F(LedgerViewTest, EveryKindHasARowAndTheKernelAgrees) {
     auto kinds = rows(client);
     EXPECT_EQ(kinds.size(), telemetry::kKinds);
     for (const auto& [kind, row] : kinds)
-        EXPECT_NE(string_member(row, "state"), "broken") << kind;
-    EXPECT_EQ(unsigned_member(kinds["control_client"], "alive"), 1U);
-    EXPECT_EQ(unsigned_member(kinds["control_client"], "limit"), ControlServer::kClientsMax);
+        EXPECT_NE(base::string_member(row, "state"), "broken") << kind;
+    EXPECT_EQ(base::unsigned_member(kinds["control_client"], "alive"), 1U);
+    EXPECT_EQ(base::unsigned_member(kinds["control_client"], "limit"), ControlServer::kClientsMax);
     EXPECT_TRUE(kinds["control_client"].at("oldest_ms").is_int64());
     EXPECT_TRUE(kinds["connection"].at("oldest_ms").is_null());
-    EXPECT_EQ(unsigned_member(kinds["directory_entry"], "alive"), 1U);
-    EXPECT_EQ(unsigned_member(kinds["gossip_topic"], "alive"), 1U);
-    EXPECT_EQ(string_member(kinds["app_timer"], "state"), "none");
+    EXPECT_EQ(base::unsigned_member(kinds["directory_entry"], "alive"), 1U);
+    EXPECT_EQ(base::unsigned_member(kinds["gossip_topic"], "alive"), 1U);
+    EXPECT_EQ(base::string_member(kinds["app_timer"], "state"), "none");
     const object answer = ask(client, R"({"op":"ledger"})");
     const object& kernel = answer.at("kernel").as_object();
-    EXPECT_EQ(unsigned_member(kernel, "descriptors"), unsigned_member(kinds["descriptor"], "alive"));
-    EXPECT_EQ(unsigned_member(kernel, "sockets"), unsigned_member(kinds["socket"], "alive"));
+    EXPECT_EQ(base::unsigned_member(kernel, "descriptors"), base::unsigned_member(kinds["descriptor"], "alive"));
+    EXPECT_EQ(base::unsigned_member(kernel, "sockets"), base::unsigned_member(kinds["socket"], "alive"));
 #if !defined(__SANITIZE_THREAD__)  // It has a thread of its own.
-    EXPECT_EQ(unsigned_member(kernel, "threads"), unsigned_member(kinds["thread"], "alive"));
+    EXPECT_EQ(base::unsigned_member(kernel, "threads"), base::unsigned_member(kinds["thread"], "alive"));
 #endif
     EXPECT_FALSE(ask(client, R"({"op":"ledger","kind":"x"})").at("ok").as_bool());
 }
@@ -68,15 +68,15 @@ TEST_F(LedgerViewTest, EveryKindHasARowAndTheKernelAgrees) {
 TEST_F(LedgerViewTest, TheFilterIsShownAndSet) {
     auto client = *ControlClient::connect(temp_.path(), 1s);
     const telemetry::Filter before = runtime_.log().filter();
-    EXPECT_EQ(string_member(ask(client, R"({"op":"log-level"})"), "filter"), before.text());
-    EXPECT_EQ(string_member(ask(client, R"({"op":"log-level","filter":"warn,sync=debug"})"), "filter"),
+    EXPECT_EQ(base::string_member(ask(client, R"({"op":"log-level"})"), "filter"), before.text());
+    EXPECT_EQ(base::string_member(ask(client, R"({"op":"log-level","filter":"warn,sync=debug"})"), "filter"),
               "warn,sync=debug");
     EXPECT_TRUE(runtime_.log().enabled(telemetry::Target::sync, LogLevel::debug));
     for (const char* wrong : {R"({"op":"log-level","filter":"loud"})", R"({"op":"log-level","filter":7})",
                               R"({"op":"log-level","level":"info"})"}) {
         const object answer = ask(client, wrong);
         EXPECT_FALSE(answer.at("ok").as_bool()) << wrong;
-        EXPECT_EQ(string_member(answer.at("error").as_object(), "code"), "invalid") << wrong;
+        EXPECT_EQ(base::string_member(answer.at("error").as_object(), "code"), "invalid") << wrong;
     }
     EXPECT_EQ(runtime_.log().filter().text(), "warn,sync=debug");
 }
@@ -97,16 +97,17 @@ TEST_F(LedgerViewTest, ALeakOnPurposeIsToldToAllWhoListen) {
     std::map<std::string, object> told;
     while (told.size() < 2) {
         const std::string line = next_line(client, 5s);
-        const auto event = parse_json_object("event", line);
+        const auto event = base::parse_json_object("event", line);
         ASSERT_TRUE(event.has_value()) << line;
-        if (string_member(*event, "event") == "invariant_broken") told[*string_member(*event, "kind")] = *event;
+        if (base::string_member(*event, "event") == "invariant_broken")
+            told[*base::string_member(*event, "kind")] = *event;
     }
-    EXPECT_GE(unsigned_member(told["timer"], "alive"), 200U);
-    EXPECT_EQ(unsigned_member(told["timer"], "limit"), 64U);
-    EXPECT_EQ(unsigned_member(told["stream"], "alive"), 50U);
+    EXPECT_GE(base::unsigned_member(told["timer"], "alive"), 200U);
+    EXPECT_EQ(base::unsigned_member(told["timer"], "limit"), 64U);
+    EXPECT_EQ(base::unsigned_member(told["stream"], "alive"), 50U);
     EXPECT_EQ(counter("ledger.invariants_broken"), 2U);
     auto second = *ControlClient::connect(temp_.path(), 1s);
-    EXPECT_EQ(string_member(rows(second)["timer"], "state"), "broken");
+    EXPECT_EQ(base::string_member(rows(second)["timer"], "state"), "broken");
     for (const TaskId timer : timers)
         runtime_.cancel(timer);
     streams.clear();

@@ -6,7 +6,7 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 #include "host/control/node_views.hpp"
 #include "net/paths/relay_addrs.hpp"
 
@@ -35,7 +35,7 @@ std::string_view name_of(RelayLinkState state) {
 
 json::object relay_object(const RelayRow& row) {
     json::object out{{"url", row.url.text}, {"state", name_of(row.state)}, {"home", row.home}, {"spare", row.spare}};
-    if (row.latency) out["latency_us"] = json_us(*row.latency);
+    if (row.latency) out["latency_us"] = base::json_us(*row.latency);
     if (!row.error.empty()) out["error"] = row.error;
     if (!row.proxy.empty()) out["proxy"] = row.proxy;
     if (!row.certificate.empty()) out["certificate"] = row.certificate;
@@ -66,12 +66,12 @@ Peers peers_of(const Host& host) {
 
 }  // namespace
 
-std::string encode_network(const Host& host) {
+json::object network_result(const Host& host) {
     const paths::ObservedAddresses& observed = host.stack().node().observed();
     const Peers peers = peers_of(host);
-    json::object answer{{"ok", true}, {"name", host.stack().node().own_name()}};
+    json::object answer{{"name", host.stack().node().own_name()}};
     answer["bound"] = texts_of(host.bound());
-    answer["announced"] = array_of(host.stack().node().announced(), text_of);
+    answer["announced"] = base::array_of(host.stack().node().announced(), wire::addr_text);
     answer["peers"] = {{"ipv4", peers.ipv4}, {"ipv6", peers.ipv6}, {"relayed", peers.relayed}};
     if (const stack::UdpState udp = host.stack().udp(); udp != stack::UdpState::unknown)
         answer["udp"] = udp == stack::UdpState::works;
@@ -90,7 +90,7 @@ std::string encode_network(const Host& host) {
     for (const RelayRow& row : host.relays().rows())
         relays.emplace_back(relay_object(row));
     answer["relays"] = std::move(relays);
-    return json::serialize(answer);
+    return answer;
 }
 
 }  // namespace grapevine::io

@@ -9,6 +9,6 @@
 namespace grapevine::io {
 
 // The answer of `network`.
-std::string encode_network(const Host& host);
+boost::json::object network_result(const Host& host);
 
 }  // namespace grapevine::io

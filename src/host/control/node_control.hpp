@@ -1,102 +1,86 @@
 #pragma once
 
-// The operations of the control socket (docs/reference/control-socket.md) on a mesh node.
+// Runs the operations of a mesh node (control_request.hpp), for the clients of its control socket and for its application.
 
-#include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
-#include <string_view>
-
-#include "base/result.hpp"
 #include "host/control/control_server.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/faults/node_faults.hpp"
 #include "host/host.hpp"
-#include "host/stack/stack_types.hpp"
+#include "services/forward/operations.hpp"
+#include "services/topics/operations.hpp"
 
 namespace grapevine::io {
 
 class EventClients;
-class TopicSurvey;
 
-// Runs the loads that clients request. Implemented by the node's owner.
+// Runs the operation `produce`. Implemented by the node's owner.
 class LoadRunner {
 public:
     virtual ~LoadRunner() = default;
-    // Reports progress with NodeControl::say() and completion with NodeControl::answer().
-    virtual void start_load(ClientId client, const ProduceRequest& request) = 0;
+    // Reports progress with NodeControl::say().
+    virtual void start_load(const services::Call& call, const services::Reply& reply) = 0;
     // Called when the client is no longer waiting for the load.
     virtual void stop_load(ClientId client) = 0;
 };
 
-class NodeControl : public ControlHandler {
+class NodeControl final : private LineHandler,
+                          private services::EventSessions,
+                          private services::forward::ClientSockets {
 public:
     // `host` and `loads` outlive this. `record` is what the node says about itself; `stop` asks the node's owner to
     // leave the mesh.
-    static base::Result<std::unique_ptr<NodeControl>> start(Host& host, NodeRecord record, LoadRunner& loads,
-                                                            std::function<void()> stop);
-
+    NodeControl(Host& host, NodeRecord record, LoadRunner& loads, std::function<void()> stop);
     ~NodeControl() override;
 
-    // Clients may inject faults from now on.
+    // Opens the control socket in the record's data directory, or again if its file was removed.
+    base::Status listen();
     void allow_faults() { faults_.emplace(host_); }
-
-    void on_request(ClientId client, const ControlRequest& request) override;
-    void on_gone(ClientId client) override;
-    // say() sends a load's progress, and answer() its final line.
-    void say(ClientId client, std::string_view line) { server_->say(client, line); }
-    void answer(ClientId client, std::string_view line) { server_->answer(client, line); }
-    // Receives every stack event. Forwards events to watchers, and answers completed pings.
-    void on_event(const stack::Event& event);
-    void on_health(const telemetry::HealthNews& news);
-    // See ControlServer.
-    base::Status stay_reachable() { return server_->stay_reachable(); }
     // Name and addresses can change while the node runs.
     void set_record(NodeRecord record) { record_ = std::move(record); }
 
-private:
-    NodeControl(Host& host, NodeRecord record, LoadRunner& loads, std::function<void()> stop);
-    void ping(ClientId client, const std::string& name);
-    void ping(ClientId client, const std::string& name, const base::EndpointId& peer);
-    void ping_found(ClientId client, const std::string& name, const fabric::Outcome& outcome);
-    void finish_ping(const stack::PingDone& done);
-    void deliver(ClientId client, delivery::Submission submission);
-    void stream_events(ClientId client, std::variant<PubRequest, SubRequest> wanted);
-    void survey_topics(ClientId client, const TopicsRequest& wanted);
-    void admit(ClientId client, const AdmitRequest& wanted);
-    base::Status distrust(const DistrustRequest& wanted);
-    void answer_admission(ClientId client, const base::Status& done);
-    // Defers the answer until the change has been saved, which happens in the host's next turn.
-    void answer_later(ClientId client, std::string line);
-    void begin_fault(ClientId client, const FaultSpec& wanted);
-    std::size_t end_faults(ClientId client);
-    void finish_delivery(const delivery::Finished& finished);
-    void resolve(ClientId client, const ResolveRequest& wanted);
-    void finish_resolution(const fabric::Done& done);
+    // For the application. `arguments` is JSON, or empty. `reply` is called in a later turn, unless this is destroyed.
+    void call(std::string_view operation, std::string_view arguments, services::Reply reply);
+    // Sends a line ahead of the answer.
+    void say(ClientId client, std::string_view line);
+    // Tells watchers, and answers pings.
+    void on_event(const stack::Event& event);
+    void on_health(const telemetry::HealthNews& news);
 
-    // Owned here and, weakly, by answers that are deferred, which may outlive this.
+    // The handlers in node_operations.cpp that need this object's state.
+    [[nodiscard]] boost::json::object status() const;
+    void ping(const std::string& name, const base::EndpointId& peer, const services::Reply& reply);
+    void watch(ClientId client) { server_->start_watching(client, R"({"ok":true,"watching":true})"); }
+    services::CallResult begin_fault(ClientId client, const FaultSpec& wanted);
+    std::size_t end_faults(ClientId client);
+    // Deferred twice, so that the reply comes first.
+    void stop() {
+        defer([this] { defer(stop_); });
+    }
+
+private:
+    base::Status on_line(ClientId client, std::string_view line) override;
+    [[nodiscard]] bool may_take_long(std::string_view line) const override;
+    void on_gone(ClientId client) override;
+    base::Status begin(std::uint64_t client, std::variant<services::PubRequest, services::SubRequest> request) override;
+    services::forward::SocketPtr detach(std::uint64_t client) override;
+
+    void run(services::Arguments arguments, ClientId client, services::Reply reply);
+    void defer(std::function<void()> work);
+    [[nodiscard]] bool has_watchers() const { return server_ && server_->watchers() > 0; }
+
+    // Owned here and, weakly, by replies, which may outlive this.
     std::shared_ptr<NodeControl*> self_ = std::make_shared<NodeControl*>(this);
     Host& host_;
     NodeRecord record_;
     LoadRunner& loads_;
     std::function<void()> stop_;
-    std::unique_ptr<ControlServer> server_;
-    std::optional<NodeFaults> faults_;  // Absent: they are not allowed.
-    struct PendingPing {
-        ClientId client;
-        std::string name;
-    };
-    std::map<stack::RequestId, PendingPing> pings_;  // At most one a client.
-    struct PendingAnswer {
-        ClientId client;
-        std::string name;
-        base::TimePoint asked;
-        bool is_for_ping = false;  // The lookup precedes a ping.
-    };
-    std::map<delivery::MessageSequence, PendingAnswer> deliveries_;  // Likewise.
-    std::map<fabric::QueryId, PendingAnswer> queries_;               // Likewise.
-    std::map<ClientId, std::unique_ptr<TopicSurvey>> surveys_;       // Likewise.
+    services::Components components_;
+    std::unique_ptr<ControlServer> server_;                                      // Null until listen() succeeds.
+    std::optional<NodeFaults> faults_;                                           // Absent: they are not allowed.
+    std::map<stack::RequestId, std::pair<std::string, services::Reply>> pings_;  // With the name that was asked for.
     std::unique_ptr<EventClients> event_clients_;
 };
 

@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/json.hpp"
 #include "host/control/control.hpp"
-#include "host/control/json.hpp"
 #include "host/control/node_control.hpp"
 #include "host/telemetry/load_runner_testing.hpp"
 #include "platform/files/temp_dir_testing.hpp"
@@ -28,7 +28,8 @@ protected:
         host_ = *Host::start(runtime_, config, base::SecretKey::generate(), *this);
         NodeRecord record;
         record.data_dir = temp_.path().string();
-        control_ = *NodeControl::start(*host_, record, loads_, [] {});
+        control_ = std::make_unique<NodeControl>(*host_, record, loads_, [] {});
+        EXPECT_TRUE(control_->listen());
     }
 
     void on_event(stack::Event& event) override {
@@ -49,7 +50,7 @@ protected:
         return line && *line ? **line : std::string();
     }
     boost::json::object next(ControlClient& client) {
-        return parse_json_object("answer", next_line(client)).value_or(boost::json::object());
+        return base::parse_json_object("answer", next_line(client)).value_or(boost::json::object());
     }
     boost::json::object ask(ControlClient& client, std::string_view request) {
         EXPECT_TRUE(client.send(request, std::chrono::seconds(1)));

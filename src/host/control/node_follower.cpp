@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 
 namespace grapevine::io {
 namespace {
@@ -93,7 +93,7 @@ void NodeFollower::on_watch() {
 }
 
 void NodeFollower::on_line(std::string_view line) {
-    const auto object = parse_json_object("event", line);
+    const auto object = base::parse_json_object("event", line);
     if (!object) return;
     if (!object->contains("ok")) {
         handlers_.event(*object);

@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/json.hpp"
 #include "host/control/control_server.hpp"
-#include "host/control/json.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 
@@ -25,7 +25,7 @@ public:
         server = std::move(*made);
     }
     base::Status on_line(ClientId client, std::string_view line) override {
-        const std::string op = string_member(*parse_json_object("request", line), "op").value_or("");
+        const std::string op = base::string_member(*base::parse_json_object("request", line), "op").value_or("");
         asked.push_back(op);
         if (op != "watch") {
             waiting.push_back(client);
@@ -56,11 +56,12 @@ public:
 class NodeFollowerTest : public ::testing::Test {
 protected:
     NodeFollower::Handlers handlers() {
-        return {
-            [this] { ++opened_; },
-            [this](const boost::json::object& event) { events_.push_back(string_member(event, "event").value_or("")); },
-            [this](Query question, std::string_view) { answers_.push_back(question); },
-            [this](const base::Error& error) { lost_.push_back(error.message); }};
+        return {[this] { ++opened_; },
+                [this](const boost::json::object& event) {
+                    events_.push_back(base::string_member(event, "event").value_or(""));
+                },
+                [this](Query question, std::string_view) { answers_.push_back(question); },
+                [this](const base::Error& error) { lost_.push_back(error.message); }};
     }
     TempDir dir_;
     Runtime runtime_;

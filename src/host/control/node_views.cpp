@@ -5,11 +5,10 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
 #include "base/overloaded.hpp"
-#include "host/control/control_view.hpp"
 #include "host/control/fault_request.hpp"
 #include "host/control/health_view.hpp"
-#include "host/control/json.hpp"
 #include "host/control/ledger_view.hpp"
 #include "host/stack/services.hpp"
 
@@ -22,7 +21,7 @@ constexpr std::size_t kAdmissionTextMax = 256;
 namespace json = boost::json;
 
 json::array ids_of(const std::vector<base::EndpointId>& ids) {
-    return array_of(ids, [&](const base::EndpointId& id) { return id.hex(); });
+    return base::array_of(ids, [&](const base::EndpointId& id) { return id.hex(); });
 }
 
 json::object row_object(const stack::DirectoryRow& row) {
@@ -30,7 +29,7 @@ json::object row_object(const stack::DirectoryRow& row) {
             {"id", row.id.hex()},
             {"mesh", row.mesh},
             {"type", row.type},
-            {"addrs", array_of(row.addrs, text_of)},
+            {"addrs", base::array_of(row.addrs, wire::addr_text)},
             {"neighbors", ids_of(row.neighbors)},
             {"cpu_millicores", row.load.cpu_millicores},
             {"memory_kib", row.load.memory_kib},
@@ -42,7 +41,7 @@ json::object row_object(const stack::DirectoryRow& row) {
             {"messages_received", row.messages_received},
             {"services", json::array(row.services.begin(), row.services.end())},
             {"version", row.release.text()},
-            {"age_ms", json_ms(row.age)},
+            {"age_ms", base::json_ms(row.age)},
             {"known_via", row.known_via},
             {"cut_off", row.is_cut_off},
             {"suspected_by", ids_of(row.suspected_by)}};
@@ -60,8 +59,8 @@ json::object neighbor_object(const stack::NeighborRow& row) {
     return {{"id", row.id.hex()},
             {"name", row.name},
             {"remote", row.remote_text},
-            {"rtt_us", json_us(row.rtt)},
-            {"silence_ms", json_ms(row.silence)},
+            {"rtt_us", base::json_us(row.rtt)},
+            {"silence_ms", base::json_ms(row.silence)},
             {"eager", row.eager},
             {"origin", row.origin == quic::Origin::outgoing ? "outgoing" : "incoming"}};
 }
@@ -94,7 +93,7 @@ void fill(json::object& out, const stack::DirectoryChanged& event, const stack::
     out["name"] = event.name;
     out["accusers"] = ids_of(event.accusers);
     out["accuser_names"] =
-        array_of(event.accusers, [&](const base::EndpointId& accuser) { return stack.node().name_of(accuser); });
+        base::array_of(event.accusers, [&](const base::EndpointId& accuser) { return stack.node().name_of(accuser); });
 }
 
 void fill(json::object& out, const stack::AdmissionNews& event, const stack::Stack&) {
@@ -128,7 +127,7 @@ void fill(json::object& out, const stack::SeedRetry& event, const stack::Stack& 
     out["event"] = "seed_retry";
     out["id"] = event.seed.hex();
     out["attempt"] = event.attempt;
-    out["delay_ms"] = json_ms(event.delay);
+    out["delay_ms"] = base::json_ms(event.delay);
     out["reason"] = event.reason;
     out["name"] = stack.node().name_of(event.seed);
 }
@@ -149,14 +148,14 @@ void fill(json::object& out, const stack::LimitExceeded& event, const stack::Sta
     fill_invariant(out, event.kind);
     out["alive"] = event.alive;
     out["limit"] = event.allowed.alive_max;
-    out["oldest_ms"] = json_ms(event.oldest);
-    if (event.allowed.age_max) out["oldest_limit_ms"] = json_ms(*event.allowed.age_max);
+    out["oldest_ms"] = base::json_ms(event.oldest);
+    if (event.allowed.age_max) out["oldest_limit_ms"] = base::json_ms(*event.allowed.age_max);
 }
 
 void fill(json::object& out, const stack::LimitKept& event, const stack::Stack&) {
     out["event"] = "invariant_kept";
     fill_invariant(out, event.kind);
-    out["broken_for_ms"] = json_ms(event.broken_for);
+    out["broken_for_ms"] = base::json_ms(event.broken_for);
 }
 
 void fill(json::object& out, const stack::Left&, const stack::Stack&) {
@@ -212,109 +211,46 @@ void fill(json::object& out, const stack::WatchLied& event) {
 
 }  // namespace
 
-std::string text_of(const wire::TransportAddr& addr) {
-    return std::visit(
-        base::Overloaded{[](const wire::RelayUrl& relay) { return relay.text; },
-                         [](const base::SocketAddr& direct) { return direct.text(); },
-                         [](const wire::CustomAddr& custom) { return "custom:" + std::to_string(custom.id); }},
-        addr);
+json::object directory_result(const Host& host) {
+    return {{"name", host.stack().node().own_name()},
+            {"nodes", base::array_of(host.stack().node().directory(host.now()), row_object)},
+            {"health", health_object(host)}};
 }
 
-std::string encode_directory(const Host& host) {
-    return json::serialize(json::object{{"ok", true},
-                                        {"name", host.stack().node().own_name()},
-                                        {"nodes", array_of(host.stack().node().directory(host.now()), row_object)},
-                                        {"health", health_object(host)}});
-}
-
-std::string encode_status(Host& host, const NodeRecord& record, const ControlServer& server, const NodeFaults* faults) {
+json::object status_result(Host& host, const NodeRecord& record, const ControlServer* server,
+                           const NodeFaults* faults) {
     json::object counters;
     for (const stack::NamedCounter& counter : host.named_counters())
         counters[counter.name] = counter.value;
     const std::uint64_t now_ms = host.runtime().wall_now().unix_ms;
-    return json::serialize(
-        json::object{{"ok", true},
-                     {"name", host.stack().node().own_name()},
-                     {"id", record.id},
-                     {"mesh", record.mesh},
-                     {"type", record.type},
-                     {"version", record.version},
-                     {"ticket", wire::ticket_text(host.stack().addr())},
-                     {"addrs", array_of(host.addrs(), [&](const base::SocketAddr& addr) { return addr.text(); })},
-                     {"pid", record.pid},
-                     {"data_dir", record.data_dir},
-                     {"started_unix_ms", record.started_unix_ms},
-                     {"uptime_ms", now_ms > record.started_unix_ms ? now_ms - record.started_unix_ms : 0},
-                     {"directory_size", host.stack().node().directory_size()},
-                     {"neighbors", array_of(host.stack().neighbors(host.now()), neighbor_object)},
-                     {"load", load_value(host.load())},
-                     {"health", health_object(host)},
-                     {"allows_faults", faults != nullptr},
-                     {"faults", array_of(faults != nullptr ? faults->active() : std::vector<ActiveFault>(),
-                                         [&](const ActiveFault& fault) { return fault_object(fault, host.now()); })},
-                     {"counters", std::move(counters)},
-                     {"ledger", ledger_object(host.leak_watch().census())},
-                     {"control", control_object(server)}});
+    return {{"name", host.stack().node().own_name()},
+            {"id", record.id},
+            {"mesh", record.mesh},
+            {"type", record.type},
+            {"version", record.version},
+            {"ticket", wire::ticket_text(host.stack().addr())},
+            {"addrs", base::array_of(host.addrs(), [&](const base::SocketAddr& addr) { return addr.text(); })},
+            {"pid", record.pid},
+            {"data_dir", record.data_dir},
+            {"started_unix_ms", record.started_unix_ms},
+            {"uptime_ms", now_ms > record.started_unix_ms ? now_ms - record.started_unix_ms : 0},
+            {"directory_size", host.stack().node().directory_size()},
+            {"neighbors", base::array_of(host.stack().neighbors(host.now()), neighbor_object)},
+            {"load", load_value(host.load())},
+            {"health", health_object(host)},
+            {"allows_faults", faults != nullptr},
+            {"faults", base::array_of(faults != nullptr ? faults->active() : std::vector<ActiveFault>(),
+                                      [&](const ActiveFault& fault) { return fault_object(fault, host.now()); })},
+            {"counters", std::move(counters)},
+            {"ledger", ledger_object(host.leak_watch().census())},
+            {"control", server != nullptr ? control_object(*server) : json::object()}};
 }
 
-std::string encode_log_level(const Log& log) {
-    return json::serialize(json::object{{"ok", true}, {"filter", log.filter().text()}});
-}
-
-std::string encode_admission(Host& host) {
-    const services::AdmissionView view = host.stack().services()->admission.view();
-    json::object answer;
-    answer["ok"] = true;
-    answer["closed"] = view.authority.has_value();
-    if (view.authority) answer["authority"] = view.authority->hex();
-    if (view.second_authority) answer["second_authority"] = view.second_authority->hex();
-    if (const auto ticket = wire::read_ticket(view.ticket)) answer["ticket"] = wire::admission_text(*ticket);
-    return json::serialize(answer);
-}
-
-std::string encode_ping(const stack::PingDone& done, const std::string& name) {
-    if (!done.rtt) return encode_control_error({base::ErrorCode::failed, "ping '" + name + "': " + done.error});
-    json::object answer{{"ok", true}, {"name", name}, {"id", done.peer.hex()}, {"rtt_us", json_us(*done.rtt)}};
+services::CallResult ping_result(const stack::PingDone& done, const std::string& name) {
+    if (!done.rtt) return base::fail("ping '" + name + "': " + done.error);
+    json::object answer{{"name", name}, {"id", done.peer.hex()}, {"rtt_us", base::json_us(*done.rtt)}};
     if (done.clock_ahead) answer["clock_ahead_ms"] = base::in_ms(*done.clock_ahead);
-    return json::serialize(answer);
-}
-
-std::string encode_delivery(const delivery::Finished& finished, const std::string& name, const std::string& peer_name,
-                            base::Duration elapsed, const std::string& why_not) {
-    json::object answer;
-    answer["ok"] = true;
-    answer["name"] = name;
-    answer["ending"] = delivery::name(finished.ending);
-    answer["handled"] = delivery::name(finished.handled);
-    answer["attempts"] = finished.attempts;
-    if (!why_not.empty()) answer["why_not"] = why_not;
-    if (finished.peer) {
-        answer["peer"] = finished.peer->hex();
-        answer["peer_name"] = peer_name;
-    }
-    answer["elapsed_us"] = json_us(elapsed);
-    answer["payload_base64"] = base::base64_encode(finished.payload);
-    return json::serialize(answer);
-}
-
-base::Error delivery_error(delivery::SubmitRefusal refusal, std::string_view name) {
-    const std::string subject = "delivery to '" + base::printable(name) + "': ";
-    switch (refusal) {
-        case delivery::SubmitRefusal::full:
-        case delivery::SubmitRefusal::name_full:
-            return {base::ErrorCode::exhausted, subject + "too many messages wait already"};
-        case delivery::SubmitRefusal::too_large:
-            return {base::ErrorCode::invalid,
-                    subject + "more than " + std::to_string(wire::kLargePayloadMax) + " bytes"};
-        case delivery::SubmitRefusal::bad_name:
-            return {base::ErrorCode::invalid, subject + "a name is 1 to " + std::to_string(wire::kTargetNameMax) +
-                                                  " printable characters without a space"};
-        case delivery::SubmitRefusal::leaving: return {base::ErrorCode::failed, subject + "this node is leaving"};
-        case delivery::SubmitRefusal::bad_options:
-            return {base::ErrorCode::invalid, subject + "options that do not go together"};
-        case delivery::SubmitRefusal::bad_deadline: break;
-    }
-    return {base::ErrorCode::invalid, subject + "a deadline is 1 ms to 60 s"};
+    return answer;
 }
 
 std::optional<std::string> encode_event(Host& host, const stack::Event& event) {

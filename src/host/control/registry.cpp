@@ -5,7 +5,7 @@
 
 #include <boost/json.hpp>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 
 namespace grapevine::io {
 
@@ -21,7 +21,7 @@ std::string encode_members(const RecordMembers& members) {
 base::Status decode_members(std::string_view subject, std::string_view text, const RecordMembers& members) {
     if (text.size() > kRecordBytesMax)
         return base::invalid(std::string(subject) + ": longer than " + std::to_string(kRecordBytesMax) + " bytes");
-    const auto object = parse_json_object(subject, text);
+    const auto object = base::parse_json_object(subject, text);
     if (!object) return tl::unexpected(object.error());
     for (const RecordMember& member : members) {
         const json::value* found = object->if_contains(member.name);

@@ -6,9 +6,9 @@
 #include <sys/socket.h>
 #include <boost/json/serialize.hpp>
 
-#include "host/control/control_request.hpp"
-#include "host/events/event_views.hpp"
 #include "host/host.hpp"
+#include "services/common/operation.hpp"
+#include "services/topics/event_views.hpp"
 
 namespace grapevine::io {
 
@@ -39,7 +39,7 @@ EventClients::~EventClients() {
         drop(clients_.begin()->first);
 }
 
-void EventClients::add(Fd socket, std::variant<PubRequest, SubRequest> request) {
+void EventClients::add(Fd socket, std::variant<services::PubRequest, services::SubRequest> request) {
     const Id id = ++last_;
     const auto watch = host_.runtime().watch(socket.get(), [this, id] { on_readable(id, clients_.at(id)); });
     if (!watch) return;
@@ -81,8 +81,8 @@ void EventClients::schedule(Id id, Client& client) {
 }
 
 void EventClients::serve(Id id, Client& client) {
-    const auto* sub = std::get_if<SubRequest>(&client.request);
-    if (!client.is_over && sub == nullptr) publish(id, client, std::get<PubRequest>(client.request));
+    const auto* sub = std::get_if<services::SubRequest>(&client.request);
+    if (!client.is_over && sub == nullptr) publish(id, client, std::get<services::PubRequest>(client.request));
     if (!client.is_over && sub != nullptr && !client.subscription) subscribe(id, client, *sub);
     if (!client.is_over && client.subscription) deliver(id, client, *sub);
     if (client.has_ended || client.awaits_room || client.is_over)
@@ -92,7 +92,7 @@ void EventClients::serve(Id id, Client& client) {
     write(id, client);
 }
 
-void EventClients::publish(Id id, Client& client, const PubRequest& request) {
+void EventClients::publish(Id id, Client& client, const services::PubRequest& request) {
     wire::EventHeaders headers = request.headers;
     if (!request.id.empty()) headers.emplace_back(wire::kEventIdHeader, request.id);
     while (!client.awaits_room && !client.error) {
@@ -125,15 +125,15 @@ void EventClients::publish(Id id, Client& client, const PubRequest& request) {
     if ((client.out.empty() || client.is_over) && std::exchange(client.told, client.stored) != client.stored)
         say(client, R"({"stored":)" + std::to_string(client.stored) +
                         (client.duplicates == 0 ? "" : R"(,"duplicates":)" + std::to_string(client.duplicates)) + "}");
-    if (client.is_over && client.error) say(client, encode_control_error(*client.error));
+    if (client.is_over && client.error) say(client, services::encode_control_error(*client.error));
     // Drop the client if it disconnects, instead of waiting for keepers that may never come.
     if ((client.has_ended || client.awaits_room) && !client.is_over)
         host_.runtime().when_failed(client.watch, [this, id] { drop(id); });
 }
 
-void EventClients::subscribe(Id id, Client& client, const SubRequest& request) {
+void EventClients::subscribe(Id id, Client& client, const services::SubRequest& request) {
     const auto fail = [&](const base::Error& error) {
-        say(client, encode_control_error(error));
+        say(client, services::encode_control_error(error));
         client.is_over = true;
     };
     base::Result<wire::Cursor> cursor = wire::Cursor{request.pattern, request.start, {}};
@@ -160,14 +160,15 @@ void EventClients::send_cursor(Client& client) {
     say(client, R"({"event":"cursor","cursor":")" + client.cursor + "\"}");
 }
 
-void EventClients::deliver(Id id, Client& client, const SubRequest& request) {
+void EventClients::deliver(Id id, Client& client, const services::SubRequest& request) {
     const std::size_t before = client.out.size();
     while (!client.has_ended && client.out.size() < kBufferBytes) {
         const auto item = host_.events().next(*client.subscription);
         if (!item) break;
-        boost::json::object line = json_of(host_, *item);
+        boost::json::object line = services::json_of(host_.view(), *item);
         if (const auto* end = std::get_if<topics::CaughtUp>(&*item); end != nullptr && end->unreachable > 0)
-            line["waiting_for"] = json_of(host_, host_.events().engine().status(*client.subscription).awaited);
+            line["waiting_for"] =
+                services::json_of(host_.view(), host_.events().engine().status(*client.subscription).awaited);
         say(client, boost::json::serialize(line));
         const auto* event = std::get_if<topics::Event>(&*item);
         if (event != nullptr) say(client, base::as_text(event->content.payload));

@@ -16,9 +16,9 @@
 
 #include "base/wire/stream_buffer.hpp"
 #include "host/events/event_desk.hpp"
-#include "host/events/event_request.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/process_ledger.hpp"
+#include "services/topics/operations.hpp"
 
 namespace grapevine::io {
 
@@ -39,13 +39,13 @@ public:
     EventClients& operator=(const EventClients&) = delete;
 
     [[nodiscard]] bool is_full() const { return clients_.size() >= kClientsMax; }
-    void add(Fd socket, std::variant<PubRequest, SubRequest> request);
+    void add(Fd socket, std::variant<services::PubRequest, services::SubRequest> request);
 
 private:
     using Id = std::uint64_t;
     struct Client {
         Fd socket;
-        std::variant<PubRequest, SubRequest> request;
+        std::variant<services::PubRequest, services::SubRequest> request;
         ConnectionRoom room{2};
         WatchId watch{};
         std::optional<TaskId> task{}, cursor_timer{};
@@ -71,9 +71,9 @@ private:
     void on_readable(Id id, Client& client);
     void schedule(Id id, Client& client);
     void serve(Id id, Client& client);
-    void publish(Id id, Client& client, const PubRequest& request);
-    void subscribe(Id id, Client& client, const SubRequest& request);
-    void deliver(Id id, Client& client, const SubRequest& request);
+    void publish(Id id, Client& client, const services::PubRequest& request);
+    void subscribe(Id id, Client& client, const services::SubRequest& request);
+    void deliver(Id id, Client& client, const services::SubRequest& request);
     void send_cursor(Client& client);
     static void say(Client& client, std::string_view line);
     void write(Id id, Client& client);

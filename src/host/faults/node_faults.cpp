@@ -85,7 +85,7 @@ void NodeFaults::apply_relay_fault() {
 
 void NodeFaults::tell_health() {
     if (faults_.empty()) {
-        host_.health().clear(telemetry::HealthCode::fault_injected);
+        host_.health().clear(telemetry::kFaultInjected);
         return;
     }
     std::string text = std::to_string(faults_.size()) + (faults_.size() == 1 ? " fault is" : " faults are") +
@@ -95,7 +95,7 @@ void NodeFaults::tell_health() {
         text += separator + describe(entry.fault.spec);
         separator = "; ";
     }
-    host_.health().raise(telemetry::HealthCode::fault_injected, {}, std::move(text), host_.now());
+    host_.health().raise(telemetry::kFaultInjected, {}, std::move(text), host_.now());
 }
 
 std::vector<ActiveFault> NodeFaults::active() const {

@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/json.hpp"
 #include "host/control/control.hpp"
-#include "host/control/json.hpp"
 #include "host/control/node_control.hpp"
 #include "host/telemetry/load_runner_testing.hpp"
 #include "platform/files/temp_dir_testing.hpp"
@@ -33,13 +33,14 @@ struct FaultyNode : HostListener {
         host = *Host::start(runtime, config, base::SecretKey::generate(), *this);
         NodeRecord record;
         record.data_dir = temp.path().string();
-        control = *NodeControl::start(*host, record, loads, [] {});
+        control = std::make_unique<NodeControl>(*host, record, loads, [] {});
+        EXPECT_TRUE(control->listen());
     }
     void on_event(stack::Event& event) override {
         if (control) control->on_event(event);
     }
     [[nodiscard]] std::size_t known() const { return host->stack().node().directory(host->now()).size(); }
-    [[nodiscard]] bool is_ill() const { return host->health().find(telemetry::HealthCode::fault_injected) != nullptr; }
+    [[nodiscard]] bool is_ill() const { return host->health().find(telemetry::kFaultInjected) != nullptr; }
 
     TempDir temp;
     IdleLoadRunner loads;
@@ -59,7 +60,7 @@ struct NodeFaultsTest : ::testing::Test {
             got = client.try_line();
             return !got || got->has_value();
         }));
-        return parse_json_object("answer", got && *got ? **got : "{}").value_or(object());
+        return base::parse_json_object("answer", got && *got ? **got : "{}").value_or(object());
     }
     object ask(ControlClient& client, std::string_view request) {
         EXPECT_TRUE(client.send(request, 1s));
@@ -68,7 +69,7 @@ struct NodeFaultsTest : ::testing::Test {
     static ControlClient client_of(const FaultyNode& node) { return *ControlClient::connect(node.temp.path(), 5s); }
     static std::string error_of(const object& answer) {
         const auto* error = answer.if_contains("error");
-        return error == nullptr ? "" : string_member(error->as_object(), "message").value_or("");
+        return error == nullptr ? "" : base::string_member(error->as_object(), "message").value_or("");
     }
 
     Runtime runtime;
@@ -97,7 +98,7 @@ TEST_F(NodeFaultsTest, APeerIsCutOffUntilTheClientIsGone) {
     EXPECT_TRUE(run_until(runtime, [&] { return one.known() == 2 && two.known() == 2; })) << "they meet again";
     std::string seen;
     while (seen != "fault_began fault_ended ") {
-        const std::string event = string_member(line(watcher), "event").value_or("");
+        const std::string event = base::string_member(line(watcher), "event").value_or("");
         ASSERT_NE(event, "");
         if (event.starts_with("fault")) seen += event + ' ';
     }

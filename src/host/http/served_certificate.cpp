@@ -61,7 +61,7 @@ bool ServedCertificate::is_invalid() const {
 
 // True if problem() has changed.
 bool ServedCertificate::judge() {
-    constexpr auto kCode = telemetry::HealthCode::certificate_expiring;
+    constexpr auto kCode = telemetry::kCertificateExpiring;
     std::string problem = validity_.problem(runtime_.wall_now());
     if (!problem.empty()) {
         problem = "the certificate '" + certificate_file_ + "' " + problem +

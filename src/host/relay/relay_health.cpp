@@ -27,10 +27,10 @@ void RelayHealth::report(Need need, const std::string& outage, const std::string
     using telemetry::HealthCode;
     const auto relay = [this] { return "relay " + base::printable(url_, 200); };
     const bool expires = need == Need::yes && !certificate.empty() && outage.empty();
-    set(HealthCode::certificate_expiring,
+    set(telemetry::kCertificateExpiring,
         expires ? "the certificate of " + relay() + ' ' + certificate + "; it has to be renewed there" : "");
     const std::string text = outage.empty() ? "" : relay() + " cannot be used: " + outage;
-    const bool began = set(HealthCode::relay_unreachable, need == Need::yes ? text : "");
+    const bool began = set(telemetry::kRelayUnreachable, need == Need::yes ? text : "");
     if (outage.empty()) return logged_.clear();
     if (logged_.size() < kCausesMax && logged_.insert(outage).second && !began)
         runtime_.log().write(LogLevel::warn, "io.relay", "%s", text.c_str());

@@ -77,7 +77,7 @@ TEST_F(RelayHealthTest, ARelayThatStaysAwayIsAnIssueUntilItIsBack) {
     start_relay();
     start_client();
     host_.reset();
-    ASSERT_TRUE(wait([&] { return issue(HealthCode::relay_unreachable).ends_with("Connection refused"); }));
+    ASSERT_TRUE(wait([&] { return issue(telemetry::kRelayUnreachable).ends_with("Connection refused"); }));
     start_relay();
     EXPECT_TRUE(wait([&] { return board_.issues().empty(); }));
 }
@@ -99,7 +99,7 @@ TEST_F(RelayHealthTest, AConnectionThatOutlivesItsCertificateWarnsOnlyUntilTheRe
     start_client();
     EXPECT_EQ(news_, 0);
     runtime_.skew_wall(20h);  // Four of its 48 hours are left.
-    ASSERT_TRUE(wait([&] { return issue(HealthCode::certificate_expiring).find("expires on") != std::string::npos; }));
+    ASSERT_TRUE(wait([&] { return issue(telemetry::kCertificateExpiring).find("expires on") != std::string::npos; }));
     install(authority_.issue("127.0.0.1", TestAuthority::Validity::for_a_year));
     host_->refresh_certificate();
     runtime_.skew_wall(CertificateWatch::kLookAgain);

@@ -13,14 +13,13 @@ namespace grapevine::stack {
 namespace {
 
 using namespace std::chrono_literals;
-using telemetry::HealthCode;
 
 // Whether the node would tell of it, by its health.
 std::string told_by(TestCluster& cluster, std::size_t node) {
     telemetry::HealthBoard board;
     MeshHealth health;
     health.check(cluster.stack(node), board, cluster.now());
-    const auto* issue = board.find(HealthCode::duplicate_key);
+    const auto* issue = board.find(telemetry::kDuplicateKey);
     return issue == nullptr ? "" : issue->text;
 }
 

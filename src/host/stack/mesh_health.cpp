@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "net/paths/relay_addrs.hpp"
+#include "services/fabric/health_codes.hpp"
+#include "services/topics/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -15,10 +17,9 @@ namespace {
 using telemetry::HealthBoard;
 using telemetry::HealthCode;
 
-constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{
-    {{SeedState::silent, HealthCode::seed_silent},
-     {SeedState::wrong_key, HealthCode::seed_wrong_key},
-     {SeedState::refused, HealthCode::seed_refused}}};
+constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{{{SeedState::silent, telemetry::kSeedSilent},
+                                                                      {SeedState::wrong_key, telemetry::kSeedWrongKey},
+                                                                      {SeedState::refused, telemetry::kSeedRefused}}};
 
 // The seed may have moved, or may use a relay that it did not have when the ticket was made.
 constexpr const char* kNewTicket =
@@ -74,7 +75,7 @@ bool is_unexplained(const SeedRow& seed) {
 // Returns a clause about an unreachable relay to append to a sentence, or an empty string.
 std::string relay_trouble(const HealthBoard& board) {
     for (const telemetry::HealthIssue& issue : board.issues())
-        if (issue.code == HealthCode::relay_unreachable) return "; and " + issue.text;
+        if (issue.code == telemetry::kRelayUnreachable) return "; and " + issue.text;
     return {};
 }
 
@@ -86,12 +87,10 @@ void clear_seed(const base::EndpointId& id, HealthBoard& board, std::optional<He
 }  // namespace
 
 void note_trouble(const services::topics::LogTrouble& trouble, HealthBoard& board, base::TimePoint now) {
-    const bool is_of_files = trouble.kind == services::topics::LogTrouble::Kind::files;
-    const HealthCode code = is_of_files ? HealthCode::event_log : HealthCode::events_at_risk;
     if (trouble.text.empty())
-        board.clear(code, trouble.subject);
+        board.clear(trouble.code, trouble.subject);
     else
-        board.raise(code, trouble.subject, trouble.text, now);
+        board.raise(trouble.code, trouble.subject, trouble.text, now);
 }
 
 void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint now) {
@@ -102,14 +101,15 @@ void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint n
     judge_strangers(stack, board, now);
     judge_reach(stack, board, now);
     judge_fabric(stack, board, now);
+    stack.check_health(board, now);
     reach_.check(stack, board, now);
     upkeep_.check(stack, board, now);
     if (stack.has_neighbor()) {
         join_state_ = JoinState::joined;
         had_neighbor_ = true;
         alone_since_.reset();
-        board.clear(HealthCode::no_neighbor);
-        board.clear(HealthCode::mesh_lost);
+        board.clear(telemetry::kNoNeighbor);
+        board.clear(telemetry::kMeshLost);
         const auto is_missed = [](const paths::SeedProgress& seed) { return seed.missed_since.has_value(); };
         const bool misses_seed = std::ranges::any_of(stack.node().seeds(), is_missed);
         if (std::exchange(missed_seed_, misses_seed) || misses_seed) judge_seeds(stack.seeds(now), board, now);
@@ -127,10 +127,10 @@ JoinState MeshHealth::join_state(const Stack& stack) const {
 void MeshHealth::judge_reach(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const auto [unheard, members] = stack.node().reach();
     if (2 * unheard <= members || !stack.has_neighbor()) {
-        board.clear(HealthCode::mesh_cut_off);
+        board.clear(telemetry::kMeshCutOff);
         return;
     }
-    board.raise(HealthCode::mesh_cut_off, {},
+    board.raise(telemetry::kMeshCutOff, {},
                 std::to_string(unheard) + " of " + std::to_string(members) +
                     " members are cut off: they have died or hang, or the network to them is broken; 'grapevine ls' "
                     "names them",
@@ -141,11 +141,11 @@ void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::Time
     const std::vector<SeedRow> seeds = stack.missed_fabric_seeds(now);
     const auto is_recent = [&](const SeedRow& seed) { return now - *seed.missed_since < kAloneGrace; };
     if (seeds.empty() || std::ranges::any_of(seeds, is_recent)) {
-        board.clear(HealthCode::fabric_cut_off);
+        board.clear(services::kFabricCutOff);
         return;
     }
     const bool is_silent = std::ranges::any_of(seeds, is_unexplained);
-    board.raise(HealthCode::fabric_cut_off, {},
+    board.raise(services::kFabricCutOff, {},
                 "this gateway reaches no other mesh, and it goes on trying: " + troubles_of(seeds) +
                     (is_silent ? kNewTicket : ""),
                 *seeds.front().missed_since);
@@ -154,13 +154,13 @@ void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::Time
 void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const std::uint64_t lately = stack.turned_away() - turned_away_;
     if (lately >= kTurnedAwayMin) {
-        board.raise(HealthCode::strangers, "",
+        board.raise(telemetry::kStrangers, "",
                     "this node turns away many connections that prove nothing; if that is no mass start, somebody "
                     "attacks it: see the counters quic.dropped_* of 'grapevine status --json'",
                     now);
     }
     if (now < window_ends_) return;
-    if (lately < kTurnedAwayMin) board.clear(HealthCode::strangers);
+    if (lately < kTurnedAwayMin) board.clear(telemetry::kStrangers);
     turned_away_ += lately;
     window_ends_ = now + kCrowdWindow;
 }
@@ -169,22 +169,22 @@ void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::T
 bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const auto duplicate = stack.duplicate_key(now);
     if (!duplicate) {
-        board.clear(HealthCode::duplicate_key);
+        board.clear(telemetry::kDuplicateKey);
         return false;
     }
     const auto* direct = duplicate->addrs.empty() ? nullptr : std::get_if<base::SocketAddr>(&duplicate->addrs.front());
     board.raise(
-        HealthCode::duplicate_key, {},
+        telemetry::kDuplicateKey, {},
         "another running node" + (direct == nullptr ? std::string() : " at " + direct->text()) +
             " has this node's key, as after a copied data directory; stop one of both, delete the file 'key' in "
             "its data directory and start it again" +
             (duplicate->yields ? "; until then this node, which started later, keeps out of the mesh" : ""),
         now);
     if (!duplicate->yields) return false;
-    board.clear(HealthCode::no_neighbor);
-    board.clear(HealthCode::mesh_lost);
-    board.clear(HealthCode::no_relay);
-    board.clear(HealthCode::mesh_cut_off);
+    board.clear(telemetry::kNoNeighbor);
+    board.clear(telemetry::kMeshLost);
+    board.clear(telemetry::kNoRelay);
+    board.clear(telemetry::kMeshCutOff);
     join_state_ = stack.has_neighbor() ? JoinState::joined : JoinState::alone;
     return true;
 }
@@ -192,7 +192,7 @@ bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, bas
 void MeshHealth::judge_relay(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     const std::vector<base::EndpointId> members = stack.cut_off(now);
     if (members.empty()) {
-        board.clear(HealthCode::no_relay);
+        board.clear(telemetry::kNoRelay);
         return;
     }
     std::string names;
@@ -200,7 +200,7 @@ void MeshHealth::judge_relay(const Stack& stack, HealthBoard& board, base::TimeP
         names += (i == 0 ? "" : ", ") + stack.node().name_of(members[i]);
     if (members.size() > kMembersTold) names += " and " + std::to_string(members.size() - kMembersTold) + " more";
     const std::string relay = relay_trouble(board);
-    board.raise(HealthCode::no_relay, {},
+    board.raise(telemetry::kNoRelay, {},
                 "this node cannot reach " + names + ": all are behind NATs or firewalls" +
                     (relay.empty() ? ", and no relay is known; " + std::string(kServeRelay) : relay),
                 now);
@@ -213,7 +213,7 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     const std::size_t missed = stack.node().lost_members(now);
     if (seeds.empty() && missed == 0) {
         join_state_ = JoinState::first;
-        board.clear(HealthCode::mesh_lost);
+        board.clear(telemetry::kMeshLost);
         return;
     }
     join_state_ = now - *alone_since_ < kAloneGrace ? JoinState::joining : JoinState::alone;
@@ -231,11 +231,11 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
         if (!is_cut_off && std::ranges::any_of(seeds, is_unexplained))
             text += relay.empty() ? kNewTicket : "; if it runs, a firewall may drop UDP on the way";
         if (std::ranges::any_of(seeds, is_silent)) text += relay;
-        board.raise(HealthCode::no_neighbor, {}, std::move(text), *alone_since_);
+        board.raise(telemetry::kNoNeighbor, {}, std::move(text), *alone_since_);
         return;
     }
     const std::string members = std::to_string(missed) + (missed == 1 ? " member" : " members");
-    board.raise(HealthCode::mesh_lost, {},
+    board.raise(telemetry::kMeshLost, {},
                 (had_neighbor_ ? "all neighbours were lost without a goodbye; this node goes on trying " + members
                                : "none of the " + members + " that this node knew before its start answers") +
                     "; if others still run, this host is cut off from them",

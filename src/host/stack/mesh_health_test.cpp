@@ -97,7 +97,7 @@ TEST(MeshHealth, ANodeThatLosesEverybodyAtOnceBlamesNoSeed) {
     for (std::size_t i = 0; i < 3; ++i)
         cluster.silence(i);
     watched.run_for(20s);
-    const std::string text = watched.text(3, HealthCode::no_neighbor);
+    const std::string text = watched.text(3, telemetry::kNoNeighbor);
     EXPECT_NE(text.find("this host is cut off from them"), std::string::npos) << text;
     EXPECT_EQ(text.find("ticket"), std::string::npos) << text;
 }
@@ -113,7 +113,7 @@ TEST(MeshHealth, ANodeWhoseSeedsAreSilentSaysSoOnceAndWhenItIsOver) {
     EXPECT_EQ(watched.issues(1), 0U);
     watched.run_for(3s);
     EXPECT_EQ(watched.join_state(1), JoinState::alone);
-    const std::string text = watched.text(1, HealthCode::no_neighbor);
+    const std::string text = watched.text(1, telemetry::kNoNeighbor);
     const std::string seed = "seed " + cluster.stack(0).id().short_hex() + " does not answer at 10.0.0.1:4000";
     EXPECT_NE(text.find(seed), std::string::npos) << text;
     EXPECT_NE(text.find("a new ticket may lead there"), std::string::npos) << text;
@@ -132,7 +132,7 @@ TEST(MeshHealth, AnotherKeyThanTheSeedsIsNamed) {
     cluster.add("mesh1", "broker", {}, with_seed(stranger(), cluster.member(0).addr));
     Watched watched(cluster);
     watched.run_for(12s);
-    const std::string text = watched.text(1, HealthCode::no_neighbor);
+    const std::string text = watched.text(1, telemetry::kNoNeighbor);
     EXPECT_NE(text.find("another key than seed " + stranger().short_hex()), std::string::npos) << text;
 }
 
@@ -142,7 +142,7 @@ TEST(MeshHealth, ASeedOfAnotherMeshIsNotCalledSilent) {
     cluster.add("mesh1", "broker", {0});
     Watched watched(cluster);
     watched.run_for(12s);
-    const std::string text = watched.text(1, HealthCode::no_neighbor);
+    const std::string text = watched.text(1, telemetry::kNoNeighbor);
     EXPECT_NE(text.find("does not take this node into its mesh"), std::string::npos) << text;
 }
 
@@ -155,7 +155,7 @@ TEST(MeshHealth, WhoIsNotAdmittedReadsWhy) {
     cluster.add("mesh1", "broker", {0}, TestCluster::Configure(bad));
     Watched watched(cluster);
     watched.run_for(15s);
-    const std::string text = watched.text(2, HealthCode::no_neighbor);
+    const std::string text = watched.text(2, telemetry::kNoNeighbor);
     EXPECT_NE(text.find("does not take this node into its mesh: "), std::string::npos) << text;
     EXPECT_NE(text.find("admitted"), std::string::npos) << text;
 }
@@ -169,7 +169,7 @@ TEST(MeshHealth, InTheMeshAMissingSeedIsAWarningAfterAMinute) {
     watched.run_for(55s);
     EXPECT_EQ(watched.began, std::vector<std::string>{});
     watched.run_for(10s);
-    const std::string text = watched.text(asker, HealthCode::seed_silent);
+    const std::string text = watched.text(asker, telemetry::kSeedSilent);
     EXPECT_NE(text.find("does not answer at 10.9.9.9:4000"), std::string::npos) << text;
     EXPECT_EQ(watched.began.size(), 1U);
 }
@@ -188,14 +188,14 @@ TEST(MeshHealth, WhereMembersNeedARelayAndThereIsNoneTheHelpIsNamed) {
     (void)cluster.stack(1).ping(cluster.stack(2).id(), cluster.now());
     cluster.settle(1);
     watched.run_for(30s);
-    const std::string text = watched.text(1, HealthCode::no_relay);
+    const std::string text = watched.text(1, telemetry::kNoRelay);
     EXPECT_NE(text.find(cluster.stack(2).node().own_name()), std::string::npos) << text;
     EXPECT_NE(text.find("--serve-relay"), std::string::npos) << text;
     EXPECT_EQ(watched.issues(0), 0U);
     for (const std::size_t node : {0U, 1U, 2U})
         cluster.use_relay(node, "https://relay.example/");
     watched.run_for(20s);
-    EXPECT_EQ(watched.issue(1, HealthCode::no_relay), nullptr);
+    EXPECT_EQ(watched.issue(1, telemetry::kNoRelay), nullptr);
 }
 
 TEST(MeshHealth, WhoLosesEverybodyAtOnceMayBeCutOff) {
@@ -206,7 +206,7 @@ TEST(MeshHealth, WhoLosesEverybodyAtOnceMayBeCutOff) {
     watched.run_for(10s);
     cluster.apart = {0};
     watched.run_for(30s);
-    EXPECT_NE(watched.issue(0, HealthCode::mesh_lost), nullptr);
+    EXPECT_NE(watched.issue(0, telemetry::kMeshLost), nullptr);
     cluster.apart = {};
     watched.run_for(60s);
     EXPECT_EQ(watched.issues(0), 0U);
@@ -223,7 +223,7 @@ TEST(MeshHealth, TheSmallSideOfAPartitionSaysSoAndTheLargeOneDoesNot) {
         ++neighbor;
     cluster.apart = {0, neighbor};
     watched.run_for(12s);
-    const std::string text = watched.text(0, HealthCode::mesh_cut_off);
+    const std::string text = watched.text(0, telemetry::kMeshCutOff);
     EXPECT_NE(text.find("members are cut off"), std::string::npos) << text;
     EXPECT_EQ(watched.began.size(), 2U);
     cluster.apart = {};

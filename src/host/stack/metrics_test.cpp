@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "host/stack/modules.hpp"
 #include "host/stack/traces_testing.hpp"
 #include "telemetry/metric_catalogue_testing.hpp"
 
@@ -36,10 +37,10 @@ TEST_F(Metrics, EveryCounterHasItsPlaceAndNoOther) {
     ASSERT_TRUE(traced.cluster.stack(0).join_topic(topic, {}, traced.cluster.now()));
     const auto counters = traced.cluster.stack(0).named_counters();
     ASSERT_GT(counters.size(), 100U);
-    EXPECT_EQ(telemetry::unmapped(counters), std::vector<std::string>{});
+    EXPECT_EQ(telemetry::unmapped(counters, metric_tables()), std::vector<std::string>{});
     std::set<std::string> places;
     std::size_t points = 0;
-    for (const auto& metric : telemetry::metrics_of(counters)) {
+    for (const auto& metric : telemetry::metrics_of(counters, metric_tables())) {
         for (const auto& point : metric.points) {
             std::string place(metric.spec->name);
             for (const auto& attribute : point.attributes)

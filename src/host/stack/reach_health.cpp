@@ -8,6 +8,7 @@
 #include "kernel/wire/names.hpp"
 #include "net/paths/likelihood.hpp"
 #include "net/quic/flight_limit.hpp"
+#include "services/delivery/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -99,24 +100,24 @@ void ReachHealth::judge_deliveries(const Stack& stack, telemetry::HealthBoard& b
         const auto told = before.extract(name);
         told_[name] = one.failures;
         if (!told.empty() && told.mapped() == one.failures) continue;
-        board.raise(telemetry::HealthCode::delivery_failing, name,
+        board.raise(services::kDeliveryFailing, name,
                     "the last " + std::to_string(one.failures) + " messages to " + name +
                         " have failed: " + likely_cause(stack, one, now),
                     one.first);
     }
     for (const auto& [name, failures] : before)
-        board.clear(telemetry::HealthCode::delivery_failing, name);
+        board.clear(services::kDeliveryFailing, name);
 }
 
 void ReachHealth::judge_reachable(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now) {
     std::string why = why_unreachable(stack, now);
     if (why.empty()) {
-        if (std::exchange(unreachable_since_, std::nullopt)) board.clear(telemetry::HealthCode::not_reachable);
+        if (std::exchange(unreachable_since_, std::nullopt)) board.clear(telemetry::kNotReachable);
         return;
     }
     if (!unreachable_since_) unreachable_since_ = now;
     if (now - *unreachable_since_ >= kUnreachableGrace)
-        board.raise(telemetry::HealthCode::not_reachable, {}, std::move(why), *unreachable_since_);
+        board.raise(telemetry::kNotReachable, {}, std::move(why), *unreachable_since_);
 }
 
 }  // namespace grapevine::stack

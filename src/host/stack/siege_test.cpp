@@ -206,7 +206,7 @@ TEST_F(Outsider, IsAnIssueOfHealthWhileItComesInCrowds) {
             connect(add_peer(next_peer++), wire::kGossipAlpn);
         for (const auto end = now_ + time; now_ < end; run_for(1s))
             health.check(victim_, board, now_);
-        return board.find(telemetry::HealthCode::strangers, "") != nullptr;
+        return board.find(telemetry::kStrangers, "") != nullptr;
     };
     EXPECT_FALSE(is_told_after(10, 31s));
     EXPECT_TRUE(is_told_after(110, 15s)) << victim_.turned_away();

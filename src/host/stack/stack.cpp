@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "host/stack/modules.hpp"
 #include "host/stack/stack_impl.hpp"
 #include "net/wire/address_offer.hpp"
 #include "net/wire/path_probe.hpp"
@@ -26,7 +27,11 @@ bool holds_probe(const quic::ReceivedDatagram& datagram) {
 }  // namespace
 
 Stack::Stack(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger)
-    : impl_(std::make_unique<Impl>(config, key, rng, ledger)) {}
+    : impl_(std::make_unique<Impl>(config, key, rng, ledger)) {
+    for (const services::Module& module : modules())
+        if (config.mesh && module.create != nullptr)
+            adopt(module.create(impl_->node_.context(), *impl_->streams_, settings_of(module, config.settings)));
+}
 
 Stack::~Stack() = default;
 
@@ -130,6 +135,19 @@ transport::StreamService& Stack::adopt(std::unique_ptr<transport::StreamService>
     impl_->node_.add(*service);
     impl_->streams_->add(*service);
     return *impl_->added_.emplace_back(std::move(service));
+}
+
+void Stack::add_components(services::Components& components) {
+    Services& all = *impl_->services_;
+    components.add(all.admission, all.records, all.issuing, all.lookup, all.delivery, all.topics, all.watch);
+    components.add<services::Lookups, services::Credentials>(all.lookup, all.admission);
+    for (const auto& service : impl_->added_)
+        components.add_derived(*service);
+}
+
+void Stack::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
+    for (const auto& service : impl_->added_)
+        service->check_health(board, now);
 }
 
 KnownPeers Stack::known_peers(base::TimePoint now) const {

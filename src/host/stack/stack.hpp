@@ -25,13 +25,18 @@
 #include "kernel/node/node.hpp"
 #include "kernel/transport/streams.hpp"
 #include "net/quic/quic_types.hpp"
+#include "services/common/connections.hpp"
 #include "telemetry/ledger.hpp"
+
+namespace grapevine::services {
+class Components;
+}
 
 namespace grapevine::stack {
 
 struct Services;
 
-class Stack {
+class Stack final : public services::Connections {
 public:
     // `rng` and `ledger` outlive the stack.
     Stack(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
@@ -102,6 +107,11 @@ public:
         const auto [context, table] = ports();
         return static_cast<S&>(adopt(std::make_unique<S>(context, table, std::forward<More>(more)...)));
     }
+    // Makes all services available to the handlers of operations.
+    void add_components(services::Components& components);
+    // Lets the further services raise and clear their issues.
+    void check_health(telemetry::HealthBoard& board, base::TimePoint now) const;
+
     // Returns the peers to redial after a restart (MeshConfig::known).
     [[nodiscard]] KnownPeers known_peers(base::TimePoint now) const;
 
@@ -135,18 +145,20 @@ public:
 
     // Application connections; semantics as quic::Endpoint's.
     base::Result<quic::ConnectionRef> connect(const wire::EndpointAddr& peer, std::string_view alpn,
-                                              base::TimePoint now);
-    base::Result<quic::StreamRef> open_stream(quic::ConnectionRef connection, quic::Direction direction);
+                                              base::TimePoint now) override;
+    base::Result<quic::StreamRef> open_stream(quic::ConnectionRef connection, quic::Direction direction) override;
     base::Result<std::size_t> write(quic::ConnectionRef connection, quic::StreamRef stream, base::ByteView data,
-                                    bool fin);
-    void consume(quic::ConnectionRef connection, quic::StreamRef stream, std::size_t bytes);
-    [[nodiscard]] quic::SendState send_state(quic::ConnectionRef connection, quic::StreamRef stream) const;
-    void reset_stream(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code);
-    void stop_sending(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code);
+                                    bool fin) override;
+    void consume(quic::ConnectionRef connection, quic::StreamRef stream, std::size_t bytes) override;
+    [[nodiscard]] quic::SendState send_state(quic::ConnectionRef connection, quic::StreamRef stream) const override;
+    void reset_stream(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code) override;
+    void stop_sending(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code) override;
     base::Status send_datagram(quic::ConnectionRef connection, base::ByteView data);
-    void close(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
+    void close(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason,
+               base::TimePoint now) override;
     // Closes a stranger's incoming connection, and charges its host as for an unproven connection.
-    void refuse(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
+    void refuse(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason,
+                base::TimePoint now) override;
     [[nodiscard]] std::optional<quic::ConnectionStats> connection_stats(quic::ConnectionRef connection) const;
 
     [[nodiscard]] const base::EndpointId& id() const;

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <iterator>
 
+#include "host/stack/modules.hpp"
 #include "host/stack/stack_impl.hpp"
 #include "telemetry/metric_catalogue.hpp"
 
@@ -150,7 +151,7 @@ void add_load(std::vector<telemetry::Metric>& all, const wire::Load& load) {
 std::vector<telemetry::Metric> Stack::Impl::metrics(base::TimePoint now) const {
     namespace metrics = telemetry::metrics;
     const auto milliseconds = [](base::Duration d) { return std::chrono::duration<double, std::milli>(d).count(); };
-    std::vector<telemetry::Metric> all = telemetry::metrics_of(named_counters());
+    std::vector<telemetry::Metric> all = telemetry::metrics_of(named_counters(), metric_tables());
     if (config_.mesh) telemetry::add_point(all, metrics::kPeerRtt, {{}, node_.pings()->rtt_ms()});
     if (config_.mesh) telemetry::add_point(all, metrics::kHops, {{}, node_.delivery_hops()});
     if (load_) add_load(all, *load_);

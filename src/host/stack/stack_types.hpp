@@ -17,6 +17,7 @@
 #include "net/quic/quic_types.hpp"
 #include "net/wire/addr.hpp"
 #include "services/admission/admission_events.hpp"
+#include "services/common/setting.hpp"
 #include "services/delivery/core/delivery_types.hpp"
 #include "services/delivery/delivery_events.hpp"
 #include "services/fabric/lookup/lookup_events.hpp"
@@ -76,6 +77,7 @@ struct Config {
     bool gossip = true;                       // Serve /iroh-gossip/1.
     telemetry::Recorder* recorder = nullptr;  // Outlives the stack; null: nothing is recorded.
     services::topics::Config topics{};        // For a mesh node. Must have passed topics::check().
+    services::SettingValues settings{};       // Of modules that create their service. See check_module_settings().
 };
 
 struct Left {};  // The graceful leave is complete.

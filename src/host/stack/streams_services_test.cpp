@@ -1,7 +1,8 @@
 // Named services: who offers one, who is reached by its name, and what the receiver learns of the caller.
 
-#include "host/stack/caller.hpp"
+#include "host/stack/stack_view.hpp"
 #include "host/stack/streams_testing.hpp"
+#include "services/common/caller.hpp"
 
 namespace grapevine::stack::streams_testing {
 namespace {
@@ -47,7 +48,7 @@ TEST_F(NamedServices, AreReachedFromAnotherMeshWhoseCacheIsOlder) {
     EXPECT_EQ(call("mesh1.broker/pg", other).ending, Ending::refused);
     offer(1, "/pg");
     EXPECT_EQ(call("mesh1.broker/pg", other).ending, Ending::acknowledged);
-    const Caller caller = caller_of(cluster_.stack(1), cluster_.stack(other).id());
+    const services::Caller caller = caller_of(cluster_.stack(1), cluster_.stack(other).id());
     EXPECT_EQ(caller.name(), name(other));
     EXPECT_FALSE(caller.is_vouched);
 }

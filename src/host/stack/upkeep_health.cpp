@@ -47,12 +47,12 @@ void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& boa
     const Allowance allowed = upkeep_allowed(sample.members, changes + spent_on(quic::TrafficClass::data).handshakes);
     if (spent.handshakes <= allowed.handshakes && spent.bytes() <= allowed.bytes) {
         windows_above_ = 0;
-        board.clear(telemetry::HealthCode::upkeep_high);
+        board.clear(telemetry::kUpkeepHigh);
         return;
     }
     if (++windows_above_ < kUpkeepWindows) return;
     const bool is_for_paths = 2 * spent_on(quic::TrafficClass::paths).bytes() > spent.bytes();
-    board.raise(telemetry::HealthCode::upkeep_high, {},
+    board.raise(telemetry::kUpkeepHigh, {},
                 "this node spent " + std::to_string(spent.handshakes) + " handshakes and " +
                     std::to_string(spent.bytes() / 1000) + " kB on upkeep in the last minute, mostly for " +
                     (is_for_paths ? "paths" : "membership") + ". That is far more than a mesh of " +
@@ -66,9 +66,9 @@ void UpkeepHealth::judge_askers(const Stack& stack, telemetry::HealthBoard& boar
     std::vector<base::EndpointId> askers = stack.node().excessive_askers(now);
     askers.resize(std::min(askers.size(), kAskersNamed));
     for (const base::EndpointId& former : std::exchange(named_, askers))
-        if (std::ranges::count(askers, former) == 0) board.clear(telemetry::HealthCode::peer_demanding, former.hex());
+        if (std::ranges::count(askers, former) == 0) board.clear(telemetry::kPeerDemanding, former.hex());
     for (const base::EndpointId& asker : askers)
-        board.raise(telemetry::HealthCode::peer_demanding, asker.hex(),
+        board.raise(telemetry::kPeerDemanding, asker.hex(),
                     stack.node().name_of(asker) +
                         " keeps asking this node to dial, locate or introduce others, and is refused. It is faulty or "
                         "hostile: stop it, or remove it from the mesh",

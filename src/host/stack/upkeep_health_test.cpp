@@ -13,7 +13,7 @@ protected:
         sample_.traffic.add(use, minute);
         sample_.member_changes += member_changes;
         health_.judge(sample_, board_, now_ += kUpkeepWindow);
-        return board_.find(telemetry::HealthCode::upkeep_high) != nullptr;
+        return board_.find(telemetry::kUpkeepHigh) != nullptr;
     }
 
     UpkeepSample sample_{{}, 0, 30};

@@ -1,8 +1,8 @@
 #include <utility>
 
 #include "base/units.hpp"
-#include "host/forward/forwarder.hpp"
 #include "host/host.hpp"
+#include "services/forward/forwarder.hpp"
 
 namespace grapevine::io {
 
@@ -75,7 +75,7 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
     all.push_back({"faults.delayed", fault_counters_.delayed});
     for (stack::NamedCounter& counter : relays_->named_counters())
         all.push_back(std::move(counter));
-    forwarder_->add_counters(all);
+    if (forwarding_) forwarder().add_counters(all);
     all.push_back({"loop.turns", runtime_.turns()});
     all.push_back({"loop.exceptions", runtime_.exceptions()});
     all.push_back({"host.turns", turns_});

@@ -102,12 +102,12 @@ std::optional<stack::Event> LeakWatch::poll_event() {
 
 void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now) {
     if (const auto* broken = std::get_if<stack::LimitExceeded>(&event))
-        health.raise(telemetry::HealthCode::invariant_broken, telemetry::name(broken->kind),
+        health.raise(telemetry::kInvariantBroken, telemetry::name(broken->kind),
                      "this process holds more than it should: " + telemetry::describe(*broken) +
                          "; if that goes on, restart it and report the fault",
                      now);
     if (const auto* kept = std::get_if<stack::LimitKept>(&event))
-        health.clear(telemetry::HealthCode::invariant_broken, telemetry::name(kept->kind));
+        health.clear(telemetry::kInvariantBroken, telemetry::name(kept->kind));
 }
 
 }  // namespace grapevine::io

@@ -10,10 +10,8 @@ namespace grapevine::io {
 
 class IdleLoadRunner : public LoadRunner {
 public:
-    void start_load(ClientId client, const ProduceRequest&) override { started.push_back(client); }
-    void stop_load(ClientId client) override { stopped.push_back(client); }
-
-    std::vector<ClientId> started, stopped;
+    void start_load(const services::Call&, const services::Reply&) override {}
+    void stop_load(ClientId) override {}
 };
 
 }  // namespace grapevine::io

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/assert.hpp"
+#include "base/json.hpp"
 #include "base/utf8.hpp"
-#include "host/control/json.hpp"
 #include "platform/log/log_line.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -22,7 +22,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         GRAPEVINE_ASSERT(line.size() <= io::kLogLineBytesMax && line.back() == '\n', "a line is bounded and ends");
         GRAPEVINE_ASSERT(line.find('\n') == line.size() - 1 && base::is_utf8(line), "one line of valid UTF-8");
         if (format == io::LogFormat::json)
-            GRAPEVINE_ASSERT(io::parse_json_object("line", line).has_value(), "JSON whatever was said");
+            GRAPEVINE_ASSERT(base::parse_json_object("line", line).has_value(), "JSON whatever was said");
     }
     return 0;
 }

@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/json.hpp"
 #include "base/utf8.hpp"
-#include "host/control/json.hpp"
 #include "platform/files/fd.hpp"
 
 namespace grapevine::io {
@@ -82,9 +82,9 @@ void check_line(const LogRecord& made, std::uint64_t suppressed) {
         const auto control = [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; };
         RC_ASSERT(std::none_of(line.begin(), line.end() - 1, control));
         if (format == LogFormat::json) {
-            const auto parsed = parse_json_object("line", std::string_view(line).substr(0, line.size() - 1));
+            const auto parsed = base::parse_json_object("line", std::string_view(line).substr(0, line.size() - 1));
             RC_ASSERT(parsed.has_value());
-            RC_ASSERT(string_member(*parsed, "message").has_value());
+            RC_ASSERT(base::string_member(*parsed, "message").has_value());
         }
     }
 }

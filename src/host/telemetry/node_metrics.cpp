@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "host/stack/modules.hpp"
 #include "telemetry/health_codes.hpp"
 #include "telemetry/metric_catalogue.hpp"
 
@@ -13,15 +14,12 @@ namespace {
 
 // Emits a point for every code, even inactive ones, because a gauge that disappears seems to keep its last value.
 void add_health(std::vector<telemetry::Metric>& all, const telemetry::HealthBoard& health) {
-    std::array<std::uint64_t, static_cast<std::size_t>(telemetry::HealthCode::count_)> issues{};
-    for (const telemetry::HealthIssue& issue : health.issues())
-        ++issues[static_cast<std::size_t>(issue.code)];
-    for (std::size_t i = 0; i < issues.size(); ++i) {
-        const auto code = static_cast<telemetry::HealthCode>(i);
+    const std::vector<telemetry::HealthIssue> issues = health.issues();
+    for (const telemetry::HealthCode& code : stack::health_codes()) {
         telemetry::Point point;
-        point.attributes = {{"code", std::string(telemetry::name(code))},
-                            {"severity", std::string(telemetry::name(telemetry::severity(code)))}};
-        point.value = issues[i];
+        point.attributes = {{"code", std::string(code.name)},
+                            {"severity", std::string(telemetry::name(code.severity))}};
+        point.value = static_cast<std::uint64_t>(std::ranges::count(issues, code, &telemetry::HealthIssue::code));
         telemetry::add_point(all, telemetry::metrics::kHealthIssues, std::move(point));
     }
 }
@@ -33,7 +31,7 @@ std::vector<telemetry::Metric> collect_metrics(const Host& host, const NodeTelem
     std::vector<stack::NamedCounter> counters = host.own_counters();
     for (auto& counter : telemetry.named_counters())
         counters.push_back(std::move(counter));
-    for (telemetry::Metric& metric : telemetry::metrics_of(counters))
+    for (telemetry::Metric& metric : telemetry::metrics_of(counters, stack::metric_tables()))
         for (telemetry::Point& point : metric.points)
             telemetry::add_point(all, *metric.spec, std::move(point));
     add_health(all, host.health());

@@ -16,6 +16,7 @@
 #include "kernel/node/exchange.hpp"
 #include "kernel/node/rate_limits.hpp"
 #include "kernel/node/work.hpp"
+#include "telemetry/health.hpp"
 
 namespace grapevine::node {
 
@@ -47,6 +48,8 @@ public:
     virtual void on_leave() {}
     // For `grapevine status` and the metrics.
     virtual void add_counters(std::vector<NamedCounter>& /*counters*/) const {}
+    // Raises and clears the health issues of its module. Called about once a second while the node is awake.
+    virtual void check_health(telemetry::HealthBoard& /*board*/, base::TimePoint /*now*/) const {}
 
     // Called when a session in either direction has exchanged hellos, and when it ends.
     virtual void on_peer_up(const Peer& /*peer*/, base::TimePoint /*now*/, Work& /*work*/) {}

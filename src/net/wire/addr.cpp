@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/encoding.hpp"
+#include "base/overloaded.hpp"
 #include "base/wire/postcard.hpp"
 #include "net/wire/addr_codec.hpp"
 
@@ -160,6 +161,13 @@ base::Result<AddrInfo> decode_addr_info(base::ByteView bytes) {
     std::sort(info.direct.begin(), info.direct.end());
     info.direct.erase(std::unique(info.direct.begin(), info.direct.end()), info.direct.end());
     return in.finish(std::move(info));
+}
+
+std::string addr_text(const TransportAddr& addr) {
+    return std::visit(base::Overloaded{[](const RelayUrl& relay) { return relay.text; },
+                                       [](const base::SocketAddr& direct) { return direct.text(); },
+                                       [](const CustomAddr& custom) { return "custom:" + std::to_string(custom.id); }},
+                      addr);
 }
 
 }  // namespace grapevine::wire

@@ -68,4 +68,7 @@ struct AddrInfo {
 base::Bytes encode(const AddrInfo& info);
 base::Result<AddrInfo> decode_addr_info(base::ByteView bytes);
 
+// For display: "IP:PORT", or the URL of a relay.
+std::string addr_text(const TransportAddr& addr);
+
 }  // namespace grapevine::wire

@@ -17,12 +17,12 @@ void SendHealth::judge(bool has_neighbor, telemetry::HealthBoard& board, base::T
     const Sum before = std::exchange(before_, std::exchange(sum_, {}));
     const int error = std::exchange(error_, 0);
     if (has_neighbor || before_.sent > before.sent) {
-        if (std::exchange(refused_since_, std::nullopt)) board.clear(telemetry::HealthCode::cannot_send);
+        if (std::exchange(refused_since_, std::nullopt)) board.clear(telemetry::kCannotSend);
         return;
     }
     if (!refused_since_ && before_.refused > before.refused) refused_since_ = now;
     if (!refused_since_ || now - *refused_since_ < kRefusedFor) return;
-    board.raise(telemetry::HealthCode::cannot_send, {},
+    board.raise(telemetry::kCannotSend, {},
                 "this machine refuses to send the node's datagrams (" + std::generic_category().message(error) +
                     "): check its firewall, its routes, and that it has the address of --bind",
                 *refused_since_);

@@ -146,12 +146,26 @@ base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) 
     const auto record = self->remove(node, ticket ? &ticket->value : nullptr, wall());
     if (!record) return base::fail(record.error().code, name_of(node) + ": " + record.error().message);
     const base::Status told = exchange_.publish(record->envelope, now);
-    if (!told || !ticket || !gatekeeper().trusts(ticket->authority) ||
-        gatekeeper().records().voiding(ticket->authority, ticket->value) != nullptr)
-        return told;
-    return base::fail(base::ErrorCode::denied, name_of(node) + ": is still admitted, by authority " +
-                                                   ticket->authority.short_hex() +
-                                                   "; add --authority with that one's file");
+    return told ? check_removed(node) : told;
+}
+
+base::Status Issuing::check_removed(const base::EndpointId& node) const {
+    const admission::Policy& policy = gatekeeper().policy();
+    if (!policy.second_authority) return {};
+    const admission::RosterEntry* member = roster_.find(node);
+    const auto newest = wire::read_ticket(member != nullptr ? member->ticket : base::ByteView());
+    for (const base::EndpointId& authority : {*policy.authority, *policy.second_authority}) {
+        const auto removes = [&](const admission::KeptRecord* kept) {
+            const auto& removal = std::get<wire::Removal>(kept->record.value.content);
+            return kept->record.authority == authority && !removal.is_replacement &&
+                   (!newest || newest->value.admitted_unix_ms() <= removal.admitted_until_unix_ms);
+        };
+        if (std::ranges::none_of(gatekeeper().records().removals_of(node), removes))
+            return base::fail(base::ErrorCode::denied,
+                              name_of(node) + ": is still admitted by any ticket that it has of authority " +
+                                  authority.short_hex() + "; remove it again, with --authority and that one's file");
+    }
+    return {};
 }
 
 base::Status Issuing::peer(wire::Peering peering, base::TimePoint now) {
@@ -264,11 +278,26 @@ void Issuing::note(const base::EndpointId& node) {
 // A node whose rights were narrowed may have kept its former ticket.
 void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
                    const std::vector<wire::TransportAddr>& addrs) {
-    const admission::RosterEntry* known = certificate_ ? roster_.find(ticket.value.node) : nullptr;
+    const admission::RosterEntry* known = roster_.find(ticket.value.node);
     const auto other = wire::read_ticket(known != nullptr ? known->ticket : base::ByteView());
-    note(roster_.note(ticket, type, addrs, wall()));
-    const auto self = other ? issuer() : base::invalid("");
-    if (const auto record = self ? self->supersede(ticket, *other, gatekeeper().records(), wall()) : std::nullopt)
+    const auto counts = [&](const wire::SignedTicket& one) {
+        return one.authority == ticket.authority && !one.value.is_issuers_own() &&
+               !admission::has_expired(admission::lapses_unix_s(one.value), wall()) &&
+               gatekeeper().records().voiding(one.authority, one.value) == nullptr;
+    };
+    if (!other || other->value.admitted_unix_ms() == ticket.value.admitted_unix_ms() || !counts(ticket) ||
+        !counts(*other))
+        return note(roster_.note(ticket, type, addrs, wall()));
+    const auto [older, newer] =
+        std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.admitted_unix_ms(); });
+    // An issuer that may not admit the older ticket's types cannot end it either, so the roster must remember that one.
+    const auto& issuance = newer.value.issuance;
+    const bool outranks = issuance && !wire::check_within({older.value.types, {}}, issuance->certificate.value.rights);
+    note(roster_.note(outranks ? older : ticket, type, addrs, wall()));
+    if (wire::check_within(older.value.rights(), newer.value.rights())) return;
+    if (!issuance) return (void)exchange_.publish(newer.envelope, kernel_.now());
+    const auto self = certificate_ ? issuer() : base::invalid("");
+    if (const auto record = self ? self->supersede(older.value, wall()) : std::nullopt)
         (void)exchange_.publish(record->envelope, kernel_.now());
 }
 

@@ -37,6 +37,8 @@ public:
     // Withdraws an invitation. Nodes that already used it remain members.
     base::Status withdraw(const base::EndpointId& key, base::TimePoint now);
     base::Status remove(const base::EndpointId& node, base::TimePoint now);
+    // Fails if the mesh has two authorities, and one of them has not removed the node.
+    [[nodiscard]] base::Status check_removed(const base::EndpointId& node) const;
     // Sets `changed_unix_ms` itself.
     base::Status peer(wire::Peering peering, base::TimePoint now);
 

@@ -52,7 +52,9 @@ private:
                   node::Work& work) override;
     void on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view error,
                           base::TimePoint now, node::Work& work) override;
-    [[nodiscard]] bool takes_gossip(std::uint8_t kind) const override { return kind == wire::kMeshRecordKind; }
+    [[nodiscard]] bool takes_gossip(std::uint8_t kind) const override {
+        return kind == wire::kMeshRecordKind || kind == wire::kAdmissionTicketKind;
+    }
     void on_gossip(const broadcast::Deliver& message) override { (void)admission_.take_record(message.content); }
 
     [[nodiscard]] const admission::Records& records() const { return admission_.state().gatekeeper().records(); }

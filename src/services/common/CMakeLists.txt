@@ -1,1 +1,1 @@
-grapevine_layer(services_common DEPENDS node fabric delivery topics_wire)
+grapevine_layer(services_common DEPENDS transport fabric delivery topics_wire)

@@ -150,7 +150,12 @@ void Delivery::on_finished(delivery::Finished& finished) {
     const delivery::Ending ending = finished.ending;
     spans_.finished(finished);
     failing_.on_finished(finished, kernel_.now());
-    report_(std::move(finished));
+    if (const auto observer = observers_.extract(message)) {
+        report_(finished);
+        observer.mapped()(finished);
+    } else {
+        report_(std::move(finished));
+    }
     carrier_->on_finished(message, ending);
 }
 
@@ -203,12 +208,13 @@ void Delivery::on_drain() {
 }
 
 tl::expected<delivery::MessageId, delivery::SubmitRefusal> Delivery::submit(delivery::Submission submission,
-                                                                            base::TimePoint now) {
+                                                                            base::TimePoint now, OnFinished observer) {
     const node::Kernel::Input input(kernel_, now);
     std::string followed = failing_.follows(submission.target.name) ? submission.target.name : std::string();
     spans_.submitting(submission, now);
     const auto id = mesh_.outbox().submit(std::move(submission), now, outbox_wants_);
     id ? spans_.submitted(id->sequence) : spans_.refused(id.error());
+    if (id && observer) observers_[id->sequence] = std::move(observer);
     if (id && !followed.empty()) failing_.on_submitted(id->sequence, std::move(followed));
     return id;
 }

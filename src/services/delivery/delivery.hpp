@@ -42,9 +42,10 @@ public:
              std::function<void(DeliveryReport)> report);
 
     // The name is one of any mesh, a type ("mesh1.broker"), or an id in full. Each message that is accepted is reported
-    // as Finished, once.
+    // as Finished, once, and then given to `observer`.
     tl::expected<delivery::MessageId, delivery::SubmitRefusal> submit(delivery::Submission submission,
-                                                                      base::TimePoint now);
+                                                                      base::TimePoint now,
+                                                                      OnFinished observer = nullptr);
     void cancel(delivery::MessageSequence message, base::TimePoint now);
     // Registers a handler name; the empty name is the fallback. Its messages are reported as Handle, which the
     // application answers. A name "/service" is also advertised in the directory.
@@ -115,7 +116,7 @@ private:
     FailingNames failing_;
     node::Outputs<delivery::OutboxEffects> outbox_wants_;
     node::Outputs<delivery::InboxEffects> inbox_wants_;
-    std::map<delivery::MessageSequence, OnFinished> of_services_;  // The outbox limits its messages.
+    std::map<delivery::MessageSequence, OnFinished> of_services_, observers_;  // The outbox limits its messages.
 };
 
 }  // namespace grapevine::services

@@ -1,1 +1,1 @@
-grapevine_layer(services_echo DEPENDS transport)
+grapevine_layer(services_echo DEPENDS services_common)

@@ -4,9 +4,10 @@
 
 namespace grapevine::services {
 
-Echo::Echo(const node::Context& context, transport::StreamTable& table)
+Echo::Echo(const node::Context& context, transport::StreamTable& table, base::Duration timeout)
     : kernel_(context.kernel),
       self_(context.key.id()),
+      timeout_(timeout),
       streams_(table, *this),
       results_(context.work, [](auto& results) {
           for (auto& [done, result] : results)
@@ -19,7 +20,7 @@ void Echo::send(const base::EndpointId& peer, base::Bytes bytes, Done done, base
     if (bytes.size() > kBytesMax) return report(std::move(done), base::invalid("more than 64 KiB"));
     if (peer == self_) return report(std::move(done), std::move(bytes));
     bytes.insert(bytes.begin(), kTag);
-    requests_.push_back({peer, std::move(bytes), std::move(done), {now, kTimeout}});
+    requests_.push_back({peer, std::move(bytes), std::move(done), {now, timeout_}});
     streams_.connect(peer);
     open_streams();
 }
@@ -45,7 +46,8 @@ bool Echo::on_incoming(StreamId id, const transport::Sender& /*from*/, std::uint
         ++refused_;
         return false;
     }
-    served_[id] = {base::Timeout(kernel_.now(), kTimeout)};
+    ++accepted_;
+    served_[id] = {base::Timeout(kernel_.now(), timeout_)};
     return true;
 }
 

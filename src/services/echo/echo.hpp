@@ -19,10 +19,10 @@ public:
     static constexpr base::Duration kTimeout = std::chrono::seconds(5);
     using Done = std::function<void(base::Result<base::Bytes>)>;
 
-    Echo(const node::Context& context, transport::StreamTable& table);
+    Echo(const node::Context& context, transport::StreamTable& table, base::Duration timeout = kTimeout);
 
     // Calls `done` once, perhaps before it returns. `done` may call send(). A node answers itself without a stream.
-    // Errors: too many bytes, the peer is unreachable, the stream is reset, kTimeout has passed, or this node leaves.
+    // Errors: too many bytes, the peer is unreachable, the stream is reset, it times out, or this node leaves.
     void send(const base::EndpointId& peer, base::Bytes bytes, Done done, base::TimePoint now);
 
 private:
@@ -58,7 +58,7 @@ private:
         fail_if([](const Request&) { return true; }, "this node leaves");
     }
     void add_counters(std::vector<node::NamedCounter>& out) const override {
-        out.push_back({"echo.refused", refused_});
+        node::append(out, "echo.", {{"served", accepted_}, {"refused", refused_}});
     }
 
     void open_streams();
@@ -73,12 +73,13 @@ private:
 
     node::Kernel& kernel_;
     base::EndpointId self_;
+    base::Duration timeout_;
     transport::Streams streams_;
     // Results are reported in a later step, so that `done` cannot change `requests_` during a loop over them.
     node::Outputs<std::vector<std::pair<Done, base::Result<base::Bytes>>>> results_;
     Requests requests_;
     std::map<StreamId, Served> served_;
-    std::uint64_t refused_ = 0;
+    std::uint64_t accepted_ = 0, refused_ = 0;
     bool is_leaving_ = false;
 };
 

@@ -13,12 +13,22 @@ constexpr std::uint64_t kMarksPerAge = 64;  // So a year takes about a thousand 
 }  // namespace
 
 Copies::Copies(const Log& log, const StateFile& state) : log_(log), state_(state) {
-    if (log.end != wire::Position()) on_restored(log.end);
+    if (log.end != wire::Position()) topics_[log.id.tenant + "/**"] = {{}, log.end};
 }
 
-void Copies::on_restored(wire::Position end) {
+void Copies::on_restored(const wire::Run& run) {
     wire::Span& span = topics_[log_.id.tenant + "/**"];
-    span = {{}, std::max(span.to, end)};
+    span = {{}, std::max(span.to, run.to)};
+    restored_.add(run);
+}
+
+wire::Position Copies::after_restored(wire::Position from) const {
+    while (const Extent* next = log_.extent_after(from)) {
+        const wire::Run* run = restored_.at(std::max(from, next->from));
+        if (run == nullptr) break;
+        from = run->to;
+    }
+    return from;
 }
 
 void Copies::on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept) {
@@ -136,7 +146,7 @@ wire::Position Copies::awaited_from() const {
         if (!keeper.is_remote && keeper.keeps.may_contain(log_.id.tenant))
             from = std::min(from, copy == keepers_.end() ? wire::Position() : copy->second.span.to);
     }
-    return from;
+    return after_restored(from);
 }
 
 bool Copies::knows_keeper() const {

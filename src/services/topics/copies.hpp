@@ -37,8 +37,10 @@ public:
     // Records that an event requested this many copies.
     void want(std::uint32_t copies) { wanted_ = std::max(wanted_, copies); }
     void on_appended(const wire::Batch& batch);
-    // Call when the log has gained older events, of unknown topics, up to `end`.
-    void on_restored(wire::Position end);
+    // Call when lost events have come back from a keeper.
+    void on_restored(const wire::Run& run);
+    // Returns `from`, or the end of the restored events that the log has next.
+    [[nodiscard]] wire::Position after_restored(wire::Position from) const;
 
     [[nodiscard]] std::uint32_t count(wire::Position event, std::string_view topic) const;
     // Whether some keeper will never confirm this event, because it has expired there or follows a skipped one.
@@ -86,6 +88,7 @@ private:
     // Each topic's span from first to last event. Events from before startup are under the tenant's pattern.
     std::map<std::string, wire::Span, std::less<>> topics_;
     std::deque<Mark> marks_;  // For events awaiting copies. Older marks are further apart.
+    wire::RunSet restored_;   // Since the start.
     std::uint32_t wanted_ = 0;
 };
 

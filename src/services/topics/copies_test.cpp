@@ -62,6 +62,19 @@ TEST_F(SmallKeeper, EventsThatExpireBeforeTheirConfirmationFailAtOnce) {
     EXPECT_EQ(acks_[19], "stored");
 }
 
+TEST_F(SmallKeeper, ARetryFailsIfItsEventWasPurgedThere) {
+    for (const std::uint64_t token : {0U, 1U}) {
+        ASSERT_TRUE(publisher_.engine->publish("acme/a", {{"event-id", "x"}}, {}, AckRequest{token, 1}));
+        world_.settle(publisher_);
+        world_.run_for(2min);
+        ASSERT_TRUE(keeper_.engine->purge({"acme"}));
+        world_.settle(keeper_);
+        world_.run_for(2s);
+    }
+    EXPECT_EQ(acks_[0], "stored");
+    EXPECT_TRUE(acks_[1].starts_with("the event has already expired")) << acks_[1];
+}
+
 class OwnEvents : public EngineTest {
 protected:
     OwnEvents() {
@@ -110,6 +123,38 @@ TEST_F(OwnEvents, ComeBackAfterTheLogHasGoneOnFromABackup) {
     world_.run_for(5s);
     EXPECT_EQ(acks_[2], "stored");
     EXPECT_EQ(read_from_hub(), (Lines{"caught up", "one", "three", "two"}));
+}
+
+TEST_F(OwnEvents, EvictNoNewerOnesThatAWrongClockHasPutBeforeThem) {
+    publish(hub_, Lines(10, std::string(15'000, 'x')));
+    retire(other_);
+    hub_.config.retention_bytes = 64'000;
+    hub_.clock_ms = -3'600'000;
+    restart_with({});
+    publish(hub_, {"new"});
+    other_.config.keep = {};
+    world_.start(other_);
+    world_.run_for(10s);
+    EXPECT_EQ(std::ranges::count(read_all(), "new"), 1);
+}
+
+TEST_F(OwnEvents, ThatWerePurgedUnreadAreAGapAfterARestoreMarker) {
+    World::Node& reader = start();
+    const SubscriptionId id = subscribe(reader);
+    read(reader, id);
+    const wire::Cursor cursor = reader.engine->cursor(id);
+    reader.engine->unsubscribe(id);
+    publish(hub_, {"three", "four"});
+    world_.run_for(2s);
+    ASSERT_TRUE(other_.engine->purge({"acme"}));
+    world_.settle(other_);
+    retire(other_);
+    hub_.clock_ms = -3'600'000;
+    restart_with({});
+    publish(hub_, Lines(5, "new"));
+    world_.start(other_);
+    world_.run_for(5s);
+    EXPECT_EQ(std::ranges::count(read(reader, resume(reader, cursor)), "expired 2..4"), 1);
 }
 
 TEST_F(OwnEvents, AreNotSentBackIfNoneIsLost) {

@@ -124,10 +124,10 @@ void CopyWatch::on_deadline() {
     const bool waits = add_own_logs(issues), is_away = add_away_keepers(issues), has_holes = add_holes(issues);
     if (waits || is_away || has_holes || !incidents_.empty()) look_soon();
     for (const auto& [subject, text] : shown_)
-        if (!issues.contains(subject)) port_.report(LogTrouble{subject, "", LogTrouble::Kind::copies});
+        if (!issues.contains(subject)) port_.report(LogTrouble{subject, "", kEventsAtRisk});
     for (const auto& [subject, text] : issues)
         if (!shown_.contains(subject) || shown_.at(subject) != text)
-            port_.report(LogTrouble{subject, text, LogTrouble::Kind::copies});
+            port_.report(LogTrouble{subject, text, kEventsAtRisk});
     shown_ = std::move(issues);
 }
 

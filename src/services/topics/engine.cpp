@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/units.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::services::topics {
@@ -195,7 +196,11 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (change == failed) return;
     if (change == written) keeper_.retry_denied(log);
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
-    if (change == written || change == revised || change == cleared) keeping_->tell_kept(log.id);
+    // A publisher answers the retry of an event with its last confirmation, so it must hear that this is outdated.
+    const bool may_be_retried = change == expired &&
+                                std::cmp_less(state_.age_ms(log.inventory.newest_ms), base::in_ms(kIdWindow)) &&
+                                log.tail.empty();
+    if (change == written || change == revised || change == cleared || may_be_retried) keeping_->tell_kept(log.id);
 }
 
 wire::Position Engine::awaited_from(const Log& log) const {

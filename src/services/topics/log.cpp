@@ -83,18 +83,22 @@ void Log::note_stored(const wire::Span& span, std::uint64_t stored_ms) {
     inventory.events.add({from, span.to, from.epoch});
 }
 
+// The range between two epochs is usually empty, but a restored publisher may have a branch there.
 bool Log::note_skipped(wire::Position until) {
-    wire::RunSet had = inventory.events;
-    had.add({{}, floor});
     std::vector<wire::Span>& skipped = inventory.skipped;
     const std::size_t before = skipped.size();
-    for (auto extent = extents.begin(); extent != extents.end() && extent->from < until; ++extent)
-        if (const wire::Position hole_end = extent->previous_end(); hole_end.offset > 0 && !had.reaches(hole_end))
-            skipped.push_back({had.hole_at({hole_end.epoch, hole_end.offset - 1}).from, hole_end});
+    wire::Position from = floor;
+    for (const wire::Run& run : inventory.events.runs()) {
+        if (from < run.from && run.from < until && run.from != inventory.former_floor)
+            skipped.push_back({from, run.from});
+        from = run.to;
+    }
     if (skipped.size() == before) return false;
-    std::ranges::sort(skipped, {}, &wire::Span::to);
-    for (; skipped.size() > wire::kSkippedSpansMax; skipped.erase(skipped.begin()))
-        skipped[1].from = skipped[0].from;
+    while (skipped.size() > wire::kSkippedSpansMax) {
+        const auto empty = std::ranges::find_if(skipped, is_between_epochs);
+        if (empty == skipped.end()) skipped[1].from = skipped[0].from;
+        skipped.erase(empty == skipped.end() ? skipped.begin() : empty);
+    }
     return true;
 }
 
@@ -155,7 +159,7 @@ wire::Position Log::branch_end(wire::Position until) const {
         all.add(extent);
     for (auto run = all.runs().begin(); run != all.runs().end() && last <= until; last = (run++)->to)
         if (run->from.offset < last.offset) found = last;
-    return found;
+    return std::max(found, inventory.former_floor);
 }
 
 const UnwrittenBatch* Log::first_withheld() const {
@@ -187,7 +191,8 @@ std::uint64_t Log::missing() const {
         all.add(run);
     }
     const auto add_until = [&](wire::Position until) {
-        if (reached && !all.reaches(until)) events += until.offset - std::min(until.offset, *reached);
+        if (reached && !all.reaches(until) && until != inventory.former_floor)
+            events += until.offset - std::min(until.offset, *reached);
     };
     for (const wire::Run& run : all.runs()) {
         add_until(run.previous_end());

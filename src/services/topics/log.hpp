@@ -118,6 +118,10 @@ struct Log {
     [[nodiscard]] wire::Position first_unwritten() const;
 };
 
+inline bool is_between_epochs(const wire::Span& span) {
+    return span.from.offset == span.to.offset;
+}
+
 // Removes all from `end` on.
 void cut(std::vector<wire::Span>& spans, wire::Position end);
 

@@ -236,12 +236,15 @@ bool Publisher::prepare_restore(const wire::Batch& batch, wire::Position listed_
     if (own.log->highest_epoch == 0) own.log->highest_epoch = epoch;
     go_on_above(own, epoch);
     seal(own);
+    // With the clock behind, new events precede the lost ones, and would be the first to go for room.
+    const Extent* uncopied = own.log->extent_after(own.copies.after_restored(own.log->inventory.copied));
+    if (uncopied != nullptr && uncopied->from < batch.first && store_.would_evict(batch)) return false;
     return own.epoch == 0 ? batch.first.epoch <= own.log->highest_epoch : batch.end() <= own.log->end;
 }
 
 void Publisher::restore(const wire::Batch& batch, base::Bytes bytes) {
     OwnLog& own = logs_.at(batch.log.tenant);
-    own.copies.on_restored(batch.end());
+    own.copies.on_restored(batch.run());
     store_.append(*own.log, batch, std::move(bytes), {});
 }
 

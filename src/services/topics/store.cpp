@@ -77,6 +77,11 @@ bool Store::can_retain(const wire::Batch& batch, base::ByteView ticket) {
     return false;
 }
 
+bool Store::would_evict(const wire::Batch& batch) const {
+    return !config_.quotas.contains(batch.log.tenant) &&
+           tenants_.at(batch.log.tenant).bytes + batch.bytes.size() + kSegmentBytesMin > config_.retention_bytes;
+}
+
 void Store::journal(Log& log, const wire::Span& stored) {
     log.inventory.floor = log.floor;
     if (config_.has_disk) state_.journal(log.id, log.inventory, stored);

@@ -101,6 +101,8 @@ public:
     [[nodiscard]] base::Status has_room(const Log& log, std::uint64_t bytes) const;
     // Returns false and reports an incident if the batch alone would exceed the retention size.
     [[nodiscard]] bool can_retain(const wire::Batch& batch, base::ByteView ticket);
+    // Whether the tenant would have less than a segment of room left with this batch.
+    [[nodiscard]] bool would_evict(const wire::Batch& batch) const;
     [[nodiscard]] std::uint64_t unwritten_bytes() const { return unwritten_bytes_; }
     struct Extras {
         base::ByteView ticket{};  // Of a copy.

@@ -168,6 +168,7 @@ void Store::lower_floor(Log& log) {
     if (!log.tombstone) return;
     expired_logs_ -= has_only_tombstone(log) ? 1U : 0U;
     submit(Purpose::other, {DiskOp::Kind::remove}, log, *std::exchange(log.tombstone, std::nullopt));
+    log.inventory.former_floor = std::max(log.inventory.former_floor, log.floor);
     log.floor = log.purge_until = {};
     log.inventory.skipped.clear();
     state_.save_soon();  // Otherwise expired events would appear lost after a crash.

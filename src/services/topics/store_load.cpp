@@ -104,6 +104,7 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
     if (log.inventory.events.empty()) log.inventory.oldest_ms = had.newest_ms;
     log.inventory.denied = had.denied;
     log.inventory.copied = had.copied;
+    log.inventory.former_floor = had.former_floor;
     log.inventory.skipped = had.skipped;
     std::erase_if(log.inventory.skipped, [&](const wire::Span& span) { return span.to > log.floor; });
     log.end = std::max({log.end, log.floor, had.events.end()});

@@ -328,6 +328,10 @@ void Subscription::tell_kept(const wire::LogId& log) {
     Holding& holding = publisher->logs.at(log);
     holding.confirmed = whole_until(log, holding);
     synced->span.to = std::min(holding.confirmed, synced->span.to);
+    std::erase_if(synced->skipped, [&](const wire::Span& range) {
+        const auto ends_there = [&](const wire::Span& held) { return range.from < held.to && held.to <= range.to; };
+        return is_between_epochs(range) && std::ranges::none_of(holding.spans, ends_there);
+    });
     links_.send(publisher->link, *synced);
 }
 

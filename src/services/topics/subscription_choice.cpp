@@ -319,13 +319,16 @@ bool Subscription::may_pass(const wire::LogId& log, Track& track, wire::Position
 }
 
 GapReason Subscription::reason_of(const wire::LogId& log, const wire::Span& span) {
+    const bool has_expired = std::ranges::any_of(sources_.of(log.publisher), [&](const Source* source) {
+        return source->logs.contains(log) && source->logs.at(log).branch_end == span.to;
+    });
     const auto should_have_it = [&](const Source* source) {
         const auto found = source->logs.find(log);
         if (found == source->logs.end()) return false;
         const Holding& holding = found->second;
         const auto overlaps = [&](const wire::Span& lost) { return lost.from < span.to && span.from < lost.to; };
         if (std::ranges::any_of(holding.lost, overlaps)) return true;
-        if (holding.is_partial || holding.spans.empty()) return false;
+        if (has_expired || holding.is_partial || holding.spans.empty()) return false;
         const wire::Position first = holding.spans.front().from;
         return first <= span.from || first.offset <= span.from.offset;
     };

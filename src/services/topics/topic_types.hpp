@@ -15,6 +15,7 @@
 #include "base/bytes.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "services/topics/health_codes.hpp"
 
 namespace grapevine::services::topics {
 
@@ -78,12 +79,8 @@ struct Warning {
 };
 // A health issue. An empty text clears it.
 struct LogTrouble {
-    enum class Kind : std::uint8_t {
-        files,   // A log cannot be written or read.
-        copies,  // Events are less safe than they should be, or were lost.
-    };
     std::string subject, text;
-    Kind kind = Kind::files;
+    telemetry::HealthCode code = kEventLog;
 };
 // Events were lost here. The engine makes a Warning of it, and a LogTrouble that lasts some minutes.
 struct Incident {

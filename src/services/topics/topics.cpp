@@ -237,18 +237,31 @@ void Topics::write_more() {
         if (std::exchange(offered_, holdings) != holdings) context_.kernel.offer(holdings);
     }
     engine_.run();
+    advance_surveys();
+}
+
+void Topics::survey(const TopicSurvey::Request& request, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    surveys_.emplace_back(*this, request, now);
+    advance_surveys();
+}
+
+void Topics::advance_surveys() {
+    surveys_.remove_if([this](TopicSurvey& survey) { return survey.advance(now()); });
 }
 
 void Topics::on_deadline(base::Now now, node::Work& /*work*/) {
     engine_.on_deadline();
     finder_.on_deadline();
+    advance_surveys();
     if (!joined_at_ || *joined_at_ > now) return;
     joined_at_.reset();
     is_stale_ = true;
 }
 
 std::optional<base::TimePoint> Topics::next_deadline() const {
-    return base::earliest(base::earliest(engine_.next_deadline(), finder_.next_deadline()), joined_at_);
+    const auto next = base::earliest(base::earliest(engine_.next_deadline(), finder_.next_deadline()), joined_at_);
+    return surveys_.empty() ? next : base::earliest(next, surveys_.front().deadline());
 }
 
 void Topics::add_counters(std::vector<node::NamedCounter>& counters) const {

@@ -8,9 +8,11 @@
 #include <optional>
 #include <set>
 
+#include <list>
 #include "kernel/transport/streams.hpp"
 #include "services/common/delivery_spans.hpp"
 #include "services/topics/engine.hpp"
+#include "services/topics/event_views.hpp"
 #include "services/topics/finder.hpp"
 #include "services/topics/grants.hpp"
 
@@ -37,6 +39,7 @@ public:
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
     base::Result<std::uint64_t> purge(const topics::Purge& what, base::TimePoint now);
     bool forget_keeper(const base::EndpointId& id, base::TimePoint now);
+    void survey(const TopicSurvey::Request& request, base::TimePoint now);
     void on_disk(topics::DiskResult result, base::TimePoint now);
     [[nodiscard]] const topics::Engine& engine() const { return engine_; }
     [[nodiscard]] std::uint64_t unix_ms() const override;
@@ -104,6 +107,7 @@ private:
                               std::string_view topic) override;
     [[nodiscard]] wire::Holdings granted_holdings(const base::EndpointId& id, const wire::Digest& digest);
     [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;
+    void advance_surveys();
     void check_own_grants();
     void on_member(const base::EndpointId& id);
     [[nodiscard]] bool is_joining() const;
@@ -130,6 +134,7 @@ private:
     bool is_alone_ = true;
     topics::Engine engine_;
     topics::Finder finder_;
+    std::list<TopicSurvey> surveys_;  // Each has a subscription, and those are limited.
 };
 
 }  // namespace grapevine::services

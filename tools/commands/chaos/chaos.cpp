@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include "base/durations.hpp"
+#include "base/parsing.hpp"
 #include "base/units.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/json_rows.hpp"
@@ -145,7 +146,7 @@ int run_trial_command(const cli::Parsed& parsed) {
         words += (words.empty() ? "" : " ") + word;
     auto fault = chaos::parse_fault(words);
     if (!fault) return cli::fail_with(fault.error());
-    const auto seed = cli::parse_number("--seed", parsed.text("--seed", "1"), 0, UINT64_MAX);
+    const auto seed = base::parse_number("--seed", parsed.text("--seed", "1"), 0, UINT64_MAX);
     if (!seed) return cli::fail_with(seed.error());
     auto arena = enter(parsed);
     if (!arena) return fail_query(arena.error());
@@ -243,8 +244,8 @@ int end_soak(const cli::Parsed& parsed, const chaos::SoakReport& report, const s
 
 base::Result<chaos::PlanOptions> plan_of(const cli::Parsed& parsed) {
     chaos::PlanOptions options;
-    const auto seed = cli::parse_number("--seed", parsed.text("--seed", "1"), 0, UINT64_MAX);
-    const auto at_once = cli::parse_number("--at-once", parsed.text("--at-once", "1"), 1, chaos::kAtOnceMax);
+    const auto seed = base::parse_number("--seed", parsed.text("--seed", "1"), 0, UINT64_MAX);
+    const auto at_once = base::parse_number("--at-once", parsed.text("--at-once", "1"), 1, chaos::kAtOnceMax);
     if (!seed) return tl::unexpected(seed.error());
     if (!at_once) return tl::unexpected(at_once.error());
     options.seed = *seed;

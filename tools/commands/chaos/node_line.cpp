@@ -1,8 +1,8 @@
 #include "tools/commands/chaos/node_line.hpp"
 
+#include "base/json.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "host/control/json.hpp"
 
 namespace grapevine::apps {
 
@@ -43,7 +43,7 @@ void NodeLine::listen() {
         if (line && !*line) return;
         view_.reset();
         if (!line) return listening_.reset();
-        const auto event = io::parse_json_object("node", **line);
+        const auto event = base::parse_json_object("node", **line);
         if (!event) continue;
         const std::string kind = text_in(*event, "event");
         if (kind == "died" || kind == "stale") buried_.push_back(text_in(*event, "name"));

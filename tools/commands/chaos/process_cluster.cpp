@@ -8,9 +8,9 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/json.hpp"
 #include "base/units.hpp"
 #include "cli/shared/json_rows.hpp"
-#include "host/control/json.hpp"
 #include "host/control/registry.hpp"
 #include "tools/chaos/evidence.hpp"
 #include "tools/supervisor/process_stat.hpp"

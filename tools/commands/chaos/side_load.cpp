@@ -3,11 +3,12 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
+#include "base/parsing.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/toolkit/text.hpp"
 #include "host/control/control.hpp"
-#include "host/control/json.hpp"
 
 namespace grapevine::apps {
 
@@ -28,7 +29,7 @@ base::Result<std::uint64_t> parse_side_load(std::string_view text) {
         return base::invalid("--while: '" + base::printable(text) + "': want delivery=N/s, as in delivery=1000/s");
     text.remove_prefix(kKind.size());
     text.remove_suffix(kUnit.size());
-    return cli::parse_number("--while", text, 1, kSideLoadMax);
+    return base::parse_number("--while", text, 1, kSideLoadMax);
 }
 
 SideLoad::SideLoad(std::vector<Sender> senders, std::uint64_t rate) {
@@ -39,7 +40,7 @@ SideLoad::SideLoad(std::vector<Sender> senders, std::uint64_t rate) {
 }
 
 void SideLoad::add(const std::string& line) {
-    const auto answer = io::parse_json_object("node", line);
+    const auto answer = base::parse_json_object("node", line);
     const std::lock_guard lock(mutex_);
     ++totals_.rounds;
     if (!answer || !flag_in(*answer, "ok")) {

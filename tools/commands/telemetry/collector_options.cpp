@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/cpp/node_main_settings.hpp"
+#include "base/parsing.hpp"
 #include "cli/toolkit/version.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 
@@ -31,7 +32,7 @@ base::Result<console::CollectorConfig> collector_options(const cli::Parsed& pars
                                                          std::string_view store) {
     console::CollectorConfig config;
     const auto address = base::SocketAddr::parse(parsed.text("--listen", listen));
-    const auto size = cli::parse_size("--max-size", parsed.text("--max-size", "256MiB"));
+    const auto size = base::parse_size("--max-size", parsed.text("--max-size", "256MiB"));
     const auto age = parse_time("--max-age", parsed.text("--max-age", "24h"));
     auto directory = store_dir(parsed, store);
     if (!address) return base::invalid("--listen: " + address.error().message);

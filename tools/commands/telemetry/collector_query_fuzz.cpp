@@ -10,6 +10,7 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
+#include "base/parsing.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 #include "tools/console/http/http_target.hpp"
 
@@ -24,9 +25,10 @@ void check_numbers(std::string_view text) {
             std::to_string(std::chrono::duration_cast<std::chrono::microseconds>(*time).count()) + "us";
         GRAPEVINE_ASSERT(apps::parse_time("--since", written) == *time, "a time survives being written");
     }
-    if (const auto size = cli::parse_size("--size", text); size) {
+    if (const auto size = base::parse_size("--size", text); size) {
         GRAPEVINE_ASSERT(*size >= 1 && *size <= 1ULL << 50U, "a size is bounded");
-        GRAPEVINE_ASSERT(cli::parse_size("--size", std::to_string(*size) + "B") == *size, "and survives being written");
+        GRAPEVINE_ASSERT(base::parse_size("--size", std::to_string(*size) + "B") == *size,
+                         "and survives being written");
     }
 }
 

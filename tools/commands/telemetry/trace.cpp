@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/parsing.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
@@ -68,7 +69,7 @@ base::Result<std::string> time_parameter(const cli::Parsed& parsed, std::string_
 int run_trace_ls(const cli::Parsed& parsed) {
     const auto since = time_parameter(parsed, "--since", std::chrono::seconds(1));
     const auto duration = time_parameter(parsed, "--min-duration", std::chrono::microseconds(1));
-    const auto limit = cli::parse_number("--limit", parsed.text("--limit", "20"), 1, 1000);
+    const auto limit = base::parse_number("--limit", parsed.text("--limit", "20"), 1, 1000);
     if (!since || !duration || !limit)
         return cli::fail_with(!since ? since.error() : !duration ? duration.error() : limit.error());
     std::string target = "/api/traces";

@@ -13,10 +13,10 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
+#include "base/json.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
-#include "host/control/json.hpp"
 #include "tools/commands/telemetry/waterfall.hpp"
 
 using namespace grapevine;
@@ -70,7 +70,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if ((data[0] & 1U) != 0) {
         trace = trace_of(rest);
     } else {
-        auto parsed = io::parse_json_object("trace", rest);
+        auto parsed = base::parse_json_object("trace", rest);
         if (!parsed) return 0;
         trace = std::move(*parsed);
     }

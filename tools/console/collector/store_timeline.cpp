@@ -7,8 +7,8 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "base/json.hpp"
 #include "base/utf8.hpp"
-#include "host/control/json.hpp"
 #include "tools/console/collector/query_rows.hpp"
 #include "tools/console/collector/store.hpp"
 
@@ -22,7 +22,7 @@ std::string bounded(const std::string& text) {
 }
 
 std::string who_text(const std::vector<std::string>& who) {
-    return json::serialize(io::array_of(who, base::repaired_utf8));
+    return json::serialize(base::array_of(who, base::repaired_utf8));
 }
 
 TimelineEvent event_of(const Rows& rows) {

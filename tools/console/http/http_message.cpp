@@ -9,8 +9,8 @@
 #include "base/encoding.hpp"
 #include "base/socket_addr.hpp"
 #include "base/utf8.hpp"
-#include "host/control/control_request.hpp"
 #include "host/http/text.hpp"
+#include "services/common/operation.hpp"
 #include "tools/console/http/gunzip.hpp"
 
 namespace grapevine::httpd {
@@ -103,7 +103,7 @@ HttpResponse compressed(HttpResponse response) {
 
 HttpResponse error_response(const base::Error& error) {
     return json_response(
-        boost::json::object{{"error", boost::json::object{{"code", io::name(error.code)},
+        boost::json::object{{"error", boost::json::object{{"code", services::name(error.code)},
                                                           {"message", base::repaired_utf8(error.message)}}}},
         status_of(error.code));
 }

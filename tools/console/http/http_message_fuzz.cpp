@@ -10,7 +10,7 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 #include "tools/console/http/http_message.hpp"
 
 using namespace grapevine;
@@ -48,6 +48,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     GRAPEVINE_ASSERT(type.empty() || (type.front() != ' ' && type.back() != ' '), "nor spaces around it");
     GRAPEVINE_ASSERT(httpd::media_type(type) == type, "a type is its own type");
     const auto refusal = httpd::http_error(400, text);
-    GRAPEVINE_ASSERT(io::parse_json_object("refusal", refusal.body).has_value(), "JSON whatever was said");
+    GRAPEVINE_ASSERT(base::parse_json_object("refusal", refusal.body).has_value(), "JSON whatever was said");
     return 0;
 }

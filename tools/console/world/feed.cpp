@@ -9,7 +9,7 @@
 #include <set>
 #include <utility>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 #include "host/files/data_dir.hpp"
 #include "tools/console/world/node_replies.hpp"
 
@@ -19,7 +19,7 @@ namespace {
 constexpr std::uint32_t kRegistryChanges = IN_CREATE | IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE;
 
 bool is_issue(const boost::json::object& event) {
-    const auto kind = io::string_member(event, "event");
+    const auto kind = base::string_member(event, "event");
     return kind == "issue_began" || kind == "issue_ended";
 }
 

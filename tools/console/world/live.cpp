@@ -4,7 +4,7 @@
 
 #include <boost/json/serialize.hpp>
 
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -82,7 +82,7 @@ std::string Live::news(Overlay overlay, const Moment& at) {
     if (const auto events = world_.timeline().after(sent_event_); !events.empty())
         out += event_text("timeline", version, timeline_json(events));
     if (const auto samples = world_.samples_after(sent_sample_); !samples.empty())
-        out += event_text("messages", version, json::object{{"messages", io::array_of(samples, sample_json)}});
+        out += event_text("messages", version, json::object{{"messages", base::array_of(samples, sample_json)}});
     if (const auto news = world_.experiment_news_after(sent_experiment_); !news.empty())
         out += event_text("experiments", version, experiment_news_json(news));
     return out;

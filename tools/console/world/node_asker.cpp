@@ -4,7 +4,7 @@
 
 #include "base/utf8.hpp"
 #include "host/control/control.hpp"
-#include "host/control/control_request.hpp"
+#include "services/common/operation.hpp"
 
 namespace grapevine::console {
 
@@ -34,7 +34,7 @@ base::Status NodeAsker::ask(const std::vector<Query>& questions, Done done) {
 // A request may be destroyed inside its own reply handler.
 void NodeAsker::finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line) {
     Job& job = jobs_.at(id);
-    auto answer = line ? io::decode_control_answer("node", *line) : tl::unexpected(line.error());
+    auto answer = line ? services::decode_control_answer("node", *line) : tl::unexpected(line.error());
     job.answers[member] = answer ? boost::json::value(std::move(*answer)) : nullptr;
     if (!answer) job.errors[member] = base::repaired_utf8(answer.error().message);
     if (--job.open > 0) return;

@@ -8,7 +8,7 @@
 #include <boost/json/array.hpp>
 
 #include "base/encoding.hpp"
-#include "host/control/json.hpp"
+#include "base/json.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -44,7 +44,7 @@ std::vector<std::string> texts_of(const json::object& object, std::string_view n
 }
 
 std::uint64_t number(const json::object& object, std::string_view name) {
-    return io::unsigned_member(object, name).value_or(0);
+    return base::unsigned_member(object, name).value_or(0);
 }
 
 std::uint32_t small_number(const json::object& object, std::string_view name) {
@@ -63,15 +63,15 @@ KnownVia via_of(std::string_view text) {
 
 base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint now) {
     const json::object* object = value.if_object();
-    const auto id = object != nullptr ? base::EndpointId::parse(io::string_member(*object, "id").value_or(""))
+    const auto id = object != nullptr ? base::EndpointId::parse(base::string_member(*object, "id").value_or(""))
                                       : base::Result<base::EndpointId>(base::invalid("directory: a row is no object"));
     if (!id) return tl::unexpected(id.error());
     DirectoryRow row;
     row.id = *id;
     Digest& digest = row.digest;
-    digest.name = io::string_member(*object, "name").value_or("");
-    digest.mesh = io::string_member(*object, "mesh").value_or("");
-    digest.type = io::string_member(*object, "type").value_or("");
+    digest.name = base::string_member(*object, "name").value_or("");
+    digest.mesh = base::string_member(*object, "mesh").value_or("");
+    digest.type = base::string_member(*object, "type").value_or("");
     if (digest.name.empty() || digest.mesh.empty())
         return base::invalid("directory: the row of " + id->short_hex() + " has no name or no mesh");
     digest.addrs = texts_of(*object, "addrs");
@@ -82,14 +82,14 @@ base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint 
     digest.messages_sent = number(*object, "messages_sent");
     digest.messages_received = number(*object, "messages_received");
     digest.heard = now - std::chrono::milliseconds(std::min(number(*object, "age_ms"), kAgeMsMax));
-    digest.via = via_of(io::string_member(*object, "known_via").value_or(""));
+    digest.via = via_of(base::string_member(*object, "known_via").value_or(""));
     row.suspected_by = ids_of(*object, "suspected_by");
     return row;
 }
 
 std::optional<LinkPath> path_of(const json::object& neighbor) {
     constexpr std::string_view kRelay = "relay ";
-    const std::string remote = io::string_member(neighbor, "remote").value_or("");
+    const std::string remote = base::string_member(neighbor, "remote").value_or("");
     if (remote.empty()) return std::nullopt;
     return LinkPath{remote.starts_with(kRelay) ? base::printable(remote.substr(kRelay.size()), kIssueTextMax) : "",
                     std::min(number(neighbor, "rtt_us"), kAgeMsMax)};
@@ -111,17 +111,18 @@ constexpr std::array<std::pair<std::string_view, Kind>, 13> kKinds{{{"joined", K
                                                                     {"invariant_kept", Kind::invariant_kept}}};
 
 std::string invariant_text(const json::object& object, Kind kind) {
-    const std::string invariant = io::string_member(object, "invariant").value_or("");
+    const std::string invariant = base::string_member(object, "invariant").value_or("");
     return kind == Kind::invariant_kept
-               ? "the invariant of '" + io::string_member(object, "kind").value_or("") + "' is kept again: " + invariant
-               : std::to_string(number(object, "alive")) + " '" + io::string_member(object, "kind").value_or("") +
+               ? "the invariant of '" + base::string_member(object, "kind").value_or("") +
+                     "' is kept again: " + invariant
+               : std::to_string(number(object, "alive")) + " '" + base::string_member(object, "kind").value_or("") +
                      "', allowed " + std::to_string(number(object, "limit")) + ": " + invariant;
 }
 
 }  // namespace
 
 base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, base::TimePoint now) {
-    const auto object = io::parse_json_object("directory", line);
+    const auto object = base::parse_json_object("directory", line);
     if (!object) return tl::unexpected(object.error());
     const json::array* nodes = list_of(*object, "nodes");
     if (nodes == nullptr) return base::fail("directory: no 'nodes' in the answer");
@@ -140,7 +141,7 @@ base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, 
 }
 
 base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line) {
-    const auto object = io::parse_json_object("status", line);
+    const auto object = base::parse_json_object("status", line);
     if (!object) return tl::unexpected(object.error());
     const json::array* list = list_of(*object, "neighbors");
     if (list == nullptr) return base::fail("status: no 'neighbors' in the answer");
@@ -148,7 +149,7 @@ base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line) 
     for (std::size_t i = 0; i < list->size() && out.size() < kIdsOfRowMax; ++i) {
         const json::object* row = (*list)[i].if_object();
         const auto id = row != nullptr
-                            ? base::EndpointId::parse(io::string_member(*row, "id").value_or(""))
+                            ? base::EndpointId::parse(base::string_member(*row, "id").value_or(""))
                             : base::Result<base::EndpointId>(base::invalid("status: a neighbour is no object"));
         if (!id) return tl::unexpected(id.error());
         const json::value* eager = row->if_contains("eager");
@@ -158,7 +159,7 @@ base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line) 
 }
 
 base::Result<std::vector<IssueFact>> decode_issues(std::string_view line) {
-    const auto object = io::parse_json_object("status", line);
+    const auto object = base::parse_json_object("status", line);
     if (!object) return tl::unexpected(object.error());
     std::vector<IssueFact> out;
     const json::value* health = object->if_contains("health");
@@ -166,19 +167,19 @@ base::Result<std::vector<IssueFact>> decode_issues(std::string_view line) {
         health != nullptr && health->is_object() ? list_of(health->get_object(), "issues") : nullptr;
     for (std::size_t i = 0; list != nullptr && i < list->size() && out.size() < kIssuesOfAnswerMax; ++i) {
         const json::object* row = (*list)[i].if_object();
-        const std::string code = row != nullptr ? io::string_member(*row, "code").value_or("") : "";
+        const std::string code = row != nullptr ? base::string_member(*row, "code").value_or("") : "";
         if (code.empty()) return base::invalid("status: an issue has no code");
         IssueFact& issue = out.emplace_back();
         issue.code = base::printable(code);
-        issue.subject = base::printable(io::string_member(*row, "subject").value_or(""), kIssueTextMax);
-        issue.severity = io::string_member(*row, "severity") == "critical" ? Severity::critical : Severity::warning;
-        issue.text = io::string_member(*row, "text").value_or("").substr(0, kIssueTextMax);
+        issue.subject = base::printable(base::string_member(*row, "subject").value_or(""), kIssueTextMax);
+        issue.severity = base::string_member(*row, "severity") == "critical" ? Severity::critical : Severity::warning;
+        issue.text = base::string_member(*row, "text").value_or("").substr(0, kIssueTextMax);
     }
     return out;
 }
 
 std::optional<LoadFact> decode_load(std::string_view line) {
-    const auto object = io::parse_json_object("status", line);
+    const auto object = base::parse_json_object("status", line);
     const json::value* load = object ? object->if_contains("load") : nullptr;
     const json::value* counters = object ? object->if_contains("counters") : nullptr;
     if (load == nullptr || !load->is_object() || counters == nullptr || !counters->is_object()) return std::nullopt;
@@ -188,28 +189,28 @@ std::optional<LoadFact> decode_load(std::string_view line) {
 }
 
 std::optional<MeshEvent> decode_event(const json::object& object) {
-    const std::string word = io::string_member(object, "event").value_or("");
+    const std::string word = base::string_member(object, "event").value_or("");
     const auto found = std::find_if(kKinds.begin(), kKinds.end(), [&](const auto& kind) { return kind.first == word; });
     if (found == kKinds.end()) return std::nullopt;
     MeshEvent out;
     out.kind = found->second;
-    out.name = io::string_member(object, "name").value_or("");
+    out.name = base::string_member(object, "name").value_or("");
     if (out.kind == Kind::invariant_broken || out.kind == Kind::invariant_kept) {
-        out.name = io::string_member(object, "kind").value_or("");
+        out.name = base::string_member(object, "kind").value_or("");
         out.detail = invariant_text(object, out.kind);
         return out;
     }
     if (out.kind == Kind::mesh_appeared || out.kind == Kind::mesh_gone) {
-        out.detail = io::string_member(object, "mesh").value_or("");
+        out.detail = base::string_member(object, "mesh").value_or("");
         return out;
     }
-    const auto id = base::EndpointId::parse(io::string_member(object, "id").value_or(""));
+    const auto id = base::EndpointId::parse(base::string_member(object, "id").value_or(""));
     if (!id) return std::nullopt;
     out.id = *id;
     out.who = ids_of(object, "accusers");
-    if (const auto accuser = base::EndpointId::parse(io::string_member(object, "accuser").value_or("")))
+    if (const auto accuser = base::EndpointId::parse(base::string_member(object, "accuser").value_or("")))
         out.who = {*accuser};
-    out.detail = io::string_member(object, "reason").value_or("");
+    out.detail = base::string_member(object, "reason").value_or("");
     return out;
 }
 

@@ -9,8 +9,8 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
-#include "host/control/control_request.hpp"
-#include "host/control/json.hpp"
+#include "base/json.hpp"
+#include "services/common/operation.hpp"
 #include "tools/console/supervisor_socket.hpp"
 #include "tools/console/world/node_replies.hpp"
 #include "tools/console/world/world.hpp"
@@ -78,10 +78,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         GRAPEVINE_ASSERT(!neighbors || neighbors->size() <= console::kIdsOfRowMax, "lists are bounded");
     }
     if (data[0] % 5 == 4) {
-        const auto answer = io::decode_control_answer("supervisor", line);
+        const auto answer = services::decode_control_answer("supervisor", line);
         GRAPEVINE_ASSERT(answer || !answer.error().message.empty(), "a refusal says why");
     }
-    const auto object = io::parse_json_object("line", line);
+    const auto object = base::parse_json_object("line", line);
     if (object && data[0] % 5 == 2) event(*object);
     if (object && data[0] % 5 == 3) process(*object);
     return 0;

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "host/control/control_request.hpp"
-#include "host/control/json.hpp"
+#include "base/json.hpp"
+#include "services/common/operation.hpp"
 #include "tools/console/supervisor_socket.hpp"
 #include "tools/console/world/world_testing.hpp"
 
@@ -21,7 +21,7 @@ std::string directory(const std::string& rows) {
 }
 
 std::optional<MeshEvent> event(const std::string& text) {
-    return decode_event(*io::parse_json_object("event", text));
+    return decode_event(*base::parse_json_object("event", text));
 }
 
 TEST(NodeReplies, ARowOfADirectory) {
@@ -105,28 +105,28 @@ TEST(NodeReplies, Events) {
 }
 
 TEST(NodeReplies, ProcessesOfTheSupervisor) {
-    const auto row_of_list = decode_process(*io::parse_json_object(
+    const auto row_of_list = decode_process(*base::parse_json_object(
         "row", R"({"name":"m.broker-2","mesh":"m","type":"broker","id":null,"pid":1,"state":"starting","how":null})"));
     ASSERT_TRUE(row_of_list);
     EXPECT_EQ(row_of_list->state, ProcessState::starting);
     EXPECT_EQ(row_of_list->id, "");
     EXPECT_EQ(row_of_list->event, "");
-    const auto ended = decode_process(*io::parse_json_object(
+    const auto ended = decode_process(*base::parse_json_object(
         "event", R"({"event":"ended","name":"m.broker.ab","mesh":"m","id":"ab","how":"signal 9"})"));
     ASSERT_TRUE(ended);
     EXPECT_EQ(ended->state, ProcessState::ended);
     EXPECT_EQ(ended->text, "signal 9");
-    EXPECT_FALSE(decode_process(*io::parse_json_object("event", R"({"event":"line","name":"m"})")));
+    EXPECT_FALSE(decode_process(*base::parse_json_object("event", R"({"event":"line","name":"m"})")));
 }
 
 TEST(NodeReplies, AnswersOfTheSupervisor) {
-    EXPECT_TRUE(io::decode_control_answer("supervisor", R"({"ok":true,"nodes":[]})")->contains("nodes"));
-    const auto refused = io::decode_control_answer(
+    EXPECT_TRUE(services::decode_control_answer("supervisor", R"({"ok":true,"nodes":[]})")->contains("nodes"));
+    const auto refused = services::decode_control_answer(
         "supervisor", R"({"ok":false,"error":{"code":"exhausted","message":"256 run"},"nodes":[]})");
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error(), (base::Error{base::ErrorCode::exhausted, "256 run"}));
     for (const char* bad : {"", "{}", R"({"ok":1})", "[]"})
-        EXPECT_FALSE(io::decode_control_answer("supervisor", bad)) << bad;
+        EXPECT_FALSE(services::decode_control_answer("supervisor", bad)) << bad;
 }
 
 }  // namespace

@@ -7,8 +7,8 @@
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
 
+#include "base/json.hpp"
 #include "base/utf8.hpp"
-#include "host/control/json.hpp"
 #include "tools/console/world/verdict.hpp"
 
 namespace grapevine::console {
@@ -22,11 +22,11 @@ std::string text(std::string_view raw) {
 
 template <typename Texts>
 json::array texts(const Texts& all) {
-    return io::array_of(all, [&](const auto& one) { return text(one); });
+    return base::array_of(all, [&](const auto& one) { return text(one); });
 }
 
 json::array ids(const std::vector<base::EndpointId>& all) {
-    return io::array_of(all, [&](const base::EndpointId& id) { return id.hex(); });
+    return base::array_of(all, [&](const base::EndpointId& id) { return id.hex(); });
 }
 
 std::uint64_t age_ms(base::TimePoint heard, const Moment& at) {
@@ -93,7 +93,7 @@ template <typename Key, typename Row, typename Tell>
 json::array gone(const ChangeTable<Key, Row>& table, Version since, Tell tell) {
     std::set<Key> all;
     table.gone_since(since, [&](const Key& key) { all.insert(key); });
-    return io::array_of(all, tell);
+    return base::array_of(all, tell);
 }
 
 }  // namespace
@@ -208,7 +208,7 @@ json::object delta_json(const World& world, Version since, const Moment& at, Ove
     world.links().gone_since(since, [&](const LinkId& id) {
         if (is_told(id)) links_gone.insert(id);
     });
-    out["links_gone"] = io::array_of(links_gone, [](const LinkId& id) {
+    out["links_gone"] = base::array_of(links_gone, [](const LinkId& id) {
         json::object link;
         add_link_id(link, id);
         return link;
@@ -262,18 +262,18 @@ json::object history_json(const World& world) {
 }
 
 json::object timeline_json(const std::vector<TimelineEvent>& events) {
-    return {{"events", io::array_of(events, event_json)}};
+    return {{"events", base::array_of(events, event_json)}};
 }
 
 json::object experiment_news_json(const std::vector<std::string>& news) {
-    return {{"experiments", io::array_of(news, [](const std::string& one) { return json::parse(one); })}};
+    return {{"experiments", base::array_of(news, [](const std::string& one) { return json::parse(one); })}};
 }
 
 json::object messages_json(const World& world, std::size_t limit) {
     std::vector<MessageSample> samples = world.samples_after(0);
     std::reverse(samples.begin(), samples.end());
     samples.resize(std::min(samples.size(), limit));
-    return {{"messages", io::array_of(samples, sample_json)}};
+    return {{"messages", base::array_of(samples, sample_json)}};
 }
 
 }  // namespace grapevine::console

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "host/stack/services.hpp"
+#include "services/admission/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -79,9 +80,9 @@ void StateWriter::on_event(const Event& event, base::TimePoint now) {
 }
 
 void StateWriter::judge_admission(const base::Status& kept, base::TimePoint now) {
-    if (kept) return void(parts_.health.clear(telemetry::HealthCode::admission_file));
+    if (kept) return void(parts_.health.clear(services::kAdmissionFile));
     due_ = base::earliest(due_, now + kPauseMax);
-    parts_.health.raise(telemetry::HealthCode::admission_file, "",
+    parts_.health.raise(services::kAdmissionFile, "",
                         kept.error().message + "; it is tried again, and until then a restart forgets it", now);
 }
 
@@ -110,11 +111,11 @@ void StateWriter::write_network(base::TimePoint now) {
     }
     if (done) {
         written_ = std::move(bare);
-        parts_.health.clear(telemetry::HealthCode::network_file);
+        parts_.health.clear(telemetry::kNetworkFile);
         return;
     }
     due_ = now + kPauseMax;
-    parts_.health.raise(telemetry::HealthCode::network_file, {},
+    parts_.health.raise(telemetry::kNetworkFile, {},
                         done.error().message + "; after a restart this node may not find its mesh", now);
 }
 

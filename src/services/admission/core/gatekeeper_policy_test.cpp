@@ -131,13 +131,27 @@ TEST(Gatekeeper, OnlyWhoWasAMemberReadsWhyItIsNoneAnyMore) {
         EXPECT_EQ(words(shown), kDenialText);
 }
 
+TEST(Gatekeeper, ATicketOfTheAuthorityReplacesTheEarlierOnes) {
+    Gatekeeper gate = keeper();
+    wire::AdmissionTicket later = ticket(2);
+    ++later.signed_unix_ms;
+    Bytes forged = bytes_of(later);
+    forged.back() ^= 1U;
+    Effects out;
+    EXPECT_FALSE(gate.take_record(forged, wall(0s), wall(0s), out));
+    EXPECT_TRUE(admits(gate, 2, bytes_of(ticket(2))));
+    hear(gate, bytes_of(later));
+    EXPECT_FALSE(admits(gate, 2, bytes_of(ticket(2))));
+    EXPECT_TRUE(admits(gate, 2, bytes_of(later)));
+}
+
 TEST(Gatekeeper, RecordsOfOthersAreRefused) {
     Gatekeeper gate = keeper();
     Bytes forged = removal_of(2, other_authority());
     std::ranges::copy(authority().id().bytes, forged.begin() + 1);
     Effects out;
-    for (const Bytes& record :
-         {Bytes(), bytes_of(ticket(2)), removal_of(2, authority(), "mesh2"), removal_of(2, other_authority()), forged})
+    for (const Bytes& record : {Bytes(), bytes_of(ticket(2), other_authority()), removal_of(2, authority(), "mesh2"),
+                                removal_of(2, other_authority()), forged})
         EXPECT_FALSE(gate.take_record(record, wall(0s), wall(0s), out));
     EXPECT_EQ(gate.records().size(), 0U);
 }

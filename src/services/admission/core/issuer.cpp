@@ -143,16 +143,7 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
     return sign({limits().mesh, expires, {}, wire::Removal{node, until}}, wall);
 }
 
-std::optional<wire::SignedRecord> Issuer::supersede(const wire::SignedTicket& one, const wire::SignedTicket& other,
-                                                    const Records& records, base::WallTime wall) const {
-    const auto [older, newer] =
-        std::ranges::minmax(one.value, other.value, {}, &wire::AdmissionTicket::admitted_unix_ms);
-    if (older.admitted_unix_ms() == newer.admitted_unix_ms() || wire::check_within(older.rights(), newer.rights()))
-        return std::nullopt;
-    for (const wire::SignedTicket* ticket : {&one, &other})
-        if (ticket->authority != certificate_.authority || ticket->value.is_issuers_own() ||
-            records.voiding(ticket->authority, ticket->value) != nullptr)
-            return std::nullopt;
+std::optional<wire::SignedRecord> Issuer::supersede(const wire::AdmissionTicket& older, base::WallTime wall) const {
     if (!wire::check_within({older.types, {}}, limits().rights)) return std::nullopt;
     const wire::Removal removal{older.node, older.admitted_unix_ms(), true};
     auto record = sign({limits().mesh, removal_expiry(&older, wall), {}, removal}, wall);

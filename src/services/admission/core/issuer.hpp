@@ -46,10 +46,8 @@ public:
     // The ticket has passed Gatekeeper::examine_renewable().
     [[nodiscard]] wire::TicketAnswer renew(wire::AdmissionTicket ticket, base::WallTime wall) const;
 
-    // Of two tickets of one node, revokes the older if it grants something that the newer does not. Nothing: there is
-    // no need, or this issuer may not.
-    [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::SignedTicket& one,
-                                                              const wire::SignedTicket& other, const Records& records,
+    // Revokes a ticket that a narrower one has replaced. Nothing: this issuer may not.
+    [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::AdmissionTicket& older,
                                                               base::WallTime wall) const;
     // `ticket` is the node's newest one, or null. Fails if the node is an issuer, or has a type that we may not grant.
     [[nodiscard]] base::Result<wire::SignedRecord> remove(const base::EndpointId& node,

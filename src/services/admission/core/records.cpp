@@ -29,7 +29,7 @@ const wire::IssuerRevocation& revocation_in(const KeptRecord& kept) {
 bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& ticket) {
     if (record.mesh != ticket.mesh) return false;
     if (ticket.admitted_unix_ms() > std::get<wire::Removal>(record.content).admitted_until_unix_ms) return false;
-    if (!record.certificate) return true;
+    if (!record.certificate) return !ticket.is_issuers_own() || !std::get<wire::Removal>(record.content).is_replacement;
     return !ticket.is_issuers_own() && wire::check_within({ticket.types, {}}, record.certificate->value.rights);
 }
 
@@ -125,9 +125,12 @@ std::vector<const KeptRecord*> Records::removals_of(const Id& node) const {
 const wire::SignedRecord* Records::voiding(const Id& authority, const wire::AdmissionTicket& ticket) const {
     for (const auto& [id, kept] : revocations_)
         if (kept.record.authority == authority && revocation_voids(revocation_in(kept), ticket)) return &kept.record;
+    const wire::SignedRecord* found = nullptr;
     for (const KeptRecord* kept : removals_of(ticket.node))
-        if (kept->record.authority == authority && removal_voids(kept->record.value, ticket)) return &kept->record;
-    return nullptr;
+        if (kept->record.authority == authority && removal_voids(kept->record.value, ticket) &&
+            (found == nullptr || wire::is_replacement(*found)))
+            found = &kept->record;
+    return found;
 }
 
 bool Records::is_revoked(const Id& authority, const Id& issuer) const {

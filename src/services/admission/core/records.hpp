@@ -6,6 +6,7 @@
 // Rules
 //  1. A removal voids the tickets of its node that were first granted until its time. An issuer removes only nodes
 //     whose types it may grant, and never another issuer. So a stolen issuer cannot expel those who can revoke it.
+//     While a mesh has two authorities, each voids only its own tickets, because the older one may be stolen.
 //  2. No removal replaces another. So a thief cannot shorten one, not even one of the issuer that was stolen.
 //  3. Records that rest on a revoked issuer are dropped and refused. Its own tickets are void, and so are those
 //     that rest on it, unless the revocation keeps their node as it was admitted.
@@ -50,7 +51,7 @@ public:
     // Filters peerings first, so that `keeps` can depend on the remaining ones.
     void keep_if(const std::function<bool(const wire::SignedRecord&)>& keeps);
 
-    // Returns the record that voids this authority's ticket, or null.
+    // Returns the record that voids this authority's ticket, or null. A replacement only if there is no other.
     [[nodiscard]] const wire::SignedRecord* voiding(const base::EndpointId& authority,
                                                     const wire::AdmissionTicket& ticket) const;
     [[nodiscard]] bool is_revoked(const base::EndpointId& authority, const base::EndpointId& issuer) const;

@@ -124,6 +124,18 @@ constexpr StrictFormat<MeshRecord> kRecordFormat{"record",           "grapevine 
                                                  kMeshRecordMax,     write_record_fields,       read_record_fields,
                                                  check_record_fields};
 
+// Rule 4.
+base::Result<SignedRecord> as_record(const SignedTicket& ticket) {
+    const AdmissionTicket& value = ticket.value;
+    if (value.issuance || value.signed_unix_ms == 0 || value.use != AdmissionUse::member)
+        return base::invalid("record: is a ticket, and not one that the authority has signed for a member");
+    const std::uint64_t expires =
+        std::min(kExpiryMax, value.signed_unix_ms / 1000 + kHandSignedLifeMaxS + 2 * kClockSkewMaxS);
+    return SignedRecord{ticket.authority,
+                        {value.mesh, expires, {}, Removal{value.node, value.signed_unix_ms - 1, true}},
+                        ticket.envelope};
+}
+
 }  // namespace
 
 KeptNode kept_as(const AdmissionTicket& ticket) {
@@ -144,6 +156,11 @@ const base::EndpointId& signer_of(const SignedRecord& record) {
     return record.value.certificate ? record.value.certificate->value.issuer : record.authority;
 }
 
+bool is_replacement(const SignedRecord& record) {
+    const auto* removal = std::get_if<Removal>(&record.value.content);
+    return removal != nullptr && removal->is_replacement;
+}
+
 bool rests_on(const SignedRecord& record, const base::EndpointId& issuer) {
     return record.value.certificate && (signer_of(record) == issuer || has_sponsor(record.value.sponsors, issuer));
 }
@@ -158,6 +175,7 @@ base::Result<SignedRecord> sign_record(const base::SecretKey& key, MeshRecord re
 }
 
 base::Result<SignedRecord> read_record(base::ByteView envelope) {
+    if (const auto ticket = read_ticket(envelope)) return as_record(*ticket);
     auto read = kRecordFormat.read(envelope);
     if (!read) return tl::unexpected(read.error());
     auto& [signer, value] = *read;
@@ -168,6 +186,7 @@ base::Result<SignedRecord> read_record(base::ByteView envelope) {
 }
 
 bool signature_holds(const SignedRecord& record, base::VerificationMemo* memo) {
+    if (const auto ticket = read_ticket(record.envelope)) return signature_holds(*ticket, memo);
     const auto& certificate = record.value.certificate;
     return (!certificate || signature_holds(*certificate, memo)) && kRecordFormat.holds(record.envelope, memo);
 }

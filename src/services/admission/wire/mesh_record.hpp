@@ -13,6 +13,8 @@
 //  2. An issuer's record expires by record_expiry_max(), and a removal kHandSignedLifeMaxS later. After that, an
 //     expired certificate gives no power.
 //  3. Only an issuer that may grant every type signs a peering, and only for topics that it may grant.
+//  4. A ticket that the authority has signed can also be read as a record. It replaces the node's earlier tickets. So
+//     any member that sees a node's rights narrowed can tell the mesh, without a key.
 
 #include <array>
 #include <cstdint>
@@ -82,6 +84,7 @@ using SignedRecord = Signed<MeshRecord>;
 // A removal outlasts the last ticket that the issuer can sign, and its grace.
 [[nodiscard]] std::uint64_t record_expiry_max(const IssuerCertificate& certificate);
 [[nodiscard]] const base::EndpointId& signer_of(const SignedRecord& record);
+[[nodiscard]] bool is_replacement(const SignedRecord& record);
 // Whether the issuer has signed or sponsored it.
 [[nodiscard]] bool rests_on(const SignedRecord& record, const base::EndpointId& issuer);
 [[nodiscard]] bool rests_on(const AdmissionTicket& ticket, const base::EndpointId& issuer);

@@ -144,13 +144,14 @@ void Lookup::on_topic_neighbor(const base::EndpointId& peer, node::NeighborChang
     if (change == node::NeighborChange::up) fabric_.backbone().on_neighbor_up(peer, kernel_.now(), backbone_wants_);
 }
 
-fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now) {
+fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done) {
     const node::Kernel::Input input(kernel_, now);
     const fabric::QueryId query = next_query();
     if (const auto id = base::EndpointId::parse(name)) {
-        report_(fabric::Done{query, fabric_.find(*id, now)});
+        done ? done(fabric_.find(*id, now)) : report_(fabric::Done{query, fabric_.find(*id, now)});
         return query;
     }
+    if (done) waiting_[query] = std::move(done);
     spans_.asked(query, name, now);
     fabric_.resolver().ask(query, name, deadline, now, resolver_wants_);
     return query;

@@ -27,8 +27,8 @@ public:
            std::function<void(FabricReport)> report);
 
     // Looks for "mesh.type" or "mesh.type.digits" of any mesh, or an id of the own one. One fabric::Done is reported,
-    // by the deadline.
-    fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now);
+    // by the deadline, or else `done` is called, perhaps at once.
+    fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done = nullptr);
 
     void find(std::string_view name, Traced traced, OnDone done) override;
     // Like find(), but bypasses the cache, for a peer that stopped responding. Returns false if it is not cached.

@@ -91,6 +91,7 @@ void write_inventory(Writer& out, const LogInventory& inventory) {
     write(out, inventory.denied.until);
     write(out, inventory.copied);
     write_spans(out, inventory.skipped);
+    write(out, inventory.former_floor);
 }
 
 LogInventory read_inventory(Reader& in) {
@@ -111,7 +112,8 @@ LogInventory read_inventory(Reader& in) {
             in.u64("newest"),
             {read_kept_patterns(in), read_position(in)},
             read_position(in),
-            read_spans(in, kSkippedSpansMax)};
+            read_spans(in, kSkippedSpansMax),
+            read_position(in)};
 }
 
 void write_keeper_gaps(Writer& out, const KeeperGaps& keeper) {

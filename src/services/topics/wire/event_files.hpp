@@ -99,8 +99,9 @@ struct LogInventory {
     std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
     Denied denied{};
     Position copied{};  // Own logs only: the highest position any keeper has confirmed.
-    // Events below the floor that were never stored, ascending. Beyond kSkippedSpansMax, the oldest spans are merged.
+    // Ranges below the floor of which nothing was ever stored, ascending; at most kSkippedSpansMax.
     std::vector<Span> skipped{};
+    Position former_floor{};  // The highest floor that a restore marker has lowered.
     friend bool operator==(const LogInventory&, const LogInventory&) = default;
 };
 // Events that another keeper has listed as gone.

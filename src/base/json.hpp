@@ -1,0 +1,46 @@
+#pragma once
+
+// Boost.JSON with our limits: one value from untrusted text, and checked access to its members.
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <boost/json/value.hpp>
+
+#include "base/result.hpp"
+#include "base/units.hpp"
+
+namespace grapevine::base {
+
+inline constexpr std::size_t kJsonDepthMax = 8;
+
+// One JSON object and nothing else. `subject` begins the error message.
+Result<boost::json::object> parse_json_object(std::string_view subject, std::string_view text);
+
+// The member as a string or as a number that fits; nothing if it is absent or something else.
+std::optional<std::string> string_member(const boost::json::object& object, std::string_view name);
+std::optional<std::uint64_t> unsigned_member(const boost::json::object& object, std::string_view name);
+
+// A duration in whole units, never negative.
+inline std::int64_t json_ms(Duration duration) {
+    return std::max<std::int64_t>(in_ms(duration), 0);
+}
+inline std::int64_t json_us(Duration duration) {
+    return std::max<std::int64_t>(in_us(duration), 0);
+}
+
+// Builds an array by applying `tell` to each element.
+template <typename Range, typename Tell>
+boost::json::array array_of(const Range& all, Tell tell) {
+    boost::json::array out;
+    for (const auto& one : all)
+        out.emplace_back(tell(one));
+    return out;
+}
+
+}  // namespace grapevine::base

@@ -1,0 +1,187 @@
+// The operations that belong to no service.
+
+#include "host/control/control_request.hpp"
+#include "host/control/fault_request.hpp"
+#include "host/control/health_view.hpp"
+#include "host/control/ledger_view.hpp"
+#include "host/control/network_view.hpp"
+#include "host/control/node_control.hpp"
+#include "host/control/node_views.hpp"
+#include "kernel/wire/names.hpp"
+#include "services/delivery/operations.hpp"
+#include "services/fabric/lookup/lookup.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+using services::Call;
+using services::CallResult;
+using services::Operation;
+using services::Parameter;
+using services::Reply;
+
+constexpr base::Duration kPingLookupMax = std::chrono::seconds(3);
+constexpr std::int64_t kLoadMsMax = std::chrono::milliseconds(std::chrono::days(30)).count();
+
+template <boost::json::object (*view)(const Host&)>
+CallResult show(const Call& call) {
+    return view(call.use<Host>());
+}
+
+CallResult show_status(const Call& call) {
+    return call.use<NodeControl>().status();
+}
+
+CallResult show_why(const Call& call) {
+    return call.use<Host>().view().why(call.text("name"));
+}
+
+base::Error lookup_error(const std::string& name, const fabric::Outcome& outcome) {
+    const bool is_absent =
+        outcome.verdict == fabric::LookupStatus::no_such_node || outcome.verdict == fabric::LookupStatus::unknown_mesh;
+    return {is_absent ? base::ErrorCode::not_found : base::ErrorCode::failed,
+            "node '" + name + "': the lookup in its mesh failed: " +
+                (outcome.text.empty() ? std::string(fabric::name(outcome.verdict)) : outcome.text)};
+}
+
+// A node of another mesh is looked up first.
+void ping_node(const Call& call, const Reply& reply) {
+    const std::string name = call.text("name");
+    const stack::StackView& view = call.use<Host>().view();
+    NodeControl& control = call.use<NodeControl>();
+    const auto peer = view.node().resolve(name);
+    if (peer) return control.ping(name, *peer, reply);
+    const auto parts = wire::split_name(name);
+    if (!parts || parts->digits.empty() || view.node().own_name().starts_with(std::string(parts->mesh) + '.')) {
+        const std::string why = view.why_not_reached(name);
+        return reply(base::fail(peer.error().code, peer.error().message + (why.empty() ? "" : "; " + why)));
+    }
+    const auto found = [&control, name, reply](const fabric::Outcome& outcome) {
+        if (outcome.verdict != fabric::LookupStatus::found || outcome.candidates.empty())
+            return reply(tl::unexpected(lookup_error(name, outcome)));
+        control.ping(name, outcome.candidates.front().id, reply);
+    };
+    call.use<services::Lookup>().ask(name, call.now() + kPingLookupMax, call.now(), found);
+}
+
+void begin_watching(const Call& call, const Reply& /*reply*/) {
+    call.use<NodeControl>().watch({call.client()});
+}
+
+CallResult set_log_level(const Call& call) {
+    Log& log = call.use<Host>().runtime().log();
+    if (call.has("filter")) {
+        const auto filter = telemetry::Filter::parse(call.text("filter"));
+        if (!filter) return base::invalid("filter: " + filter.error().message);
+        log.set_filter(*filter);
+    }
+    return boost::json::object{{"filter", log.filter().text()}};
+}
+
+void inject_fault(const Call& call, const Reply& reply) {
+    const auto wanted = decode_fault(call);
+    if (!wanted) return reply(tl::unexpected(wanted.error()));
+    NodeControl& control = call.use<NodeControl>();
+    if (wanted->end) return reply(boost::json::object{{"ended", control.end_faults({call.client()})}});
+    reply(control.begin_fault({call.client()}, wanted->spec));
+}
+
+std::vector<Parameter> load_parameters() {
+    using P = Parameter;
+    return services::delivery_parameters(
+        {P::choice("kind", "send by default", {"send", "request"}),
+         P::integer("rate", "messages a second; 0: a new one whenever one is answered", {0, 1'000'000}, 1000),
+         P::integer("duration_ms", "0: until the client disconnects", {0, kLoadMsMax}),
+         P::integer("payload_bytes", "of each message", {0, UINT32_MAX}, 200),
+         P::integer("unanswered_max", "how many messages may be under way", {1, 16384}, 2048),
+         P::integer("report_ms", "the time between lines of progress on the control socket; 0: none", {0, kLoadMsMax},
+                    1000),
+         P::text("outcomes_file", "a path to which the node writes each outcome")});
+}
+
+void produce_load(const Call& call, const Reply& reply) {
+    call.use<LoadRunner>().start_load(call, reply);
+}
+
+CallResult stop_node(const Call& call) {
+    call.use<NodeControl>().stop();
+    return boost::json::object{{"stopping", true}};
+}
+
+std::vector<Operation> inspecting_operations() {
+    using enum Operation::Access;
+    using P = Parameter;
+    return {
+        {"ls", "list the members of the mesh", reads, {}, "name, nodes[], health", show<directory_result>},
+        {"status",
+         "show this node, its neighbours and its counters",
+         reads,
+         {},
+         "name, id, mesh, type, version, ticket, addrs[], pid, data_dir, started_unix_ms, uptime_ms, directory_size, "
+         "neighbors[], load, health, allows_faults, faults[], counters, ledger, control",
+         show_status},
+        {"health",
+         "say what is wrong with this node",
+         reads,
+         {},
+         "name, id, state, text, issues[], refused, seeds[]",
+         show<health_result>},
+        {"why",
+         "say what this node knows of another one, and why it is not reached",
+         reads,
+         {P::text("name", "a name, an id, or four or more digits of an id", services::kNameArgumentMax).required()},
+         "by, asked, acquaintance, verdict, obstacle, name, id, known, digest, neighbor, eager, connections[], "
+         "paths[], addresses[], events[], forgotten, fits[]",
+         show_why},
+        {"ping",
+         "measure a round trip to another node",
+         reads,
+         {P::text("name", "a whole name in any mesh, or an id in this one", services::kNameArgumentMax).required()},
+         "name, id, rtt_us, clock_ahead_ms",
+         ping_node},
+        {"network",
+         "show what the network around this node allows",
+         reads,
+         {},
+         "name, bound[], announced[], peers, seen[], udp, nat, port_mapping, port_mapping_why_not, relays[]",
+         show<network_result>},
+        {"ledger",
+         "count the live objects by kind, to find leaks",
+         reads,
+         {},
+         "name, kinds[], invariants_broken, invariants_broken_ever, kernel",
+         show<ledger_result>},
+        {"watch",
+         "receive the events of this node on this connection",
+         reads,
+         {},
+         "watching",
+         begin_watching,
+         "on_event or watch"},
+    };
+}
+
+}  // namespace
+
+std::vector<Operation> node_operations() {
+    using enum Operation::Access;
+    using P = Parameter;
+    std::vector<Operation> all = inspecting_operations();
+    all.insert(all.end(),
+               {{"log-level",
+                 "show or set what this node logs and traces",
+                 changes,
+                 {P::text("filter", "a level and exceptions, as info,gossip=debug")},
+                 "filter",
+                 set_log_level},
+                {"produce", "send messages at a given rate, and measure them", changes, load_parameters(),
+                 "elapsed_ms, due, submitted, unanswered, ended, acknowledged_per_s, latency_us, unsubmitted, lost",
+                 produce_load},
+                {"fault", "inject faults until the caller disconnects; needs --allow-faults", changes,
+                 fault_parameters(), "fault, ended", inject_fault},
+                {"stop", "leave the mesh, as after SIGTERM", changes, {}, "stopping", stop_node}});
+    return all;
+}
+
+}  // namespace grapevine::io

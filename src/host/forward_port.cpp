@@ -1,0 +1,119 @@
+#include "host/forward_port.hpp"
+
+#include "host/stack/services.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/net/stream_sockets.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+class ProgramSocket final : public forward::Socket {
+public:
+    ProgramSocket(Runtime& runtime, Fd socket) : runtime_(runtime), socket_(std::move(socket)) {}
+    ~ProgramSocket() override { unwatch(); }
+
+    base::Status watch(std::function<void()> readable) override {
+        const auto id = runtime_.watch(socket_.get(), std::move(readable));
+        watch_ = id.value_or(WatchId{});
+        return id ? base::Status() : tl::unexpected(id.error());
+    }
+    void unwatch() override { runtime_.unwatch(watch_); }
+    void pause_reading(std::function<void(const std::string&)> failed) override {
+        runtime_.pause_reading(watch_);
+        runtime_.when_failed(watch_, [this, failed = std::move(failed)] {
+            if (const int error = take_error(socket_); error != 0) failed(errno_text(error));
+        });
+    }
+    void resume_reading() override { runtime_.resume_reading(watch_); }
+    void when_writable(std::function<void()> writable) override { runtime_.when_writable(watch_, std::move(writable)); }
+
+    base::Result<std::optional<base::ByteView>> read(std::size_t bytes_max) override {
+        const auto buffer = runtime_.scratch(bytes_max).first(bytes_max);
+        const Transfer got = receive_some(socket_.get(), buffer);
+        if (got.error != 0) return base::fail(errno_text(got.error));
+        return got.would_block ? std::nullopt : std::optional<base::ByteView>(buffer.first(got.bytes));
+    }
+    base::Result<std::size_t> write(base::ByteView data) override {
+        const Transfer sent = send_some(socket_.get(), data);
+        if (sent.error != 0) return base::fail(errno_text(sent.error));
+        return sent.bytes;
+    }
+    void finish_writing() override { finish_sending(socket_.get()); }
+    void close_in_order() override { io::close_in_order(std::move(socket_)); }
+
+private:
+    Runtime& runtime_;
+    ConnectionRoom room_{2};
+    Fd socket_;
+    WatchId watch_;
+};
+
+struct ProgramListener final : forward::Listener {
+    explicit ProgramListener(std::unique_ptr<ForwardListener> opened) : socket(std::move(opened)) {}
+    void pause() override { socket->pause(); }
+    void resume() override { socket->resume(); }
+    std::unique_ptr<ForwardListener> socket;
+};
+
+struct PendingDial final : forward::Pending, BackendDial {
+    using BackendDial::BackendDial;
+    ConnectionRoom room{2};
+};
+
+struct PendingTask final : forward::Pending {
+    PendingTask(Runtime& of, TaskId id) : runtime(of), task(id) {}
+    ~PendingTask() override { runtime.cancel(task); }
+    Runtime& runtime;
+    TaskId task;
+};
+
+base::Result<forward::SocketPtr> wrap_socket(Runtime& runtime, base::Result<Fd> socket) {
+    if (!socket) return tl::unexpected(socket.error());
+    return forwarded_socket(runtime, std::move(*socket));
+}
+
+}  // namespace
+
+void speak_dumbpipe(HostConfig& config) {
+    config.dumbpipe = true;
+    config.stack.quic.alpns.emplace_back(forward::kDumbpipeAlpn);
+    config.stack.quic.limits.connections_per_peer_max += 2 * forward::kDumbpipesMax;
+    config.stack.mesh->admission.open.emplace_back(forward::kDumbpipeAlpn);
+}
+
+forward::SocketPtr forwarded_socket(Runtime& runtime, Fd socket) {
+    return std::make_unique<ProgramSocket>(runtime, std::move(socket));
+}
+
+ForwardPort::ForwardPort(Host& host, const HostConfig& config)
+    : host_(host),
+      forwarder_({*this, host.stack().id(), host.view(), host.stack().services()->delivery,
+                  host.stack().services()->streams, host.stack().services()->admission, host.stack()},
+                 {config.stack.quic.limits.stream_memory_bytes, seeded_rng().next() >> 16U, config.dumbpipe,
+                  config.telemetry != nullptr ? &config.telemetry->recorder() : nullptr}) {}
+
+base::Result<std::unique_ptr<forward::Listener>> ForwardPort::listen(const wire::StreamAddr& addr, Accepted accepted) {
+    const auto on_client = [this, accepted = std::move(accepted)](base::Result<Fd> client, const std::string& from) {
+        accepted(wrap_socket(host_.runtime(), std::move(client)), from);
+    };
+    auto opened = ForwardListener::open(host_.runtime(), addr, on_client);
+    if (!opened) return tl::unexpected(opened.error());
+    return std::make_unique<ProgramListener>(std::move(*opened));
+}
+
+std::unique_ptr<forward::Pending> ForwardPort::connect(const wire::StreamAddr& backend, Connected connected) {
+    const auto done = [this, connected = std::move(connected)](base::Result<Fd> socket) {
+        connected(wrap_socket(host_.runtime(), std::move(socket)));
+    };
+    return std::make_unique<PendingDial>(host_.runtime(), backend, done);
+}
+
+std::unique_ptr<forward::Pending> ForwardPort::after(base::Duration delay, std::function<void()> work) {
+    Runtime& runtime = host_.runtime();
+    const TaskId task = delay == base::Duration() ? runtime.defer(std::move(work))
+                                                  : runtime.at(runtime.now() + delay, delay, std::move(work));
+    return std::make_unique<PendingTask>(runtime, task);
+}
+
+}  // namespace grapevine::io

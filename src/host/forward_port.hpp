@@ -1,0 +1,36 @@
+#pragma once
+
+// Gives a node's forwarder real sockets and timers.
+
+#include "host/host.hpp"
+#include "services/forward/forwarder.hpp"
+
+namespace grapevine::io {
+
+namespace forward = services::forward;
+
+// Makes a mesh node serve kDumbpipeAlpn, also to non-members, and lets a single peer use the whole limit.
+void speak_dumbpipe(HostConfig& config);
+
+forward::SocketPtr forwarded_socket(Runtime& runtime, Fd socket);
+
+class ForwardPort final : private forward::Port {
+public:
+    // `host` has its stack, with a mesh, and outlives this.
+    ForwardPort(Host& host, const HostConfig& config);
+    [[nodiscard]] forward::Forwarder& forwarder() { return forwarder_; }
+
+private:
+    base::Result<std::unique_ptr<forward::Listener>> listen(const wire::StreamAddr& addr, Accepted accepted) override;
+    std::unique_ptr<forward::Pending> connect(const wire::StreamAddr& backend, Connected connected) override;
+    std::unique_ptr<forward::Pending> after(base::Duration delay, std::function<void()> work) override;
+    void touch() override { host_.touch(); }
+    void log(telemetry::Level level, const char* site, const std::string& text) override {
+        host_.runtime().log().write(level, site, "%s", text.c_str());
+    }
+
+    Host& host_;
+    forward::Forwarder forwarder_;
+};
+
+}  // namespace grapevine::io

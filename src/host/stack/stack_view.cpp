@@ -1,0 +1,61 @@
+#include "host/stack/stack_view.hpp"
+
+#include "host/stack/services.hpp"
+#include "kernel/wire/names.hpp"
+
+namespace grapevine::stack {
+
+services::Caller caller_of(const Stack& stack, const base::EndpointId& peer) {
+    const bool is_closed = stack.services()->admission.authority().has_value();
+    if (peer == stack.id()) {
+        const std::string name = stack.node().own_name();
+        const wire::NameParts own = wire::split_name(name).value_or(wire::NameParts{});
+        return {peer, std::string(own.mesh), std::string(own.type), is_closed};
+    }
+    const transport::Sender* sender = stack.services()->streams.sender(peer);
+    if (sender == nullptr) return {peer};
+    return {peer, sender->mesh, sender->type, is_closed && sender->standing == node::PeerRole::member};
+}
+
+std::string StackView::name_of(const base::EndpointId& id) const {
+    const std::string known = stack_.node().name_of(id);
+    if (known != id.short_hex()) return known;
+    for (const fabric::CacheRow& row : stack_.services()->lookup.cache(now()))
+        if (row.id == id) return row.member;
+    for (const fabric::MeshRow& row : stack_.services()->lookup.meshes(now())) {
+        for (const fabric::Side& side : row.sides) {
+            for (const wire::EndpointAddr& gateway : side.gateways)
+                if (gateway.id == id) return row.mesh + ".gateway." + id.short_hex(wire::kNameDigits);
+        }
+    }
+    return known;
+}
+
+std::string StackView::why_isolated() const {
+    if (has_neighbor() || mesh_health_.join_state(stack_) == JoinState::first) return {};
+    for (const telemetry::HealthIssue& issue : health_.issues())
+        if (issue.code.severity == telemetry::Severity::critical) return issue.text;
+    return "this node has no neighbour; see grapevine health";
+}
+
+bool StackView::is_keeper(const base::EndpointId& id) const {
+    return stack_.services()->topics.engine().state().keepers().contains(id);
+}
+
+bool StackView::was_member(std::string_view name) const {
+    return stack_.why(name, now()).acquaintance == Acquaintance::gone;
+}
+
+std::string StackView::path_to(const base::EndpointId& peer) const {
+    for (const Why known = stack_.why(peer.hex(), now()); const WhyPath& path : known.paths)
+        if (path.row.is_active) return path.remote_text + (path.row.is_doubted ? " (silent)" : "");
+    return {};
+}
+
+std::string lasted_text(base::Duration duration) {
+    const std::int64_t seconds = base::json_ms(duration) / 1000;
+    if (seconds < 120) return std::to_string(seconds) + " s";
+    return seconds < 7200 ? std::to_string(seconds / 60) + " min" : std::to_string(seconds / 3600) + " h";
+}
+
+}  // namespace grapevine::stack

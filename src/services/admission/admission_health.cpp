@@ -1,0 +1,122 @@
+#include "services/admission/admission_health.hpp"
+
+#include <string_view>
+
+#include "base/encoding.hpp"
+#include "services/admission/core/admission_types.hpp"
+#include "services/admission/core/calendar.hpp"
+#include "services/admission/core/roster.hpp"
+#include "services/admission/health_codes.hpp"
+#include "services/admission/wire/admission.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+using telemetry::HealthCode;
+
+constexpr std::size_t kPeerTextMax = 200;
+constexpr base::Duration kReasonWithin = std::chrono::seconds(10);
+
+}  // namespace
+
+void AdmissionHealth::on_news(const AdmissionNews& news) {
+    const std::string ticket = "this node's ticket for mesh " + mesh_;
+    switch (news.event) {
+        case AdmissionEvent::denied:
+        case AdmissionEvent::decided:
+        case AdmissionEvent::put_out: break;
+        case AdmissionEvent::no_issuer:
+        case AdmissionEvent::issuer_back:
+        case AdmissionEvent::certificate_ends:
+        case AdmissionEvent::not_kept: on_issuer_news(news); break;
+        case AdmissionEvent::refused:
+            // One member may have a wrong clock, so this is no issue of this node while it has neighbours.
+            if (!view_.has_neighbor() && board_.find(kExpelled) == nullptr && !may_read_why_soon(news))
+                board_.raise(kNotAdmitted, "", refusal_text(news), view_.now());
+            break;
+        case AdmissionEvent::ticket_ends:
+            board_.raise(kTicketExpiresSoon, "", ticket + " expires soon: " + news.text + how_to_renew(), view_.now());
+            break;
+        case AdmissionEvent::own_expired:
+            board_.clear(kTicketExpiresSoon);
+            board_.raise(kTicketExpired, "", ticket + " has expired, so that the others refuse it" + how_to_renew(),
+                         view_.now());
+            break;
+        case AdmissionEvent::own_revoked:
+            board_.clear(kNotAdmitted);
+            board_.clear(kTicketExpiresSoon);
+            board_.raise(kExpelled, "",
+                         "this node was put out of mesh " + mesh_ + ": its ticket is revoked; if that is a mistake, " +
+                             (is_renewable() ? "stop it, and give it a new token (grapevine invite, grapevine join)"
+                                             : "have it admitted again (grapevine mesh admit)"),
+                         view_.now());
+            break;
+    }
+}
+
+bool AdmissionHealth::is_renewable() const {
+    const auto ticket = wire::read_ticket(admission_.own_ticket());
+    return ticket && ticket->value.issuance;
+}
+
+std::string AdmissionHealth::how_to_renew() const {
+    const auto ticket = wire::read_ticket(admission_.own_ticket());
+    if (!is_renewable())
+        return "; have another one signed (grapevine mesh admit), and give it to this node (grapevine mesh give)";
+    return "; it is renewed as soon as an issuer answers. After " +
+           admission::utc_text(admission::lapses_unix_s(ticket->value)) +
+           " this node needs a new token (grapevine invite, grapevine join)";
+}
+
+void AdmissionHealth::on_issuer_news(const AdmissionNews& news) {
+    const auto set = [&](HealthCode code, const std::string& subject, const std::string& text) {
+        news.text.empty() ? void(board_.clear(code, subject)) : void(board_.raise(code, subject, text, view_.now()));
+    };
+    if (news.event == AdmissionEvent::not_kept) return set(kAdmissionFile, news.action, news.text);
+    if (news.event == AdmissionEvent::certificate_ends)
+        return set(kIssuerExpiresSoon, "",
+                   "this node is an issuer of mesh " + mesh_ + " until " + news.text +
+                       ", and its tickets end then; fetch the authority's file, and type 'grapevine mesh delegate'");
+    set(kNoIssuer, "",
+        "no issuer of mesh " + mesh_ +
+            " is in reach, and without one nobody can join and no ticket is renewed; members stay admitted until " +
+            news.text + ", when the first ticket expires. Start an issuer, or make another (grapevine mesh delegate)");
+}
+
+// Whether to wait for a detailed reason. A connection close carries only a generic denial, but a node that presents a
+// ticket is told the reason in its next greeting.
+bool AdmissionHealth::may_read_why_soon(const AdmissionNews& news) {
+    if (news.text != admission::kDenialText || admission_.view().ticket.empty()) return false;
+    if (!refused_at_) refused_at_ = view_.now();
+    return view_.now() - *refused_at_ < kReasonWithin;
+}
+
+void AdmissionHealth::on_ticket(const TicketReplaced& replaced) {
+    const auto ticket = wire::read_ticket(replaced.envelope);
+    if (!ticket || ticket->value.mesh != mesh_) return;
+    refused_at_.reset();  // Wait for a reason again if the new ticket is refused.
+    for (const HealthCode code : {kNotAdmitted, kTicketExpiresSoon, kTicketExpired, kExpelled})
+        board_.clear(code);
+}
+
+std::string AdmissionHealth::refusal_text(const AdmissionNews& news) const {
+    std::string text = news.peer.short_hex() + " refuses this node: " + base::printable(news.text, kPeerTextMax) + ". ";
+    const AdmissionView own = admission_.view();
+    const auto ticket = wire::read_ticket(own.ticket);
+    if (!own.authority || !ticket) {
+        return text + "Mesh " + mesh_ +
+               " is closed, and this node has no ticket: ask whoever runs the mesh to sign one " +
+               "for it (grapevine mesh admit --authority FILE --for 30d --id " + view_.addr().id.hex() + ")";
+    }
+    return text + "This node shows a ticket of authority " + ticket->authority.short_hex() + " until " +
+           admission::utc_text(ticket->value.expires_unix_s) + ", and its own clock says " +
+           admission::utc_text(admission_.state().wall(view_.now()).unix_ms / 1000);
+}
+
+void AdmissionHealth::on_neighbor_up() {
+    board_.clear(kNotAdmitted);
+    refused_at_.reset();
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,400 @@
+// The operations that list, invite and remove members, and that peer with other meshes.
+
+#include <algorithm>
+#include "base/encoding.hpp"
+#include "base/wire/postcard.hpp"
+#include "kernel/wire/names.hpp"
+#include "net/paths/likelihood.hpp"
+#include "net/paths/relay_addrs.hpp"
+#include "services/admission/core/calendar.hpp"
+#include "services/admission/issuing.hpp"
+#include "services/admission/operations.hpp"
+#include "services/admission/wire/card.hpp"
+#include "services/common/node_view.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+namespace json = boost::json;
+
+constexpr std::size_t kTokenIdDigits = 16;  // The eight bytes of the token's id that a ticket stores.
+constexpr std::size_t kIdDigitsMin = 4;
+
+void add_grants(const std::vector<wire::TopicGrant>& topics, json::object& row) {
+    for (const wire::TopicRight right : wire::kTopicRights)
+        row[wire::name(right)] = json::array();
+    for (const wire::TopicGrant& grant : topics)
+        row[wire::name(grant.right)].as_array().emplace_back(grant.pattern);
+}
+
+std::vector<Parameter> with_grants(std::vector<Parameter> own) {
+    own.insert(own.end(), {Parameter::texts("publish", "patterns of the topics that they may publish"),
+                           Parameter::texts("subscribe", "patterns of the topics that they may read"),
+                           Parameter::texts("keep", "patterns of the topics that they may keep")});
+    return own;
+}
+
+std::vector<wire::TopicGrant> grants_in(const Arguments& arguments) {
+    std::vector<wire::TopicGrant> topics;
+    for (const wire::TopicRight right : wire::kTopicRights)
+        for (std::string& pattern : arguments.texts(wire::name(right)))
+            topics.push_back({right, std::move(pattern)});
+    return topics;
+}
+
+base::Result<wire::Peering> peering_in(const Arguments& arguments) {
+    if (arguments.has("card") == arguments.has("end")) return base::invalid("request: takes either 'card' or 'end'");
+    if (arguments.has("end")) {
+        const auto mesh = wire::parse_name("mesh", arguments.text("end"));
+        if (!mesh) return tl::unexpected(mesh.error());
+        return wire::Peering{*mesh, 0, {}, {}, {}};
+    }
+    auto peering = wire::parse_card(arguments.text("card"));
+    if (!peering) return peering;
+    peering->visitors = {arguments.texts("visit"), grants_in(arguments)};
+    std::vector<std::string>& types = peering->visitors.types;
+    if (types.empty()) types = {std::string(wire::kGatewayType)};
+    if (std::ranges::count(types, "*") > 0) types.clear();
+    return peering;
+}
+
+bool leads_from_outside(const wire::TransportAddr& addr) {
+    const auto* relay = std::get_if<wire::RelayUrl>(&addr);
+    const auto* direct = std::get_if<base::SocketAddr>(&addr);
+    const auto at = relay != nullptr    ? paths::address_of(*relay)
+                    : direct != nullptr ? std::optional(*direct)
+                                        : std::nullopt;
+    return !at || !(at->is_loopback() || paths::is_private(*at));
+}
+
+class MemberDesk {
+public:
+    explicit MemberDesk(const Call& call)
+        : call_(call),
+          view_(call.use<NodeView>()),
+          admission_(call.use<Admission>()),
+          issuing_(call.use<Issuing>()),
+          gatekeeper_(admission_.state().gatekeeper()),
+          wall_(admission_.state().wall(call.now())) {}
+
+    CallResult list();
+    CallResult invite();
+    CallResult withdraw();
+    CallResult remove();
+    CallResult delegate();
+    CallResult record();
+    CallResult peer();
+
+private:
+    [[nodiscard]] CallResult done(const base::Status& status, json::object answer = {}) const;
+    [[nodiscard]] bool is_present(const base::EndpointId& id) const {
+        return id == gatekeeper_.self() || view_.node().is_member(id);
+    }
+    [[nodiscard]] bool is_removed(const admission::RosterEntry& member) const;
+    [[nodiscard]] base::Result<base::EndpointId> find(const std::string& name) const;
+    [[nodiscard]] json::object member_row(const base::EndpointId& id, const admission::RosterEntry& member) const;
+    [[nodiscard]] json::object invitation_row(const base::EndpointId& key,
+                                              const admission::InvitationState& state) const;
+    [[nodiscard]] json::array peer_rows() const;
+    [[nodiscard]] wire::Peering own_card() const;
+
+    const Call& call_;
+    const NodeView& view_;
+    Admission& admission_;
+    Issuing& issuing_;
+    const admission::Gatekeeper& gatekeeper_;
+    base::WallTime wall_;
+};
+
+CallResult MemberDesk::done(const base::Status& status, json::object answer) const {
+    if (!status) return tl::unexpected(status.error());
+    answer["node"] = view_.node().own_name();
+    answer["mesh"] = gatekeeper_.policy().mesh;
+    answer["has_neighbor"] = view_.has_neighbor();
+    return answer;
+}
+
+bool MemberDesk::is_removed(const admission::RosterEntry& member) const {
+    const auto ticket = wire::read_ticket(member.ticket);
+    if (!ticket || !gatekeeper_.trusts(ticket->authority)) return true;
+    const wire::SignedRecord* record = gatekeeper_.records().voiding(ticket->authority, ticket->value);
+    return record != nullptr && !wire::is_replacement(*record);
+}
+
+// An id, the beginning of one, a name (with a whole id also that of a forgotten node), or "mesh.type" if only one
+// member has that type.
+base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
+    if (const auto id = base::EndpointId::parse(name)) return id;
+    const auto parts = wire::split_name(name);
+    if (parts && parts->mesh == gatekeeper_.policy().mesh)
+        if (const auto id = base::EndpointId::parse(parts->digits)) return id;
+    std::vector<base::EndpointId> fits;
+    for (const auto& [id, member] : issuing_.roster().members()) {
+        const bool by_name = parts && parts->mesh == gatekeeper_.policy().mesh && parts->type == member.type &&
+                             (parts->digits.empty() ? !is_removed(member) : id.hex().starts_with(parts->digits));
+        if (by_name || (name.size() >= kIdDigitsMin && id.hex().starts_with(name))) fits.push_back(id);
+    }
+    if (fits.size() == 1) return fits.front();
+    const std::string subject = "'" + base::printable(name) + "': ";
+    if (fits.empty())
+        return base::fail(base::ErrorCode::not_found,
+                          subject + "is no member that this node knows; 'grapevine members' lists them");
+    return base::invalid(subject + std::to_string(fits.size()) + " members fit, such as " + issuing_.name_of(fits[0]) +
+                         " and " + issuing_.name_of(fits[1]));
+}
+
+json::object MemberDesk::member_row(const base::EndpointId& id, const admission::RosterEntry& member) const {
+    const auto in_use =
+        wire::read_ticket(is_present(id) && !member.is_issuer ? admission_.ticket_of(id) : base::ByteView());
+    const wire::AdmissionTicket ticket = (in_use ? in_use : wire::read_ticket(member.ticket))->value;
+    json::object row{{"name", issuing_.name_of(id)},
+                     {"id", id.hex()},
+                     {"type", member.type},
+                     {"state", is_present(id) && (in_use || !is_removed(member)) ? "present"
+                               : is_removed(member)                              ? "removed"
+                                                                                 : "away"},
+                     {"is_issuer", member.is_issuer},
+                     {"is_ephemeral", member.is_ephemeral},
+                     {"is_renewed", ticket.issuance.has_value()},
+                     {"first_seen_unix_s", member.first_seen_unix_s},
+                     {"last_seen_unix_s", is_present(id) ? wall_.unix_ms / 1000 : member.last_seen_unix_s},
+                     {"expires_unix_s", ticket.expires_unix_s},
+                     {"lapses_unix_s", member.lapses_unix_s},
+                     {"signed_by", ticket.issuance ? issuing_.name_of(*ticket.issuer()) : "authority"}};
+    wire::Writer token;
+    if (ticket.issuance && ticket.issuance->invitation != 0) wire::write_eight(token, ticket.issuance->invitation);
+    row["token_id"] = base::hex_encode(token.take());
+    if (member.is_issuer) row["issuer_until_unix_s"] = ticket.issuance->certificate.value.expires_unix_s;
+    add_grants(ticket.topics, row);
+    return row;
+}
+
+json::object MemberDesk::invitation_row(const base::EndpointId& key, const admission::InvitationState& state) const {
+    json::object row{{"id", key.short_hex(kTokenIdDigits)},
+                     {"type", state.terms.type},
+                     {"state", state.is_withdrawn               ? "withdrawn"
+                               : state.used >= state.terms.uses ? "used up"
+                                                                : "open"},
+                     {"used", state.used},
+                     {"uses", state.terms.uses},
+                     {"is_ephemeral", state.terms.lifetime == wire::Lifetime::ephemeral},
+                     {"expires_unix_s", state.expires_unix_s()}};
+    add_grants(state.terms.topics, row);
+    return row;
+}
+
+json::array MemberDesk::peer_rows() const {
+    json::array rows;
+    for (const fabric::Pin& pin : admission_.pins()) {
+        const wire::Rights& visitors = gatekeeper_.peering(pin.mesh)->visitors;
+        json::object row{{"mesh", pin.mesh}, {"authority", pin.authority.hex()}};
+        row["visit"] =
+            visitors.types.empty() ? json::array{"*"} : json::array(visitors.types.begin(), visitors.types.end());
+        add_grants(visitors.topics, row);
+        rows.push_back(std::move(row));
+    }
+    return rows;
+}
+
+wire::Peering MemberDesk::own_card() const {
+    wire::Peering card{gatekeeper_.policy().mesh, 0, gatekeeper_.policy().authority, {}, {}};
+    const fabric::Backbone& backbone = call_.use<Lookups>().backbone();
+    if (backbone.on_duty()) card.gateways.push_back(view_.addr());
+    for (const wire::EndpointAddr& gateway : backbone.fellows())
+        if (card.gateways.size() < wire::kPeeringGatewaysMax) card.gateways.push_back(gateway);
+    return card;
+}
+
+CallResult MemberDesk::list() {
+    const std::string name = call_.text("name");
+    const bool with_signed = call_.flag("signed");
+    if (!gatekeeper_.closed())
+        return base::fail(base::ErrorCode::denied,
+                          "mesh " + gatekeeper_.policy().mesh +
+                              " is open, so anybody is a member: 'grapevine ls' lists who is there");
+    const auto only = name.empty() ? gatekeeper_.self() : find(name);
+    if (!only) return tl::unexpected(only.error());
+    json::array members, invites, records;
+    for (const auto& [id, member] : issuing_.roster().members()) {
+        if (name.empty() ? admission::has_expired(member.lapses_unix_s, wall_) : id != *only) continue;
+        json::object& row = members.emplace_back(member_row(id, member)).as_object();
+        if (with_signed) row["ticket"] = wire::admission_text(*wire::read_ticket(member.ticket));
+    }
+    for (const auto& [key, state] : issuing_.invitations())
+        if (!admission::has_expired(state.expires_unix_s(), wall_)) invites.push_back(invitation_row(key, state));
+    for (const admission::KeptRecord* kept :
+         with_signed ? gatekeeper_.records().all() : std::vector<const admission::KeptRecord*>())
+        records.push_back(
+            {{"record", wire::record_text(kept->record)}, {"learned_unix_s", kept->learned.unix_ms / 1000}});
+    const wire::Peering card = own_card();
+    json::object answer{{"id", gatekeeper_.self().hex()},
+                        {"authority", card.authority->hex()},
+                        {"is_issuer", issuing_.certificate() != nullptr},
+                        {"card", wire::card_text(card)},
+                        {"has_gateway", !card.gateways.empty()},
+                        {"members", std::move(members)},
+                        {"invites", std::move(invites)},
+                        {"peers", peer_rows()}};
+    if (with_signed) answer["records"] = std::move(records);
+    return done({}, std::move(answer));
+}
+
+CallResult MemberDesk::invite() {
+    const auto type = wire::parse_name("type", call_.text("type"));
+    if (!type) return tl::unexpected(type.error());
+    admission::InvitationTerms terms{*type, grants_in(call_)};
+    terms.life_s = call_.integer<std::uint64_t>("for_s");
+    terms.uses = call_.integer<std::uint32_t>("uses");
+    if (call_.flag("ephemeral")) terms.lifetime = wire::Lifetime::ephemeral;
+    if (call_.flag("no_topics") && !terms.topics.empty())
+        return base::invalid("no topics: does not go with publish, subscribe or keep");
+    if (!call_.flag("no_topics") && terms.topics.empty() && issuing_.certificate() != nullptr)
+        terms.topics = issuing_.certificate()->value.rights.topics;
+    wire::JoinToken token;
+    std::ranges::copy(base::SecretKey::generate().seed().first(token.secret.size()), token.secret.begin());
+    const base::EndpointId key = wire::invitation_key(token.secret).id();
+    std::vector<wire::TransportAddr> addrs = view_.addr().addrs;
+    std::ranges::stable_partition(addrs, leads_from_outside);
+    auto invitation = issuing_.invite(key, terms, std::move(addrs), call_.now());
+    if (!invitation) return tl::unexpected(invitation.error());
+    token.invitation = std::move(*invitation);
+    json::object answer = invitation_row(key, issuing_.invitations().at(key));
+    answer["token"] = wire::token_text(token);
+    answer["leads_from_outside"] = std::ranges::any_of(token.invitation.value.addrs, leads_from_outside);
+    return done({}, std::move(answer));
+}
+
+CallResult MemberDesk::withdraw() {
+    std::vector<base::EndpointId> fits;
+    for (const auto& [key, state] : issuing_.invitations())
+        if (key.hex().starts_with(call_.text("id"))) fits.push_back(key);
+    if (fits.size() > 1) return base::invalid("token: several ids begin so; give more digits");
+    if (fits.empty())
+        return base::fail(base::ErrorCode::not_found,
+                          "token: " + view_.node().own_name() +
+                              " has not made it, or it has expired; 'grapevine invites' lists the others");
+    const base::Status withdrawn = issuing_.withdraw(fits.front(), call_.now());
+    const admission::InvitationState& state = issuing_.invitations().at(fits.front());
+    json::object row = invitation_row(fits.front(), state);
+    json::array& admitted = row["admitted"].emplace_array();
+    for (const auto& [id, unix_ms] : state.redeemers)
+        admitted.push_back({{"name", gatekeeper_.policy().mesh + '.' + state.terms.type + '.' + id.hex()},
+                            {"joined_unix_s", unix_ms / 1000}});
+    return done(withdrawn, std::move(row));
+}
+
+CallResult MemberDesk::remove() {
+    const auto id = find(call_.text("name"));
+    if (!id) return tl::unexpected(id.error());
+    json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
+    answer["was_keeper"] = view_.is_keeper(*id);
+    // List the usable tokens, since whoever controls that node may also hold one.
+    json::array tokens;
+    for (const auto& [key, state] : issuing_.invitations())
+        if (!state.is_withdrawn && state.used < state.terms.uses &&
+            !admission::has_expired(state.expires_unix_s(), wall_))
+            tokens.emplace_back(key.short_hex(kTokenIdDigits));
+    answer["open_token_ids"] = std::move(tokens);
+    answer["away"] = std::ranges::count_if(issuing_.roster().members(), [&](const auto& other) {
+        return other.first != *id && !is_present(other.first) && !is_removed(other.second);
+    });
+    return done(issuing_.remove(*id, call_.now()), std::move(answer));
+}
+
+CallResult MemberDesk::delegate() {
+    const auto certificate = wire::parse_certificate_text(call_.text("certificate"));
+    return done(certificate ? issuing_.set_certificate(*certificate, call_.now())
+                            : tl::unexpected(certificate.error()));
+}
+
+CallResult MemberDesk::record() {
+    const auto record = wire::parse_record_text(call_.text("record"));
+    if (!record) return tl::unexpected(record.error());
+    const auto* removal = std::get_if<wire::Removal>(&record->value.content);
+    const admission::RosterEntry* member = removal != nullptr ? issuing_.roster().find(removal->node) : nullptr;
+    if (member != nullptr && member->is_issuer && !removal->is_replacement && !is_removed(*member))
+        return base::fail(base::ErrorCode::denied, issuing_.name_of(removal->node) +
+                                                       " is an issuer, and this record would leave its certificate "
+                                                       "valid; use 'grapevine remove --authority FILE --since TIME'");
+    const base::Status told = call_.use<RecordExchange>().publish(record->envelope, call_.now());
+    const bool is_final = told && removal != nullptr && !removal->is_replacement && !call_.flag("more");
+    return done(is_final ? issuing_.check_removed(removal->node) : told);
+}
+
+CallResult MemberDesk::peer() {
+    const auto asked = peering_in(call_);
+    if (!asked) return tl::unexpected(asked.error());
+    const wire::Peering& wanted = *asked;
+    if (!wanted.authority && gatekeeper_.peering(wanted.mesh) == nullptr)
+        return base::fail(base::ErrorCode::not_found, "mesh '" + wanted.mesh + "': is no peer of this one");
+    const base::Status peered = issuing_.peer(wanted, call_.now());
+    return done(
+        peered,
+        {{"peers", peer_rows()}, {"card", wire::card_text(own_card())}, {"has_gateway", !own_card().gateways.empty()}});
+}
+
+template <CallResult (MemberDesk::*handle)()>
+CallResult at_desk(const Call& call) {
+    return (MemberDesk(call).*handle)();
+}
+
+}  // namespace
+
+std::vector<Operation> member_operations() {
+    using enum Operation::Access;
+    using P = Parameter;
+    const admission::InvitationTerms usual{};
+    return {
+        {"members",
+         "list the members, open tokens and peered meshes",
+         reads,
+         {P::text("name", "only this member", kNameArgumentMax), P::flag("signed", "add the tickets and the records")},
+         "members[], invites[], peers[], records[], id, authority, is_issuer, card, has_gateway, node, mesh, "
+         "has_neighbor",
+         at_desk<&MemberDesk::list>},
+        {"invite", "make a token with which nodes can join; needs an issuer", changes,
+         with_grants({P::text("type", "the type of the nodes that it admits").required(),
+                      P::integer("uses", "how many nodes it admits", {1, admission::kInvitationUsesMax}, usual.uses),
+                      P::integer("for_s", "how long it can be used", {1, wire::kIssuerPeriodMaxS},
+                                 static_cast<std::int64_t>(usual.life_s)),
+                      P::flag("ephemeral", "its nodes are forgotten when they leave"),
+                      P::flag("no_topics", "grant no topics; the default is all")}),
+         "token, leads_from_outside, id, type, state, used, uses, is_ephemeral, expires_unix_s, publish[], "
+         "subscribe[], keep[], node, mesh, has_neighbor",
+         at_desk<&MemberDesk::invite>},
+        {"withdraw",
+         "make a token invalid; needs the issuer that made it",
+         changes,
+         {P::text("id", "the token's id, or its beginning", 2 * base::kIdBytes).required()},
+         "admitted[], id, type, state, used, uses, is_ephemeral, expires_unix_s, publish[], subscribe[], keep[], node, "
+         "mesh, has_neighbor",
+         at_desk<&MemberDesk::withdraw>},
+        {"remove",
+         "remove a member; needs an issuer",
+         changes,
+         {P::text("name", "its name or id", kNameArgumentMax).required()},
+         "name, id, open_token_ids[], was_keeper, away, node, mesh, has_neighbor",
+         at_desk<&MemberDesk::remove>},
+        {"peer", "let another closed mesh visit this one, or end that; needs an issuer", changes,
+         with_grants({P::text("card", "the other mesh's card, from its operation members"),
+                      P::text("end", "instead of a card: the mesh whose peering ends"),
+                      P::texts("visit", "the types that may visit, or *")}),
+         "peers[], card, has_gateway, node, mesh, has_neighbor", at_desk<&MemberDesk::peer>},
+        {"delegate",
+         "make this node an issuer",
+         changes,
+         {P::text("certificate", "as grapevine mesh delegate signs it").required()},
+         "node, mesh, has_neighbor",
+         at_desk<&MemberDesk::delegate>},
+        {"record",
+         "spread a record that the authority has signed",
+         changes,
+         {P::text("record", "as grapevine mesh revoke prints it").required(),
+          P::flag("more", "further records follow, so do not check whether a removal is complete")},
+         "node, mesh, has_neighbor",
+         at_desk<&MemberDesk::record>},
+    };
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,103 @@
+#include "services/admission/operations.hpp"
+
+#include <algorithm>
+#include "services/admission/issuing.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+CallResult show_admission(const Call& call) {
+    const AdmissionView view = call.use<Admission>().view();
+    boost::json::object answer;
+    answer["closed"] = view.authority.has_value();
+    if (view.authority) answer["authority"] = view.authority->hex();
+    if (view.second_authority) answer["second_authority"] = view.second_authority->hex();
+    if (const auto ticket = wire::read_ticket(view.ticket)) answer["ticket"] = wire::admission_text(*ticket);
+    return answer;
+}
+
+CallResult admission_after(const Call& call, const base::Status& change) {
+    return change ? show_admission(call) : tl::unexpected(change.error());
+}
+
+CallResult admit(const Call& call) {
+    const auto ticket = call.parsed("ticket", wire::parse_admission_text);
+    if (!ticket) return tl::unexpected(ticket.error());
+    Admission& admission = call.use<Admission>();
+    const auto own = wire::read_ticket(admission.own_ticket());
+    if (own && own->value.is_issuers_own() && own->authority == ticket->authority &&
+        own->value.mesh == ticket->value.mesh && !wire::check_within(own->value.rights(), ticket->value.rights()))
+        return base::fail(base::ErrorCode::denied,
+                          "this node is an issuer and signs its own tickets, so a narrower one would take no right "
+                          "from it; remove it, and invite a new node");
+    if (!call.has("authority")) return admission_after(call, admission.take_ticket(*ticket, call.now()));
+    const auto authority = call.parsed("authority", base::EndpointId::parse);
+    if (!authority) return tl::unexpected(authority.error());
+    return admission_after(call, admission.set_admission(*authority, ticket->envelope, call.now()));
+}
+
+CallResult trust(const Call& call) {
+    const auto authority = call.parsed("authority", base::EndpointId::parse);
+    if (!authority) return tl::unexpected(authority.error());
+    return admission_after(call, call.use<Admission>().trust(*authority, call.now()));
+}
+
+std::string first_names(const Issuing& issuing, const std::vector<base::EndpointId>& nodes) {
+    constexpr std::size_t kNamed = 5;
+    std::string names;
+    for (std::size_t i = 0; i < std::min(nodes.size(), kNamed); ++i)
+        names += (i == 0 ? "" : ", ") + issuing.name_of(nodes[i]);
+    return nodes.size() > kNamed ? names + ", ..." : names;
+}
+
+CallResult distrust(const Call& call) {
+    const auto authority = call.parsed("authority", base::EndpointId::parse);
+    if (!authority) return tl::unexpected(authority.error());
+    Admission& admission = call.use<Admission>();
+    if (!call.flag("force") && admission.authority() != *authority) {
+        if (const auto members = admission.members_by(*authority); !members.empty())
+            return base::fail("authority: " + std::to_string(members.size()) +
+                              " members still use its tickets and would be expelled: " +
+                              first_names(call.use<Issuing>(), members) + "; give them new tickets first, or force it");
+    }
+    return admission_after(call, admission.distrust(*authority, call.now()));
+}
+
+}  // namespace
+
+std::vector<Operation> admission_operations() {
+    using enum Operation::Access;
+    using P = Parameter;
+    std::vector<Operation> all = member_operations();
+    all.insert(
+        all.end(),
+        {{"admission",
+          "show this node's ticket and the authorities of its mesh",
+          reads,
+          {},
+          "closed, authority, second_authority, ticket",
+          show_admission},
+         {"admit",
+          "give this node a ticket, for its own mesh or for one that it visits",
+          changes,
+          {P::text("ticket", "as grapevine mesh admit prints it").required(),
+           P::text("authority", "close the mesh with this authority, and expel the nodes that it has not admitted")},
+          "closed, authority, second_authority, ticket",
+          admit},
+         {"trust",
+          "accept the tickets of a second authority too",
+          changes,
+          {P::text("authority", "its public id").required()},
+          "closed, authority, second_authority, ticket",
+          trust},
+         {"distrust",
+          "stop accepting the tickets of an authority",
+          changes,
+          {P::text("authority", "its public id").required(), P::flag("force", "even if members are expelled")},
+          "closed, authority, second_authority, ticket",
+          distrust}});
+    return all;
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,67 @@
+#include "services/common/setting.hpp"
+
+#include <algorithm>
+#include "base/encoding.hpp"
+#include "kernel/wire/digest.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+tl::unexpected<base::Error> refuse(const Setting& setting, const std::string& why) {
+    return base::invalid(std::string(setting.flag) + ": " + why);
+}
+
+}  // namespace
+
+std::vector<std::string> split_list(std::string_view text) {
+    std::vector<std::string> items;
+    while (!text.empty()) {
+        const std::size_t comma = text.find(',');
+        if (comma != 0) items.emplace_back(text.substr(0, comma));
+        text.remove_prefix(comma == std::string_view::npos ? text.size() : comma + 1);
+    }
+    return items;
+}
+
+bool is_name(std::string_view text) {
+    return wire::parse_name("", text).has_value();
+}
+
+base::Status check_name(const Setting& setting, const std::string& text) {
+    if (is_name(text)) return {};
+    return refuse(
+        setting, "'" + base::printable(text) + "' is no name: at most 63 of a-z, 0-9 and '-', and the first is no '-'");
+}
+
+base::Status check_given(const Setting& setting, const std::string& text) {
+    if (text.empty()) return refuse(setting, "must not be empty");
+    return {};
+}
+
+base::Status check_switch(const Setting& setting, const std::string& text) {
+    if (text == "true" || text == "false" || text == "0" || text == "1") return {};
+    return refuse(setting, "'" + base::printable(text) + "' is none of true|false");
+}
+
+base::Status check_choice(const Setting& setting, const std::string& text) {
+    std::string_view rest = setting.value;
+    while (!rest.empty()) {
+        const std::size_t bar = rest.find('|');
+        if (rest.substr(0, bar) == text) return {};
+        rest.remove_prefix(bar == std::string_view::npos ? rest.size() : bar + 1);
+    }
+    return refuse(setting, "'" + base::printable(text) + "' is none of " + std::string(setting.value));
+}
+
+base::Status check_size(const Setting& setting, const std::string& text, std::uint64_t low, std::uint64_t high) {
+    const auto size = base::parse_size(setting.flag, text);
+    if (!size) return tl::unexpected(size.error());
+    if (low <= *size && *size <= high) return {};
+    const std::uint64_t limit = std::clamp(*size, low, high);
+    const std::string written = limit % 1024 == 0 ? std::to_string(limit / 1024) + "KiB" : std::to_string(limit) + "B";
+    return refuse(setting,
+                  "'" + base::printable(text) + "' is " + (*size < low ? "less" : "more") + " than " + written);
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,1 @@
+grapevine_layer(services_forward DEPENDS services_delivery)

@@ -1,0 +1,38 @@
+// The settings, metrics and health codes of forwarding (services/common/module.hpp).
+
+#include "services/common/module.hpp"
+#include "services/forward/operations.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+constexpr telemetry::MetricRow kMetrics[] = {
+    {telemetry::metrics::kQueueDepth, "queue", {{"forward.live", "forwarded_connections"}}},
+    {{"mesh.forward.connections", "{connection}", "Forwarded connections, by how they ended."},
+     "outcome",
+     {{"forward.ended.*"}}},
+};
+
+std::vector<Setting> forward_settings() {
+    using enum Setting::Arity;
+    return {{"expose", "--expose", "MESH_EXPOSE", many, "SERVICE=ADDR",
+             "offer a local server as a service: pg=127.0.0.1:5432", check_given},
+            {"allow", "--allow", "MESH_ALLOW", many, "SERVICE=WHO",
+             "let an id, a MESH.TYPE or a MESH use an exposed service; nobody else may", check_given},
+            {"proxy_protocol", "--proxy-protocol", "MESH_PROXY_PROTOCOL", many, "SERVICE",
+             "tell its server who calls, by PROXY protocol v2", check_name},
+            {"forward", "--forward", "MESH_FORWARD", many, "ADDR=NAME",
+             "listen here, and connect clients to a service: 15432=mesh1.db/pg", check_given},
+            {"dumbpipe", "--dumbpipe", "MESH_DUMBPIPE", none, "",
+             "speak the protocol of dumbpipe, too: for --allow SERVICE=dumbpipe:ID and --forward ADDR=TICKET",
+             check_switch, "false"}};
+}
+
+}  // namespace
+
+Module forward_module() {
+    return {"Forwarding TCP connections", forward_settings(), forward::forward_operations(), {kMetrics}};
+}
+
+}  // namespace grapevine::services

@@ -1,0 +1,56 @@
+#pragma once
+
+// What a node exposes, to whom, and what it forwards, as users write it (docs/concepts/forwarding.md).
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "net/wire/stream_addr.hpp"
+#include "services/common/caller.hpp"
+
+namespace grapevine::services::forward {
+
+using wire::StreamAddr;
+
+struct ExposeRule {
+    StreamAddr backend;
+    std::vector<std::string> allowed{};  // Ids in hex, "mesh.type", "mesh", or dumbpipe_name().
+    bool sends_proxy_header = false;
+    [[nodiscard]] bool allows(const Caller& caller) const;
+    [[nodiscard]] bool allows_dumbpipe(const base::EndpointId& id) const;
+    friend bool operator==(const ExposeRule&, const ExposeRule&) = default;
+};
+
+struct ForwardRules {
+    std::map<std::string, ExposeRule, std::less<>> exposed;  // By service.
+    std::map<StreamAddr, std::string> forwards;              // To "mesh.type/service", or a ticket.
+    std::set<std::string> allowed_in_vain;                   // Services with callers, but no backend.
+};
+
+// The values of the settings with these names.
+struct ForwardTexts {
+    std::vector<std::string> expose{};          // "SERVICE=ADDR"
+    std::vector<std::string> allow{};           // "SERVICE=WHO"
+    std::vector<std::string> proxy_protocol{};  // "SERVICE"
+    std::vector<std::string> forward{};         // "ADDR=NAME/SERVICE" or "ADDR=TICKET"
+};
+// Errors name the value and its rule.
+base::Result<ForwardRules> parse_forward_rules(const ForwardTexts& texts);
+// A name or an id, a slash, and a service; or the ticket of a dumbpipe.
+base::Status check_forward_target(std::string_view target);
+// Whether a valid target is a ticket.
+inline bool is_dumbpipe_target(std::string_view target) {
+    return target.find('/') == std::string_view::npos;
+}
+
+// A dumbpipe presents no admission ticket, so it cannot be revoked. Rules therefore name it with this prefix: allowing
+// a member's id must not also admit it over this protocol.
+inline constexpr std::string_view kDumbpipePrefix = "dumbpipe:";
+std::string dumbpipe_name(const base::EndpointId& id);
+
+}  // namespace grapevine::services::forward

@@ -1,0 +1,166 @@
+#pragma once
+
+// Carries the TCP and Unix connections of unchanged programs over streams by name (docs/concepts/forwarding.md). It
+// *exposes* local backends as services, and *forwards* local listeners to services. It uses the node as any application
+// does.
+//
+// Rules
+//  1. A stream is accepted only if a rule names its caller, and once its backend has accepted. Otherwise it is refused
+//     with the reason, and the caller's node tries another instance.
+//  2. New rules end the connections that they no longer permit, and no others. A forward whose address is in use is
+//     left out, and does not keep the others from taking effect: one of them may withdraw access.
+//  3. Rules that commands add are kept beside those of the settings, and win over them.
+//  4. Each connection that ends is counted by how, and has a span. One that fails also has a line in the log, and is
+//     among the last kFailuresKept. Callers that were not allowed make room there first, since anybody can be one.
+//  5. A dumbpipe cannot name a service. It gets the one whose rule names it, and rules may name it only once.
+//
+// The streams of the node limit the connections (services/delivery/byte_streams.hpp). A connection may
+// outlast its stream, with data that its program has not read. While these hold as much as all streams may, new
+// ones fail.
+
+#include <array>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "services/forward/dumbpipe.hpp"
+#include "services/forward/forward_rules.hpp"
+#include "services/forward/tunnel.hpp"
+#include "telemetry/recorder.hpp"
+
+namespace grapevine::services::forward {
+
+// `exhausted`: a node had no descriptor or no stream left.
+enum class ForwardEnd : std::uint8_t { finished, reset, not_offered, not_allowed, no_path, backend_refused, exhausted };
+inline constexpr std::array<std::string_view, 7> kForwardEnds{
+    "finished", "reset", "not_offered", "not_allowed", "no_path", "backend_refused", "exhausted"};
+
+struct ForwardedRow {
+    std::uint64_t number = 0;
+    StreamSide side = StreamSide::ours;  // Who opened it.
+    std::string name;                    // As addressed.
+    std::string local;                   // The address of the client, or of the backend.
+    base::TimePoint began;
+    std::optional<Caller> peer{};  // For outgoing and dumbpipe connections, only the id, once known.
+    std::uint64_t sent = 0, received = 0;
+    ForwardEnd end = ForwardEnd::finished;  // Of one that has failed.
+    std::string reason{};
+};
+
+class Forwarder {
+public:
+    static constexpr std::size_t kFailuresKept = 256;
+    // Limit per listener on connections waiting for a stream. Further clients wait in the listen backlog.
+    static constexpr std::size_t kOpeningMax = 512;
+
+    struct Config {
+        std::uint64_t unread_max = 0;    // Bytes.
+        std::uint64_t first_number = 0;  // Random, so that the numbers of connections differ across restarts.
+        bool speaks_dumbpipe = false;
+        telemetry::Recorder* recorder = nullptr;
+    };
+    Forwarder(const Parts& parts, const Config& config);
+
+    // Replaces the rules of the settings. Errors: an address cannot be listened at, a backend is a forward, the
+    // application serves the service itself, there are too many, or a rule needs Config::speaks_dumbpipe.
+    base::Status configure(ForwardRules rules) { return apply(std::move(rules), added_); }
+    base::Status add(ForwardRules rules);
+    // A rule that came from the settings returns on the next reload. Errors: not_found.
+    base::Status remove_exposed(const std::string& service);
+    base::Status remove_forward(const StreamAddr& listen);
+    [[nodiscard]] const ForwardRules& rules() const { return rules_; }
+    // Sentences about a rule that may not do what its author expects.
+    [[nodiscard]] std::vector<std::string> warnings(const std::string& service, const ExposeRule& rule) const;
+
+    // For a client of the control socket. It is sent one line, which says whether the stream is open, and then its
+    // bytes.
+    void dial(const std::string& name, SocketPtr socket);
+
+    // `event` is a variant of all that the node reports. Returns true if the forwarder has consumed it.
+    template <typename Event>
+    bool on_event(Event& event) {
+        if (auto* of_quic = std::get_if<quic::Event>(&event)) return speaks_dumbpipe_ && on_quic_event(*of_quic);
+        if (auto* of_stream = std::get_if<ByteStreamEvent>(&event)) return on_stream_event(*of_stream);
+        const auto* report = std::get_if<DeliveryReport>(&event);
+        return report != nullptr && on_report(*report);
+    }
+
+    [[nodiscard]] std::vector<ForwardedRow> connections() const;
+    [[nodiscard]] const std::list<ForwardedRow>& failures() const { return failures_; }
+    // The most recently ended dials, successful or not.
+    [[nodiscard]] const std::list<ForwardedRow>& dials() const { return dials_; }
+    void add_counters(std::vector<node::NamedCounter>& counters) const;
+
+private:
+    using Key = std::variant<ByteStreamRef, DumbpipeRef>;
+    struct Connection {
+        ForwardedRow row;
+        std::optional<StreamAddr> listener;  // Outgoing connections only, except dials.
+        SocketPtr client{};                  // Outgoing only, until the stream is open.
+        std::unique_ptr<Pending> dial{};     // Incoming only, until the stream is open.
+        std::unique_ptr<TunnelStream> stream{};
+        std::vector<ByteStreamEvent> early{};  // A dumbpipe does not wait for the backend.
+        std::unique_ptr<Tunnel> tunnel{};
+        std::size_t unread = 0;  // Bytes unread when the stream ended.
+    };
+    struct Listening {
+        std::unique_ptr<Listener> socket;
+        std::size_t opening = 0;
+    };
+
+    // forwarder_rules.cpp
+    base::Status apply(ForwardRules configured, ForwardRules added);
+    [[nodiscard]] base::Status check(const ForwardRules& rules) const;
+    [[nodiscard]] base::Status check_dumbpipes(const ForwardRules& rules) const;
+    base::Status listen();
+    void offer(const ForwardRules& rules);
+    [[nodiscard]] const ExposeRule* rule_for(std::string_view name) const;
+    [[nodiscard]] bool is_permitted(const Key& key, const Connection& connection) const;
+
+    // forwarder_dumbpipe.cpp
+    void dial_dumbpipe(Connection connection);
+    bool on_quic_event(quic::Event& event);
+    void on_dumbpipe_connected(const quic::Connected& event);
+    void on_dumbpipe_opened(const quic::StreamOpened& event);
+    void on_dumbpipe_closed(quic::ConnectionRef connection, quic::Event& event);
+    void on_dumbpipe_event(DumbpipeRef key, quic::Event& event);
+    void close_forbidden_dumbpipes();
+    // Null: no rule names it.
+    [[nodiscard]] const std::string* service_of_dumbpipe(const base::EndpointId& id) const;
+    [[nodiscard]] bool has_room_for_dumbpipe(StreamSide side) const;
+
+    bool on_stream_event(ByteStreamEvent& event);
+    bool on_report(const DeliveryReport& report);
+    void open(std::optional<StreamAddr> listener, const std::string& name, base::Result<SocketPtr> client,
+              const std::string& from);
+    void submit(Connection connection);
+    void on_opened(const ByteStreamRef& stream, const delivery::Finished& finished);
+    void on_call(const delivery::Handle& call, const ExposeRule& rule);
+    void dial_backend(const Key& key, const StreamAddr& backend);
+    void on_backend(const Key& key, base::Result<SocketPtr> socket);
+    void join_client(const Key& key);
+    void join(const Key& key, SocketPtr socket, base::Bytes first);
+    void pass_on(Connection& connection, ByteStreamEvent& event);
+    // Ends the connection, in any state.
+    void end(Key key, ForwardEnd how, const std::string& reason);
+    void record(const Connection& connection, ForwardEnd how, const std::string& reason);
+    [[nodiscard]] static ForwardedRow row_of(const Connection& connection);
+
+    Parts parts_;
+    telemetry::Recorder* recorder_;
+    std::uint64_t unread_max_, unread_ = 0;
+    bool speaks_dumbpipe_;
+    ForwardRules configured_, added_, rules_;  // rules_ combines the other two.
+    std::map<StreamAddr, Listening> listeners_;
+    std::map<Key, Connection> connections_;
+    std::map<quic::ConnectionRef, base::EndpointId> dumbpipes_;  // Incoming dumbpipes allowed by a rule.
+    std::list<ForwardedRow> failures_, dials_;
+    std::uint64_t numbers_;
+    std::array<std::uint64_t, kForwardEnds.size()> ended_{};
+};
+
+}  // namespace grapevine::services::forward

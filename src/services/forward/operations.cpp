@@ -1,0 +1,151 @@
+#include "services/forward/operations.hpp"
+
+#include <algorithm>
+#include "base/encoding.hpp"
+
+namespace grapevine::services::forward {
+
+namespace {
+
+namespace json = boost::json;
+
+// Thousands of connections have the same few peers.
+class ConnectionObjects {
+public:
+    explicit ConnectionObjects(const NodeView& view) : view_(view) {}
+
+    json::object operator()(const ForwardedRow& row) {
+        json::object out = row.peer ? peer(row.peer->id) : json::object();
+        const bool is_ours = row.side == StreamSide::ours;
+        if (!is_ours) {
+            out["peer"] = row.peer->name();
+            out["vouched"] = row.peer->is_vouched;
+        }
+        out.insert({{"number", row.number},
+                    {"direction", is_ours ? "out" : "in"},
+                    {"name", row.name},
+                    {"local", row.local},
+                    {"age_ms", base::json_ms(view_.now() - row.began)},
+                    {"bytes_sent", row.sent},
+                    {"bytes_received", row.received}});
+        if (row.end != ForwardEnd::finished)
+            out.insert({{"outcome", kForwardEnds[static_cast<std::size_t>(row.end)]}, {"reason", row.reason}});
+        return out;
+    }
+
+private:
+    const json::object& peer(const base::EndpointId& id) {
+        json::object& out = peers_[id];
+        if (!out.empty()) return out;
+        out = {{"peer", view_.name_of(id)}, {"peer_id", id.hex()}};
+        if (const std::string path = view_.path_to(id); !path.empty()) out["path"] = path;
+        return out;
+    }
+
+    const NodeView& view_;
+    std::map<base::EndpointId, json::object> peers_;
+};
+
+base::Status change_rules(Forwarder& forwarder, const Arguments& arguments) {
+    const ForwardTexts texts{arguments.texts("expose"), arguments.texts("allow"), arguments.texts("proxy_protocol"),
+                             arguments.texts("forward")};
+    const bool adds = texts.expose.size() + texts.allow.size() + texts.proxy_protocol.size() + texts.forward.size() > 0;
+    if (std::ranges::count(std::array{adds, arguments.has("remove_service"), arguments.has("remove_forward")}, true) >
+        1)
+        return base::invalid("request: adds rules or removes one, but not both");
+    if (arguments.has("remove_service")) {
+        const auto service = wire::parse_name("service", arguments.text("remove_service"));
+        return service ? forwarder.remove_exposed(*service) : tl::unexpected(service.error());
+    }
+    if (arguments.has("remove_forward")) {
+        const auto listen = StreamAddr::parse(arguments.text("remove_forward"));
+        return listen ? forwarder.remove_forward(*listen) : base::invalid("forward: " + listen.error().message);
+    }
+    auto rules = parse_forward_rules(texts);
+    return rules ? forwarder.add(std::move(*rules)) : tl::unexpected(rules.error());
+}
+
+CallResult change_forwarding(const Call& call) {
+    Forwarder& forwarder = call.use<Forwarder>();
+    if (const auto changed = change_rules(forwarder, call); !changed) return tl::unexpected(changed.error());
+    json::array exposed, forwards;
+    for (const auto& [service, rule] : forwarder.rules().exposed) {
+        const auto warnings = forwarder.warnings(service, rule);
+        exposed.push_back(json::object{{"service", service},
+                                       {"backend", rule.backend.text()},
+                                       {"allow", json::array(rule.allowed.begin(), rule.allowed.end())},
+                                       {"proxy_protocol", rule.sends_proxy_header},
+                                       {"warnings", json::array(warnings.begin(), warnings.end())}});
+    }
+    for (const auto& [listen, name] : forwarder.rules().forwards)
+        forwards.push_back(json::object{{"listen", listen.text()}, {"name", name}});
+    return json::object{{"exposed", exposed}, {"forwards", forwards}};
+}
+
+CallResult list_connections(const Call& call) {
+    const Forwarder& forwarder = call.use<Forwarder>();
+    return json::object{
+        {"connections", base::array_of(forwarder.connections(), ConnectionObjects(call.use<NodeView>()))},
+        {"failures", base::array_of(forwarder.failures(), ConnectionObjects(call.use<NodeView>()))}};
+}
+
+CallResult begin_dial(const Call& call) {
+    const std::string name = call.text("name");
+    if (const auto valid = check_forward_target(name); !valid)
+        return base::invalid("'" + base::printable(name) + "': " + valid.error().message);
+    call.use<Forwarder>().dial(name, call.use<ClientSockets>().detach(call.client()));
+    return {};
+}
+
+CallResult show_dial(const Call& call) {
+    const Forwarder& forwarder = call.use<Forwarder>();
+    const auto number = call.integer<std::uint64_t>("number");
+    if (std::ranges::count(forwarder.connections(), number, &ForwardedRow::number) > 0)
+        return json::object{{"open", true}};
+    const auto ended = std::ranges::find(forwarder.dials(), number, &ForwardedRow::number);
+    if (ended == forwarder.dials().end()) return base::fail("the node has restarted, or has forgotten how it ended");
+    if (ended->end != ForwardEnd::finished) return base::fail(ended->reason);
+    return json::object{{"open", false}};
+}
+
+}  // namespace
+
+std::vector<Operation> forward_operations() {
+    using enum Operation::Access;
+    using P = Parameter;
+    return {
+        {"forwarding",
+         "add or remove rules, and list all of them",
+         changes,
+         {P::texts("expose", "SERVICE=ADDR"), P::texts("allow", "SERVICE=WHO"), P::texts("proxy_protocol", "SERVICE"),
+          P::texts("forward", "ADDR=NAME"), P::text("remove_service", "stop exposing this service"),
+          P::text("remove_forward", "stop listening at this address")},
+         "exposed[], forwards[]",
+         change_forwarding},
+        {"connections",
+         "list the forwarded connections, and the last that failed",
+         reads,
+         {},
+         "connections[], failures[]",
+         list_connections},
+        {"dial",
+         "connect this connection to a service",
+         changes,
+         {P::text("name", "the service, as home.db/pg", wire::kTicketTextMax).required()},
+         "number, name, direction, local, peer, peer_id, path, age_ms, bytes_sent, bytes_received",
+         begin_dial,
+         "open_stream or connect"},
+        {"dialled",
+         "say how one of the last 256 dials has ended",
+         reads,
+         {P::integer("number", "from the result of dial", {0, kExactInJsonMax})},
+         "open",
+         show_dial},
+    };
+}
+
+std::string encode_dialled(const NodeView& view, const ForwardedRow& row) {
+    return encode_control_answer(ConnectionObjects(view)(row));
+}
+
+}  // namespace grapevine::services::forward

@@ -1,0 +1,82 @@
+#pragma once
+
+// What a forwarder needs from outside: the sockets of local programs, timers, and its node. The host implements the
+// Port with real sockets, and the simulator in memory. No callback runs inside the call that has set it.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include "net/wire/stream_addr.hpp"
+#include "services/common/connections.hpp"
+#include "services/common/credentials.hpp"
+#include "services/common/node_view.hpp"
+#include "services/delivery/carriers.hpp"
+#include "telemetry/filter.hpp"
+
+namespace grapevine::services::forward {
+
+// A connection with a local program. Destroying it resets the connection, unless close_in_order() was called.
+class Socket {
+public:
+    virtual ~Socket() = default;
+
+    // Calls `readable` for as long as read() has something to return.
+    virtual base::Status watch(std::function<void()> readable) = 0;
+    // Ends all callbacks.
+    virtual void unwatch() = 0;
+    // `failed` is called if the connection fails while it is not read.
+    virtual void pause_reading(std::function<void(const std::string& error)> failed) = 0;
+    virtual void resume_reading() = 0;
+    virtual void when_writable(std::function<void()> writable) = 0;
+
+    // Returns bytes that are valid until the next read of any socket; none at the end; nullopt if it would have to wait.
+    virtual base::Result<std::optional<base::ByteView>> read(std::size_t bytes_max) = 0;
+    // Returns how many bytes it took, which is 0 if it would have to wait.
+    virtual base::Result<std::size_t> write(base::ByteView data) = 0;
+    virtual void finish_writing() = 0;
+    virtual void close_in_order() = 0;
+};
+using SocketPtr = std::unique_ptr<Socket>;
+
+class Listener {
+public:
+    virtual ~Listener() = default;
+    // Clients wait in the backlog meanwhile.
+    virtual void pause() = 0;
+    virtual void resume() = 0;
+};
+
+// A callback that is yet to come. Destroying this cancels it, which the callback itself may do.
+class Pending {
+public:
+    virtual ~Pending() = default;
+};
+
+class Port {
+public:
+    using Accepted = std::function<void(base::Result<SocketPtr> client, const std::string& from)>;
+    using Connected = std::function<void(base::Result<SocketPtr> backend)>;
+
+    virtual base::Result<std::unique_ptr<Listener>> listen(const wire::StreamAddr& addr, Accepted accepted) = 0;
+    virtual std::unique_ptr<Pending> connect(const wire::StreamAddr& backend, Connected connected) = 0;
+    virtual std::unique_ptr<Pending> after(base::Duration delay, std::function<void()> work) = 0;
+    // Asks for a turn of the node, because one of its services was called.
+    virtual void touch() = 0;
+    virtual void log(telemetry::Level level, const char* site, const std::string& text) = 0;
+
+protected:
+    ~Port() = default;
+};
+
+struct Parts {  // All outlive the forwarder.
+    Port& port;
+    const base::EndpointId& self;
+    const NodeView& view;
+    Delivery& delivery;
+    Carriers& streams;
+    const Credentials& credentials;
+    Connections& connections;
+};
+
+}  // namespace grapevine::services::forward

@@ -1,0 +1,12 @@
+#pragma once
+
+// The health issues of topics. docs/reference/health.md explains them.
+
+#include "telemetry/health.hpp"
+
+namespace grapevine::services {
+
+inline constexpr telemetry::HealthCode kEventLog{"event_log"};           // Subject: the log, or the tenant.
+inline constexpr telemetry::HealthCode kEventsAtRisk{"events_at_risk"};  // Subject: what, and of which tenant.
+
+}  // namespace grapevine::services

@@ -1,0 +1,150 @@
+#include "services/topics/operations.hpp"
+
+#include <algorithm>
+#include "base/encoding.hpp"
+#include "services/topics/topics.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+// The patterns this node may list. Returns "**" in an open mesh, and also without grants, so that the request then
+// fails with an explanation.
+wire::Patterns listable(const Credentials& admission) {
+    if (!admission.authority()) return {"**"};
+    std::vector<base::ByteView> tickets = admission.visit_tickets();
+    tickets.emplace_back(admission.own_ticket());
+    std::set<std::string> patterns;
+    for (const base::ByteView envelope : tickets)
+        if (const auto ticket = wire::read_ticket(envelope))
+            for (const wire::TopicGrant& grant : ticket->value.topics)
+                if (grant.right != wire::TopicRight::publish) patterns.insert(grant.pattern);
+    return patterns.empty() ? wire::Patterns{"**"} : wire::Patterns(patterns.begin(), patterns.end());
+}
+
+// Matches on the id prefix that ends a name, because an absent node may be known only by id.
+base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, const std::string& role,
+                                      std::string_view name) {
+    constexpr std::size_t kDigitsMin = 6;
+    const std::string_view digits = name.substr(name.rfind('.') + 1);
+    const std::string subject = role + " '" + base::printable(name) + "': ";
+    if (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string_view::npos)
+        return base::invalid(subject + "must be a whole name, or six or more digits of an id");
+    const auto fits = [&](const base::EndpointId& id) { return id.hex().starts_with(digits); };
+    const auto count = std::ranges::count_if(nodes, fits);
+    if (count == 0) return base::fail(base::ErrorCode::not_found, subject + "this node knows no such " + role);
+    if (count > 1) return base::invalid(subject + "fits several; give more digits of its id");
+    return *std::ranges::find_if(nodes, fits);
+}
+
+CallResult purge(const Call& call) {
+    const std::string tenant = call.text("tenant");
+    if (call.has("keeper") == (call.has("tenant") || call.has("publisher")))
+        return base::invalid("request: takes either a keeper, or a tenant, a publisher or both");
+    if (const auto name = wire::parse_name("tenant", tenant); !name && call.has("tenant"))
+        return tl::unexpected(name.error());
+    Topics& service = call.use<Topics>();
+    const node::Node& node = call.use<NodeView>().node();
+    std::set<base::EndpointId> nodes;
+    if (call.has("keeper")) {
+        for (const auto& [id, keeper] : service.engine().state().keepers())
+            nodes.insert(id);
+        const auto keeper = one_of(nodes, "keeper", call.text("keeper"));
+        if (!keeper) return tl::unexpected(keeper.error());
+        if (node.is_member(*keeper)) return base::fail("keeper " + keeper->short_hex() + ": is running");
+        service.forget_keeper(*keeper, call.now());
+        return boost::json::object{{"node", node.own_name()}, {"keeper", keeper->hex()}};
+    }
+    topics::Purge what{tenant};
+    if (call.has("publisher")) {
+        for (const auto& [id, log] : service.engine().store().logs())
+            nodes.insert(id.publisher);
+        const auto publisher = one_of(nodes, "publisher", call.text("publisher"));
+        if (!publisher) return tl::unexpected(publisher.error());
+        what.publisher = *publisher;
+    }
+    const auto events = service.purge(what, call.now());
+    if (!events) return tl::unexpected(events.error());
+    return boost::json::object{{"node", node.own_name()}, {"events", *events}};
+}
+
+void list_topics(const Call& call, const Reply& reply) {
+    const wire::Patterns patterns =
+        call.has("pattern") ? wire::Patterns{call.text("pattern")} : listable(call.use<Credentials>());
+    call.use<Topics>().survey({patterns, call.integer<std::uint64_t>("tail_ms"), call.use<NodeView>(), reply},
+                              call.now());
+}
+
+CallResult begin_session(const Call& call, std::variant<PubRequest, SubRequest> request) {
+    const base::Status begun = call.use<EventSessions>().begin(call.client(), std::move(request));
+    return begun ? CallResult() : tl::unexpected(begun.error());
+}
+
+CallResult begin_publishing(const Call& call) {
+    PubRequest request{call.text("topic"), {}, call.integer<std::uint32_t>("copies"), call.text("id")};
+    if (call.has("headers"))
+        for (const auto& header : call.at("headers").get_object())
+            request.headers.emplace_back(header.key(), header.value().get_string());
+    base::Status valid = wire::check_topic(request.topic);
+    if (valid && call.has("id")) valid = wire::check_event(0, {{std::string(wire::kEventIdHeader), request.id}});
+    if (valid) valid = wire::check_event(0, request.headers);
+    return valid ? begin_session(call, std::move(request)) : tl::unexpected(valid.error());
+}
+
+CallResult begin_subscribing(const Call& call) {
+    SubRequest request{call.text("pattern"), wire::ReadStart::ago(0), call.flag("cursor"),
+                       call.integer<std::uint64_t>("count")};
+    if (const auto valid = wire::check_pattern(request.pattern); !valid) return tl::unexpected(valid.error());
+    if (call.text("from") == "start") request.start = {};
+    if (call.has("from_unix_ms")) request.start = wire::ReadStart::at_time(call.integer<std::uint64_t>("from_unix_ms"));
+    if (call.has("from_ago_ms")) request.start = wire::ReadStart::ago(call.integer<std::uint64_t>("from_ago_ms"));
+    return begin_session(call, std::move(request));
+}
+
+}  // namespace
+
+std::vector<Operation> topics_operations() {
+    using enum Operation::Access;
+    using P = Parameter;
+    return {
+        {"topics",
+         "ask the holders for their topics, logs and readers",
+         reads,
+         {P::text("pattern", "only these topics"),
+          P::integer("tail_ms", "instead, return up to 100 events of the last so many milliseconds", {0, 3'600'000})},
+         "node, topics[], logs[], subscriptions[], unanswered[], is_cut; with tail_ms: events[], has_more",
+         list_topics},
+        {"purge",
+         "delete events from this node, or forget a keeper",
+         changes,
+         {P::text("tenant", "delete the events of this tenant"),
+          P::text("publisher", "delete the events of this node: a name, or six or more digits of an id"),
+          P::text("keeper", "instead, stop waiting for this keeper")},
+         "node, events, keeper",
+         purge},
+        {"pub",
+         "publish the frames that follow on this connection",
+         changes,
+         {P::text("topic", "of all events").required(),
+          {"headers", "of all events", P::Type::text_map},
+          P::integer("copies", "how many keepers must have an event", {0, topics::kCopiesMax}),
+          P::text("id", "the id of the first event; the N-th gets ID:N")},
+         "node",
+         begin_publishing,
+         "publish"},
+        {"sub",
+         "receive events on this connection",
+         reads,
+         {P::text("pattern", "of the topics").required(),
+          P::choice("from", "where to begin; now by default", {"start", "now"}),
+          P::integer("from_unix_ms", "begin at this time", {0, kExactInJsonMax}),
+          P::integer("from_ago_ms", "begin so long ago", {0, kExactInJsonMax}),
+          P::integer("count", "end after so many events", {0, kExactInJsonMax}),
+          P::flag("cursor", "the client sends a cursor, and gets new ones")},
+         "node",
+         begin_subscribing,
+         "subscribe"},
+    };
+}
+
+}  // namespace grapevine::services

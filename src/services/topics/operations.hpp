@@ -1,0 +1,37 @@
+#pragma once
+
+// The operations on event streams.
+
+#include <variant>
+#include <vector>
+#include "services/common/operation.hpp"
+#include "services/topics/wire/event_frames.hpp"
+
+namespace grapevine::services {
+
+std::vector<Operation> topics_operations();
+
+struct PubRequest {
+    std::string topic;
+    wire::EventHeaders headers;
+    std::uint32_t copies = 0;
+    std::string id{};  // The first event's id. Event N, from 2 on, gets the suffix ":N". Empty: no ids.
+};
+
+struct SubRequest {
+    std::string pattern;
+    wire::ReadStart start;
+    bool has_cursor = false;  // The client sends one, which may be empty, and wants new ones.
+    std::uint64_t count = 0;  // 0: without end.
+};
+
+// Implemented by the host: takes over a connection to the control socket, which then carries events.
+class EventSessions {
+public:
+    virtual base::Status begin(std::uint64_t client, std::variant<PubRequest, SubRequest> request) = 0;
+
+protected:
+    ~EventSessions() = default;
+};
+
+}  // namespace grapevine::services

@@ -1,0 +1,184 @@
+#include "tools/sim/forwarded_programs.hpp"
+
+#include <algorithm>
+#include "tools/sim/workload_impl.hpp"
+
+namespace grapevine::sim {
+
+namespace {
+
+constexpr std::size_t kSocketBuffer = 16U << 10U;
+constexpr base::Duration kProgramDelay = std::chrono::microseconds(200);
+
+struct IdleListener final : forward::Listener {
+    void pause() override {}
+    void resume() override {}
+};
+
+}  // namespace
+
+class ForwardedPrograms::Task final : public forward::Pending {
+public:
+    explicit Task(ForwardedPrograms& owner) : number(++owner.last_task_), owner_(owner) { owner.tasks_.insert(number); }
+    ~Task() override { owner_.tasks_.erase(number); }
+    const std::uint64_t number;
+
+private:
+    ForwardedPrograms& owner_;
+};
+
+// A client sends `request`, whose first byte is the number of its node. The backend has no request.
+class ForwardedPrograms::Program final : public forward::Socket {
+public:
+    Program(ForwardedPrograms& owner, const base::Bytes& request)
+        : owner_(owner), request_(request), output_(request), has_finished_(!request.empty()) {}
+
+    base::Status watch(std::function<void()> readable) override {
+        readable_ = std::move(readable);
+        resume_reading();
+        return {};
+    }
+    void unwatch() override {
+        is_paused_ = true;
+        writable_ = nullptr;
+    }
+    void pause_reading(std::function<void(const std::string&)> /*failed*/) override { is_paused_ = true; }
+    void resume_reading() override {
+        is_paused_ = false;
+        wake();
+    }
+    void when_writable(std::function<void()> writable) override { writable_ = std::move(writable); }
+
+    base::Result<std::optional<base::ByteView>> read(std::size_t bytes_max) override {
+        const auto end =
+            output_.begin() + static_cast<std::ptrdiff_t>(std::min({bytes_max, kSocketBuffer, output_.size()}));
+        last_read_.assign(output_.begin(), end);
+        output_.erase(output_.begin(), end);
+        wake();
+        return std::optional<base::ByteView>(last_read_);
+    }
+    base::Result<std::size_t> write(base::ByteView data) override {
+        if (request_.empty()) {
+            if (received_ == 0) check_caller(data.front());
+            data = data.first(std::min(data.size(), kSocketBuffer - output_.size()));
+            output_.insert(output_.end(), data.begin(), data.end());
+            wake();
+        } else if (!base::as_text(request_)
+                        .substr(std::min(received_, request_.size()))
+                        .starts_with(base::as_text(data))) {
+            owner_.find("a forwarded connection carries bytes that nobody has sent");
+        }
+        received_ += data.size();
+        return data.size();
+    }
+    void finish_writing() override {
+        if (received_ < request_.size()) owner_.find("a forwarded connection ends in order before all bytes have come");
+        has_finished_ = true;
+        wake();
+    }
+    void close_in_order() override { owner_.completed_ += request_.empty() ? 0U : 1U; }
+
+private:
+    void check_caller(std::size_t node) {
+        Workload& w = owner_.workload_;
+        if (node >= w.size() ||
+            !services::Caller{w.world().id(node), w.member(node).mesh, w.member(node).type}.is_among(owner_.allowed_))
+            owner_.find("its backend is reached by a caller whom no rule names");
+    }
+    void wake() {
+        if (task_) return;
+        task_ = owner_.after(kProgramDelay, [this] {
+            task_.reset();
+            if (writable_ && output_.size() < kSocketBuffer) std::exchange(writable_, nullptr)();
+            if (!is_paused_ && (has_finished_ || !output_.empty())) readable_();
+        });
+    }
+
+    ForwardedPrograms& owner_;
+    base::Bytes request_, output_, last_read_;
+    std::size_t received_ = 0;
+    bool has_finished_, is_paused_ = true;
+    std::function<void()> readable_, writable_;
+    std::unique_ptr<forward::Pending> task_;
+};
+
+ForwardedPrograms::ForwardedPrograms(Workload& workload, std::size_t node)
+    : workload_(workload),
+      node_(node),
+      forwarder_({*this, workload.stack(node).id(), workload.world().process(node).view,
+                  workload.owner().services(node).delivery, workload.owner().services(node).streams,
+                  workload.owner().services(node).admission, workload.stack(node)},
+                 {quic::Limits().stream_memory_bytes}) {}
+
+void ForwardedPrograms::expose(const std::vector<std::string>& allowed) {
+    allowed_ = allowed;
+    forward::ForwardRules rules;
+    if (!allowed.empty()) rules.exposed["tcp"] = {{"127.0.0.1", 7}, allowed};
+    if (const auto set = forwarder_.configure(std::move(rules)); !set) find(set.error().message);
+}
+
+void ForwardedPrograms::connect_client(const std::string& target, std::size_t bytes) {
+    const auto rules = forward::parse_forward_rules({.forward = {"1007=" + target + "/tcp"}});
+    if (!rules || !forwarder_.add(*rules)) return find("it cannot forward to " + target);
+    base::Rng rng(workload_.new_content());
+    base::Bytes request{static_cast<std::uint8_t>(node_)};
+    std::generate_n(std::back_inserter(request), bytes, [&] { return static_cast<std::uint8_t>(rng.next()); });
+    accepted_(std::make_unique<Program>(*this, request), "client");
+}
+
+base::Result<std::unique_ptr<forward::Listener>> ForwardedPrograms::listen(const wire::StreamAddr& /*addr*/,
+                                                                           Accepted accepted) {
+    accepted_ = std::move(accepted);
+    return std::make_unique<IdleListener>();
+}
+
+std::unique_ptr<forward::Pending> ForwardedPrograms::connect(const wire::StreamAddr& /*backend*/, Connected connected) {
+    return after(kProgramDelay, [this, connected = std::move(connected)] {
+        connected(std::make_unique<Program>(*this, base::Bytes()));
+    });
+}
+
+// The workload drops the tasks of a process that has ended, so `this` is valid in those that it runs.
+std::unique_ptr<forward::Pending> ForwardedPrograms::after(base::Duration delay, std::function<void()> work) {
+    auto task = std::make_unique<Task>(*this);
+    workload_.later(delay, node_, [this, number = task->number, work = std::move(work)] {
+        if (tasks_.contains(number)) work();
+    });
+    return task;
+}
+
+// The node has a turn after each task.
+void ForwardedPrograms::touch() {
+    if (!std::exchange(is_touched_, true)) workload_.later({}, node_, [this] { is_touched_ = false; });
+}
+
+void ForwardedPrograms::log(telemetry::Level /*level*/, const char* /*site*/, const std::string& text) {
+    workload_.world().note("node " + std::to_string(node_) + ": " + text);
+}
+
+void ForwardedPrograms::find(const std::string& fault) {
+    workload_.judge().find(to_text(workload_.life(node_)) + ": " + fault);
+}
+
+ForwardedPrograms& Workload::programs(std::size_t node) {
+    auto& own = app(node).programs;
+    if (!own) own = std::make_unique<ForwardedPrograms>(*this, node);
+    return *own;
+}
+
+// One allowed caller of each backend gets its echo.
+void Workload::check_forwarding() {
+    for (std::size_t server = 0; server < size(); ++server)
+        for (std::size_t node = 0; node < size() && members_[server].allowed; ++node) {
+            const services::Caller caller{world_.id(node), members_[node].mesh, members_[node].type};
+            if (!must_reach(node, server) || !caller.is_among(*members_[server].allowed)) continue;
+            const std::size_t before = programs(node).completed();
+            programs(node).connect_client(stack(server).node().own_name(), 2 * kSocketBuffer);
+            if (!run_until([&] { return programs(node).completed() > before; }, std::chrono::minutes(1)))
+                judge_.find("in the calm, " + to_text(life(node)) + " gets no echo from the backend of " +
+                            to_text(life(server)));
+            break;
+        }
+}
+
+}  // namespace grapevine::sim

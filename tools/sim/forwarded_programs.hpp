@@ -1,0 +1,52 @@
+#pragma once
+
+// The forwarder of a simulated node, with the programs on its machine: a backend that echoes, and clients that check
+// the echo. Their sockets are in memory, and have small buffers, so that back-pressure is exercised.
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+#include "services/forward/forwarder.hpp"
+
+namespace grapevine::sim {
+
+class Workload;
+namespace forward = services::forward;
+
+class ForwardedPrograms final : private forward::Port {
+public:
+    ForwardedPrograms(Workload& workload, std::size_t node);
+
+    [[nodiscard]] forward::Forwarder& forwarder() { return forwarder_; }
+    // Exposes the backend to these callers, in place of the earlier ones.
+    void expose(const std::vector<std::string>& allowed);
+    // Connects a client to the backend of `target`, a name, and sends so many bytes.
+    void connect_client(const std::string& target, std::size_t bytes);
+    // How many clients have received their whole echo, and its end.
+    [[nodiscard]] std::size_t completed() const { return completed_; }
+
+private:
+    class Program;
+    class Task;
+
+    base::Result<std::unique_ptr<forward::Listener>> listen(const wire::StreamAddr& addr, Accepted accepted) override;
+    std::unique_ptr<forward::Pending> connect(const wire::StreamAddr& backend, Connected connected) override;
+    std::unique_ptr<forward::Pending> after(base::Duration delay, std::function<void()> work) override;
+    void touch() override;
+    void log(telemetry::Level level, const char* site, const std::string& text) override;
+    void find(const std::string& fault);
+
+    Workload& workload_;
+    std::size_t node_;
+    std::vector<std::string> allowed_;
+    Accepted accepted_;
+    std::set<std::uint64_t> tasks_;  // Those that are not cancelled.
+    std::uint64_t last_task_ = 0;
+    std::size_t completed_ = 0;
+    bool is_touched_ = false;
+    forward::Forwarder forwarder_;
+};
+
+}  // namespace grapevine::sim
