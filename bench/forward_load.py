@@ -81,7 +81,7 @@ def main():
         out.add('transfer_longest_pause', 1000 * transfer.pause, 'ms')
         time.sleep(OPTIONS.settle)
         add_footprint(out, 'after', nodes)
-        if transfer.received != transfer.sent or any(node.ask('connections')['failures'] for node in nodes):
+        if transfer.received != transfer.sent or any(node.ask('debug', 'connections')['failures'] for node in nodes):
             out.fail('a connection has failed')
     return out.finish()
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What the limits for strangers cost honest nodes: a thousand real `grapevine gossip` processes of one host join one
+"""What the limits for strangers cost honest nodes: a thousand real `grapevine iroh gossip` processes of one host join one
 topic through one seed, as fast as they can be started. Measures the time until all have a neighbour, and until a
 broadcast has reached all, and their CPU time. With --before, another build does the same in turn."""
 
@@ -20,7 +20,7 @@ SPEAK_EVERY_S = 0.5
 
 
 def start(program, *words, stdin=subprocess.DEVNULL):
-    return subprocess.Popen([program, 'gossip', '--topic', '17' * 32, '--bind', '127.0.0.1:0', *words], stdin=stdin,
+    return subprocess.Popen([program, 'iroh', 'gossip', '--topic', '17' * 32, '--bind', '127.0.0.1:0', *words], stdin=stdin,
                             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
 
 

@@ -73,7 +73,7 @@ def run(grapevine, program, _seed, _form):
             exchange(ours, theirs)
             start(theirs, program, "connect-tcp", "--addr", f"127.0.0.1:{PORT}", node.ticket, key=key)
             with theirs.entered(), socket.create_connection(("127.0.0.1", PORT), SECONDS):
-                (refused,) = wait_for(lambda: node.answer("connections")["failures"], SECONDS, "a refusal")
+                (refused,) = wait_for(lambda: node.answer("debug", "connections")["failures"], SECONDS, "a refusal")
             node.answer("expose", "pg", str(BACKEND), "--allow", refused["reason"].split()[-1])
             exchange(theirs, ours)
             path = str(theirs.home / "port")
@@ -82,7 +82,7 @@ def run(grapevine, program, _seed, _form):
                 exchange(theirs, ours, path)
         except OSError as error:
             raise Failure(f"{error}: {node.log.read_text()[-500:]}") from error
-        wait_for(lambda: not node.answer("connections")["connections"], SECONDS, "all connections end")
-        if len(failures := node.answer("connections")["failures"]) > 1:
+        wait_for(lambda: not node.answer("debug", "connections")["connections"], SECONDS, "all connections end")
+        if len(failures := node.answer("debug", "connections")["failures"]) > 1:
             raise Failure(f"connections have failed: {failures[1:4]}")
         return f"{AT_ONCE} connections at once with listen-tcp, connect-tcp and connect-unix, half-closed, one of 20 MB; refused until its id was named"

@@ -49,7 +49,7 @@ class Node:
 
     def ask(self, command, *words, stdin=b"", ok=True):
         """Today's command, asked of this node."""
-        done = subprocess.run([self.fabric.command, command, "--data-dir", self.data_dir, *map(str, words)], input=stdin,
+        done = subprocess.run([self.fabric.command, command, *map(str, words), "--data-dir", self.data_dir], input=stdin,
                               capture_output=True, timeout=COMMAND_SECONDS, check=False)
         if ok and done.returncode != 0:
             raise Failure(f"'{command} {' '.join(map(str, words))}' at {self}: {done.stderr.decode().strip()}")
@@ -102,7 +102,7 @@ def check_messages(senders, receivers):
     """A ping and a request from each to each other one."""
     pairs = [(s, r) for s in senders for r in receivers if s is not r]
     for sender, receiver in pairs:
-        sender.ask("ping", receiver.id)
+        sender.ask("debug", "ping", receiver.id)
         reply = json.loads(sender.ask("request", "--json", receiver.id, "hello").stdout)
         expect(reply["ending"] == "acknowledged" and reply["peer"] == receiver.id,
                f"{receiver} answers {sender}, not {reply}")

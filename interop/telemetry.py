@@ -116,7 +116,7 @@ class Cluster:
         return line if line.endswith("\n") else ""
 
     def ping(self, asking, answering):
-        command = [self.grapevine, "ping", answering["name"], "--json", "--data-dir", asking["data_dir"]]
+        command = [self.grapevine, "debug", "ping", answering["name"], "--json", "--data-dir", asking["data_dir"]]
         try:
             done = subprocess.run(command, capture_output=True, text=True, timeout=PING_SECONDS, check=False,
                                   preexec_fn=die_with_parent)

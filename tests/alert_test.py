@@ -45,7 +45,7 @@ def alerts_are_told(home):
 
         os.kill(victim["pid"], signal.SIGKILL)
         cli.wait_until(lambda: told(lines(), "begins") and told(Receiver.told, "begins"), 60, "the death is told")
-        assert cli.run(home, "restart", victim["name"])[0] == 0
+        assert cli.run(home, "lab", "restart", victim["name"])[0] == 0
         cli.wait_until(lambda: told(lines(), "ends") and told(Receiver.told, "ends"), 60, "its end is told")
         assert up.end() == 0
     server.shutdown()

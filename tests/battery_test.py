@@ -50,7 +50,7 @@ def one_passes_while_faults_are_at_work(home):
 def a_wedged_node_fails_them(home):
     with Tested(home) as up:
         victim = up.ready("mesh1", "broker")[0]["name"]
-        up.done("wedge", victim)
+        up.done("lab", "wedge", victim)
         report = up.test("unknown-tag-refused", "all-types-present", code=1)
         for test in report["tests"]:
             assert test["outcome"] == "failed" and victim in test["why"], test

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`grapevine bench` between real processes: what it reports, and that it ends with whoever asked for it."""
+"""`grapevine debug bench` between real processes: what it reports, and that it ends with whoever asked for it."""
 
 import json
 import signal
@@ -26,7 +26,7 @@ class Meshes:
         self.up.__exit__()
 
     def bench(self, *words):
-        return cli.run(self.home, "bench", "--data-dir", self.source["data_dir"], *words, seconds=60)
+        return cli.run(self.home, "debug", "bench", "--data-dir", self.source["data_dir"], *words, seconds=60)
 
     def json(self, *words):
         code, out, err = self.bench("--json", *words)
@@ -86,7 +86,7 @@ def people_get_a_table(meshes):
 
 
 def it_ends_with_whoever_asked(meshes):
-    with cli.Program(meshes.home, "bench", "--data-dir", meshes.source["data_dir"], "mesh1.broker", "--for", "1h",
+    with cli.Program(meshes.home, "debug", "bench", "--data-dir", meshes.source["data_dir"], "mesh1.broker", "--for", "1h",
                      "--json") as bench:
         bench.event("progress")
         assert bench.end(signal.SIGKILL) == -signal.SIGKILL
@@ -114,7 +114,7 @@ def wrong_usage_is_explained(meshes):
     assert code == 2 and "is no name" in err, (code, err)
     code, _, err = meshes.bench("mesh1.broker", "--for", "1s", "--outcomes", meshes.home / "none" / "file")
     assert code == 1 and "cannot be opened" in err, (code, err)
-    assert cli.run(meshes.home, "bench", "mesh1.broker", "--node", "mesh9")[0] == 4
+    assert cli.run(meshes.home, "debug", "bench", "mesh1.broker", "--node", "mesh9")[0] == 4
 
 
 def loads(home):

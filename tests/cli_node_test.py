@@ -133,10 +133,10 @@ def two_nodes_see_and_ping(home):
             neighbors = {row["id"]: row["neighbors"] for row in
                          json.loads(cli.run(home, "ls", "--json", "--data-dir", home / "a")[1])["nodes"]}
             assert neighbors[one["id"]] == [two["id"]], "its own row is as old as its last digest"
-            code, out, err = cli.run(home, "ping", two["name"], "--data-dir", home / "a", "--count", "3", "--json")
+            code, out, err = cli.run(home, "debug", "ping", two["name"], "--data-dir", home / "a", "--count", "3", "--json")
             pings = [json.loads(line) for line in out.splitlines()]
             assert code == 0 and len(pings) == 3 and all(p["id"] == two["id"] and p["rtt_us"] > 0 for p in pings), err
-            code, _, err = cli.run(home, "ping", "m1.broker.ffffff", "--data-dir", home / "a")
+            code, _, err = cli.run(home, "debug", "ping", "m1.broker.ffffff", "--data-dir", home / "a")
             assert code == 4 and err.count("\n") == 1, (code, err)
             code, _, err = cli.run(home, "request", "m1.nobody", "x", "--node", one["name"])
             assert code == 4 and err.endswith("no such node, says " + one["name"] + "\n"), (code, err)

@@ -51,40 +51,40 @@ BAD = [  # words, exit code, how the line begins after "grapevine: "
     (["node", "--mesh", "m", "--type", "t", "--seed", "endpointaaa"], 2, "--seed: "),
     (["node", "--mesh", "m", "--type", "t", "--staleness", "100", "--gossip-interval", "50"], 2, "--staleness: 100ms"),
     (["node", "--mesh", "m", "--type", "t", "--sed", "x"], 2, "--sed: unknown option; did you mean --seed?"),
-    (["gossip"], 2, "--topic: is required"),
-    (["gossip", "--topic", "abc"], 2, "--topic: 'abc' is not 64 hex characters"),
-    (["gossip", "--topic", HEX, "--join", "nonsense"], 2, "--join: "),
-    (["gossip", "--topic", HEX, "--bind", "1.2.3.4"], 2, "--bind: "),
-    (["listen", "--close-code", "-1"], 2, "--close-code: '-1' is not a number"),
-    (["listen", "--close-reason", "x" * 300], 2, "--close-reason: longer than 256 bytes"),
-    (["listen", "--alpn", ""], 2, "--alpn: must have 1 to 255 bytes"),
-    (["listen", "--key", "/nonexistent/dir/key"], (1, 4, 5), ""),
-    (["connect"], 2, "TICKET: is required"),
-    (["connect", "endpoint"], 2, ""),
-    (["connect", ONLY_ID], 2, "ticket 'endpointa", "it names only the id 8a88e3dd"),
-    (["connect", "x" * 9000], 2, ""),
-    (["ticket", "show", "endpointabc"], 2, ""),
+    (["iroh", "gossip"], 2, "--topic: is required"),
+    (["iroh", "gossip", "--topic", "abc"], 2, "--topic: 'abc' is not 64 hex characters"),
+    (["iroh", "gossip", "--topic", HEX, "--join", "nonsense"], 2, "--join: "),
+    (["iroh", "gossip", "--topic", HEX, "--bind", "1.2.3.4"], 2, "--bind: "),
+    (["iroh", "listen", "--close-code", "-1"], 2, "--close-code: '-1' is not a number"),
+    (["iroh", "listen", "--close-reason", "x" * 300], 2, "--close-reason: longer than 256 bytes"),
+    (["iroh", "listen", "--alpn", ""], 2, "--alpn: must have 1 to 255 bytes"),
+    (["iroh", "listen", "--key", "/nonexistent/dir/key"], (1, 4, 5), ""),
+    (["iroh", "connect"], 2, "TICKET: is required"),
+    (["iroh", "connect", "endpoint"], 2, ""),
+    (["iroh", "connect", ONLY_ID], 2, "ticket 'endpointa", "it names only the id 8a88e3dd"),
+    (["iroh", "connect", "x" * 9000], 2, ""),
+    (["iroh", "ticket", "endpointabc"], 2, ""),
     (["completion", "csh"], 2, "SHELL: 'csh' is none of"),
     (["ls", "--data-dir", "/nonexistent"], 4, ""),
-    (["ping", "a", "--count", "0"], 2, "--count: '0' is not a number"),
+    (["debug", "ping", "a", "--count", "0"], 2, "--count: '0' is not a number"),
     (["status", "--timeout", "x"], 2, "--timeout: 'x' is no time"),
-    (["sim"], 2, "SCENARIO: is required; see grapevine sim --list"),
-    (["sim", "a", "--seed", "x"], 2, "--seed: seeds 'x': want a number"),
-    (["sim", "kill-eahc", "--scenarios", SCENARIOS], 4, f"SCENARIO: no 'kill-eahc' in {SCENARIOS}; did you mean kill-each?"),
-    (["sim", "nothing-like-it", "--scenarios", SCENARIOS], 4, f"SCENARIO: no 'nothing-like-it' in {SCENARIOS}; see"),
-    (["sim", "chaos", "--primitive", "kil-node"], 2,
+    (["lab", "sim"], 2, "SCENARIO: is required; see grapevine lab sim --list"),
+    (["lab", "sim", "a", "--seed", "x"], 2, "--seed: seeds 'x': want a number"),
+    (["lab", "sim", "kill-eahc", "--scenarios", SCENARIOS], 4, f"SCENARIO: no 'kill-eahc' in {SCENARIOS}; did you mean kill-each?"),
+    (["lab", "sim", "nothing-like-it", "--scenarios", SCENARIOS], 4, f"SCENARIO: no 'nothing-like-it' in {SCENARIOS}; see"),
+    (["lab", "sim", "chaos", "--primitive", "kil-node"], 2,
      "--primitive: 'kil-node': is not a way to hurt a cluster; did you mean kill-node?"),
-    (["sim", "kill-each", "--only", "3"], 2, "--only, --without and --case: belong to the SCENARIO 'workload'"),
-    (["sim", "workload", "--operations", "many"], 2, "--operations: want a number up to "),
-    (["sim", "workload", "--case", "/nonexistent.toml"], 4, "case /nonexistent.toml: "),
-    (["sim", "workload", "--for", "1s"], 2, "--for, --jobs and --out: belong to the SCENARIO 'hunt'"),
-    (["sim", "hunt", "--for", "soon"], 2, "--for: 'soon' is no time"),
-    (["sim", "hunt", "--jobs", "0"], 2, "--jobs: want a number from 1 to 1024"),
-    (["sim", "hunt", "--for", "1s", "--out", "/proc/hunt"], 1, "--out: /proc/hunt: "),
-    (["sim", "kill-each", "--control"], 2, "--primitive and --control: belong to the SCENARIO 'chaos'"),
-    (["sim", "./absent.toml"], 4, "scenario ./absent.toml: "),
-    (["sim", "--list", "--scenarios", "/nonexistent"], 4, "--scenarios: "),
-    (["sim", "idle-18", "--scenarios", SCENARIOS, "--trace", "/nonexistent/t"], 1, "--trace: /nonexistent/t: "),
+    (["lab", "sim", "kill-each", "--only", "3"], 2, "--only, --without and --case: belong to the SCENARIO 'workload'"),
+    (["lab", "sim", "workload", "--operations", "many"], 2, "--operations: want a number up to "),
+    (["lab", "sim", "workload", "--case", "/nonexistent.toml"], 4, "case /nonexistent.toml: "),
+    (["lab", "sim", "workload", "--for", "1s"], 2, "--for, --jobs and --out: belong to the SCENARIO 'hunt'"),
+    (["lab", "sim", "hunt", "--for", "soon"], 2, "--for: 'soon' is no time"),
+    (["lab", "sim", "hunt", "--jobs", "0"], 2, "--jobs: want a number from 1 to 1024"),
+    (["lab", "sim", "hunt", "--for", "1s", "--out", "/proc/hunt"], 1, "--out: /proc/hunt: "),
+    (["lab", "sim", "kill-each", "--control"], 2, "--primitive and --control: belong to the SCENARIO 'chaos'"),
+    (["lab", "sim", "./absent.toml"], 4, "scenario ./absent.toml: "),
+    (["lab", "sim", "--list", "--scenarios", "/nonexistent"], 4, "--scenarios: "),
+    (["lab", "sim", "idle-18", "--scenarios", SCENARIOS, "--trace", "/nonexistent/t"], 1, "--trace: /nonexistent/t: "),
     (["lab", "nat", "--kinds", "symetric"], 2, "--kinds: unknown kind 'symetric'; see"),
     (["lab", "nat", "--kinds", ",".join(["public"] * 9)], 2, "--kinds: 9 homes, at most 8"),
     (["lab", "nat", "--json"], 2, "--json: needs --for or --list"),
@@ -93,23 +93,27 @@ BAD = [  # words, exit code, how the line begins after "grapevine: "
     (["up", "-m", "2"], 2, "-m: unknown option"),
     (["config", "--config", "/nonexistent.toml"], 4, "/nonexistent.toml: No such file"),
     (["help", "nosuch"], 2, "nosuch: unknown command"),
+    (["ping"], 2, "ping: unknown command; did you mean debug ping?"),
+    (["call", "invit"], 2, "request: unknown op 'invit'; did you mean invite?"),
+    (["call", "invite"], 2, "request: 'type' must be a string, and is missing"),
+    (["call", "invite", "type=db", "uses=many"], 2, "request: 'uses' must be a number from 1 to"),
     (["key", "old", "--help"], 2, "key old: unknown command"),
-    (["ping", "Hello World"], 2, "NAME: 'Hello World' is no name"),
-    (["ping", "mesh1.broker"], 2, "NAME: 'mesh1.broker' may be several nodes"),
+    (["debug", "ping", "Hello World"], 2, "NAME: 'Hello World' is no name"),
+    (["debug", "ping", "mesh1.broker"], 2, "NAME: 'mesh1.broker' may be several nodes"),
     (["request", "mesh1.broker.xyz", "text"], 2, "NAME: 'mesh1.broker.xyz' is no name"),
     (["send", "", "text"], 2, "NAME: '' is no name"),
-    (["resolve", "A!"], 2, "NAME: 'A!' is no name"),
+    (["debug", "resolve", "A!"], 2, "NAME: 'A!' is no name"),
     (["why", "A b"], 2, "NAME: 'A b' is no name"),
     (["why", "mesh1.broker", ""], 2, "NAME: '' is no name"),
-    (["bench", "A!"], 2, "NAME: 'A!' is no name"),
-    (["trace", "show", ""], 2, "ID: must not be empty"),
-    (["boot", ""], 2, "NAME: must not be empty"),
+    (["debug", "bench", "A!"], 2, "NAME: 'A!' is no name"),
+    (["telemetry", "trace", ""], 2, "ID: must not be empty"),
+    (["telemetry", "boot", ""], 2, "NAME: must not be empty"),
     (["status", "--node", "a", "--data-dir", "b"], 2, "--node, --data-dir: one of them"),
     (["ls", "--node", "a", "--data-dir", "b"], 2, "--node, --data-dir: one of them"),
     (["health", "--node", "a", "--data-dir", "b"], 2, "--node, --data-dir: one of them"),
     (["mesh", "give", ONLY_ID], 2, "'endpointa", "is a node's ticket of addresses"),
     (["mesh", "show", ONLY_ID], 2, "'endpointa", "is a node's ticket of addresses"),
-    (["sim", "--list", "--scenarios", "/proc/self/fdinfo"], 4, "--scenarios: /proc/self/fdinfo: has no scenarios"),
+    (["lab", "sim", "--list", "--scenarios", "/proc/self/fdinfo"], 4, "--scenarios: /proc/self/fdinfo: has no scenarios"),
 ]
 
 
@@ -126,8 +130,8 @@ def bad_lines(home):
 
 def help_everywhere(home):
     code, out, err = cli.run(home, "--help")
-    assert code == 0 and err == ""
-    names = re.findall(r"^  ([a-z][a-z -]*?)  ", out, re.MULTILINE)
+    assert code == 0 and err == "" and len(out.splitlines()) <= 42, out
+    names = re.findall(r"^  ([a-z][a-z -]*?)  ", cli.run(home, "help", "all")[1], re.MULTILINE)
     assert len(names) >= 13, names
     for name in names:
         code, out, err = cli.run(home, *name.split(), "--help", env={"COLUMNS": "80"})
@@ -197,16 +201,16 @@ def bad_key_files(home):
 
 
 def scenarios_are_listed(home):
-    code, out, err = cli.run(home, "sim", "--list", "--json", "--scenarios", SCENARIOS)
+    code, out, err = cli.run(home, "lab", "sim", "--list", "--json", "--scenarios", SCENARIOS)
     rows = [json.loads(line) for line in out.splitlines()]
     assert code == 0 and {row["name"] for row in rows} >= {"two-meshes", "kill-each"}, (code, out, err)
     assert all(row["title"] for row in rows)
-    code, out, _ = cli.run(home, "sim", "--list", "--scenarios", SCENARIOS)
+    code, out, _ = cli.run(home, "lab", "sim", "--list", "--scenarios", SCENARIOS)
     assert code == 0 and out.startswith("SCENARIO") and len(out.splitlines()) == len(rows) + 1, out
 
 
 def scenarios_run_and_repeat(home):
-    runs = [cli.run(home, "sim", "leave", "--scenarios", SCENARIOS, "--json", seconds=60) for _ in range(2)]
+    runs = [cli.run(home, "lab", "sim", "leave", "--scenarios", SCENARIOS, "--json", seconds=60) for _ in range(2)]
     assert all(code == 0 for code, _, _ in runs), runs
     hashes = [json.loads(out.splitlines()[0]) for _, out, _ in runs]
     assert hashes[0]["trace_hash"] == hashes[1]["trace_hash"], hashes

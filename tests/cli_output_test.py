@@ -17,21 +17,21 @@ ALONE = {
     "mesh create": ["mesh", "create", "other"],
     "mesh admit": ["mesh", "admit", "--authority", "m.authority", "--id", HEX, "--for", "1h"],
     "mesh revoke": ["mesh", "revoke", "--authority", "m.authority", "--id", HEX],
-    "sim": ["sim", "--list", "--scenarios", SCENARIOS], "config": ["config"], "completion": ["completion", "bash"],
+    "lab sim": ["lab", "sim", "--list", "--scenarios", SCENARIOS], "call": ["call"], "config": ["config"], "completion": ["completion", "bash"],
     "chaos ls": ["chaos", "ls"], "test ls": ["test", "ls"],
 }
 # ... with one ...
 ASKING = {
-    "ls": ["ls"], "status": ["status"], "health": ["health"], "cache": ["cache"], "ledger": ["ledger"],
-    "netcheck": ["netcheck"], "log-level": ["log-level"], "services": ["services"], "connections": ["connections"],
+    "ls": ["ls"], "status": ["status"], "health": ["health"], "debug cache": ["debug", "cache"], "debug ledger": ["debug", "ledger"],
+    "debug netcheck": ["debug", "netcheck"], "debug log-level": ["debug", "log-level"], "services": ["services"], "debug connections": ["debug", "connections"],
     "expose": ["expose"], "forward": ["forward"],
-    "resolve": ["resolve", "NAME"], "ping": ["ping", "NAME", "--count", "1"],
+    "debug resolve": ["debug", "resolve", "NAME"], "debug ping": ["debug", "ping", "NAME", "--count", "1"],
     "topics": ["topics"], "invite": ["invite"], "invites": ["invites"], "members": ["members"], "peers": ["peers"],
 }
 # ... and those that need a cluster, a collector, a peer or a file more. Their help stands for them: all write alike.
-BY_HELP = {"up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events", "node", "serve", "send", "request",
-           "why", "bench", "collect", "console", "top", "trace ls", "trace show", "boot", "spans", "metrics", "gossip",
-           "listen", "connect", "relay", "lab nat", "ticket show", "mesh show", "mesh give", "mesh trust", "mesh distrust",
+BY_HELP = {"up", "lab spawn", "lab stop", "lab kill", "lab restart", "lab wedge", "lab resume", "lab logs", "lab events", "node", "serve", "send", "request",
+           "why", "debug bench", "telemetry collect", "console", "top", "telemetry traces", "telemetry trace", "telemetry boot", "telemetry spans", "telemetry metrics", "iroh gossip",
+           "iroh listen", "iroh connect", "relay", "lab nat", "iroh ticket", "mesh show", "mesh give", "mesh trust", "mesh distrust",
            "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub", "purge", "init", "join", "remove", "peer",
            "mesh delegate"}
 

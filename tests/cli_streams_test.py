@@ -15,7 +15,7 @@ HERE = ("--bind", "127.0.0.1:0")
 
 
 def listen(home, *words):
-    return cli.Program(home, "listen", "--echo", *HERE, *words)
+    return cli.Program(home, "iroh", "listen", "--echo", *HERE, *words)
 
 
 def closes(text):
@@ -26,14 +26,14 @@ def echo_and_close_words(home):
     with listen(home, "--close-code", "42", "--close-reason", "so long") as server:
         ticket = server.event("ready")["ticket"]
         data = random.Random(1).randbytes(3_000_000)
-        code, out, err = cli.run(home, "connect", ticket, "--close-code", "7", "--close-reason", "bye", stdin=b"hi\n")
+        code, out, err = cli.run(home, "iroh", "connect", ticket, "--close-code", "7", "--close-reason", "bye", stdin=b"hi\n")
         assert (code, out) == (0, "hi\n"), err
-        done = subprocess.run([cli.BIN / "grapevine", "connect", ticket], input=data, capture_output=True,
+        done = subprocess.run([cli.BIN / "grapevine", "iroh", "connect", ticket], input=data, capture_output=True,
                               env=cli.clean_environment(home), timeout=60 * cli.SLOW, check=False)
         assert done.returncode == 0 and done.stdout == data, done.stderr
         cli.wait_until(lambda: any((e["code"], e["reason"]) == (7, "bye") for e in closes(server.errors())), 5,
                        "the listener sees the dialer's close words")
-        with cli.Program(home, "connect", ticket, "--hold", "600", stdin=subprocess.PIPE) as dialer:
+        with cli.Program(home, "iroh", "connect", ticket, "--hold", "600", stdin=subprocess.PIPE) as dialer:
             dialer.proc.stdin.write(b"held\n")
             dialer.proc.stdin.close()
             assert dialer.line() == "held"
@@ -47,12 +47,12 @@ def many_streams_and_uni(home):
     with listen(home) as server:
         ticket = server.event("ready")["ticket"]
         (home / "in").write_bytes(data)
-        _, out, err = cli.run(home, "connect", ticket, "--streams", "120", stdin=data)
+        _, out, err = cli.run(home, "iroh", "connect", ticket, "--streams", "120", stdin=data)
         lines = [json.loads(line) for line in out.splitlines()]
         want = hashlib.sha256(data).hexdigest()
         assert {line["index"] for line in lines} == set(range(120)), err  # More than the peer allows at once.
         assert all(line["sha256"] == want and line["bytes"] == len(data) for line in lines)
-        _, out, err = cli.run(home, "connect", ticket, "--uni", stdin=b"one way\n")
+        _, out, err = cli.run(home, "iroh", "connect", ticket, "--uni", stdin=b"one way\n")
         assert out == "one way\n", err
 
 
@@ -60,7 +60,7 @@ def an_idle_reader_bounds_memory(home):
     """A dialer whose output nobody reads stops reading its input: 200 MB do not pile up in either process."""
     with listen(home) as server:
         ticket = server.event("ready")["ticket"]
-        with cli.Program(home, "connect", ticket, stdin=subprocess.PIPE) as dialer:
+        with cli.Program(home, "iroh", "connect", ticket, stdin=subprocess.PIPE) as dialer:
             pipe = dialer.proc.stdin.fileno()
             os.set_blocking(pipe, False)
             sent = 0
@@ -82,7 +82,7 @@ def an_idle_reader_bounds_memory(home):
 def refusals(home):
     with listen(home, "--key", home / "k") as server:
         ticket = server.event("ready")["ticket"]
-        code, out, err = cli.run(home, "connect", ticket, "--alpn", "other/1", stdin=b"x")
+        code, out, err = cli.run(home, "iroh", "connect", ticket, "--alpn", "other/1", stdin=b"x")
         assert code == 1 and out == "" and "grapevine: " in err, (code, err)
         (home / "other").mkdir()
         assert server.end() == 0
@@ -92,12 +92,12 @@ def refusals(home):
 
 
 def pipe_mode_joins_two_standard_streams(home):
-    with cli.Program(home, "listen", *HERE, stdin=subprocess.PIPE) as server:
+    with cli.Program(home, "iroh", "listen", *HERE, stdin=subprocess.PIPE) as server:
         cli.wait_until(lambda: "ready" in server.errors(), 10, "ready on stderr")
         ticket = closes(server.errors())[0]["ticket"]
         server.proc.stdin.write(b"from the listener\n")
         server.proc.stdin.close()
-        code, out, err = cli.run(home, "connect", ticket, stdin=b"from the dialer\n")
+        code, out, err = cli.run(home, "iroh", "connect", ticket, stdin=b"from the dialer\n")
         assert (code, out) == (0, "from the listener\n"), err
         assert server.line() == "from the dialer"
         assert server.proc.wait(10 * cli.SLOW) == 0
@@ -105,9 +105,9 @@ def pipe_mode_joins_two_standard_streams(home):
 
 def gossip_reaches_the_other(home):
     topic = "07" * 32
-    with cli.Program(home, "gossip", "--topic", topic, *HERE, stdin=subprocess.PIPE) as first:
+    with cli.Program(home, "iroh", "gossip", "--topic", topic, *HERE, stdin=subprocess.PIPE) as first:
         one = first.event("ready")
-        with cli.Program(home, "gossip", "--topic", topic, *HERE, "--join", one["ticket"], stdin=subprocess.PIPE) as second:
+        with cli.Program(home, "iroh", "gossip", "--topic", topic, *HERE, "--join", one["ticket"], stdin=subprocess.PIPE) as second:
             two = second.event("ready")
             # Written before there is a neighbour: input waits for one.
             second.proc.stdin.write("grüße\n".encode() + b"x" * 5000 + b"\nlast")
@@ -123,9 +123,9 @@ def gossip_reaches_the_other(home):
 
 def an_empty_line_is_a_message(home):
     topic = "09" * 32
-    with cli.Program(home, "gossip", "--topic", topic, *HERE) as first:
+    with cli.Program(home, "iroh", "gossip", "--topic", topic, *HERE) as first:
         ticket = first.event("ready")["ticket"]
-        with cli.Program(home, "gossip", "--topic", topic, *HERE, "--join", ticket, stdin=subprocess.PIPE) as second:
+        with cli.Program(home, "iroh", "gossip", "--topic", topic, *HERE, "--join", ticket, stdin=subprocess.PIPE) as second:
             second.proc.stdin.write(b"\nafter it\n")
             second.proc.stdin.close()
             assert [first.event("received")["content"] for _ in range(2)] == ["", "after it"]
@@ -136,9 +136,9 @@ def a_thousand_long_lines_arrive_whole(home):
     topic = "08" * 32
     lines = [f"{number:04d}".ljust(4000, "x") for number in range(1000)]
     (home / "lines").write_text("\n".join(lines) + "\n")
-    with cli.Program(home, "gossip", "--topic", topic, *HERE) as first, open(home / "lines", "rb") as stdin:
+    with cli.Program(home, "iroh", "gossip", "--topic", topic, *HERE) as first, open(home / "lines", "rb") as stdin:
         ticket = first.event("ready")["ticket"]
-        with cli.Program(home, "gossip", "--topic", topic, *HERE, "--join", ticket, stdin=stdin) as second:
+        with cli.Program(home, "iroh", "gossip", "--topic", topic, *HERE, "--join", ticket, stdin=stdin) as second:
             got = [first.event("received", 30)["content"] for _ in lines]
             assert sorted(got) == lines, "not the lines that were sent"
             assert second.end() == 0 and second.errors() == "", second.errors()

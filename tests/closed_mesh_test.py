@@ -36,7 +36,7 @@ def an_outsider_learns_nothing(home):
         cli.wait_until(lambda: "denied: " in first.errors(), 20, "the refusal is in the member's log")
         assert alone[:10] + " speaks on the mesh's topic and is not admitted" in first.errors(), first.errors()
         assert mesh.known("c") == {alone} and mesh.known("a") == members
-        code, out, err = cli.run(home, "ping", seed["id"], "--data-dir", home / "c")
+        code, out, err = cli.run(home, "debug", "ping", seed["id"], "--data-dir", home / "c")
         assert code != 0 and "m1." not in out, (code, out, err)
 
 
@@ -83,7 +83,7 @@ def a_revoked_node_is_put_out_and_stays_out(home):
         cli.wait_until(lambda: mesh.known("a") == rest and mesh.known("b") == rest, 10, "it is out everywhere")
         cli.wait_until(lambda: cli.run(home, "health", "--data-dir", home / "c")[0] == 1, 30, "it says so itself")
         for node in (seed, other):  # Of the two others that run here, the revoked one is not asked.
-            code, out, err = cli.run(home, "ping", "--count", "1", node["name"])
+            code, out, err = cli.run(home, "debug", "ping", "--count", "1", node["name"])
             assert code == 0, (code, out, err)
         records = home / "a" / "records"
         cli.wait_until(lambda: records.exists() and bytes.fromhex(bad["id"]) in records.read_bytes(), 10, "it is saved")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`grapevine collect` and the commands that ask it, fed by hand-made OTLP; and the collector of `grapevine up`."""
+"""`grapevine telemetry collect` and the commands that ask it, fed by hand-made OTLP; and the collector of `grapevine up`."""
 
 import gzip
 import http.client
@@ -72,7 +72,7 @@ def boot():
 
 class Collector(cli.Program):
     def __init__(self, home, *words):
-        super().__init__(home, "collect", "--json", "--listen", "127.0.0.1:0", *words)
+        super().__init__(home, "telemetry", "collect", "--json", "--listen", "127.0.0.1:0", *words)
         self.ready = self.event("ready")
         self.port = int(self.ready["url"].rpartition(":")[2])
 
@@ -93,25 +93,25 @@ def answers(home):
     with Collector(home) as collector:
         assert collector.post("/v1/traces", boot())[0] == 200
         assert collector.post("/v1/traces", gzip.compress(boot()), Content_Encoding="gzip")[0] == 200
-        code, out, err = cli.run(home, "trace", "ls", "--json")
+        code, out, err = cli.run(home, "telemetry", "traces", "--json")
         assert code == 0, err
         found = json.loads(out)["traces"]
         assert [t["trace_id"] for t in found] == [TRACE] and found[0]["spans"] == 3 and found[0]["errors"] == 1, found
-        code, out, _ = cli.run(home, "trace", "show", TRACE[:6], "--json")
+        code, out, _ = cli.run(home, "telemetry", "trace", TRACE[:6], "--json")
         assert code == 0 and [s["name"] for s in json.loads(out)["spans"]][0] == "mesh.node.ready", out
-        code, out, _ = cli.run(home, "boot", NODE)
+        code, out, _ = cli.run(home, "telemetry", "boot", NODE)
         assert code == 0 and "mesh.boot.identity_minted" in out and "95.0 %" in out, out
-        code, out, _ = cli.run(home, "spans", "--json")
+        code, out, _ = cli.run(home, "telemetry", "spans", "--json")
         assert code == 0 and {s["name"]: s["count"] for s in json.loads(out)["spans"]}["mesh.node.ready"] == 1, out
-        assert cli.run(home, "trace", "ls", "--service", "compute")[1].startswith("no traces")
-        assert "mesh.node.ready" in cli.run(home, "trace", "ls", "--min-duration", "5ms", "--since", "1h")[1]
+        assert cli.run(home, "telemetry", "traces", "--service", "compute")[1].startswith("no traces")
+        assert "mesh.node.ready" in cli.run(home, "telemetry", "traces", "--min-duration", "5ms", "--since", "1h")[1]
         assert collector.end() == 0
 
 
 def draws_a_waterfall(home):
     with Collector(home) as collector:
         collector.post("/v1/traces", boot())
-        code, out, _ = cli.run(home, "trace", "show", TRACE)
+        code, out, _ = cli.run(home, "telemetry", "trace", TRACE)
         assert code == 0 and "\x1b" not in out and out.isascii(), out
         lines = out.splitlines()
         assert all(len(line) <= 160 for line in lines), out
@@ -123,7 +123,7 @@ def draws_a_waterfall(home):
         bars = {name: re.search(r"[=|]{1,}(?= +\S+ \S+$)", row) for name, row in rows.items()}
         assert len(bars["ready"][0]) > len(bars["connect_failed"][0]), out
         assert bars["connect_failed"].start() > bars["ready"].start(), out
-        _, out, _ = cli.run(home, "trace", "show", TRACE, "--verbose")
+        _, out, _ = cli.run(home, "telemetry", "trace", TRACE, "--verbose")
         assert "note = \\x1b[2Jcleared" in out and "\x1b" not in out, out
 
 
@@ -136,31 +136,31 @@ def metrics_with_a_course(home):
     with Collector(home) as collector:
         for i in range(5):
             assert collector.post("/v1/metrics", gauge(i + 1, time.time_ns() + i * 1000))[0] == 200
-        code, out, err = cli.run(home, "metrics")
+        code, out, err = cli.run(home, "telemetry", "metrics")
         assert code == 0 and "mesh.peers" in out, (out, err)
-        code, out, _ = cli.run(home, "metrics", "mesh.peers", "--json")
+        code, out, _ = cli.run(home, "telemetry", "metrics", "mesh.peers", "--json")
         series = json.loads(out)["series"]
         assert code == 0 and series[0]["value"] == 5 and len(series[0]["history"]) == 5, out
-        code, out, _ = cli.run(home, "metrics", "mesh.peers")
+        code, out, _ = cli.run(home, "telemetry", "metrics", "mesh.peers")
         assert code == 0 and NODE in out and "_-+%#" in out, out
-        assert cli.run(home, "metrics", "no.such")[0] == 4
+        assert cli.run(home, "telemetry", "metrics", "no.such")[0] == 4
 
 
 def says_what_is_wrong(home):
-    code, _, err = cli.run(home, "trace", "ls", "--collector", "http://127.0.0.1:1")
+    code, _, err = cli.run(home, "telemetry", "traces", "--collector", "http://127.0.0.1:1")
     assert code == 4 and "127.0.0.1:1" in err, (code, err)
-    assert cli.run(home, "trace", "ls", "--collector", "nonsense")[0] == 2
-    assert cli.run(home, "trace", "ls", env={"GRAPEVINE_COLLECTOR": "ftp://x"})[0] == 2
+    assert cli.run(home, "telemetry", "traces", "--collector", "nonsense")[0] == 2
+    assert cli.run(home, "telemetry", "traces", env={"GRAPEVINE_COLLECTOR": "ftp://x"})[0] == 2
     with Collector(home, "--store", home / "s") as collector:
-        assert cli.run(home, "trace", "show", "abc")[0] == 4
-        assert cli.run(home, "trace", "show", "xyz")[0] == 2
-        assert cli.run(home, "boot", "nobody")[0] == 4
-        code, _, err = cli.run(home, "collect", "--listen", "127.0.0.1:0", "--store", home / "s")
+        assert cli.run(home, "telemetry", "trace", "abc")[0] == 4
+        assert cli.run(home, "telemetry", "trace", "xyz")[0] == 2
+        assert cli.run(home, "telemetry", "boot", "nobody")[0] == 4
+        code, _, err = cli.run(home, "telemetry", "collect", "--listen", "127.0.0.1:0", "--store", home / "s")
         assert code == 1 and "another collector has it" in err, (code, err)
-        code, _, err = cli.run(home, "collect", "--listen", f"127.0.0.1:{collector.port}", "--store", home / "t")
+        code, _, err = cli.run(home, "telemetry", "collect", "--listen", f"127.0.0.1:{collector.port}", "--store", home / "t")
         assert code == 1 and str(collector.port) in err, (code, err)
     for words in (("--max-size", "1MiB"), ("--max-size", "x"), ("--max-age", "0s"), ("--listen", "localhost:1")):
-        assert cli.run(home, "collect", "--store", home / "u", *words)[0] == 2, words
+        assert cli.run(home, "telemetry", "collect", "--store", home / "u", *words)[0] == 2, words
     (home / "v").mkdir(mode=0o700)
     (home / "v" / "telemetry.db").write_text("no database" * 1000)
     with Collector(home, "--store", home / "v") as collector:
@@ -195,10 +195,10 @@ def keeps_across_a_kill_and_within_its_size(home):
         assert counted["counters"]["traces_evicted_size"] > 0 and counted["bytes_of_file"] <= 4 << 20, counted
         assert stat.S_IMODE(os.stat(store / "telemetry.db").st_mode) == 0o600
         assert stat.S_IMODE(os.stat(store).st_mode) == 0o700
-        before = json.loads(cli.run(home, "trace", "ls", "--limit", "1000", "--json")[1])["traces"]
+        before = json.loads(cli.run(home, "telemetry", "traces", "--limit", "1000", "--json")[1])["traces"]
         collector.end(signal.SIGKILL)
     with Collector(home, "--store", store, "--max-size", "4MiB"):
-        after = json.loads(cli.run(home, "trace", "ls", "--limit", "1000", "--json")[1])["traces"]
+        after = json.loads(cli.run(home, "telemetry", "traces", "--limit", "1000", "--json")[1])["traces"]
         assert [t["trace_id"] for t in after] == [t["trace_id"] for t in before] and after
 
 
@@ -216,7 +216,7 @@ def up_brings_one_and_takes_it_along(home, sig=signal.SIGINT, code=0):
         record = collectors(home)[0]
         assert found["collector"] == record["url"] and record["pid"] in children_of(up.proc.pid), found
         pids = children_of(up.proc.pid)
-        assert cli.run(home, "trace", "ls")[0] == 0
+        assert cli.run(home, "telemetry", "traces")[0] == 0
         assert up.end(sig, 10) == code, up.errors()
         cli.wait_until(lambda: not any(map(cli.is_alive, pids)), 3, f"all children of {pids} are gone")
 
@@ -232,7 +232,7 @@ def up_starts_a_dead_collector_again(home):
         os.kill(first, signal.SIGKILL)
         cli.wait_until(lambda: [r for r in collectors(home) if r["pid"] != first], 20, "another collector")
         assert collectors(home)[-1]["url"] == url or collectors(home)[0]["url"] == url
-        assert cli.run(home, "spans")[0] == 0
+        assert cli.run(home, "telemetry", "spans")[0] == 0
         assert up.proc.poll() is None, "up ended with its collector"
         assert up.end() == 0
         assert "console: ended, signal 9" in up.errors(), up.errors()
@@ -251,9 +251,9 @@ def the_boots_of_all_nodes_arrive(home):
     with cli.Program(home, *SMALL) as up:
         nodes = json.loads(up.line(60))["nodes"]
         for node in nodes:
-            cli.wait_until(lambda name=node["name"]: cli.run(home, "boot", name)[0] == 0, 30,
+            cli.wait_until(lambda name=node["name"]: cli.run(home, "telemetry", "boot", name)[0] == 0, 30,
                            f"the boot of {node['name']} in the collector")
-            code, out, err = cli.run(home, "boot", node["name"], "--json")
+            code, out, err = cli.run(home, "telemetry", "boot", node["name"], "--json")
             names = [s["name"] for s in json.loads(out)["spans"]]
             assert code == 0 and names[0] == "mesh.node.ready" and len(names) > 3, (out, err)
         assert up.end() == 0
@@ -263,7 +263,7 @@ def the_last_spans_arrive(home):
     code, _, err = cli.run(home, *SMALL, "--for", "4s", "--data-dir", home / "kept", seconds=60)
     assert code == 0, err
     with Collector(home, "--store", home / "kept" / "collector"):
-        _, out, _ = cli.run(home, "trace", "ls", "--name", "mesh.node.stopping", "--json")
+        _, out, _ = cli.run(home, "telemetry", "traces", "--name", "mesh.node.stopping", "--json")
         assert len(json.loads(out)["traces"]) == 3, out
 
 

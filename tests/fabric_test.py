@@ -68,8 +68,8 @@ class Meshes:
     def node(self, mesh, node_type):
         return next(n for n in self.nodes if n["mesh"] == mesh and n["type"] == node_type)
 
-    def run(self, node, command, *words, **more):
-        return cli.run(self.home, command, "--data-dir", node["data_dir"], *words, **more)
+    def run(self, node, *words, **more):
+        return cli.run(self.home, *words, "--data-dir", node["data_dir"], **more)
 
     def status(self, node):
         return json.loads(self.run(node, "status", "--json")[1])
@@ -78,31 +78,31 @@ class Meshes:
 def the_meshes_learn_of_each_other(meshes):
     for mesh, other in (("mesh1", "mesh2"), ("mesh2", "mesh1")):
         source = meshes.node(mesh, "compute")
-        cli.wait_until(lambda s=source, o=other: meshes.run(s, "resolve", f"{o}.broker")[0] == 0, 20, "names resolve")
+        cli.wait_until(lambda s=source, o=other: meshes.run(s, "debug", "resolve", f"{o}.broker")[0] == 0, 20, "names resolve")
 
 
 def names_are_resolved_and_remembered(meshes):
     source = meshes.node("mesh1", "compute")
-    code, out, err = meshes.run(source, "resolve", "--json", "mesh2.gateway")
+    code, out, err = meshes.run(source, "debug", "resolve", "--json", "mesh2.gateway")
     answer = json.loads(out)
     assert code == 0 and answer["verdict"] == "found" and answer["origin"] == "asked", (out, err)
     assert {c["type"] for c in answer["candidates"]} == {"gateway"} and len(answer["candidates"]) == 2, answer
     assert answer["steps"] and answer["steps"][-1]["end"] == "answered", answer
-    assert json.loads(meshes.run(source, "resolve", "--json", "mesh2.gateway")[1])["origin"] == "cache"
+    assert json.loads(meshes.run(source, "debug", "resolve", "--json", "mesh2.gateway")[1])["origin"] == "debug", "cache"
     exact = meshes.node("mesh2", "registry")
-    found = json.loads(meshes.run(source, "resolve", "--json", exact["name"])[1])["candidates"]
+    found = json.loads(meshes.run(source, "debug", "resolve", "--json", exact["name"])[1])["candidates"]
     assert [c["id"] for c in found] == [exact["id"]], found
-    code, out, _ = meshes.run(source, "resolve", "--trace", "mesh2.compute")
+    code, out, _ = meshes.run(source, "debug", "resolve", "--trace", "mesh2.compute")
     assert code == 0 and " asked mesh1.gateway." in out and "answered: found" in out, out
-    cache = json.loads(meshes.run(source, "cache", "--json")[1])
+    cache = json.loads(meshes.run(source, "debug", "cache", "--json")[1])
     assert len([row for row in cache["rows"] if row["mesh"] == "mesh1"]) == 9, cache
     assert any(row["source"] == "cache" and row["name"] == exact["name"] for row in cache["rows"]), cache
-    code, out, _ = meshes.run(source, "cache")
+    code, out, _ = meshes.run(source, "debug", "cache")
     assert code == 0 and out.startswith("NAME") and exact["name"] in out, out
     expected = {"broker": 3, "compute": 2, "gateway": 2, "registry": 2}
 
     def summary_is_right():  # Counts may lag by ten seconds.
-        rows = json.loads(meshes.run(meshes.node("mesh1", "gateway"), "cache", "--json")[1])["meshes"]
+        rows = json.loads(meshes.run(meshes.node("mesh1", "gateway"), "debug", "cache", "--json")[1])["meshes"]
         return [(row["mesh"], row["members"], len(row["sides"][0])) for row in rows] == [("mesh2", expected, 2)]
 
     cli.wait_until(summary_is_right, 30, "a gateway knows the other mesh")
@@ -112,11 +112,11 @@ def what_is_not_there_is_said(meshes):
     source = meshes.node("mesh1", "compute")
     for name, expected, words in (("mesh9.broker", 4, "no such mesh"), ("mesh2.nobody", 4, "no such node"),
                                   ("mesh2.broker.000000", 4, "no such node"), ("nonsense", 2, "is no name")):
-        for command in (("resolve", name), ("send", name, "x")):
+        for command in (("debug", "resolve", name), ("send", name, "x")):
             code, out, err = meshes.run(source, *command)
             assert code == expected and out == "" and err.count("\n") == 1, (command, code, out, err)
-        assert words in meshes.run(source, "resolve", name)[2]
-    assert meshes.run(source, "resolve")[0] == 2
+        assert words in meshes.run(source, "debug", "resolve", name)[2]
+    assert meshes.run(source, "debug", "resolve")[0] == 2
 
 
 def no_third_node_carries_the_payload(meshes):

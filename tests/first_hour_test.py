@@ -51,9 +51,9 @@ def ls_shows_the_whole_fabric(home):
 def others_answer_or_say_what_to_type(home):
     with cli.Program(home, *UP) as up:
         nodes = booted(up)
-        for command in ("status", "cache", "ledger", "log-level"):
-            code, out, err = cli.run(home, command)
-            example = re.search(r"`grapevine ([\w-]+ --node \S+)`", err)
+        for command in ("status", "debug cache", "debug ledger", "debug log-level"):
+            code, out, err = cli.run(home, *command.split())
+            example = re.search(r"`grapevine ([\w -]+ --node \S+)`", err)
             assert code == 2 and out == "" and example, (command, code, err)
             assert example.group(1).split()[-1] in nodes, err
             code, out, err = cli.run(home, *example.group(1).split())
@@ -62,7 +62,7 @@ def others_answer_or_say_what_to_type(home):
         code, out, err = cli.run(home, "status", name)
         assert code == 0 and name in out, err
         assert cli.run(home, "status", name, "--node", name)[0] == 2
-        for words in (("ping", name), ("request", name, "hello"), ("request", "mesh2.broker", "hello"), ("resolve", "mesh2.broker"),
+        for words in (("debug", "ping", name), ("request", name, "hello"), ("request", "mesh2.broker", "hello"), ("debug", "resolve", "mesh2.broker"),
                       ("why", name), ("send", "--timeout", "5s", "mesh1.gateway", "hello"), ("topics",)):
             code, out, err = cli.run(home, *words)
             assert code == 0 and out, (words, code, err)

@@ -15,7 +15,7 @@ def stranger(home, *words):
 
 
 def last_failure(node):
-    return node.ask("connections")["failures"][-1]
+    return node.ask("debug", "connections")["failures"][-1]
 
 
 def only_a_rule_for_its_id_lets_a_dumbpipe_into_a_closed_mesh(home):

@@ -55,7 +55,7 @@ def a_whole_answer_outlasts_its_node(home):
         db, app = mesh.tunnel(backend, port)
         client, server = backend.pair(port)
         send_and_finish(server, bytes(500_000)).join()
-        cli.wait_until(lambda: app.ask("connections")["connections"][0]["bytes_received"] == 500_000, 10, "all has come")
+        cli.wait_until(lambda: app.ask("debug", "connections")["connections"][0]["bytes_received"] == 500_000, 10, "all has come")
         db.end()
         assert len(read_all(client)) == 500_000
 
@@ -93,7 +93,7 @@ def each_failure_is_a_reset_with_its_reason(home):
                                            ("loop", 1, "backend_refused", "could lead back")):
             app.ask("forward", ports[name], f"m.db/{name}")
             assert is_reset(ports[name]), name
-            failure = app.ask("connections")["failures"][-1]
+            failure = app.ask("debug", "connections")["failures"][-1]
             assert failure["outcome"] == outcome and words in failure["reason"] and words in app.errors(), failure
             why = app.run("why", f"m.db/{name}")
             assert why[0] == code and words in why[2] and app.counter(f"forward.ended.{outcome}") > 0, why
@@ -132,7 +132,7 @@ def new_settings_end_only_what_they_forbid(home):
         db.proc.send_signal(signal.SIGHUP)
         assert all(map(is_reset, ended)) and carries(*kept) and "in use" in db.errors()
         assert "gone: callers are allowed, but it is not exposed" in db.errors()
-        (row,) = db.ask("connections")["connections"]
+        (row,) = db.ask("debug", "connections")["connections"]
         assert (row["peer"], row["bytes_received"], row["path"][:10]) == (app.name, 2, "127.0.0.1:"), row
         app.ask("forward", ports[0], "--remove")
         assert all(map(is_reset, kept))
@@ -186,7 +186,7 @@ def without_descriptors_only_new_connections_fail(home):
                 pairs.append(backend.pair(port))
                 assert carries(*pairs[-1])
             assert is_reset(port) and all(carries(*pair) for pair in pairs)
-            assert "Too many open files" in app.ask("connections")["failures"][-1]["reason"]
+            assert "Too many open files" in app.ask("debug", "connections")["failures"][-1]["reason"]
 
 
 def many_at_once_leave_nothing_behind(home):

@@ -28,7 +28,7 @@ def commands_reach_the_nodes(home):
         assert code == 0 and len(json.loads(out)["nodes"]) == 40, (code, out, err)
         cli.wait_until(lambda: cli.run(home, "request", "mesh2.broker", "hello", *gateway)[1].strip() == "hello", 30,
                        "a broker of the other mesh echoes", look_ms=500)
-        for words in (("kill", "mesh1.gateway"), ("spawn", "mesh1.broker")):
+        for words in (("lab", "kill", "mesh1.gateway"), ("lab", "spawn", "mesh1.broker")):
             code, _, err = cli.run(home, *words)
             assert code == 4 and "--in-process" in err, (code, err)
         assert up.end(signal.SIGTERM, 20) == 0, up.errors()

@@ -103,7 +103,7 @@ def a_token_comes_from_anywhere_and_shows_nowhere(home):
             process = Path(f"/proc/{host.program.proc.pid}")
             shown = [(process / "cmdline").read_bytes(), (process / "environ").read_bytes(), host.program.errors().encode(),
                      *host.files().values(), host.run("config", "--token", token)[1].encode()]
-            shown += [host.run(command, "--json")[1].encode() for command in ("status", "health", "members", "invites", "ledger", "ls")]
+            shown += [host.run(*command.split(), "--json")[1].encode() for command in ("status", "health", "members", "invites", "debug ledger", "ls")]
             for hidden in (*forms_of_its_secret(token), authority.encode()):
                 assert not any(hidden in text for text in shown), (host.name, hidden)
         (home / "token").unlink()

@@ -157,23 +157,23 @@ def the_command_shows_it(home):
     with cli.Program(home, "node", "--mesh", "m", "--type", "t", "--data-dir", home / "d", "--bind",
                      "127.0.0.1:0") as node:
         node.event("ready")
-        code, out, err = cli.run(home, "ledger", "--data-dir", home / "d")
+        code, out, err = cli.run(home, "debug", "ledger", "--data-dir", home / "d")
         assert code == 0 and "every invariant is kept" in out and "BROKEN" not in out, (code, out, err)
         for word in ("KIND", "BORN", "ENDED", "ALIVE", "OLDEST", "PEAK", "LIMIT", "RULE", "STATE", *KINDS):
             assert word in out, (word, out)
-        code, out, err = cli.run(home, "ledger", "--json", "--data-dir", home / "d")
+        code, out, err = cli.run(home, "debug", "ledger", "--json", "--data-dir", home / "d")
         assert code == 0 and json.loads(out)["ok"] is True, (code, out, err)
-        with cli.Program(home, "ledger", "--json", "--watch", "--data-dir", home / "d") as watch:
+        with cli.Program(home, "debug", "ledger", "--json", "--watch", "--data-dir", home / "d") as watch:
             for _ in range(2):
                 assert json.loads(watch.line())["invariants_broken"] == 0
             assert watch.end(signal.SIGINT) == 0
-    code, _, err = cli.run(home, "ledger", "--data-dir", home / "d")
+    code, _, err = cli.run(home, "debug", "ledger", "--data-dir", home / "d")
     assert code == 4, (code, err)
 
 
 def the_filter_changes_while_it_runs(home):
     def level(*words):
-        return cli.run(home, "log-level", *words, "--data-dir", home / "d")
+        return cli.run(home, "debug", "log-level", *words, "--data-dir", home / "d")
     with cli.Program(home, "node", "--mesh", "m", "--type", "t", "--data-dir", home / "d", "--bind", "127.0.0.1:0",
                      env={"MESH_LOG": "warn,gossip=debug"}) as node:
         node.event("ready")

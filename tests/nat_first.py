@@ -50,7 +50,7 @@ def wait_until_told(gateway, receivers):
     needing = {node.name for kind, node in receivers.items() if kind != "public"}
     deadline = time.monotonic() + TOLD_SECONDS
     while time.monotonic() < deadline:
-        rows = (gateway.answer("cache") or {"rows": []})["rows"]
+        rows = (gateway.answer("debug", "cache") or {"rows": []})["rows"]
         if needing <= {row["name"] for row in rows if any("://" in addr for addr in row["addrs"])}:
             return
         time.sleep(0.2)
@@ -63,7 +63,7 @@ def measure(program, delay):
         wait_until_told(gateway, receivers)
         results = {}
         for kind, receiver in receivers.items():
-            if not sender.answer("resolve", receiver.name):
+            if not sender.answer("debug", "resolve", receiver.name):
                 raise RuntimeError(f"{sender.name} does not find {receiver.name}")
             start = time.monotonic()
             answer = sender.answer("send", receiver.name, "hello")

@@ -227,7 +227,7 @@ def a_forwarded_port_does_not_cost_the_relay(_):
             return print("left out:", why)
         desk = Node(GRAPEVINE, home.host("desk"), "--mesh", "mesh1", "--type", "worker", "--seed", gateway.ticket)
         desk.wait_ready()
-        cli.wait_until(lambda: "port_mapping" in desk.answer("netcheck"), SECONDS, "a port is forwarded")
+        cli.wait_until(lambda: "port_mapping" in desk.answer("debug", "netcheck"), SECONDS, "a port is forwarded")
         assert_keep_relay(desk)
         desk.stop()
 
@@ -253,17 +253,17 @@ def a_node_that_leaves_gives_its_forwarded_port_back(_):
 
 def netcheck_tells_the_kind_of_nat(_):
     with nat_lab.Lab() as lab, mesh(lab, home="port-restricted", office="symmetric") as (gateway, nodes, sites):
-        public = gateway.answer("netcheck")
+        public = gateway.answer("debug", "netcheck")
         assert public["nat"] == "none", public
         send(nodes["home"], nodes["office"])
-        home = nodes["home"].answer("netcheck")
+        home = nodes["home"].answer("debug", "netcheck")
         seen = {row["addr"].rpartition(":")[0] for row in home["seen"]}
         assert seen == {sites["home"].address}, home
         told = {addr.rpartition(":")[0] for addr in home["announced"]}
         assert {sites["home"].address, nodes["home"].host.address} <= told, home
         assert "no peer sees" not in home["port_mapping_why_not"], home
         assert [relay["state"] for relay in home["relays"] if relay["home"]] == ["connected"], home
-        text = nodes["home"].host.run([GRAPEVINE, "netcheck"], env=nodes["home"].environment, capture_output=True,
+        text = nodes["home"].host.run([GRAPEVINE, "debug", "netcheck"], env=nodes["home"].environment, capture_output=True,
                                       text=True).stdout
         assert len(text.splitlines()) == 9, text
 

@@ -35,7 +35,7 @@ def a_node_without_udp_joins_a_closed_mesh_and_reaches_a_public_node_of_another(
         expect_all_through(network)
         url = f"http://{network.hosts['first'].address}:4003/"
         stranger = Node(GRAPEVINE, lab.host("stranger"), "--mesh", "mesh1", "--type", "a", "--relay", url).wait_ready()
-        cli.wait_until(lambda: "not admitted" in json.dumps(stranger.answer("netcheck")), SECONDS, "it is refused", 200)
+        cli.wait_until(lambda: "not admitted" in json.dumps(stranger.answer("debug", "netcheck")), SECONDS, "it is refused", 200)
         cli.wait_until(lambda: f"{stranger.id[:10]} connects to the relay" in network.nodes["first"].log.read_text(),
                        SECONDS, "the relay logs it", 200)
 

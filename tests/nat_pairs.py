@@ -79,7 +79,7 @@ class GrapevinePair:
 
 class RelayPair:
     """Two endpoints that know each other by a relay on the public host. interop/rust-peers has the command line of
-    those of iroh. Those of grapevine are `grapevine listen` and `grapevine connect`."""
+    those of iroh. Those of grapevine are `grapevine iroh listen` and `grapevine iroh connect`."""
 
     ALPN = "grapevine/nat-lab/1"
 
@@ -107,7 +107,7 @@ class RelayPair:
         self.options = ("--alpn", self.ALPN, "--relay-ca", certificate)
         words = (self.iroh, "listen", url)
         if self.kinds[1] == "grapevine":
-            words = (self.grapevine, "listen", "--echo", "--relay", url, *self.options)
+            words = (self.grapevine, "iroh", "listen", "--echo", "--relay", url, *self.options)
         listener = self._start(receiver, *words)
         self.sender = sender
         self.sending = self._dial(url, self._wait_for("ready", receiver))
@@ -120,7 +120,7 @@ class RelayPair:
         """`receiver`: what it said when it was ready. The ticket of grapevine has addresses, too."""
         if self.kinds[0] == "grapevine":
             with (self.sender.home / "log").open("wb") as log:
-                return self.sender.popen([self.grapevine, "connect", tickets.at_relay(receiver["id"], url), *self.options],
+                return self.sender.popen([self.grapevine, "iroh", "connect", tickets.at_relay(receiver["id"], url), *self.options],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
         sending = self._start(self.sender, self.iroh, "connect", url, receiver.get("ticket", receiver["id"]))
         self._wait_for("ready", self.sender)

@@ -22,7 +22,7 @@ def nodes_say_what_they_spend_and_whether_udp_works(home):
         mobile, blocked = [internet.host("symmetric") for _ in range(12)], internet.host("no-udp")
         hub = internet.closed_mesh([*mobile, blocked])
         for host in [*mobile, blocked]:
-            cli.wait_until(lambda host=host: answer(host, "netcheck").get("udp") is (host is not blocked), 40, "netcheck knows", look_ms=500)
+            cli.wait_until(lambda host=host: answer(host, "debug", "netcheck").get("udp") is (host is not blocked), 40, "netcheck knows", look_ms=500)
         counters = lambda host: answer(host, "status")["counters"]
         assert all(counters(host)["traffic.sent.data"] == 0 < counters(host)["traffic.sent.membership"] for host in mobile)
         relayed = counters(hub)["traffic.sent.relaying"]
@@ -38,7 +38,7 @@ def the_clients_of_a_served_relay_are_no_leak(home):
     with Internet(home) as internet:
         hub = internet.public()
         internet.start(hub, "init", "farm")
-        room = lambda: next(row["limit"] - row["alive"] for row in answer(hub, "ledger")["kinds"] if row["kind"] == "socket")
+        room = lambda: next(row["limit"] - row["alive"] for row in answer(hub, "debug", "ledger")["kinds"] if row["kind"] == "socket")
         before = room()
         for _ in range(5):
             internet.start(internet.host("no-udp"), "join", answer(hub, "invite", "--type", "sensor")["token"])

@@ -60,7 +60,7 @@ def both_packages_run_a_mesh(home, root, tools):
     output("dpkg-deb", "-x", tools, root)
     done = up()
     assert done.returncode == 0, done
-    assert "idle-18" in output(root / "usr/bin/grapevine", "sim", "--list", cwd=home)
+    assert "idle-18" in output(root / "usr/bin/grapevine", "lab", "sim", "--list", cwd=home)
 
 
 if __name__ == "__main__":

@@ -167,7 +167,7 @@ def arm64(home):
                    " print(node.request('home.hub', b'hello', timeout=30))")
         assert "b'hello'" in output(QEMU, python / "usr/bin/python3.11", "-c", program, hub.say("invite"), env={
             "PATH": PATH, "PYTHONHOME": python / "usr", "PYTHONPATH": home / "wheel", "LD_LIBRARY_PATH": python / "lib/aarch64-linux-gnu"})
-    runs = [json.loads(output(*program, "sim", ROOT / "scenarios/churn.toml", "--seed", 7, "--json").splitlines()[0])
+    runs = [json.loads(output(*program, "lab", "sim", ROOT / "scenarios/churn.toml", "--seed", 7, "--json").splitlines()[0])
             for program in ([QEMU, home / "bin/grapevine-tools"], [cli.BIN / "grapevine"])]
     assert runs[0]["trace_hash"] == runs[1]["trace_hash"], runs
     output("apt-get", "install", "--simulate", file("grapevine_*_arm64.deb"), file("grapevine-tools_*_arm64.deb"))

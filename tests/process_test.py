@@ -149,13 +149,13 @@ def a_service_reads_its_settings_again(home):
 def nohup_is_respected(home):
     """`up`, `collect` and `console` ended at a hangup that they were told to ignore. Now they go on with their work."""
     def spawns(_):
-        return cli.run(home, "spawn", "mesh1.broker", seconds=60)[0] == 0
+        return cli.run(home, "lab", "spawn", "mesh1.broker", seconds=60)[0] == 0
 
     def serves(line):
         with urllib.request.urlopen(json.loads(line)["url"] + "/api/v1/nothing", timeout=10 * cli.SLOW):
             return True
     for words, works in ((["up", "--per-mesh", "broker=1", "--meshes", "1", "--json", "--no-console"], spawns),
-                         (["collect", "--listen", "127.0.0.1:0", "--json"], serves),
+                         (["telemetry", "collect", "--listen", "127.0.0.1:0", "--json"], serves),
                          (["console", "--listen", "127.0.0.1:0", "--json"], serves)):
         with cli.Program(home, *words, under=("nohup",)) as program:
             line = program.line(60)

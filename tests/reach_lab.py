@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the networks of `grapevine sim reach` with real nodes in the NAT lab: by default as many as it takes for each pair
+"""Runs the networks of `grapevine lab sim reach` with real nodes in the NAT lab: by default as many as it takes for each pair
 of features to occur. Needs root, and the programs in $GRAPEVINE_BIN_DIR. `scripts/test --long` calls it."""
 
 import argparse
@@ -38,7 +38,7 @@ def main():
     if reason := nat_lab.why_not():
         print("skipped:", reason)
         return 77
-    listed = subprocess.run([reach.GRAPEVINE, "sim", "reach", "--json", *(["--seed", options.seed] if options.seed else [])],
+    listed = subprocess.run([reach.GRAPEVINE, "lab", "sim", "reach", "--json", *(["--seed", options.seed] if options.seed else [])],
                             stdout=subprocess.PIPE, check=False).stdout
     cases = [json.loads(line) for line in listed.splitlines()]
     with concurrent.futures.ProcessPoolExecutor(options.jobs) as pool:

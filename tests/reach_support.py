@@ -1,4 +1,4 @@
-"""Builds the network of a case of `grapevine sim reach` in the NAT lab, with real nodes. tools/sim/reach_case.hpp describes the
+"""Builds the network of a case of `grapevine lab sim reach` in the NAT lab, with real nodes. tools/sim/reach_case.hpp describes the
 features, and tools/sim/reach_trial.hpp the invariants."""
 
 import concurrent.futures

@@ -114,16 +114,16 @@ class Node:
         return [one for one in json.loads(self.ask("health", "--json"))["nodes"][0]["issues"] if one["code"] == code]
 
     def wait_connected(self):
-        cli.wait_until(lambda: f"{self.url}: connected" in self.ask("netcheck"), 40, f"connected to {self.url}", 200)
+        cli.wait_until(lambda: f"{self.url}: connected" in self.ask("debug", "netcheck"), 40, f"connected to {self.url}", 200)
 
     def says(self, cause):
         """The cause is in one line of the log, in health and in netcheck."""
         cli.wait_until(lambda: cause in self.program.errors(), 30, f"'{cause}' is logged", 100)
         (issue,) = self.issues("relay_unreachable")
         assert issue["subject"] == self.url and cause in issue["text"], issue
-        assert cause in self.ask("netcheck"), self.ask("netcheck")
+        assert cause in self.ask("debug", "netcheck"), self.ask("debug", "netcheck")
         assert self.program.errors().count(cause) == 1, self.program.errors()
-        assert PASSWORD not in self.program.errors() + self.ask("netcheck") + self.ask("health")
+        assert PASSWORD not in self.program.errors() + self.ask("debug", "netcheck") + self.ask("health")
 
 
 def get(url):
@@ -159,7 +159,7 @@ def a_certificate_near_its_end_is_a_warning(scene):
     node = scene.node(relay.url, "--relay-ca", certificate[0])
     node.wait_connected()
     assert "expires on" in node.issues("certificate_expiring")[0]["text"]
-    assert "its certificate expires on" in node.ask("netcheck")
+    assert "its certificate expires on" in node.ask("debug", "netcheck")
     assert "expires on" in relay.errors()
     assert get(relay.url + "healthz") == (200, "ok\ncertificate_expiring: the certificate is near its end\n")
 
@@ -196,9 +196,9 @@ def what_answers_in_place_of_the_relay_is_named(scene):
 
 def connect_by_ticket(scene, url):
     """`connect` to a relay that it knows from a ticket only, so it speaks version 3."""
-    listener = scene.program("listen", "--echo", "--bind", "127.0.0.1:0", "--relay", url)
+    listener = scene.program("iroh", "listen", "--echo", "--bind", "127.0.0.1:0", "--relay", url)
     ticket = tickets.at_relay(listener.event("ready")["id"], url)
-    dialler = scene.program("connect", ticket, "--bind", "127.0.0.1:0", stdin=subprocess.PIPE)
+    dialler = scene.program("iroh", "connect", ticket, "--bind", "127.0.0.1:0", stdin=subprocess.PIPE)
     dialler.proc.stdin.write(b"hello\n")
     dialler.proc.stdin.close()
     return dialler
@@ -226,7 +226,7 @@ def a_proxy_is_used_unless_it_is_exempt_or_malformed(scene):
     for node, variable in ((scene.node(secure.url, "--relay-ca", certificate[0], HTTPS_PROXY=good), "HTTPS_PROXY"),
                            (scene.node(plain.url, https_proxy=good, HTTPS_PROXY=dead), "https_proxy")):
         node.wait_connected()
-        assert f"through proxy {proxy} ({variable})" in node.ask("netcheck"), node.ask("netcheck")
+        assert f"through proxy {proxy} ({variable})" in node.ask("debug", "netcheck"), node.ask("debug", "netcheck")
     scene.node(plain.url, HTTPS_PROXY=dead, no_proxy="example.org, 127.0.0.0/8").wait_connected()
     malformed = scene.node(plain.url, HTTPS_PROXY=f"http://me:{PASSWORD}@[")
     malformed.wait_connected()

@@ -115,7 +115,7 @@ def record(folder):
         (folder / "control.json").write_text(json.dumps(answers(home), indent=1, sort_keys=True) + "\n")
 
     def commands(home):
-        names = re.findall(r"^  ([a-z][a-z -]*?)  ", cli.run(home, "--help")[1], re.MULTILINE)
+        names = re.findall(r"^  ([a-z][a-z -]*?)  ", cli.run(home, "help", "all")[1], re.MULTILINE)
         options = {name: re.findall(r"^  (--[a-z-]+)", cli.run(home, *name.split(), "--help")[1], re.MULTILINE) for name in names}
         (folder / "commands.txt").write_text("".join(f"{name}: {' '.join(found)}\n" for name, found in sorted(options.items())))
 

@@ -38,7 +38,7 @@ def nothing_is_raised(home):
         asked = watch(home, alerts, 60 * MINUTES)
         one_of_each_kind = {node["name"].rsplit(".", 1)[0]: node["name"] for node in nodes}
         for name in one_of_each_kind.values():
-            assert cli.run(home, "restart", name)[0] == 0
+            assert cli.run(home, "lab", "restart", name)[0] == 0
             cli.wait_until(lambda: is_healthy(home), 10, f"{name} is ready again")
             asked += watch(home, alerts, RESTART_PAUSE_SECONDS)
         print(f"{len(nodes)} nodes, {MINUTES:g} minutes, {len(one_of_each_kind)} restarts, {asked} reports of health: silent")

@@ -81,7 +81,7 @@ class Up:
         return [n for n in self.nodes() if (n["mesh"], n["type"], n["state"]) == (mesh, node_type, "ready")]
 
     def spawned(self, place, *words):
-        nodes = json.loads(self.done("spawn", place, "--json", *words))["nodes"]
+        nodes = json.loads(self.done("lab", "spawn", place, "--json", *words))["nodes"]
         assert all(node["state"] == "ready" for node in nodes), nodes
         return nodes
 
@@ -95,7 +95,7 @@ class Up:
 
     def events(self):
         """Heard from the supervisor and from a node of mesh1 from here on."""
-        events = cli.Program(self.home, "events", "--json", "--up", self.run_dir)
+        events = cli.Program(self.home, "lab", "events", "--json", "--up", self.run_dir)
         assert events.event("watching")["source"] == "supervisor"
         assert events.event("watching")["source"].startswith("mesh1.")
         return events
@@ -112,7 +112,7 @@ def until_event(events, kind, name, seconds=60):
 
 def spawns_into_an_old_and_a_new_mesh(home):
     with Up(home) as up:
-        old = up.spawned("mesh1.compute", "--cpu", "250", "--memory", "64M")[0]
+        old = up.spawned("mesh1.compute", "--cpu", "250", "--memory", "64MiB")[0]
         gateway = up.ready("mesh1", "gateway")[0]
         up.until_seen_by(gateway, [n["name"] for n in up.first] + [old["name"]])
         row = up.directory(gateway)[old["name"]]
@@ -133,7 +133,7 @@ def spawns_into_an_old_and_a_new_mesh(home):
 def a_killed_one_is_missed_by_its_mesh(home):
     with Up(home, "--respawn") as up, up.events() as events:
         victim = up.ready("mesh1", "broker")[0]
-        out = up.done("kill", victim["name"])
+        out = up.done("lab", "kill", victim["name"])
         assert out == f"{victim['name']}: ended, killed on request, signal 9 (Killed)\n", out
         assert until_event(events, "ended", victim["name"])["source"] == "supervisor"
         died = until_event(events, "died", victim["name"])
@@ -144,14 +144,14 @@ def a_killed_one_is_missed_by_its_mesh(home):
             state = json.loads(up.program.line(60))
             if {n["id"] for n in state["nodes"]} == {n["id"] for n in left}:
                 break
-        code, _, err = up.run("kill", victim["name"])
+        code, _, err = up.run("lab", "kill", victim["name"])
         assert code == 4 and "killed on request" in err and "ago" in err, (code, err)
 
 
 def a_stopped_one_leaves(home):
     with Up(home) as up, up.events() as events:
         one = up.ready("mesh1", "broker")[1]
-        out = up.done("stop", one["id"])
+        out = up.done("lab", "stop", one["id"])
         assert out == f"{one['name']}: ended, stopped on request, exit code 0\n", out
         until_event(events, "left", one["name"])
         gone = up.node(one["name"])
@@ -163,27 +163,27 @@ def a_restarted_one_is_the_same(home):
     with Up(home) as up:
         for node_type in ("gateway", "broker"):
             one = up.ready("mesh1", node_type)[0]  # The brokers' first is the seed of its mesh.
-            up.done("restart", one["name"])
+            up.done("lab", "restart", one["name"])
             again = up.node(one["name"])
             assert (again["id"], again["state"], again["restarts"]) == (one["id"], "ready", 1), again
             assert again["pid"] != one["pid"] and not cli.is_alive(one["pid"])
             for node in up.first:
                 up.until_seen_by(node, [n["name"] for n in up.first])
         one = up.ready("mesh1", "broker")[1]
-        up.done("kill", one["name"])
-        up.done("restart", one["name"])
+        up.done("lab", "kill", one["name"])
+        up.done("lab", "restart", one["name"])
         up.until_seen_by(one, [n["name"] for n in up.first])
 
 
 def a_wedged_one_is_suspected_and_comes_back(home):
     with Up(home) as up, up.events() as events:
         one = up.ready("mesh1", "broker")[1]
-        assert up.done("wedge", one["name"]) == f"{one['name']}: wedged\n"
+        assert up.done("lab", "wedge", one["name"]) == f"{one['name']}: wedged\n"
         assert up.node(one["name"])["state"] == "wedged"
         assert until_event(events, "suspected", one["name"])["source"] != one["name"]
-        code, _, err = up.run("wedge", one["name"])
+        code, _, err = up.run("lab", "wedge", one["name"])
         assert code == 1 and "cannot be wedged" in err, (code, err)
-        assert up.done("resume", one["name"]) == f"{one['name']}: goes on\n"
+        assert up.done("lab", "resume", one["name"]) == f"{one['name']}: goes on\n"
         for node in up.first:
             up.until_seen_by(node, [n["name"] for n in up.first])
 
@@ -195,7 +195,7 @@ def what_happens_to_one_from_outside_is_told(home):
         cli.wait_until(lambda: up.node(frozen["name"])["state"] == "wedged", 10, "the supervisor knows that it is frozen")
         code, out, err = cli.run(home, "top", "--once", seconds=60)
         assert code == 0 and f"{frozen['name']} is frozen" in out and "all is well" not in out, (code, out, err)
-        assert up.done("resume", frozen["name"]) == f"{frozen['name']}: goes on\n"
+        assert up.done("lab", "resume", frozen["name"]) == f"{frozen['name']}: goes on\n"
         os.kill(crashed["pid"], signal.SIGKILL)
         cli.wait_until(lambda: up.node(crashed["name"])["state"] == "ended", 10, "it has crashed")
         code, out, err = cli.run(home, "health", seconds=60)
@@ -228,15 +228,15 @@ def a_bootstrap_is_done_once(home):
 def logs_are_followed(home):
     with Up(home) as up:
         one = up.ready("mesh1", "broker")[0]
-        with cli.Program(home, "logs", one["name"], "-n", "1", "-f", "--up", up.run_dir) as logs:
+        with cli.Program(home, "lab", "logs", one["name"], "-n", "1", "-f", "--up", up.run_dir) as logs:
             assert logs.line()
-            up.done("stop", one["name"])
+            up.done("lab", "stop", one["name"])
             while "grapevine up: ended, exit code 0" not in logs.line(30):
                 pass
-        out = up.done("logs", one["name"], "--lines", "1")
+        out = up.done("lab", "logs", one["name"], "--lines", "1")
         assert out == "grapevine up: ended, exit code 0\n", out
-        assert up.done("logs", one["name"], "-n", "0") == ""
-        assert up.run("logs", "mesh9.broker")[0] == 4
+        assert up.done("lab", "logs", one["name"], "-n", "0") == ""
+        assert up.run("lab", "logs", "mesh9.broker")[0] == 4
 
 
 def what_is_wrong_is_refused_by_name(home):
@@ -262,10 +262,10 @@ def what_is_wrong_is_refused_by_name(home):
             assert answer["ok"] is False and answer["error"]["code"] == code, (request, answer)
             assert words in answer["error"]["message"], (request, answer)
         assert {n["pid"] for n in up.nodes()} == before
-        for words, expected in ((("spawn", "mesh1"), 2), (("spawn", "mesh1.broker", "--count", "0"), 2),
-                                (("spawn", "mesh1.broker", "--memory", "64"), 2), (("spawn", "a/b.broker"), 2),
-                                (("spawn", "mesh1.broker", "--count", "256"), 1), (("stop", "mesh1.broker"), 2),
-                                (("stop",), 2), (("wedge", "nobody"), 4)):
+        for words, expected in ((("lab", "spawn", "mesh1"), 2), (("lab", "spawn", "mesh1.broker", "--count", "0"), 2),
+                                (("lab", "spawn", "mesh1.broker", "--memory", "64"), 2), (("lab", "spawn", "a/b.broker"), 2),
+                                (("lab", "spawn", "mesh1.broker", "--count", "256"), 1), (("lab", "stop", "mesh1.broker"), 2),
+                                (("lab", "stop",), 2), (("lab", "wedge", "nobody"), 4)):
             code, out, err = up.run(*words)
             assert (code, out) == (expected, "") and err.startswith("grapevine: "), (words, code, out, err)
 
@@ -290,17 +290,17 @@ def killed_outright_it_leaves_nothing(home):
     with Up(home) as up:
         up.spawned("other.broker", "--count", "2")
         pids = [n["pid"] for n in up.nodes()]
-        up.done("wedge", up.ready("other", "broker")[0]["name"])
+        up.done("lab", "wedge", up.ready("other", "broker")[0]["name"])
         up.program.end(signal.SIGKILL, 10)
         cli.wait_until(lambda: not any(map(cli.is_alive, pids)), 5, f"all children of {pids} are gone")
-    code, _, err = cli.run(home, "events")
+    code, _, err = cli.run(home, "lab", "events")
     assert code == 4 and "no `grapevine up`" in err, (code, err)
 
 
 def a_run_for_a_time_ends_with_what_was_added(home):
     program = cli.Program(home, *UP, "--for", "12s")
     with program:
-        cli.wait_until(lambda: cli.run(home, "spawn", "other.broker", seconds=60)[0] == 0, 60, "a node more")
+        cli.wait_until(lambda: cli.run(home, "lab", "spawn", "other.broker", seconds=60)[0] == 0, 60, "a node more")
         state = json.loads(program.line(60))
         assert program.proc.wait(20 * cli.SLOW) == 0, program.errors()
     assert state["converged"] and sorted({n["mesh"] for n in state["nodes"]}) == ["mesh1", "other"], state
@@ -309,18 +309,18 @@ def a_run_for_a_time_ends_with_what_was_added(home):
 
 
 def which_one_is_meant_must_be_clear(home):
-    code, _, err = cli.run(home, "stop", "mesh1.broker")
+    code, _, err = cli.run(home, "lab", "stop", "mesh1.broker")
     assert code == 4 and "no `grapevine up`" in err, (code, err)
     with Up(home) as one, Up(home) as other:
-        code, _, err = cli.run(home, "spawn", "mesh1.broker")
+        code, _, err = cli.run(home, "lab", "spawn", "mesh1.broker")
         assert code == 2 and "--up" in err and str(one.run_dir) in err and str(other.run_dir) in err, (code, err)
-        code, _, err = cli.run(home, "spawn", "mesh1.broker", "--up", home)
+        code, _, err = cli.run(home, "lab", "spawn", "mesh1.broker", "--up", home)
         assert code == 4 and "no supervisor runs there" in err, (code, err)
-        code, _, err = cli.run(home, "kill", one.first[0]["name"], "--up", other.run_dir)
+        code, _, err = cli.run(home, "lab", "kill", one.first[0]["name"], "--up", other.run_dir)
         assert code == 4 and f"--up {one.run_dir}" in err, (code, err)
     with cli.Program(home, "--mesh", "mesh5", "--bind", "127.0.0.1:0", program="broker") as node:
         name = node.event("ready")["name"]
-        code, _, err = cli.run(home, "logs", name)
+        code, _, err = cli.run(home, "lab", "logs", name)
         assert code == 4 and name in err and "without a supervisor" in err, (code, err)
 
 
@@ -334,7 +334,7 @@ def a_closed_one_admits_what_it_spawns(home):
 
 
 def events_are_told_in_words(home):
-    with Up(home) as up, cli.Program(home, "events", "--up", up.run_dir) as events:
+    with Up(home) as up, cli.Program(home, "lab", "events", "--up", up.run_dir) as events:
         for source in ("  supervisor  tells of its nodes", "  tells of mesh1"):
             assert events.line().endswith(source)
         node = up.spawned("mesh1.compute")[0]

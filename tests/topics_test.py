@@ -408,7 +408,7 @@ def up_has_a_stream_and_each_event_is_a_trace(home):
         trace = event["headers"]["traceparent"].split("-")[1]
 
         def is_whole():
-            shown = cli.run(home, "trace", "show", trace)[1]
+            shown = cli.run(home, "telemetry", "trace", trace)[1]
             return "mesh.publish" in shown and "mesh.receive" in shown
         cli.wait_until(is_whole, 60, "the trace leads from the publisher to a subscriber", look_ms=500)
         assert up.end() == 0

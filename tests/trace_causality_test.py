@@ -73,7 +73,7 @@ def one_trace_across_clocks(home):
                 cli.wait_until(lambda n=number: len(directory_of(home, n)) == NODES, 20, "nine nodes know nine")
             # From a clock that is behind to one that is ahead, and back.
             for asker, asked in ((2, 1), (1, 2)):
-                code, _, err = cli.run(home, "ping", "--data-dir", home / f"n{asker}", nodes[asked][1]["name"])
+                code, _, err = cli.run(home, "debug", "ping", "--data-dir", home / f"n{asker}", nodes[asked][1]["name"])
                 assert code == 0, err
             # While all join, many learn a digest by an exchange before its broadcast; a refresh reaches everybody.
             assert receiver.wait_for(lambda r: widest_broadcast(r.spans) == NODES - 1, 40)

@@ -11,8 +11,7 @@ from pathlib import Path
 
 import cli_support as cli
 
-TOOLS = ("up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events", "collect", "console", "top",
-         "trace", "boot", "spans", "metrics", "lab", "chaos", "test", "sim")
+TOOLS = ("up", "console", "top", "telemetry", "lab", "chaos", "test")
 ONLY_IN_TOOLS = ("sqlite3_", "grapevine::sim::", "grapevine::chaos::", "grapevine::console::",
                  "grapevine::apps::Supervisor::", "HttpServer::start")
 
@@ -101,7 +100,7 @@ def the_second_program_is_found_beside_the_first_then_in_the_path(home):
 def arguments_signals_and_exit_codes_pass_unchanged(home):
     first = install(home / "first", "grapevine")
     stand_in(first, 'printf "[%s]" "$@"; exit 42')
-    assert run(home, first, "sim", "", "two words", "--", "--x=") == (42, "[sim][][two words][--][--x=]", "")
+    assert run(home, first, "lab", "sim", "", "two words", "--", "--x=") == (42, "[sim][][two words][--][--x=]", "")
     stand_in(first, "kill -PIPE $$")  # grapevine ignores this signal, but only for its own commands.
     assert run(home, first, "up")[0] == -signal.SIGPIPE
 

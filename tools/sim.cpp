@@ -1,4 +1,4 @@
-// `grapevine sim`: scenarios of the simulator.
+// `grapevine lab sim`: scenarios of the simulator.
 
 #include <unistd.h>
 
@@ -116,7 +116,8 @@ base::Error unknown_scenario(const sim::CommandOptions& options) {
     const std::vector<std::string> names = sim::list_scenarios(options.folder).value_or(std::vector<std::string>{});
     const std::vector<std::string_view> views(names.begin(), names.end());
     const std::string_view near = base::closest(options.scenario, views);
-    const std::string hint = near.empty() ? "; see grapevine sim --list" : "; did you mean " + std::string(near) + "?";
+    const std::string hint =
+        near.empty() ? "; see grapevine lab sim --list" : "; did you mean " + std::string(near) + "?";
     return {base::ErrorCode::not_found,
             "SCENARIO: no '" + base::printable(options.scenario) + "' in " + options.folder + hint};
 }
@@ -137,7 +138,7 @@ base::Result<sim::CommandOptions> options_of(const cli::Parsed& parsed) {
         options.task = sim::Task::list;
         return options;
     }
-    if (parsed.positionals.empty()) return base::invalid("SCENARIO: is required; see grapevine sim --list");
+    if (parsed.positionals.empty()) return base::invalid("SCENARIO: is required; see grapevine lab sim --list");
     options.scenario = parsed.positionals[0];
     if (parsed.has("--seed")) {
         const auto seeds = sim::parse_seeds(parsed.text("--seed"));
@@ -311,7 +312,7 @@ int run_sim(const cli::Parsed& parsed) {
 
 Command sim_command() {
     return {
-        .name = "sim",
+        .name = "lab sim",
         .arguments = {"SCENARIO", 0, 1},
         .details =
             "SCENARIO is a name that --list shows, or a file (with a slash, or ending in .toml). The same seed gives "

@@ -1,4 +1,4 @@
-// A real iroh endpoint with the command line of `grapevine listen` and `grapevine connect`, so that the endpoint
+// A real iroh endpoint with the command line of `grapevine iroh listen` and `grapevine iroh connect`, so that the endpoint
 // scenarios can put either program on either side. The command line is specified in ../CONTRACT.md.
 //
 // iroh starts a UPnP port mapper and binds [::] as well: run it in a network namespace that has only loopback.

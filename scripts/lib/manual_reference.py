@@ -26,7 +26,7 @@ def table(head, rows):
 
 
 def commands():
-    for title, rows in re.findall(r"^(?!Options)([A-Z].*):\n((?:  .*\n)+)", ask("--help"), re.MULTILINE):
+    for title, rows in re.findall(r"^([A-Z].*):\n((?:  .*\n)+)", ask("help", "all"), re.MULTILINE):
         yield f"## {title}"
         for name in re.findall(r"^  ([a-z][a-z -]*?)  ", rows, re.MULTILINE):
             yield f"### grapevine {name}\n\n```text\n{ask(*name.split(), '--help')}```"
@@ -34,15 +34,29 @@ def commands():
 
 def settings():
     keys = {row["variable"]: row["key"] for row in json.loads(ask("config", "--json"))["settings"]}
-    options = re.split(r"\n  (?=--)", ask("node", "--help").partition("Options:")[2])
+    options = re.split(r"\n  (?=--)", re.sub(r"\n\n.*", "", ask("node", "--help").partition("Options:")[2].partition("\n\nA flag")[0]))
     rows = [(f"`{flag}`<br>`{variable}`<br>`{keys.pop(variable)}`", " ".join(text.split()).replace("*", "\\*")) for option in options
             for flag, text, variable in re.findall(r"^(--\S+(?: \S+)?)\s{2,}(.*)\[(MESH_\w+)\]$", option, re.DOTALL)]
     assert not keys, f"the help of grapevine node lacks {keys}"
     yield table(("flag, variable, key", "meaning"), rows)
 
 
+def operations():
+    for one in json.loads(ask("call", "--json"))["operations"]:
+        yield f"## {one['name']}\n\n{one['summary'][0].upper()}{one['summary'][1:]}." + " It only reads." * one["only_reads"]
+        if one["library_function"]:
+            yield f"It turns its connection into a stream. In a library, use {one['library_function']}."
+        if one["arguments"]:
+            yield table(("argument", "value", "meaning"), [(f"`{row['name']}`", row["rule"], row["help"]) for row in one["arguments"]])
+        yield f"Result: `{one['result']}`"
+
+
 def metrics():
     source = "".join((ROOT / f"src/telemetry/metric_{part}.hpp").read_text() for part in ("catalogue", "table"))
+    source += "".join(file.read_text() for file in ROOT.glob("src/services/*/*_module.cpp") if file.parent.name != "echo")
+    source = source.replace("telemetry::", "")
+    labels = dict(re.findall(r'metrics::(\w+),\s*"(\w+)"', source))  # Of the metrics that services share.
+    source = re.sub(r"MetricSpec (\w+)(\{.*?\});", lambda found: f'{found[2]}, "{labels.get(found[1], "")}"', source, flags=re.DOTALL)
     specs = re.findall(r'\{"([\w.]+)",\s*"([^"]*)",\s*"([A-Z][^"]*)"(?:,\s*(?:Instrument::|k)(\w+))?\}(?:,\s*"(\w+)")?', source)
     assert specs
     yield table(("metric", "kind", "unit", "label", "meaning"),

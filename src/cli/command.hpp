@@ -87,6 +87,7 @@ Command mesh_give_command();
 Command mesh_trust_command();
 Command mesh_distrust_command();  // These three in mesh_give.cpp.
 Command mesh_show_command();
+Command call_command();
 Command config_command();
 Command completion_command(std::vector<Command> (*commands)());  // Completes what `commands` gives.
 

@@ -40,7 +40,7 @@ int run_key_show(const cli::Parsed& parsed) {
 Command key_new_command() {
     return {.name = "key new",
             .arguments = {"FILE", 1, 1},
-            .summary = "mint an identity into a new file and print its id",
+            .summary = "create a key file and print its id",
             .details =
                 "The file holds the secret as 64 hex characters, mode 0600. A folder that is missing is made, so that "
                 "the file may be the key of a data directory to be. An existing file is never overwritten.",

@@ -20,41 +20,32 @@ namespace grapevine::apps {
 namespace {
 
 constexpr std::string_view kClosing =
-    "Settings come from a flag, else a MESH_* variable, else the configuration file, else a default; `grapevine "
-    "config` "
-    "shows each with its origin. Results go to stdout, talk to stderr.\n\n"
+    "'grapevine help COMMAND' explains one command, and 'grapevine help all' lists them all.\n"
     "Exit codes: 0 done, 1 failed, 2 usage, 3 not ready, 4 not found, 5 denied, 124 timed out";
 
-// Commands grouped by task, introductory ones first.
+// What users do daily comes first, by task.
 std::vector<cli::HelpSection> help_sections() {
     return {
-        {"Start a mesh",
-         {"init", "invite", "join", "node", "ls"},
-         {"grapevine init home", "grapevine invite --type db", "grapevine join TOKEN", "grapevine ls"}},
-        {"Reach a TCP program",
-         {"expose", "forward", "dial", "services", "connections"},
-         {"grapevine expose pg 127.0.0.1:5432 --allow home.laptop", "grapevine forward 15432 home.db/pg"}},
-        {"Publish events, and send messages",
-         {"pub", "sub", "topics", "purge", "send", "request", "serve"},
-         {"grapevine pub acme/orders hello", "grapevine sub 'acme/**' --from start"}},
-        {"Find out what is wrong",
-         {"health", "why", "status", "ping", "netcheck", "top", "console", "resolve", "cache", "ledger", "log-level",
-          "config"},
-         {"grapevine why home.db"}},
-        {"Decide who is a member",
-         {"members", "remove", "invites", "peer", "peers", "mesh"},
-         {"grapevine remove home.laptop"}},
-        {"Read telemetry", {"collect", "trace", "boot", "spans", "metrics"}, {"grapevine trace ls"}},
-        {"Run many nodes on this machine",
-         {"up", "spawn", "stop", "kill", "restart", "wedge", "resume", "logs", "events"},
-         {"grapevine up"}},
-        {"Test and measure", {"bench", "chaos", "test", "lab", "sim"}, {"grapevine chaos ls"}},
-        {"Keys, relays and iroh programs",
-         {"relay", "gossip", "listen", "connect", "key", "ticket"},
-         {"grapevine listen --echo"}},
-        {"The shell", {"completion"}, {"source <(grapevine completion bash)"}},
+        {"Start a mesh", {"init", "invite", "join", "node", "ls", "members", "remove", "up"}},
+        {"Use it", {"expose", "forward", "dial", "services", "pub", "sub", "topics", "request"}},
+        {"Find out what is wrong", {"status", "health", "why", "console"}},
+        {"Groups of commands", {"mesh", "debug", "telemetry", "lab", "chaos", "test", "iroh", "key"}, true},
+        {"Less often",
+         {"call", "config", "invites", "peer", "peers", "purge", "relay", "send", "serve", "top", "completion"},
+         true},
     };
 }
+
+constexpr std::pair<std::string_view, std::string_view> kNouns[] = {
+    {"mesh", "manage a closed mesh with its authority's key"},
+    {"debug", "inspect and measure a running node"},
+    {"telemetry", "collect and read traces and metrics"},
+    {"lab", "control the nodes of grapevine up, or simulate a mesh"},
+    {"chaos", "inject faults into a running mesh, and see whether it heals"},
+    {"test", "test a running mesh"},
+    {"iroh", "talk to iroh programs, without a mesh"},
+    {"key", "make and show identities"},
+};
 
 cli::CommandLine line_of(const Command& command, std::string name) {
     cli::CommandLine line;
@@ -76,9 +67,7 @@ cli::CommandLine& noun_in(cli::CommandLine& root, const std::string& noun) {
     if (found != root.commands.end()) return *found;
     cli::CommandLine& line = root.commands.emplace_back();
     line.name = noun;
-    line.summary = noun == "chaos"  ? "hurt a running mesh, and see whether it notices and heals"
-                   : noun == "test" ? "test a running mesh, also while it is hurt"
-                                    : "commands for a " + noun;
+    line.summary = std::ranges::find(kNouns, noun, [](const auto& one) { return one.first; })->second;
     return line;
 }
 
@@ -110,15 +99,15 @@ std::vector<Command> closed_mesh_commands() {
 // An entry with only a name and a summary is a command of grapevine-tools (tools/program.cpp).
 std::vector<Command> other_commands() {
     return {
-        {.name = "up", .summary = "boot meshes of real node processes and show them live"},
-        {.name = "spawn", .summary = "start more nodes under a running grapevine up"},
-        {.name = "stop", .summary = "have nodes of a running grapevine up leave"},
-        {.name = "kill", .summary = "kill nodes of a running grapevine up, as by a crash"},
-        {.name = "restart", .summary = "stop nodes of a running grapevine up and start them again"},
-        {.name = "wedge", .summary = "stop the process of nodes of a running grapevine up where it stands"},
-        {.name = "resume", .summary = "let wedged nodes go on"},
-        {.name = "logs", .summary = "print the log of a node of a running grapevine up"},
-        {.name = "events", .summary = "print what happens under a running grapevine up, as it happens"},
+        {.name = "up", .summary = "run demo meshes on this machine, and show them live"},
+        {.name = "lab spawn", .summary = "start more nodes under a running grapevine up"},
+        {.name = "lab stop", .summary = "stop nodes of a running grapevine up gracefully"},
+        {.name = "lab kill", .summary = "kill nodes of a running grapevine up, as by a crash"},
+        {.name = "lab restart", .summary = "stop nodes of a running grapevine up and start them again"},
+        {.name = "lab wedge", .summary = "freeze nodes of a running grapevine up (SIGSTOP)"},
+        {.name = "lab resume", .summary = "resume frozen nodes"},
+        {.name = "lab logs", .summary = "print the log of a node of a running grapevine up"},
+        {.name = "lab events", .summary = "print what happens under a running grapevine up, as it happens"},
         node_command(),
         serve_command(),
         ls_command(),
@@ -143,15 +132,15 @@ std::vector<Command> other_commands() {
         ledger_command(),
         netcheck_command(),
         log_level_command(),
-        {.name = "collect",
+        {.name = "telemetry collect",
          .summary = "receive traces, metrics and logs (OTLP/HTTP) and keep them for trace, boot, spans, metrics"},
-        {.name = "console", .summary = "serve the web console: the fabric as it is, and what is done to it"},
-        {.name = "top", .summary = "show the fabric as it is, full-screen, and what is wrong with it first"},
-        {.name = "trace ls", .summary = "list the traces that a collector has, the newest first"},
-        {.name = "trace show", .summary = "show one trace as a waterfall"},
-        {.name = "boot", .summary = "show the last start of a node as a waterfall"},
-        {.name = "spans", .summary = "show how often each span comes, and which has gone silent"},
-        {.name = "metrics", .summary = "list the metrics that a collector has, or show one with its course"},
+        {.name = "console", .summary = "serve the web console"},
+        {.name = "top", .summary = "show all meshes in the terminal, problems first"},
+        {.name = "telemetry traces", .summary = "list the traces that a collector has, the newest first"},
+        {.name = "telemetry trace", .summary = "show one trace as a waterfall"},
+        {.name = "telemetry boot", .summary = "show the last start of a node as a waterfall"},
+        {.name = "telemetry spans", .summary = "count each kind of span, and name those that have stopped"},
+        {.name = "telemetry metrics", .summary = "list the metrics that a collector has, or show the history of one"},
         gossip_command(),
         listen_command(),
         connect_command(),
@@ -160,13 +149,14 @@ std::vector<Command> other_commands() {
         key_show_command(),
         ticket_show_command(),
         {.name = "lab nat", .summary = "show a mesh of real nodes behind home routers"},
-        {.name = "chaos ls", .summary = "list the ways to hurt a mesh, and what is expected of it"},
-        {.name = "chaos run", .summary = "hurt a running mesh once, and see who notices and whether it heals"},
-        {.name = "chaos soak", .summary = "hurt a running mesh again and again"},
-        {.name = "chaos replay", .summary = "do again what a soak did, by its report"},
+        {.name = "chaos ls", .summary = "list the faults, and how a mesh should react to each"},
+        {.name = "chaos run", .summary = "inject one fault, and see who notices and whether the mesh heals"},
+        {.name = "chaos soak", .summary = "inject random faults for a while"},
+        {.name = "chaos replay", .summary = "repeat a soak from its report"},
         {.name = "test ls", .summary = "list the tests of a running mesh"},
         {.name = "test run", .summary = "test the nodes of a running grapevine up"},
-        {.name = "sim", .summary = "run a scenario in the simulator"},
+        {.name = "lab sim", .summary = "run a scenario in the simulator"},
+        call_command(),
         config_command(),
         completion_command(all_commands),
     };
@@ -232,6 +222,8 @@ int hand_over(const std::string& name, char** argv) {
 }
 
 int run_words(const std::vector<Command>& commands, std::span<const std::string> words, char** argv) {
+    if (std::ranges::equal(words, std::array{"all", "--help"}))
+        return print(cli::all_commands_text(program_line(commands), cli::help_columns()));
     const auto outcome = cli::parse_words(program_line(commands), words, cli::help_columns());
     if (!outcome) return cli::fail_with(outcome.error());
     if (const auto* answer = std::get_if<cli::Answer>(&*outcome)) return print(answer->text);

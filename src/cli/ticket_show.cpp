@@ -50,7 +50,7 @@ int run_ticket_show(const cli::Parsed& parsed) {
 }  // namespace
 
 Command ticket_show_command() {
-    return {.name = "ticket show",
+    return {.name = "iroh ticket",
             .arguments = {"TICKET", 1, 1},
             .summary = "show the id and addresses in a ticket",
             .codes = "0 shown, 2 no ticket",

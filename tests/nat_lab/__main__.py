@@ -91,7 +91,7 @@ class Show:
         pairs += [tuple(place.nodes) for place in self.places]
         since = time.monotonic()
         for _ in range(2):  # The time of the first ping includes a handshake.
-            pings = [one.ask("ping", other.name, "--timeout", f"{PING_SECONDS}s") for one, other in pairs]
+            pings = [one.ask("debug", "ping", other.name, "--timeout", f"{PING_SECONDS}s") for one, other in pairs]
             answers = [answer_of(ping) for ping in pings]
         return [{"from": one.host.name, "to": other.host.name,
                  "path": path_between(self.lab, one.host, other.host, since, answer is not None),

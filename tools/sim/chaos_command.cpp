@@ -57,8 +57,8 @@ std::string percentile(std::vector<base::Duration>& times, std::size_t percent) 
 }
 
 std::string chaos_replay(const ChaosCommand& command, std::uint64_t seed, chaos::Primitive primitive) {
-    return "grapevine sim chaos --seed " + std::to_string(seed) + " --primitive " + std::string(spec(primitive).name) +
-           (command.deed == chaos::Deed::nothing ? " --control" : "");
+    return "grapevine lab sim chaos --seed " + std::to_string(seed) + " --primitive " +
+           std::string(spec(primitive).name) + (command.deed == chaos::Deed::nothing ? " --control" : "");
 }
 
 void print_failed(const ChaosCommand& command, std::uint64_t seed, const ChaosRun& run, std::ostream& out) {

@@ -1,6 +1,6 @@
 #pragma once
 
-// The command `grapevine sim chaos`. It injects each fault of tools/chaos into a simulated cluster, once for each seed,
+// The command `grapevine lab sim chaos`. It injects each fault of tools/chaos into a simulated cluster, once for each seed,
 // and reports the times to detection and to recovery.
 
 #include <cstdint>

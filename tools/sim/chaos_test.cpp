@@ -40,7 +40,7 @@ TEST_P(ChaosOf, IsNoticedByTheSurvivorsAndHeals) {
     for (std::uint64_t seed = 1; seed <= 2; ++seed) {
         const ChaosRun run = run_chaos(seed, GetParam(), Deed::apply);
         EXPECT_EQ(run.result.verdict, Verdict::passed)
-            << "grapevine sim chaos --seed " << seed << " --primitive " << spec(GetParam()).name << "\n"
+            << "grapevine lab sim chaos --seed " << seed << " --primitive " << spec(GetParam()).name << "\n"
             << to_text(run.fault) << ": " << run.result.why;
         EXPECT_EQ(run.faults, std::vector<std::string>{});
         EXPECT_FALSE(run.result.notices.empty());

@@ -1,6 +1,6 @@
 #pragma once
 
-// The command `grapevine sim SCENARIO`. It runs a scenario and prints the results, and after a failure the command that
+// The command `grapevine lab sim SCENARIO`. It runs a scenario and prints the results, and after a failure the command that
 // replays it. This is the only part of the simulator that reads files and the real clock.
 
 #include <cstdint>

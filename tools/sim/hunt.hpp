@@ -1,6 +1,6 @@
 #pragma once
 
-// The command `grapevine sim hunt`. It runs random workloads with new seeds on all cores, for a given time or until it
+// The command `grapevine lab sim hunt`. It runs random workloads with new seeds on all cores, for a given time or until it
 // is interrupted.
 //
 // Rules

@@ -74,7 +74,7 @@ TEST_F(HuntTest, MakesWhatItFindsSmallAndKeepsItAsACase) {
     EXPECT_EQ(run(), 1);
     const std::string file = command_.folder + "/seed-3.toml";
     EXPECT_NE(out_.str().find("it needs 2 of 8 operations, and "), std::string::npos) << out_.str();
-    EXPECT_NE(out_.str().find("replay: grapevine sim workload --case " + file + "\n"), std::string::npos);
+    EXPECT_NE(out_.str().find("replay: grapevine lab sim workload --case " + file + "\n"), std::string::npos);
     const auto kept = load_case(file);
     ASSERT_TRUE(kept) << kept.error().message;
     EXPECT_EQ(kept->finding, "message 3 is lost");

@@ -52,7 +52,7 @@ public:
 
 private:
     [[nodiscard]] std::string repeat(std::uint64_t seed, const std::string& finding, std::uint64_t first) const {
-        const std::string command = "grapevine sim workload --seed " + std::to_string(seed) + " --operations " +
+        const std::string command = "grapevine lab sim workload --seed " + std::to_string(seed) + " --operations " +
                                     std::to_string(command_.operations);
         if (command_.output == Output::json)
             return "{\"seed\": " + std::to_string(seed) + ", \"finding\": " + quote(finding) + ", \"replay\": \"" +
@@ -68,7 +68,7 @@ private:
         const WorkloadCase small = make_case(shrink_workload(options, finding, command_.run), finding);
         const bool is_written = write_case(path, small);
         const WorkloadReport again = run_workload_twice(small.options, command_.run);
-        const std::string command = "grapevine sim workload --case " + path;
+        const std::string command = "grapevine lab sim workload --case " + path;
         std::ostringstream text;
         if (command_.output == Output::json) {
             text << "{\"seed\": " << options.seed << ", \"finding\": " << quote(finding)

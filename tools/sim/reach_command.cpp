@@ -1,4 +1,4 @@
-// The command `grapevine sim reach`.
+// The command `grapevine lab sim reach`.
 
 #include <algorithm>
 #include <ostream>
@@ -62,7 +62,7 @@ int run_reach_command(const ReachCommand& command, std::ostream& out) {
                 out << "  " << line << '\n';
         } else if (!report.findings.empty()) {
             print_case(seed, reach, report, out);
-            out << "  replay: grapevine sim reach --seed " << seed << '\n';
+            out << "  replay: grapevine lab sim reach --seed " << seed << '\n';
         }
     }
     if (command.output == Output::text)

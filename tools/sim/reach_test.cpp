@@ -41,20 +41,20 @@ void expect_all_through(const ReachCase& reach) {
 TEST(Reach, TheInvariantsHoldInAHundredNetworks) {
     for (std::uint64_t seed = 1; seed <= 100; ++seed)
         EXPECT_EQ(run_reach(random_case(seed), seed).findings, std::vector<std::string>())
-            << "grapevine sim reach --seed " << seed;
+            << "grapevine lab sim reach --seed " << seed;
 }
 
 // A slow relay, a restarted gateway, another IP version behind a silent relay, a member that was declared dead.
 TEST(Reach, ACauseIsNamedSoonAfterAChange) {
     for (const std::uint64_t seed : {1463U, 1476U, 1672U, 2076U})
         EXPECT_EQ(run_reach(random_case(seed), seed).findings, std::vector<std::string>())
-            << "grapevine sim reach --seed " << seed;
+            << "grapevine lab sim reach --seed " << seed;
 }
 
 TEST(Reach, ADialThatHasJustBegunDoesNotHideTheCauseOfTheLastFailure) {
     for (const std::uint64_t seed : {608U, 1675U, 1925U})
         EXPECT_EQ(run_reach(random_case(seed), seed).findings, std::vector<std::string>())
-            << "grapevine sim reach --seed " << seed;
+            << "grapevine lab sim reach --seed " << seed;
 }
 
 TEST(Reach, ANarrowPathIsStillNamedAfterThePeerWasAway) {

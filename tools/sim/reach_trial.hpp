@@ -38,7 +38,7 @@ struct ReachReport {
 };
 ReachReport run_reach(const ReachCase& reach, std::uint64_t seed);
 
-// The command `grapevine sim reach`. 0: nothing was found. 1: something was.
+// The command `grapevine lab sim reach`. 0: nothing was found. 1: something was.
 struct ReachCommand {
     std::optional<SeedRange> seeds;  // Absent: seeds_for_all_pairs().
     Output output = Output::text;    // JSON has a line for each case, with what is expected of it.

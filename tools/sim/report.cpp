@@ -99,7 +99,7 @@ double speed(base::Duration simulated, double real_seconds) {
 }  // namespace
 
 std::string replay_command(std::string_view scenario, std::uint64_t seed) {
-    return "grapevine sim " + std::string(scenario) + " --seed " + std::to_string(seed);
+    return "grapevine lab sim " + std::string(scenario) + " --seed " + std::to_string(seed);
 }
 
 std::string text_report(const Scenario& scenario, const RunFigures& f, double real_seconds) {

@@ -19,7 +19,7 @@ std::string json_report(const GossipScenario& scenario, const SeedFigures& figur
 // Means and standard errors over several seeds, beside the recorded ones of iroh-gossip.
 std::string text_report(const GossipScenario& scenario, const ScenarioFigures& figures);
 
-// "grapevine sim join-1000 --seed 7".
+// "grapevine lab sim join-1000 --seed 7".
 std::string replay_command(std::string_view scenario, std::uint64_t seed);
 
 }  // namespace grapevine::sim

@@ -112,7 +112,7 @@ protected:
 TEST_F(CommandTest, PrintsTheReplayOfAFailure) {
     EXPECT_EQ(run(kSmall + "[expect]\ndead-known-within = '10ms'\n", 5, 5), 1);
     EXPECT_NE(out_.str().find("FAILED: dead-known-within"), std::string::npos) << out_.str();
-    EXPECT_NE(out_.str().find("replay: grapevine sim " + options_.scenario + " --seed 5"), std::string::npos);
+    EXPECT_NE(out_.str().find("replay: grapevine lab sim " + options_.scenario + " --seed 5"), std::string::npos);
 }
 
 TEST_F(CommandTest, PassesWithZeroAndPrintsJson) {

@@ -41,7 +41,7 @@ TEST_P(KeptCase, IsMended) {
     const auto kept = load_case(file);
     ASSERT_TRUE(kept) << kept.error().message;
     const WorkloadReport report = run_workload_twice(kept->options);
-    EXPECT_EQ(report.findings, std::vector<std::string>{}) << "grapevine sim workload --case " << file;
+    EXPECT_EQ(report.findings, std::vector<std::string>{}) << "grapevine lab sim workload --case " << file;
     EXPECT_EQ(report.operations, kept->options.steps->size()) << "a step does nothing any more: record the case again";
 }
 
@@ -51,7 +51,7 @@ INSTANTIATE_TEST_SUITE_P(First, WorkloadSeed, testing::Range<std::uint64_t>(1, 4
 TEST_P(WorkloadSeed, FindsNothingUnexpected) {
     const WorkloadReport report = run_workload_apart({GetParam()});
     if (expected_failure(report) == nullptr)
-        EXPECT_EQ(report.findings, std::vector<std::string>{}) << "grapevine sim workload --seed " << GetParam();
+        EXPECT_EQ(report.findings, std::vector<std::string>{}) << "grapevine lab sim workload --seed " << GetParam();
 }
 
 TEST(WorkloadCase, EachExpectedFailureStillFails) {

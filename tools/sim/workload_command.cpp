@@ -43,7 +43,7 @@ std::string list_of(const std::vector<std::size_t>& numbers) {
 }
 
 std::string replay(const WorkloadOptions& options) {
-    std::string command = "grapevine sim workload --seed " + std::to_string(options.seed);
+    std::string command = "grapevine lab sim workload --seed " + std::to_string(options.seed);
     if (options.operations != kWorkloadOperations) command += " --operations " + std::to_string(options.operations);
     if (!options.only.empty()) command += " --only " + list_of(options.only);
     return options.absent.empty() ? command : command + " --without " + list_of(options.absent);

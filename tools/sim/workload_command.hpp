@@ -1,6 +1,6 @@
 #pragma once
 
-// The command `grapevine sim workload`. If a workload fails, it prints the shortest list of operations that still
+// The command `grapevine lab sim workload`. If a workload fails, it prints the shortest list of operations that still
 // fails, and the command that replays it. A saved case is run twice and not shrunk (workload_search.hpp).
 
 #include <cstddef>

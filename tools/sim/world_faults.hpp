@@ -1,6 +1,6 @@
 #pragma once
 
-// Applies the faults of tools/chaos to the nodes and relays of a StackWorld, for `grapevine sim chaos` and for
+// Applies the faults of tools/chaos to the nodes and relays of a StackWorld, for `grapevine lab sim chaos` and for
 // workloads.
 //
 // Rules

@@ -1,4 +1,4 @@
-// `grapevine events`: what the supervisor of `grapevine up` does, and what its meshes say about it.
+// `grapevine lab events`: what the supervisor of `grapevine up` does, and what its meshes say about it.
 
 #include <chrono>
 #include <map>
@@ -159,7 +159,7 @@ int run_events(const cli::Parsed& parsed) {
 }  // namespace
 
 Command events_command() {
-    return {.name = "events",
+    return {.name = "lab events",
             .details =
                 "What the supervisor does to nodes, and what one running node of each mesh says of its mesh: who "
                 "joined, left, "

@@ -1,4 +1,4 @@
-// `grapevine logs`: what a node of a running `grapevine up` wrote on stderr.
+// `grapevine lab logs`: what a node of a running `grapevine up` wrote on stderr.
 
 #include <string>
 
@@ -50,7 +50,7 @@ int run_logs(const cli::Parsed& parsed) {
 
 Command logs_command() {
     return {
-        .name = "logs",
+        .name = "lab logs",
         .arguments = {"NAME", 1, 1},
         .details =
             "NAME is a node's name or id, or MESH.TYPE if exactly one fits; also of one that has ended. At most the "

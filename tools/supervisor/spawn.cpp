@@ -1,4 +1,4 @@
-// `grapevine spawn`: more nodes for a running `grapevine up`.
+// `grapevine lab spawn`: more nodes for a running `grapevine up`.
 
 #include <array>
 #include <string>
@@ -16,23 +16,6 @@
 namespace grapevine::apps {
 namespace {
 
-// "512K", "64M", "2G": KiB.
-base::Result<std::uint32_t> parse_memory(std::string_view flag, std::string_view text) {
-    struct Unit {
-        char letter;
-        std::uint64_t kib;
-    };
-    static constexpr std::array<Unit, 3> kUnits{{{'K', 1}, {'M', 1024}, {'G', 1024 * 1024}}};
-    for (const Unit& unit : kUnits) {
-        if (text.ends_with(unit.letter)) {
-            const auto count = base::parse_number(flag, text.substr(0, text.size() - 1), 1, UINT32_MAX / unit.kib);
-            if (!count) return tl::unexpected(count.error());
-            return static_cast<std::uint32_t>(*count * unit.kib);
-        }
-    }
-    return base::invalid(std::string(flag) + ": '" + base::printable(text) + "' is not a size: 512K, 64M, 2G");
-}
-
 base::Status parse_budgets(const cli::Parsed& parsed, Budgets& out) {
     if (parsed.has("--cpu")) {
         const auto cpu = base::parse_number("--cpu", parsed.text("--cpu"), 1, kMillicoresMax);
@@ -40,9 +23,10 @@ base::Status parse_budgets(const cli::Parsed& parsed, Budgets& out) {
         out.cpu_millicores = static_cast<std::uint32_t>(*cpu);
     }
     if (parsed.has("--memory")) {
-        const auto memory = parse_memory("--memory", parsed.text("--memory"));
+        const auto memory = base::parse_size("--memory", parsed.text("--memory"));
         if (!memory) return tl::unexpected(memory.error());
-        out.memory_kib = *memory;
+        if (*memory < 1024 || *memory / 1024 > UINT32_MAX) return base::invalid("--memory: must be 1KiB to 4095GiB");
+        out.memory_kib = static_cast<std::uint32_t>(*memory / 1024);
     }
     return {};
 }
@@ -81,7 +65,7 @@ int run_spawn(const cli::Parsed& parsed) {
 }  // namespace
 
 Command spawn_command() {
-    return {.name = "spawn",
+    return {.name = "lab spawn",
             .arguments = {"MESH.TYPE", 1, 1},
             .details =
                 "MESH may be new: its first node is then its own seed. Types are broker, gateway, compute, registry, "
@@ -91,7 +75,7 @@ Command spawn_command() {
             .flags = joined_flags(
                 {{"--count", cli::Arity::one, "N", "how many (default 1)"},
                  {"--cpu", cli::Arity::one, "MILLICORES", "the CPU budget that each states"},
-                 {"--memory", cli::Arity::one, "SIZE", "the memory budget that each states: 512K, 64M, 2G"},
+                 {"--memory", cli::Arity::one, "SIZE", "the memory budget that each announces, as in 64MiB"},
                  {"--json", cli::Arity::none, "", "one JSON object, as the supervisor gives it"}},
                 supervisor_flags()),
             .run = run_spawn};

@@ -1,4 +1,4 @@
-// `grapevine stop`, `kill`, `restart`, `wedge`, `resume`: what is done to nodes of a running `grapevine up`.
+// `grapevine lab stop`, `kill`, `restart`, `wedge`, `resume`: what is done to nodes of a running `grapevine up`.
 
 #include <string>
 
@@ -21,7 +21,7 @@ std::string done_line(Action action, const boost::json::object& node) {
         case Action::kill: return name + ": ended, " + text_in(node, "how") + "\n";
         case Action::restart: return name + ": ready again, process " + std::to_string(number_in(node, "pid")) + "\n";
         case Action::wedge: return name + ": wedged\n";
-        case Action::resume: return name + ": goes on\n";
+        case Action::resume: return name + ": resumed\n";
     }
     return {};
 }
@@ -46,7 +46,7 @@ int run_stop(const cli::Parsed& parsed, Action action) {
 template <Action kAction>
 Command command_of(const std::string& details) {
     return {
-        .name = std::string(name(kAction)),
+        .name = "lab " + std::string(name(kAction)),
         .arguments = {"NAME...", 1, kNodesMax},
         .details = "NAME is a node's name or id, or MESH.TYPE if exactly one fits. " + details,
         .codes = kSupervisorCodes,

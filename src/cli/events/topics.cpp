@@ -160,7 +160,7 @@ int run_topics(const cli::Parsed& parsed) {
 Command topics_command() {
     return {.name = "topics",
             .arguments = {"[PATTERN]", 0, 1},
-            .summary = "list topics, the publishers and keepers that hold them, and their readers",
+            .summary = "list topics, with their publishers, keepers and readers",
             .details =
                 "A running node asks all holders. They count the events of each topic since their own start. FIRST and "
                 "END are the offsets that a holder has; after a restore they repeat, so compare EVENTS too. Readers "

@@ -85,7 +85,7 @@ Command dial_command() {
             .arguments = {"NAME", 1, 1},
             .summary = "connect stdin and stdout to a service",
             .details =
-                "As in `ssh -o ProxyCommand='grapevine dial mesh1.db/ssh' db`. A running node makes the connection, "
+                "As in `ssh -o ProxyCommand='grapevine dial home.db/ssh' db`. A running node makes the connection, "
                 "and must be allowed to. The command ends when both directions have ended; on a terminal, when the "
                 "service has.",
             .codes = "0 done, 1 failed or was reset, 2 usage, 4 nobody offers it, 5 not allowed, 124 timed out",

@@ -113,29 +113,30 @@ int run_connections(const cli::Parsed& parsed) {
 }  // namespace
 
 Command expose_command() {
-    return {.name = "expose",
-            .arguments = {"[SERVICE [ADDR]]", 0, 2},
-            .summary = "have a running node offer a local server as a service",
-            .details =
-                "As in `grapevine expose pg 127.0.0.1:5432 --allow mesh1.app`. ADDR is PORT, HOST:PORT or the path of "
-                "a Unix socket. The rule replaces an earlier one for SERVICE, and holds until the node ends; --expose "
-                "of the node lasts. Without arguments, the rules are listed.",
-            .codes = kForwardCodes,
-            .flags = joined_flags(
-                {{"--allow", cli::Arity::many, "WHO", "an id, MESH.TYPE or MESH that may use it; nobody else may"},
-                 {"--proxy-protocol", cli::Arity::none, "", "tell the server who calls, by PROXY protocol v2"},
-                 kRemoveFlag,
-                 kJsonFlag},
-                query_flags()),
-            .run = run_rule};
+    return {
+        .name = "expose",
+        .arguments = {"[SERVICE [ADDR]]", 0, 2},
+        .summary = "offer a local server as a service",
+        .details =
+            "As in `grapevine expose pg 127.0.0.1:5432 --allow home.laptop`. ADDR is PORT, HOST:PORT or the path of "
+            "a Unix socket. The rule replaces an earlier one for SERVICE, and holds until the node ends; --expose "
+            "of the node lasts. Without arguments, the rules are listed.",
+        .codes = kForwardCodes,
+        .flags = joined_flags(
+            {{"--allow", cli::Arity::many, "WHO", "an id, MESH.TYPE or MESH that may use it; nobody else may"},
+             {"--proxy-protocol", cli::Arity::none, "", "tell the server who calls, by PROXY protocol v2"},
+             kRemoveFlag,
+             kJsonFlag},
+            query_flags()),
+        .run = run_rule};
 }
 
 Command forward_command() {
     return {.name = "forward",
             .arguments = {"[ADDR [NAME]]", 0, 2},
-            .summary = "have a running node connect a local port to a service",
+            .summary = "connect a local port to a service",
             .details =
-                "As in `grapevine forward 15432 mesh1.db/pg`. ADDR is PORT (at 127.0.0.1), IP:PORT or the path of a "
+                "As in `grapevine forward 15432 home.db/pg`. ADDR is PORT (at 127.0.0.1), IP:PORT or the path of a "
                 "Unix socket. The rule holds until the node ends; --forward of the node lasts. Without arguments, the "
                 "rules are listed.",
             .codes = kForwardCodes,
@@ -152,7 +153,7 @@ Command services_command() {
 }
 
 Command connections_command() {
-    return {.name = "connections",
+    return {.name = "debug connections",
             .summary = "list the forwarded connections of a running node",
             .codes = kForwardCodes,
             .flags = joined_flags(

@@ -47,7 +47,7 @@ std::string roster_text(const boost::json::object& answer) {
 
 Command members_command() {
     return {.name = "members",
-            .summary = "list who is admitted to this closed mesh, also those that are away",
+            .summary = "list the admitted nodes, present or away",
             .details =
                 "Any member can tell. It lists those that it has seen, until their tickets can no longer be renewed.",
             .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",

@@ -59,7 +59,7 @@ int run_peers(const cli::Parsed& parsed) {
 Command peer_command() {
     return {.name = "peer",
             .arguments = {"CARD|MESH", 1, 1},
-            .summary = "know the authority of another closed mesh, and say who of it may visit",
+            .summary = "let members of another closed mesh visit this one",
             .details =
                 "Type it on the host of an issuer in each of the two meshes, with the card that `grapevine peers "
                 "--card` prints in the other. "

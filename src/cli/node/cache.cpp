@@ -1,4 +1,4 @@
-// `grapevine cache`: every node that a running node knows of, in its own mesh and in others, and how it knows.
+// `grapevine debug cache`: every node that a running node knows of, in its own mesh and in others, and how it knows.
 
 #include <unistd.h>
 
@@ -111,7 +111,7 @@ int run_cache(const cli::Parsed& parsed) {
 }  // namespace
 
 Command cache_command() {
-    return {.name = "cache",
+    return {.name = "debug cache",
             .arguments = {"[NODE]", 0, 1},
             .summary = "list all nodes that a running node knows of, of any mesh",
             .details =

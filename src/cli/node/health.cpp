@@ -181,7 +181,7 @@ int run_health(const cli::Parsed& parsed) {
 
 Command health_command() {
     return {.name = "health",
-            .summary = "say whether the running nodes of this machine are well, and what is wrong",
+            .summary = "say what is wrong with the nodes on this machine",
             .details =
                 "Asks all running nodes of this user on this machine, or the one that --node or --data-dir names. "
                 "Nodes of `grapevine up` that have crashed are ill, too. docs/reference/health.md has each issue, what "

@@ -1,4 +1,4 @@
-// `grapevine ledger`: everything that lives in a running node, by kind, and whether its invariant is kept.
+// `grapevine debug ledger`: everything that lives in a running node, by kind, and whether its invariant is kept.
 
 #include <signal.h>
 #include <unistd.h>
@@ -121,9 +121,9 @@ int run_ledger(const cli::Parsed& parsed) {
 }  // namespace
 
 Command ledger_command() {
-    return {.name = "ledger",
+    return {.name = "debug ledger",
             .arguments = {"[NODE]", 0, 1},
-            .summary = "show all that lives in a running node, by kind, and its invariants",
+            .summary = "count the live objects of a running node, to find leaks",
             .details =
                 "Connections, streams, timers, descriptors and so on: how many were born and ended and live, the age "
                 "of the oldest, how many and how old the invariant of the kind allows, and whether it is kept.",

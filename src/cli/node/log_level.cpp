@@ -1,4 +1,4 @@
-// `grapevine log-level`: what a running node logs and traces, shown or changed.
+// `grapevine debug log-level`: what a running node logs and traces, shown or changed.
 
 #include <boost/json.hpp>
 
@@ -26,7 +26,7 @@ int run_log_level(const cli::Parsed& parsed) {
 }  // namespace
 
 Command log_level_command() {
-    return {.name = "log-level",
+    return {.name = "debug log-level",
             .arguments = {"[FILTER]", 0, 1},
             .summary = "show or set what a running node logs and traces",
             .details =

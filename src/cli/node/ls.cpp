@@ -321,7 +321,7 @@ int run_ls(const cli::Parsed& parsed) {
 
 Command ls_command() {
     return {.name = "ls",
-            .summary = "list the nodes of all meshes, as the nodes of this machine know them",
+            .summary = "list the nodes that are present",
             .details =
                 "Every node of yours that runs here is asked for its directory; the table has each node that any of "
                 "them knows once. With --node or --data-dir it is the directory of that node, with --node MESH that of "

@@ -1,4 +1,4 @@
-// `grapevine netcheck`: what the network around a running node allows, in a few lines for a bug report.
+// `grapevine debug netcheck`: what the network around a running node allows, in a few lines for a bug report.
 
 #include <unistd.h>
 
@@ -123,7 +123,7 @@ int run_netcheck(const cli::Parsed& parsed) {
 }  // namespace
 
 Command netcheck_command() {
-    return {.name = "netcheck",
+    return {.name = "debug netcheck",
             .arguments = {"[NODE]", 0, 1},
             .summary = "say what the network around a running node allows: UDP, NAT, relays",
             .details =

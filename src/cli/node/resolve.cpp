@@ -1,4 +1,4 @@
-// `grapevine resolve`: where a name of any mesh is, as a running node finds it out.
+// `grapevine debug resolve`: where a name of any mesh is, as a running node finds it out.
 
 #include <unistd.h>
 
@@ -90,11 +90,11 @@ int run_resolve(const cli::Parsed& parsed) {
 }  // namespace
 
 Command resolve_command() {
-    return {.name = "resolve",
+    return {.name = "debug resolve",
             .arguments = {"NAME", 1, 1},
             .summary = "find out where a name is, in any mesh",
             .details =
-                "NAME is a node (mesh2.broker.239dc9), any of a type (mesh2.broker), or an id of the own mesh. A "
+                "NAME is a node (office.db.239dc9), any of a type (office.db), or an id of the own mesh. A "
                 "running node answers for its own mesh from its directory; for another one it asks gateways, and "
                 "remembers what they said for 30 s.",
             .codes =

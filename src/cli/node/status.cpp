@@ -1,4 +1,4 @@
-// `grapevine status`: one running node in detail. `grapevine ping`: a round trip to another.
+// `grapevine status`: one running node in detail. `grapevine debug ping`: a round trip to another.
 
 #include <unistd.h>
 
@@ -158,11 +158,11 @@ Command status_command() {
 }
 
 Command ping_command() {
-    return {.name = "ping",
+    return {.name = "debug ping",
             .arguments = {"NAME", 1, 1},
             .summary = "measure a round trip from a running node to another",
             .details =
-                "NAME is a node's whole name (mesh1.broker.239dc9) or its id. The time is that of a frame to the other "
+                "NAME is a node's whole name (home.db.239dc9) or its id. The time is that of a frame to the other "
                 "node's mesh service and back.",
             .codes = kQueryCodes,
             .flags = joined_flags({{"--count", cli::Arity::one, "N", "how often, one after the other (default 1)"},

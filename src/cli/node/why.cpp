@@ -235,7 +235,7 @@ Command why_command() {
                 "Since when a node is known and from whom, its last digest, how it is connected, which addresses were "
                 "tried and what came of them, who suspects it, why it was declared dead, and why messages to it "
                 "failed. Of one NAME (or an id, or its beginning) another node of its mesh is asked, unless --node "
-                "says which; of two, each that runs here is asked about the other. A service (mesh1.db/pg) is tried "
+                "says which; of two, each that runs here is asked about the other. A service (home.db/pg) is tried "
                 "with one connection.",
             .codes =
                 "0 told, 1 failed, 2 usage or fits several, 4 never heard of, or no such node runs, 5 denied, 124 "

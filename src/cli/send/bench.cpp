@@ -1,4 +1,4 @@
-// `grapevine bench`: a load from a running node to a name, and how it fared.
+// `grapevine debug bench`: a load from a running node to a name, and how it fared.
 
 #include <unistd.h>
 
@@ -24,7 +24,6 @@ using boost::json::object;
 constexpr std::uint64_t kBenchRateMax = 1'000'000;
 constexpr std::uint64_t kBytesMax = 61'440;
 constexpr std::uint64_t kUnansweredMax = 16'384;
-constexpr std::uint64_t kDeadlineSecondsMax = 60;
 constexpr base::Duration kForMax = std::chrono::hours(30 * 24);
 // Progress comes once a second, and after the load's time the last outcomes within the messages' deadline.
 constexpr base::Duration kSilenceMax = std::chrono::seconds(10);
@@ -38,16 +37,20 @@ base::Status read_numbers(const cli::Parsed& parsed, object& request) {
         const char* member;
     };
     static constexpr Number kNumbers[] = {{"--rate", "1000", 1, kBenchRateMax, "rate"},
-                                          {"--size", "200", 0, kBytesMax, "payload_bytes"},
-                                          {"--unanswered", "2048", 1, kUnansweredMax, "unanswered_max"},
-                                          {"--timeout", "10", 1, kDeadlineSecondsMax, "deadline_ms"}};
+                                          {"--unanswered", "2048", 1, kUnansweredMax, "unanswered_max"}};
     for (const Number& number : kNumbers) {
         const auto value =
             base::parse_number(number.flag, parsed.text(number.flag, number.fallback), number.low, number.high);
         if (!value) return tl::unexpected(value.error());
         request[number.member] = *value;
     }
-    request["deadline_ms"] = request["deadline_ms"].to_number<std::uint64_t>() * 1000;
+    const auto size = parsed.text("--size") == "0" ? 0 : base::parse_size("--size", parsed.text("--size", "200B"));
+    if (!size) return tl::unexpected(size.error());
+    if (*size > kBytesMax) return base::invalid("--size: at most 60KiB");
+    request["payload_bytes"] = *size;
+    const auto deadline = query_timeout(parsed, "10s", kDeadlineMax);
+    if (!deadline) return tl::unexpected(deadline.error());
+    request["deadline_ms"] = base::in_ms(*deadline);
     if (parsed.has("--max")) {
         if (parsed.has("--rate")) return base::invalid("--max, --rate: one of them");
         request["rate"] = 0;
@@ -120,7 +123,7 @@ int run_bench(const cli::Parsed& parsed) {
 
 Command bench_command() {
     return {
-        .name = "bench",
+        .name = "debug bench",
         .arguments = {"NAME", 1, 1},
         .summary = "send at a rate from a running node, and show latency and outcomes",
         .details =
@@ -136,7 +139,7 @@ Command bench_command() {
             {{"--rate", cli::Arity::one, "N", "messages a second", "1000"},
              {"--max", cli::Arity::none, "", "as fast as answers come, instead of a rate"},
              {"--for", cli::Arity::one, "TIME", "how long: 500ms, 30s, 5m", "10s"},
-             {"--size", cli::Arity::one, "BYTES", "of each message", "200"},
+             {"--size", cli::Arity::one, "SIZE", "of each message", "200B"},
              {"--request", cli::Arity::none, "", "requests, with a reply, instead of sends"},
              {"--ordered", cli::Arity::none, "", "in order with the node's other ordered messages to NAME"},
              {"--idempotent", cli::Arity::none, "", "may be handled twice: try other instances where it is in doubt"},

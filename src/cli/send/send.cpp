@@ -99,7 +99,7 @@ Command delivery_command(std::string name, std::string summary, std::string deta
 Command send_command() {
     return delivery_command(
         "send", "deliver a message from a running node to another",
-        "NAME is a node (mesh1.broker.239dc9), any of a type (mesh1.broker), or an id. Without TEXT, or with -, the "
+        "NAME is a node (home.db.239dc9), any of a type (home.db), or an id. Without TEXT, or with -, the "
         "message is what stdin holds, up to 60 KiB. Done means that the application at the other end said so.");
 }
 

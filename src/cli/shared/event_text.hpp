@@ -10,12 +10,12 @@
 
 namespace grapevine::apps {
 
-// "mesh1.broker.239dc9 ended, killed on request, signal 9 (Killed)"
+// "home.db.239dc9 ended, killed on request, signal 9 (Killed)"
 std::string supervisor_event_text(const boost::json::object& event);
 
 // The name of a node by its id.
 using NameOf = std::function<std::string(const std::string& id)>;
-// "mesh1.broker.239dc9 died, accused by mesh1.gateway.aa01c2". Empty for what only refreshes: `updated`, and the
+// "home.db.239dc9 died, accused by home.gateway.aa01c2". Empty for what only refreshes: `updated`, and the
 // neighbours of the node that tells.
 std::string node_event_text(const boost::json::object& event, const NameOf& name_of);
 

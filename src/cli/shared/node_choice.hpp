@@ -3,7 +3,7 @@
 // Chooses the local node that a command asks.
 //
 // Rules
-//  1. A selector matches a node by its name, id, data directory, mesh ("mesh1"), or mesh and type ("mesh1.broker").
+//  1. A selector matches a node by its name, id, data directory, mesh ("mesh1"), or mesh and type ("home.db").
 //     Without a selector all nodes match, but consoles only if no other node runs.
 //  2. If several match, a command about one node (`status`) asks the user to choose. A command that any node can
 //     perform (`ping`, `send`) takes the first by name that is in the target's mesh and is not the target. The other

@@ -174,8 +174,8 @@ base::Status check_target(std::string_view name, Target target) {
         return base::invalid(subject + "may be several nodes; wanted is the whole name of one, as in " +
                              std::string(name) + ".239dc9, or its id");
     }
-    return base::invalid(subject + "is no name; names are as mesh1.broker.239dc9" +
-                         (target == Target::node ? "" : " or mesh1.broker") + ", or an id");
+    return base::invalid(subject + "is no name; names are as home.db.239dc9" +
+                         (target == Target::node ? "" : " or home.db") + ", or an id");
 }
 
 base::Result<std::vector<io::NodeRecord>> asked_nodes(const cli::Parsed& parsed) {

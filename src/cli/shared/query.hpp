@@ -75,8 +75,8 @@ base::Result<Respondent> connect_any(const cli::Parsed& parsed);
 base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed);
 // Whom a NAME on the command line may mean.
 enum class Target : std::uint8_t {
-    node,   // One: mesh1.broker.239dc9, or its id.
-    nodes,  // That, or any of a type: mesh1.broker.
+    node,   // One: home.db.239dc9, or its id.
+    nodes,  // That, or any of a type: home.db.
     any,    // Whatever a program may have sent to, a mesh, or the beginning of an id.
 };
 // Errors: invalid for what is no such name.

@@ -1,4 +1,4 @@
-// `grapevine connect`: dials a ticket and talks on one or several streams.
+// `grapevine iroh connect`: dials a ticket and talks on one or several streams.
 
 #include <unistd.h>
 
@@ -370,7 +370,7 @@ int run_connect(const cli::Parsed& parsed) {
 }  // namespace
 
 Command connect_command() {
-    return {.name = "connect",
+    return {.name = "iroh connect",
             .arguments = {"TICKET", 1, 1},
             .summary = "dial a ticket and join one stream to stdin and stdout",
             .details =

@@ -1,4 +1,4 @@
-// `grapevine gossip`: the C++ counterpart of iroh-gossip's chat example.
+// `grapevine iroh gossip`: the C++ counterpart of iroh-gossip's chat example.
 
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -196,7 +196,7 @@ int run_gossip(const cli::Parsed& parsed) {
 }  // namespace
 
 Command gossip_command() {
-    return {.name = "gossip",
+    return {.name = "iroh gossip",
             .arguments = {"--topic HEX64", 0, 0},
             .summary = "broadcast each line of stdin on a topic and print its events",
             .details =

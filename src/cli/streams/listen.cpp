@@ -1,4 +1,4 @@
-// `grapevine listen`: an endpoint that echoes, or one stream joined to standard input and output.
+// `grapevine iroh listen`: an endpoint that echoes, or one stream joined to standard input and output.
 
 #include <unistd.h>
 
@@ -332,7 +332,7 @@ int run_listen(const cli::Parsed& parsed) {
 }  // namespace
 
 Command listen_command() {
-    return {.name = "listen",
+    return {.name = "iroh listen",
             .summary = "accept a stream and join it to stdin and stdout, or echo",
             .details =
                 "Prints one JSON line when it listens, `ready` with its ticket: with --echo on stdout, else on "

@@ -53,32 +53,49 @@ void append_commands(const CommandLine& line, const std::string& path, std::vect
     }
 }
 
-std::string commands_text(const CommandLine& line, std::size_t columns) {
-    std::vector<Row> all;
+std::string section_text(const CommandLine& line, const HelpSection& section, std::size_t columns) {
+    std::vector<Row> all, rows;
     append_commands(line, "", all);
-    if (line.sections.empty()) return "\nCommands:\n" + aligned(all, columns);
-    std::string out;
-    for (const HelpSection& section : line.sections) {
-        std::vector<Row> rows;
-        for (const std::string& name : section.commands)
-            for (const Row& row : all)
-                if (row.left == name || row.left.starts_with(name + ' ')) rows.push_back(row);
-        out += '\n' + section.title + ":\n" + aligned(rows, columns);
-        for (const std::string& example : section.examples)
-            out += "    $ " + example + '\n';
-    }
-    return out;
+    for (const std::string& name : section.commands)
+        for (const Row& row : all)
+            if (row.left == name || row.left.starts_with(name + ' ')) rows.push_back(row);
+    return '\n' + section.title + ":\n" + aligned(section.commands.empty() ? all : rows, columns);
 }
 
-std::vector<Row> option_rows(const CLI::App& app) {
-    std::vector<Row> rows;
-    for (const CLI::Option* option : app.get_options([](const CLI::Option* o) { return !o->get_positional(); })) {
-        const std::string value = option->get_type_name();
-        const bool is_help = option == app.get_help_ptr();
-        const std::string letter = is_help || option->get_snames().empty() ? "" : "-" + option->get_snames()[0] + ", ";
-        rows.push_back({letter + option->get_name() + (value.empty() ? "" : " " + value), option->get_description()});
+std::string commands_text(const CommandLine& line, std::size_t columns) {
+    if (line.sections.empty()) return section_text(line, {"Commands", {}}, columns);
+    std::string out, brief;
+    for (const HelpSection& section : line.sections) {
+        std::string names = section.title + ':';
+        for (const std::string& name : section.commands)
+            names += ' ' + name;
+        section.is_brief ? brief += wrapped(names, columns, 2) + '\n' : out += section_text(line, section, columns);
     }
-    return rows;
+    return brief.empty() ? out : out + '\n' + brief;
+}
+
+std::string description(const Flag& flag) {
+    const std::string fallback = flag.fallback.empty() ? "" : " (default " + std::string(flag.fallback) + ")";
+    return std::string(flag.help) + fallback + (flag.variable.empty() ? "" : " [" + std::string(flag.variable) + "]");
+}
+
+std::string options_text(const CommandLine& line, std::size_t columns) {
+    using Group = std::pair<std::string_view, std::vector<Row>>;
+    std::vector<Group> groups(1);
+    for (const Flag& flag : line.flags) {
+        auto group = std::ranges::find(groups, flag.group, &Group::first);
+        if (group == groups.end()) group = groups.insert(group, {flag.group, {}});
+        const std::string letter = flag.letter.empty() ? "" : std::string(flag.letter) + ", ";
+        const std::string value = flag.value.empty() ? "" : ' ' + std::string(flag.value);
+        group->second.push_back({letter + std::string(flag.name) + value, description(flag)});
+    }
+    groups.front().first = "Options";
+    groups.front().second.push_back({"--help", "this help"});
+    if (!line.version.empty()) groups.front().second.push_back({"--version", "version, commit and wire versions"});
+    std::string out;
+    for (const auto& [title, rows] : groups)
+        out += '\n' + std::string(title) + ":\n" + aligned(rows, columns);
+    return out;
 }
 
 std::string usage(const Entry& entry) {
@@ -115,7 +132,7 @@ public:
         std::string out = paragraphs(sentence(line.summary), columns_) + "\n" + usage(entry);
         if (!line.details.empty()) out += "\n" + paragraphs(line.details, columns_);
         if (!line.commands.empty()) out += commands_text(line, columns_);
-        out += "\nOptions:\n" + aligned(option_rows(*app), columns_);
+        out += options_text(line, columns_);
         return line.closing.empty() ? out : out + "\n" + paragraphs(line.closing, columns_);
     }
 
@@ -124,22 +141,14 @@ private:
     std::size_t columns_;
 };
 
-std::string description(const Flag& flag) {
-    const std::string fallback = flag.fallback.empty() ? "" : " (default " + std::string(flag.fallback) + ")";
-    return std::string(flag.help) + fallback + (flag.variable.empty() ? "" : " [" + std::string(flag.variable) + "]");
-}
-
 void add_flag(CLI::App& app, const Flag& flag) {
     const std::string name =
         flag.letter.empty() ? std::string(flag.name) : std::string(flag.letter) + "," + std::string(flag.name);
     if (flag.arity == Arity::none) {
-        app.add_flag(name)
-            ->description(description(flag))
-            ->disable_flag_override()
-            ->multi_option_policy(CLI::MultiOptionPolicy::Throw);
+        app.add_flag(name)->disable_flag_override()->multi_option_policy(CLI::MultiOptionPolicy::Throw);
         return;
     }
-    CLI::Option* option = app.add_option(name)->description(description(flag))->expected(1);
+    CLI::Option* option = app.add_option(name)->expected(1);
     option->type_name(std::string(flag.value))->allow_extra_args(false);
     if (flag.arity == Arity::many) option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
@@ -152,8 +161,8 @@ void build(CLI::App& app, const CommandLine& line, const std::string& path, Entr
         add_flag(app, flag);
     for (std::size_t i = 0; i < line.arguments_max; ++i)
         app.add_option("argument" + std::to_string(i + 1))->required(i < line.arguments_min)->expected(1);
-    app.set_help_flag("-h,--help", "this help");
-    if (!line.version.empty()) app.set_version_flag("--version", line.version, "version, commit and wire versions");
+    app.set_help_flag("-h,--help");
+    if (!line.version.empty()) app.set_version_flag("--version", line.version);
     for (const CommandLine& command : line.commands)
         build(*app.add_subcommand(command.name, command.summary), command, path + " " + command.name, entries);
     if (!line.commands.empty()) app.require_subcommand(1, 1);
@@ -194,6 +203,11 @@ base::Error unknown_word(const Entry& entry, const std::string& word) {
     for (const CommandLine& command : entry.line->commands)
         names.push_back(command.name);
     std::string hint = base::did_you_mean(word, names);
+    for (const CommandLine& noun : entry.line->commands)
+        for (const CommandLine& verb : noun.commands)
+            if (const std::string_view name = verb.name;
+                name == word || (hint.empty() && !base::closest(word, {&name, 1}).empty()))
+                hint = "; did you mean " + noun.name + ' ' + verb.name + '?';
     if (hint.empty()) hint = "; see " + entry.path + " --help";
     const std::string noun = below_root(entry);
     return invalid((noun.empty() ? "" : noun + " ") + base::printable(word) + ": unknown command" + hint);
@@ -268,6 +282,13 @@ base::Status check_words(std::span<const std::string> words) {
 }
 
 }  // namespace
+
+std::string all_commands_text(const CommandLine& line, std::size_t columns) {
+    std::string out;
+    for (const HelpSection& section : line.sections)
+        out += section_text(line, section, columns);
+    return out.erase(0, 1);
+}
 
 std::string Parsed::text(std::string_view flag, std::string_view fallback) const {
     const auto found = values.find(flag);

@@ -40,7 +40,7 @@ struct Flag {
 struct HelpSection {
     std::string title;
     std::vector<std::string> commands;  // A noun stands for all its verbs.
-    std::vector<std::string> examples;  // Whole command lines.
+    bool is_brief = false;              // --help lists only the names.
 };
 
 // A program, or one of its commands.
@@ -77,6 +77,9 @@ struct Answer {
 using Outcome = std::variant<Parsed, Answer>;
 
 inline constexpr std::size_t kArgumentsMax = 4096;  // Words of one command line.
+
+// Every command with its summary, by section.
+std::string all_commands_text(const CommandLine& line, std::size_t columns);
 
 // `words` without the program's name; help is wrapped at `columns`. Errors are all invalid: too many words, an unknown
 // flag or command, a value or argument missing or too many.

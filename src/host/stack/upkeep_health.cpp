@@ -58,7 +58,7 @@ void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& boa
                     (is_for_paths ? "paths" : "membership") + ". That is far more than a mesh of " +
                     std::to_string(sample.members) +
                     " needs: look for a relay with too thin a link, and for links that keep failing, with 'grapevine "
-                    "ls --watch' and 'grapevine netcheck'",
+                    "ls --watch' and 'grapevine debug netcheck'",
                 now);
 }
 

@@ -67,7 +67,7 @@ std::string doubt_of(const StackView& view, const HistoryEvent& end) {
             std::ranges::count(view.health().issues(), telemetry::kRelayUnreachable, &telemetry::HealthIssue::code) > 0;
         return lacks_relay ? " (a relay is unreachable, so it may only be cut off)" : "";
     }
-    return " (this node has no neighbour left, so it may be cut off itself: see grapevine netcheck)";
+    return " (this node has no neighbour left, so it may be cut off itself: see grapevine debug netcheck)";
 }
 
 std::string ending_of(const StackView& view, const Why& why) {

@@ -78,7 +78,8 @@ void RelayServer::take_request(Client& client, const wire::HttpHead& head) {
     if (path.ends_with("/generate_204")) return answer(client, captive_answer(head));
     if (path == "/healthz") return answer(client, health_answer());
     if (path == "/metrics" && config_.access.judge)  // A closed mesh tells strangers nothing about its traffic.
-        return answer(client, http_answer("403 Forbidden", kPlainText, "see 'grapevine metrics' on this host\n"));
+        return answer(client,
+                      http_answer("403 Forbidden", kPlainText, "see 'grapevine telemetry metrics' on this host\n"));
     if (path == "/metrics") return answer(client, http_answer("200 OK", kMetricsType, metrics()));
     if (path == "/robots.txt") return answer(client, http_answer("200 OK", kPlainText, "User-agent: *\nDisallow: /\n"));
     if (path == "/" || path == "/index.html")

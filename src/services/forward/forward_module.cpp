@@ -23,7 +23,7 @@ std::vector<Setting> forward_settings() {
             {"proxy_protocol", "--proxy-protocol", "MESH_PROXY_PROTOCOL", many, "SERVICE",
              "tell its server who calls, by PROXY protocol v2", check_name},
             {"forward", "--forward", "MESH_FORWARD", many, "ADDR=NAME",
-             "listen here, and connect clients to a service: 15432=mesh1.db/pg", check_given},
+             "listen here, and connect clients to a service: 15432=home.db/pg", check_given},
             {"dumbpipe", "--dumbpipe", "MESH_DUMBPIPE", none, "",
              "speak the protocol of dumbpipe, too: for --allow SERVICE=dumbpipe:ID and --forward ADDR=TICKET",
              check_switch, "false"}};

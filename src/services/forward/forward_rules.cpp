@@ -31,7 +31,7 @@ base::Status add_exposed(ForwardRules& rules, const std::string& text) {
 base::Status add_allowed(ForwardRules& rules, const std::string& text) {
     const auto [service, who] = halves_of(text, text.find('='));
     const auto rule = rules.exposed.find(service);
-    if (who.empty()) return base::invalid("must be SERVICE=WHO, as in pg=mesh1.app");
+    if (who.empty()) return base::invalid("must be SERVICE=WHO, as in pg=home.laptop");
     const bool is_dumbpipe = who.starts_with(kDumbpipePrefix);
     const auto id = base::EndpointId::parse(who.substr(is_dumbpipe ? kDumbpipePrefix.size() : 0));
     if (is_dumbpipe && !id) return base::invalid("a dumbpipe is named by its whole id, 64 hex digits");
@@ -56,7 +56,7 @@ base::Status add_proxy_protocol(ForwardRules& rules, const std::string& service)
 
 base::Status add_forward(ForwardRules& rules, const std::string& text) {
     const auto [address, name] = halves_of(text, text.rfind('='));
-    if (name.empty()) return base::invalid("must be ADDRESS=NAME/SERVICE, as in 15432=mesh1.db/pg");
+    if (name.empty()) return base::invalid("must be ADDRESS=NAME/SERVICE, as in 15432=home.db/pg");
     const auto listen = StreamAddr::parse(address);
     if (!listen) return tl::unexpected(listen.error());
     if (!listen->is_unix() && !base::SocketAddr::parse(listen->text()))
@@ -85,8 +85,7 @@ base::Status check_forward_target(std::string_view target) {
     if (is_dumbpipe_target(target) && wire::parse_ticket(target)) return {};
     const auto [node, service] = wire::split_service(target);
     if (!service || !wire::is_target_name(target) || (!wire::split_name(node) && !base::EndpointId::parse(node)))
-        return base::invalid(
-            "a service is named as mesh1.db/pg, mesh1.db.239dc9/pg or ID/pg; a dumbpipe by its ticket");
+        return base::invalid("a service is named as home.db/pg, home.db.239dc9/pg or ID/pg; a dumbpipe by its ticket");
     return wire::check_services({std::string(*service)});
 }
 

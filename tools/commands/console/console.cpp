@@ -277,7 +277,8 @@ Command console_command() {
         .name = "console",
         .details =
             "Shows every node of this user that runs on this machine and what its mesh says, asks the supervisor of "
-            "`grapevine up` to start and end nodes, and collects telemetry as `grapevine collect` does, on the same "
+            "`grapevine up` to start and end nodes, and collects telemetry as `grapevine telemetry collect` does, on "
+            "the same "
             "port. "
             "The link that it prints carries the token that changes need; without it the pages only show. With --mesh "
             "it "

@@ -1,4 +1,4 @@
-// `grapevine collect`: receives OTLP/HTTP, keeps a bounded store, and answers what trace, boot, spans and metrics ask.
+// `grapevine telemetry collect`: receives OTLP/HTTP, keeps a bounded store, and answers what trace, boot, spans and metrics ask.
 
 #include <unistd.h>
 
@@ -49,7 +49,7 @@ int run_collect(const cli::Parsed& parsed) {
 }  // namespace
 
 Command collect_command() {
-    return {.name = "collect",
+    return {.name = "telemetry collect",
             .details =
                 "Serves until SIGTERM or Ctrl-C. What is kept is bounded by size and by age; the oldest goes first. "
                 "`grapevine up` starts one by itself.",

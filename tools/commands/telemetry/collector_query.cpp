@@ -51,8 +51,9 @@ base::Error error_of(const io::HttpError& error, const Where& where) {
     if (error.failure == io::HttpFailure::timeout) return {base::ErrorCode::busy, "collector: " + error.message};
     if (error.failure != io::HttpFailure::connect && error.failure != io::HttpFailure::resolve)
         return {base::ErrorCode::failed, "collector: " + error.message};
-    return {base::ErrorCode::not_found,
-            where.named ? "collector: " + error.message : "no collector runs on this machine; try: grapevine collect"};
+    return {base::ErrorCode::not_found, where.named
+                                            ? "collector: " + error.message
+                                            : "no collector runs on this machine; try: grapevine telemetry collect"};
 }
 
 base::Result<Reply> reply_of(const io::HttpAnswer& answer, const std::string& url) {

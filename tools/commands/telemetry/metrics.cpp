@@ -1,4 +1,4 @@
-// `grapevine metrics`: which metrics a collector has, and one of them with its newest values and their course.
+// `grapevine telemetry metrics`: which metrics a collector has, and one of them with its newest values and their course.
 
 #include <unistd.h>
 
@@ -193,7 +193,7 @@ int run_metrics(const cli::Parsed& parsed) {
 }  // namespace
 
 Command metrics_command() {
-    return {.name = "metrics",
+    return {.name = "telemetry metrics",
             .arguments = {"NAME", 0, 1},
             .details =
                 "With NAME a line a node: the newest value and how it went; of counters the rate a second, of "

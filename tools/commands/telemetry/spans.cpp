@@ -1,4 +1,4 @@
-// `grapevine spans`: how often each span comes. One that used to come and is gone is the cheapest early warning.
+// `grapevine telemetry spans`: how often each span comes. One that used to come and is gone is the cheapest early warning.
 
 #include <unistd.h>
 
@@ -83,7 +83,7 @@ int run_spans(const cli::Parsed& parsed) {
 }  // namespace
 
 Command spans_command() {
-    return {.name = "spans",
+    return {.name = "telemetry spans",
             .details =
                 "Rates are those of the window; USUAL is the mean of the twelve windows before it. A span is silent "
                 "when it "

@@ -1,4 +1,4 @@
-// `grapevine trace ls` and `grapevine trace show`, and `grapevine boot`: traces as a collector has them.
+// `grapevine telemetry traces` and `grapevine telemetry trace`, and `grapevine telemetry boot`: traces as a collector has them.
 
 #include <unistd.h>
 
@@ -112,7 +112,7 @@ constexpr std::string_view kLegend =
 }  // namespace
 
 Command trace_ls_command() {
-    return {.name = "trace ls",
+    return {.name = "telemetry traces",
             .codes = kCollectorCodes,
             .flags = joined_flags({{"--service", cli::Arity::one, "NAME", "with a span of this service (node type)"},
                                    {"--name", cli::Arity::one, "NAME", "with a span of this name"},
@@ -126,7 +126,7 @@ Command trace_ls_command() {
 }
 
 Command trace_show_command() {
-    return {.name = "trace show",
+    return {.name = "telemetry trace",
             .arguments = {"ID", 1, 1},
             .details = "ID is a trace id or the beginning of one. " + std::string(kLegend),
             .codes = kCollectorCodes,
@@ -136,7 +136,7 @@ Command trace_show_command() {
 }
 
 Command boot_command() {
-    return {.name = "boot",
+    return {.name = "telemetry boot",
             .arguments = {"NAME", 1, 1},
             .details = "NAME is a node's name or its whole id. " + std::string(kLegend),
             .codes = kCollectorCodes,

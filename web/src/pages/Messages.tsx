@@ -125,7 +125,7 @@ export function Messages({ query }: { query: URLSearchParams }): React.JSX.Eleme
       {rows.length === 0 ? (
         <Empty>
           {all.length === 0
-            ? 'No delivery was seen. Send something: `grapevine send mesh1.broker hello`, or `grapevine bench mesh1.broker`.'
+            ? 'No delivery was seen. Send something: `grapevine send mesh1.broker hello`, or `grapevine debug bench mesh1.broker`.'
             : 'No message fits these filters.'}
         </Empty>
       ) : (

@@ -16,7 +16,7 @@ import { TypeName } from '../ui/marks';
 import { Table, type Column } from '../ui/Table';
 
 const NO_TELEMETRY =
-  'No trace fits. Nodes of `grapevine up` send theirs here; others with `OTEL_EXPORTER_OTLP_ENDPOINT`. Make one: `grapevine ping NAME`.';
+  'No trace fits. Nodes of `grapevine up` send theirs here; others with `OTEL_EXPORTER_OTLP_ENDPOINT`. Make one: `grapevine debug ping NAME`.';
 const COLUMNS: Column<TraceSummary>[] = [
   {
     key: 'when',

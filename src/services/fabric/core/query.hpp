@@ -203,7 +203,7 @@ struct Lied {
 using ResolverEffect = std::variant<SendQuery, DropQuery, Answer, Done, Lied>;
 using ResolverEffects = std::vector<ResolverEffect>;
 
-// One line of `grapevine cache`.
+// One line of `grapevine debug cache`.
 struct CacheRow {
     std::string asked;                           // The name in question.
     LookupStatus verdict = LookupStatus::found;  // Without candidates, only `asked` and `as_of` are also set.

@@ -1,4 +1,4 @@
-//! Command line of the peer: the twin of `grapevine gossip`.
+//! Command line of the peer: the twin of `grapevine iroh gossip`.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

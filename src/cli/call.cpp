@@ -1,0 +1,111 @@
+// `grapevine call`: runs any operation of a node, or lists them.
+
+#include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include "base/encoding.hpp"
+#include "cli/command.hpp"
+#include "cli/shared/query.hpp"
+#include "cli/toolkit/json.hpp"
+#include "host/control/control_request.hpp"
+
+namespace grapevine::apps {
+
+namespace {
+
+using services::Parameter;
+
+constexpr std::size_t kCallWordsMax = 64;
+
+std::string rule_of(const Parameter& parameter) {
+    if (parameter.is_required) return parameter.rule() + ", required";
+    return parameter.rule() + (parameter.fallback == 0 ? "" : ", default " + std::to_string(parameter.fallback));
+}
+
+boost::json::object declaration_of(const services::Operation& operation) {
+    const auto argument = [](const Parameter& one) {
+        return boost::json::object{{"name", one.name}, {"rule", rule_of(one)}, {"help", one.help}};
+    };
+    return {{"name", operation.name},
+            {"summary", operation.summary},
+            {"only_reads", operation.access == services::Operation::Access::reads},
+            {"arguments", base::array_of(operation.parameters, argument)},
+            {"result", operation.result},
+            {"library_function", operation.library_function}};
+}
+
+int list_operations(const cli::Parsed& parsed) {
+    if (parsed.has("--json"))
+        return print(cli::json_line({{"operations", base::array_of(io::operations(), declaration_of)}}));
+    std::string out;
+    for (const services::Operation& operation : io::operations()) {
+        if (!operation.library_function.empty()) continue;
+        out += std::string(operation.name) + ": " + std::string(operation.summary) + '\n';
+        for (const Parameter& one : operation.parameters)
+            out += "    " +
+                   cli::wrapped(std::string(one.name) + ": " + std::string(one.help) + " (" + rule_of(one) + ")",
+                                cli::help_columns(), 8) +
+                   '\n';
+    }
+    return print(out);
+}
+
+// What does not fit its parameter is passed on as a string, so that the usual check refuses it.
+base::Status add_argument(const services::Operation& operation, const std::string& word, boost::json::object& given) {
+    const std::size_t equals = word.find('=');
+    if (equals == std::string::npos) return base::invalid("'" + base::printable(word) + "': is not NAME=VALUE");
+    const std::string name = word.substr(0, equals), text = word.substr(equals + 1);
+    const auto parameter = std::ranges::find(operation.parameters, name, &Parameter::name);
+    const auto type = parameter == operation.parameters.end() ? Parameter::Type::text : parameter->type;
+    if (type == Parameter::Type::texts) {
+        given.emplace(name, boost::json::array()).first->value().get_array().emplace_back(text);
+        return {};
+    }
+    boost::json::error_code error;
+    boost::json::value value = boost::json::parse(text, error);
+    if (error || type == Parameter::Type::text) value = text;
+    return given.emplace(name, std::move(value)).second ? base::Status()
+                                                        : base::invalid(base::printable(name) + ": given twice");
+}
+
+int run_call(const cli::Parsed& parsed) {
+    if (parsed.positionals.empty()) return list_operations(parsed);
+    const auto found = io::find_operation(parsed.positionals.front());
+    if (!found) return cli::fail_with(found.error());
+    const services::Operation& operation = **found;
+    boost::json::object request;
+    for (const std::string& word : std::span(parsed.positionals).subspan(1))
+        if (const auto added = add_argument(operation, word, request); !added) return cli::fail_with(added.error());
+    if (const auto valid = services::Arguments::check(operation, request); !valid) return cli::fail_with(valid.error());
+    if (!operation.library_function.empty())
+        return cli::fail_usage(std::string(operation.name) +
+                               ": is a stream; use the commands pub, sub, dial or ls --watch");
+    request["op"] = operation.name;
+    auto node = connect_node(parsed);
+    if (!node) return fail_query(node.error());
+    if (!parsed.has("--timeout") && std::holds_alternative<services::Operation::Waiting>(operation.run))
+        node->timeout = kDeadlineMax + kAnswerSlack;
+    auto line = node->socket.ask(boost::json::serialize(request), node->timeout);
+    while (line && line->starts_with(R"({"event":)"))  // Progress.
+        line = node->socket.next_line(node->timeout);
+    auto reply = read_reply(line);
+    if (!reply) return fail_query(refused_by(node->socket, reply.error(), node->timeout));
+    reply->value.erase("ok");
+    return print(cli::json_line(reply->value));
+}
+
+}  // namespace
+
+Command call_command() {
+    return {.name = "call",
+            .arguments = {"[OPERATION [NAME=VALUE...]]", 0, kCallWordsMax},
+            .summary = "run any operation of a node, and print its result as JSON",
+            .details =
+                "Without an operation, it lists all with their arguments. Repeat a name to give a list: grapevine call "
+                "invite type=db publish='acme/**' publish='logs/**'",
+            .codes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out",
+            .flags = joined_flags({kJsonFlag}, query_flags()),
+            .run = run_call};
+}
+
+}  // namespace grapevine::apps
