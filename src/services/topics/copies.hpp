@@ -39,6 +39,7 @@ public:
     void on_appended(const wire::Batch& batch);
     // Call when lost events have come back from a keeper.
     void on_restored(const wire::Run& run);
+    [[nodiscard]] bool is_restored(wire::Position event) const { return restored_.at(event) != nullptr; }
     // Returns `from`, or the end of the restored events that the log has next.
     [[nodiscard]] wire::Position after_restored(wire::Position from) const;
 

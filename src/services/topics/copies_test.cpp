@@ -109,6 +109,16 @@ TEST_F(OwnEvents, ComeBackAfterAWipe) {
     EXPECT_EQ(read_from_hub(), (Lines{"caught up", "one", "three", "two"}));
 }
 
+TEST_F(OwnEvents, AreConfirmedAgainOnceTheyAreBack) {
+    backup_ = hub_.disk.files;
+    publish(hub_, {"three"}, "acme/a", 1);
+    world_.crash(other_);
+    restart_with(backup_);
+    world_.start(other_);
+    world_.run_for(1min);
+    EXPECT_EQ(hub_.engine->shortfall(), wire::Shortfall());
+}
+
 TEST_F(OwnEvents, ComeBackAfterDamage) {
     damage(hub_, "one");
     world_.run_for(2min);

@@ -162,8 +162,10 @@ void Engine::update_holdings() {
 void Engine::on_appended(const Log& log) {
     const wire::Run& batch = log.tail.back().run;
     const bool is_in_order = batch.to == log.end;
-    holder_.on_changed(
-        log.id, is_in_order && batch.previous_epoch == batch.from.epoch ? Holder::Urgency::lazy : Holder::Urgency::now);
+    // No keeper fetches a restored batch, so only a new listing makes them confirm it.
+    const bool is_restored = log.id.publisher == self_ && publisher_.copies(log.id)->is_restored(batch.from);
+    const bool is_routine = is_in_order && batch.previous_epoch == batch.from.epoch && !is_restored;
+    holder_.on_changed(log.id, is_routine ? Holder::Urgency::lazy : Holder::Urgency::now);
     if (log.id.publisher != self_) {
         if (is_in_order) peer_gaps_.on_appended(log);
         const Extent* before = log.extent_after({batch.previous_epoch, batch.from.offset - 1});

@@ -6,7 +6,8 @@
 //  1. The events of one turn become one batch, at its end. No timer waits for more.
 //  2. The first event after each start begins a new epoch. The disk may have lost the end of the log, in a power cut or
 //     a restore, and the new epoch keeps the lost positions from being used twice. An epoch is the Unix time in
-//     milliseconds followed by 20 random bits. If the clock is behind, it is the last epoch plus a random 32-bit number.
+//     milliseconds followed by 20 random bits. If the clock is behind, it is the last epoch plus a random 32-bit
+//     number.
 //  3. A reader that has seen a higher epoch makes the log go on above it, with a restore marker, at most kEpochJumpsMax
 //     times. Otherwise its events could lie within a coarse run of that reader.
 //  4. Publishing is refused as `busy` while kUnwrittenBytesMax of the log, or kAwaitedMax events, wait for the disk. An
