@@ -15,6 +15,7 @@
 #include "bench/relay_ends.hpp"
 #include "bench/relay_hostile.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/sockaddr.hpp"
 
 namespace grapevine::bench {
 namespace {

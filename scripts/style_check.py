@@ -32,7 +32,8 @@ TEXT_SUFFIXES = {'.cpp', '.hpp', '.c', '.h', '.md', '.cmake', '.txt', '.json', '
 PROGRAMS = {'node_types', 'cli', 'tools'}
 OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'api', 'capi', 'tests', 'bench', 'examples', 'public', 'console'}
 EDGE = PROGRAMS | {'platform', 'host', 'toolkit', 'api', 'capi', 'console', 'tests', 'bench', 'examples', 'interop'}
-
+LIBRARY_HEADER = re.compile(r'gnutls/|ngtcp2/|toml\+\+/|sodium|zlib|grapevine')
+PORTABLE_FILE = re.compile(r'(?:src|include)/(?!platform/)(?!.*_(?:test|testing|fuzz|bench)\.)')
 
 # Where a file exists to do what its layer otherwise must not.
 EXCUSED_FILES = {('src/base/assert.cpp', 'log')}
@@ -101,6 +102,7 @@ class Tree:
         for name, folder, above in re.findall(r'^grapevine_place\((\w+) ([\w/]+)(?: ABOVE ([a-z_ ]+))?', text, re.MULTILINE):
             self.layers[folder] = name
             self.allowed[name] = {name}.union(*(self.allowed[below] for below in above.split()))
+        self.between_services = re.findall(r'^list\(APPEND GRAPEVINE_ALLOWED_(\w+) (\w+)\)', text, re.MULTILINE)
 
     def layer_of(self, relative):
         """That of the innermost folder of the table, or of a service. Otherwise the first folder."""
@@ -112,6 +114,8 @@ class Tree:
         return {'include': 'public'}.get(relative.parts[0], relative.parts[0])
 
     def may_use(self, layer, other):
+        if (layer, other) in self.between_services:
+            return True
         allowed = self.allowed.get('services_common' if layer.startswith('services_') else layer, set())
         return other == layer or other in allowed or (other.startswith('services_') and 'stack' in allowed)
 
@@ -208,6 +212,10 @@ def check_includes(tree, source):
 
 
 def public_complaint(source, name):
+    if name.endswith('.h') and not LIBRARY_HEADER.match(name) and PORTABLE_FILE.match(source.name):
+        return f'<{name}> is a header of the operating system; use or extend src/platform'
+    if name == 'grapevine/result.hpp' and source.layer == 'base':
+        return None
     if name.startswith('grapevine/') and source.layer not in OPEN_TO_PUBLIC_HEADERS:
         return f'layer {source.layer} is below the public headers and must not include <{name}>'
     return None

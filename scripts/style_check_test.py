@@ -60,6 +60,11 @@ class Includes(SampleTree):
         self.accepts('src/services/new/a.cpp', '#include "services/new/b.hpp"\n#include "services/common/b.hpp"\n')
         self.accepts('tests/up_test.cpp', '#include "platform/loop.hpp"\n')
 
+    def test_only_the_platform_includes_headers_of_the_system(self):
+        self.refuses('include', 'src/host/a.cpp', '#include <unistd.h>\n')
+        self.accepts('src/platform/a.cpp', '#include <unistd.h>\n')
+        self.accepts('src/host/a_test.cpp', '#include <unistd.h>\n')
+
     def test_paths_are_full(self):
         self.refuses('include', 'src/kernel/wire/a.cpp', '#include "gossip.hpp"\n')
         self.refuses('include', 'src/kernel/wire/a.cpp', '#include "../base/ids.hpp"\n')

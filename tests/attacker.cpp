@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/assert.hpp"
+#include "platform/net/sockaddr.hpp"
 #include "tools/sim/hostile_peer.hpp"
 
 namespace {

@@ -42,7 +42,7 @@ WORK = {
     "mesh.boot.settings_loaded": "grapevine::cli::Settings::load",
     "mesh.boot.telemetry_started": "grapevine::io::read_otel_environment",
     "mesh.boot.identity_minted": "grapevine::io::DataDir::load_or_mint_key",
-    "mesh.boot.mesh_configured": "grapevine::parse_bind",
+    "mesh.boot.mesh_configured": "grapevine::wire::parse_bind",
     "mesh.boot.alpn_registered": "grapevine::quic::check",
     "mesh.boot.endpoint_created": "grapevine::io::UdpSocket::bind",
     "mesh.boot.gossip_started": "grapevine::stack::Stack::start",

@@ -153,7 +153,7 @@ def config_shows_origins(home):
     rows = {row["key"]: row for row in json.loads(out)["settings"]}
     assert rows["mesh"]["value"] == ["from-file"] and rows["mesh"]["origin"].endswith("config.toml:1"), rows["mesh"]
     assert rows["type"]["value"] == ["flagged"] and rows["type"]["origin"] == "flag --type"
-    assert rows["staleness_ms"]["value"] == ["70000"], "in the unit that its name says"
+    assert rows["staleness_ms"]["value"] == ["70s"], "as given, with its unit"
     assert rows["staleness_ms"]["origin"] == "environment MESH_STALENESS_MS"
     assert rows["gossip_interval_ms"]["origin"] == "default"
 

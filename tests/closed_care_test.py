@@ -141,7 +141,7 @@ def a_mesh_changes_its_authority_and_nobody_is_put_out(home):
             assert code == 0, err
             if name == "a":
                 code, _, err = mesh(home, "distrust", closed.id, "--to", ids[name])
-                assert code == 1 and "2 members show tickets of it and would be put out: m1.broker." in err, (code, err)
+                assert code == 1 and "2 members still use its tickets and would be expelled: m1.broker." in err, (code, err)
         code, _, err = mesh(home, "distrust", new, "--to", ids["a"])
         assert code == 2 and "signed this node's own ticket" in err, (code, err)
         for name in names:

@@ -58,7 +58,7 @@ def listens_where_it_is_told_or_where_it_can(home):
     with cli.Program(home, *SMALL) as up:
         _, console = converged(up)
         assert console.port != 19090 and console.ask("/healthz")[0] == 200
-        assert "127.0.0.1:19090 cannot be had" in up.errors(), up.errors()
+        assert "127.0.0.1:19090 is not available" in up.errors(), up.errors()
         assert up.end() == 0
     if usual:
         usual.close()

@@ -20,6 +20,7 @@
 #include "cli/shared/programs.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/chaos/primitive.hpp"
 #include "tools/program.hpp"
 #include "tools/sim/chaos_command.hpp"
@@ -86,7 +87,7 @@ int list(const sim::CommandOptions& options) {
     }
     return print(options.output == sim::Output::json
                      ? lines
-                     : table_text(inspect_terminal(STDOUT_FILENO), {{"SCENARIO"}, {"TITLE"}}, std::move(rows)));
+                     : table_text(inspect_terminal(io::kStdout), {{"SCENARIO"}, {"TITLE"}}, std::move(rows)));
 }
 
 // A line-buffered streambuf over a file descriptor.
@@ -190,8 +191,8 @@ base::Result<sim::WorkloadCommand> workload_of(const cli::Parsed& parsed, const 
 // Calls `run` with streams for stdout and stderr.
 template <typename Run>
 int with_streams(Run run) {
-    Lines results(STDOUT_FILENO);
-    Lines talk(STDERR_FILENO);
+    Lines results(io::kStdout);
+    Lines talk(io::kStderr);
     std::ostream out(&results);
     std::ostream err(&talk);
     const int code = run(out, err);
@@ -228,7 +229,7 @@ void end_on_signals() {
 base::Result<sim::HuntCommand> hunt_of(const cli::Parsed& parsed, const sim::CommandOptions& options) {
     sim::HuntCommand hunt;
     hunt.output = options.output;
-    hunt.is_terminal = ::isatty(STDOUT_FILENO) == 1;
+    hunt.is_terminal = io::is_terminal(io::kStdout);
     hunt.is_interrupted = [] { return interrupted != 0; };
     hunt.folder = parsed.text("--out", hunt.folder);
     if (parsed.has("--seed")) hunt.first_seed = options.seeds.first;

@@ -50,4 +50,8 @@ bool verify(const EndpointId& signer, ByteView message, const Signature& signatu
     return crypto_sign_verify_detached(signature.data(), message.data(), message.size(), signer.bytes.data()) == 0;
 }
 
+void wipe(void* secret, std::size_t bytes) {
+    sodium_memzero(secret, bytes);
+}
+
 }  // namespace grapevine::base

@@ -38,4 +38,10 @@ private:
 
 [[nodiscard]] bool verify(const EndpointId& signer, ByteView message, const Signature& signature);
 
+// Erases a secret in a way that the compiler does not optimise away.
+void wipe(void* secret, std::size_t bytes);
+void wipe(auto& secret) {
+    wipe(secret.data(), secret.size());
+}
+
 }  // namespace grapevine::base

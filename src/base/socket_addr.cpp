@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include <arpa/inet.h>
+#include <arpa/inet.h>  // style: allow include, because inet_pton() and inet_ntop() only convert text
 
 #include "base/encoding.hpp"
 

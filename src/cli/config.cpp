@@ -8,6 +8,7 @@
 #include "api/cpp/node_main_settings.hpp"
 #include "cli/command.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -49,7 +50,7 @@ std::string as_table(const cli::Settings& settings) {
 int run_config(const cli::Parsed& parsed) {
     const auto settings = cli::Settings::load(parsed, [](const char* name) { return std::getenv(name); }, {});
     if (!settings) return cli::fail_with(settings.error());
-    for (const std::string& name : cli::unknown_variables(environ))
+    for (const std::string& name : cli::unknown_variables(io::environment_entries()))
         cli::complain("warning: " + name + ": no such setting, ignored");
     return print(parsed.has("--json") ? as_json(*settings) : as_table(*settings));
 }

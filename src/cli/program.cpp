@@ -1,4 +1,3 @@
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -15,6 +14,8 @@
 #include "cli/toolkit/version.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/log/stream_writer.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -190,7 +191,7 @@ cli::CommandLine program_line(const std::vector<Command>& commands) {
 }
 
 int print(std::string_view text) {
-    return cli::write_all(STDOUT_FILENO, text) ? 0 : cli::exit_code(cli::Exit::failed);
+    return cli::write_all(io::kStdout, text) ? 0 : cli::exit_code(cli::Exit::failed);
 }
 
 namespace {
@@ -215,10 +216,9 @@ bool is_for_tools(const std::vector<Command>& commands, const std::string& word)
 int hand_over(const std::string& name, char** argv) {
     const auto tools = find_program(kToolsProgram);
     if (!tools) return cli::fail_with({tools.error().code, name + ": " + tools.error().message});
-    if (std::error_code ignored; std::filesystem::equivalent(*tools, "/proc/self/exe", ignored))
+    if (std::error_code ignored; std::filesystem::equivalent(*tools, io::own_program().value_or(""), ignored))
         return cli::fail_with({base::ErrorCode::not_found, name + ": " + tools->string() + " is grapevine itself"});
-    ::execv(tools->c_str(), argv);
-    return cli::fail_with(io::system_error(tools->string(), "execute", errno));
+    return cli::fail_with(io::replace_process(*tools, argv));
 }
 
 int run_words(const std::vector<Command>& commands, std::span<const std::string> words, char** argv) {
@@ -240,8 +240,7 @@ int run_program(const std::vector<Command>& commands, int argc, char** argv) {
     cli::hide_tokens(argc, argv);
     io::occupy_standard_streams();
     if (const auto enough = io::ensure_descriptors(); !enough) return cli::fail_with(enough.error());
-    std::signal(SIGPIPE, SIG_IGN);
-    std::signal(SIGXFSZ, SIG_IGN);  // A write beyond RLIMIT_FSIZE then fails, as on a full disk.
+    io::ignore_write_signals();
     return cli::closing_code(run_words(commands, words, argv));
 }
 

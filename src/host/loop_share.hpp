@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "base/verification_memo.hpp"
-#include "host/telemetry/load_sampler.hpp"
 #include "kernel/directory/signed_message_pool.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/load_sampler.hpp"
 
 namespace grapevine::io {
 

@@ -1,7 +1,5 @@
 // `grapevine test`: the tests of the battery on the nodes of a running grapevine up.
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -16,6 +14,7 @@
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/battery/battery.hpp"
 #include "tools/commands/chaos/arena.hpp"
 #include "tools/commands/chaos/run_events.hpp"
@@ -62,7 +61,7 @@ int run_test_ls(const cli::Parsed& parsed) {
                         {std::string(test.summary)}});
     }
     if (parsed.has("--json")) return print(lines);
-    return print(table_text(inspect_terminal(STDOUT_FILENO),
+    return print(table_text(inspect_terminal(io::kStdout),
                             {{"TEST"}, {"TAKES", Align::right, 1}, {"FAULTS", Align::left, 2}, {"WHAT MUST HOLD"}},
                             std::move(rows)));
 }
@@ -81,7 +80,7 @@ object object_of(const TestResult& result) {
 
 // "passed   stream-echo  1.2 s  3.4 MiB there and back"
 std::string line_of(const TestResult& result) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     const TestOutcome outcome = result.finding.outcome;
     const Tint tint = outcome == TestOutcome::passed   ? Tint::good
                       : outcome == TestOutcome::failed ? Tint::bad

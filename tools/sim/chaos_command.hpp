@@ -1,7 +1,7 @@
 #pragma once
 
-// The command `grapevine lab sim chaos`. It injects each fault of tools/chaos into a simulated cluster, once for each seed,
-// and reports the times to detection and to recovery.
+// The command `grapevine lab sim chaos`. It injects each fault of tools/chaos into a simulated cluster, once for each
+// seed, and reports the times to detection and to recovery.
 
 #include <cstdint>
 #include <functional>

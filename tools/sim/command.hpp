@@ -1,7 +1,7 @@
 #pragma once
 
-// The command `grapevine lab sim SCENARIO`. It runs a scenario and prints the results, and after a failure the command that
-// replays it. This is the only part of the simulator that reads files and the real clock.
+// The command `grapevine lab sim SCENARIO`. It runs a scenario and prints the results, and after a failure the command
+// that replays it. This is the only part of the simulator that reads files and the real clock.
 
 #include <cstdint>
 #include <iosfwd>

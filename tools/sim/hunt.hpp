@@ -1,7 +1,7 @@
 #pragma once
 
-// The command `grapevine lab sim hunt`. It runs random workloads with new seeds on all cores, for a given time or until it
-// is interrupted.
+// The command `grapevine lab sim hunt`. It runs random workloads with new seeds on all cores, for a given time or until
+// it is interrupted.
 //
 // Rules
 //  1. A failing seed is saved in the folder as a case (workload_case.hpp), and then shrunk. Failures that differ only

@@ -18,7 +18,7 @@ base::Result<std::unique_ptr<ChildProcess>> ChildProcess::start(io::Runtime& run
     if (::access(command[0].c_str(), X_OK) != 0) return tl::unexpected(io::system_error(command[0], "execute", errno));
     auto opened = ChildLog::open(log);
     if (!opened) return tl::unexpected(opened.error());
-    auto process = spawn_process(command);
+    auto process = io::spawn_process(command);
     if (!process) return tl::unexpected(process.error());
     std::unique_ptr<ChildProcess> child(
         new ChildProcess(runtime, std::move(*process), std::move(*opened), std::move(handlers)));
@@ -26,7 +26,7 @@ base::Result<std::unique_ptr<ChildProcess>> ChildProcess::start(io::Runtime& run
     return child;
 }
 
-ChildProcess::ChildProcess(io::Runtime& runtime, SpawnedProcess process, ChildLog log, Handlers handlers)
+ChildProcess::ChildProcess(io::Runtime& runtime, io::SpawnedProcess process, ChildLog log, Handlers handlers)
     : runtime_(runtime),
       process_(std::move(process)),
       log_(std::move(log)),
@@ -60,8 +60,8 @@ void ChildProcess::unwatch() {
 }
 
 void ChildProcess::on_output() {
-    Chunk chunk;
-    const auto text = read_some(process_.out.get(), chunk);
+    io::Chunk chunk;
+    const auto text = io::read_chunk(process_.out.get(), chunk);
     if (!text) {
         runtime_.unwatch(*std::exchange(out_watch_, std::nullopt));  // The process itself is watched by its pidfd.
         return;
@@ -93,8 +93,8 @@ std::optional<std::string> ChildProcess::first_line() const {
 }
 
 void ChildProcess::on_errors() {
-    Chunk chunk;
-    const auto text = read_some(process_.err.get(), chunk);
+    io::Chunk chunk;
+    const auto text = io::read_chunk(process_.err.get(), chunk);
     if (!text) {
         runtime_.unwatch(*std::exchange(err_watch_, std::nullopt));
         return;
@@ -111,11 +111,11 @@ void ChildProcess::keep_log(std::string_view text) {
 void ChildProcess::on_exit() {
     int status = 0;
     if (::waitpid(process_.pid, &status, WNOHANG) != process_.pid) return;
-    drain(process_.out.get(), [this](std::string_view text) { take_output(text); });
-    drain(process_.err.get(), [this](std::string_view text) { keep_log(text); });
+    io::drain(process_.out.get(), [this](std::string_view text) { take_output(text); });
+    io::drain(process_.err.get(), [this](std::string_view text) { keep_log(text); });
     unwatch();
     process_ = {};
-    note("ended, " + describe_wait_status(status));
+    note("ended, " + io::describe_wait_status(status));
     const auto line = first_line();
     const Handlers handlers = std::exchange(handlers_, {});
     // From here on this object may be gone.

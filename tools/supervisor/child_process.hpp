@@ -22,8 +22,8 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/shared/spawn_process.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/spawn_process.hpp"
 #include "tools/supervisor/child_log.hpp"
 
 namespace grapevine::apps {
@@ -63,7 +63,7 @@ public:
     void note(const std::string& text) { keep_log("grapevine up: " + text + "\n"); }
 
 private:
-    ChildProcess(io::Runtime& runtime, SpawnedProcess process, ChildLog log, Handlers handlers);
+    ChildProcess(io::Runtime& runtime, io::SpawnedProcess process, ChildLog log, Handlers handlers);
     void watch();
     void on_output();
     void take_output(std::string_view text);
@@ -75,7 +75,7 @@ private:
     void unwatch();
 
     io::Runtime& runtime_;
-    SpawnedProcess process_;
+    io::SpawnedProcess process_;
     ChildLog log_;
     Handlers handlers_;
     base::TimePoint started_;
@@ -87,8 +87,8 @@ private:
 // Receives SIGCHLD through a descriptor. This detects children that are stopped or continued externally (SIGSTOP, a
 // debugger); a pidfd reports only exits.
 //
-// While this object exists, SIGCHLD is blocked in the creating thread, and so in threads it starts later. spawn_process
-// unblocks it in children.
+// While this object exists, SIGCHLD is blocked in the creating thread, and so in threads it starts later.
+// io::spawn_process unblocks it in children.
 class ChildSignals {
 public:
     // `changed` runs on the loop; several signals may be coalesced. It never runs if no descriptor is available.

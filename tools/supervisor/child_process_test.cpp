@@ -47,7 +47,7 @@ TEST_F(ChildProcessTest, SaysItsFirstLineAndHowItEnded) {
     ASSERT_TRUE(until([&] { return status.has_value(); }));
     ASSERT_TRUE(until([&] { return lines == 1; }));
     EXPECT_EQ(line, "ready");
-    EXPECT_EQ(describe_wait_status(*status), "exit code 3");
+    EXPECT_EQ(io::describe_wait_status(*status), "exit code 3");
     EXPECT_FALSE(child->running());
     EXPECT_EQ(child->pid(), 0);
     EXPECT_EQ(logged(), "trouble\ngrapevine up: ended, exit code 3\n");
@@ -67,7 +67,7 @@ TEST_F(ChildProcessTest, IsAskedToEnd) {
     child->terminate();
     child->terminate();
     ASSERT_TRUE(until([&] { return status.has_value(); }));
-    EXPECT_EQ(describe_wait_status(*status), "exit code 0");
+    EXPECT_EQ(io::describe_wait_status(*status), "exit code 0");
     EXPECT_EQ(logged().find("asked"), logged().rfind("asked"));
 }
 
@@ -76,7 +76,7 @@ TEST_F(ChildProcessTest, IsKilledWhenItDoesNotHear) {
     ASSERT_TRUE(until([&] { return lines == 1; }));
     child->terminate();
     ASSERT_TRUE(until([&] { return status.has_value(); }));
-    EXPECT_TRUE(describe_wait_status(*status).starts_with("signal 9"));
+    EXPECT_TRUE(io::describe_wait_status(*status).starts_with("signal 9"));
 }
 
 TEST_F(ChildProcessTest, LeavesNothingBehind) {

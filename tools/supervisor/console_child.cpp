@@ -104,7 +104,7 @@ void ConsoleChild::on_exit(int wait_status) {
         return;
     }
     const bool again = !url_.empty();
-    say_("console: ended, " + describe_wait_status(wait_status) +
+    say_("console: ended, " + io::describe_wait_status(wait_status) +
          (again ? "; starting it again" : "; going on without, see " + (config_.directory / "console.log").string()));
     if (again) {
         again_ = runtime_.now() - process_->started() > kStable ? kAgainFirst : again_;

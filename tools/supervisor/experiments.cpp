@@ -196,7 +196,7 @@ void Experiments::judge(ExperimentRun& run, int wait_status) const {
     if (!summary_) {
         const std::string words = last_words();
         run.outcome = was_stopped ? "stopped" : "broken";
-        run.why = words.empty() ? "it ended too early, " + describe_wait_status(wait_status) : words;
+        run.why = words.empty() ? "it ended too early, " + io::describe_wait_status(wait_status) : words;
     } else if (number_in(*summary_, "failed") > 0) {
         run.outcome = "failed";
     } else if (was_stopped) {
@@ -216,7 +216,7 @@ void Experiments::on_exit(int wait_status) {
     if (run.state == ExperimentRun::State::starting) {
         const std::string words = last_words();
         const base::Error error{error_code_of(wait_status),
-                                words.empty() ? run.command + ": " + describe_wait_status(wait_status) : words};
+                                words.empty() ? run.command + ": " + io::describe_wait_status(wait_status) : words};
         runs_.pop_back();
         if (starter_) refuse(*std::exchange(starter_, std::nullopt), error);
         return;

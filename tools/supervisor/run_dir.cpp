@@ -1,7 +1,5 @@
 #include "tools/supervisor/run_dir.hpp"
 
-#include <unistd.h>
-
 #include <chrono>
 #include <cstdlib>
 #include <string>
@@ -9,6 +7,7 @@
 
 #include "api/cpp/node_main_settings.hpp"
 #include "platform/files/files.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -36,7 +35,7 @@ base::Result<fs::path> fresh_path() {
     if (const auto made = io::make_private_dir("data directory", parent); !made) return tl::unexpected(made.error());
     remove_leftovers(parent);
     const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return parent / (std::to_string(::getpid()) + "-" +
+    return parent / (std::to_string(io::process_id()) + "-" +
                      std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(now).count()));
 }
 

@@ -30,7 +30,7 @@ std::string describe_end(const Child& child) {
     static constexpr std::array<std::string_view, 4> kAsked{"", "stopped on request, ", "killed on request, ",
                                                             "restarted on request, "};
     return std::string(kAsked.at(static_cast<std::size_t>(child.intent))) +
-           (child.trouble.empty() ? describe_wait_status(child.wait_status) : child.trouble);
+           (child.trouble.empty() ? io::describe_wait_status(child.wait_status) : child.trouble);
 }
 
 namespace {

@@ -1,7 +1,5 @@
 #include "tools/supervisor/supervisor_control.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -10,6 +8,7 @@
 #include "base/overloaded.hpp"
 #include "cli/node_types/presets.hpp"
 #include "cli/shared/text.hpp"
+#include "platform/process/process.hpp"
 #include "tools/supervisor/supervisor_views.hpp"
 
 namespace grapevine::apps {
@@ -62,7 +61,7 @@ void SupervisorControl::enter_registry() {
     base::Status added = registry ? base::Status() : base::Status(tl::unexpected(registry.error()));
     if (registry) {
         registry_ = *registry;
-        record_ = {cluster_.spec().root.string(), ::getpid(), runtime_.wall_now().unix_ms};
+        record_ = {cluster_.spec().root.string(), io::process_id(), runtime_.wall_now().unix_ms};
         added = registry_->add(record_);
     }
     if (!added) runtime_.log().write(io::LogLevel::warn, "supervisor.registry", "%s", added.error().message.c_str());

@@ -1,8 +1,5 @@
 // `grapevine up`: boots meshes of real node processes and shows them.
 
-#include <sys/resource.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -17,6 +14,7 @@
 #include "cli/shared/stdio.hpp"
 #include "cli/shared/terminal.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/program.hpp"
 #include "tools/supervisor/cluster.hpp"
 #include "tools/supervisor/console_child.hpp"
@@ -50,7 +48,7 @@ public:
     Up(io::Runtime& runtime, const UpOptions& options)
         : runtime_(runtime),
           options_(options),
-          screen_(runtime, STDOUT_FILENO),
+          screen_(runtime, io::kStdout),
           started_(runtime.now()),
           cluster_(runtime, options.cluster,
                    [this](Cluster::Event event, const Child* child) { on_event(event, child); }) {}
@@ -66,7 +64,7 @@ public:
         if (!options_.json) {
             tick();
         } else if (!options_.duration) {
-            states_.emplace(runtime_, STDOUT_FILENO);
+            states_.emplace(runtime_, io::kStdout);
             states_->on_progress([this] { on_read(); });
         }
         runtime_.run();
@@ -179,8 +177,8 @@ private:
         start_events();
         if (states_)
             print_state();
-        else if (!options_.json && !inspect_terminal(STDOUT_FILENO).live)
-            draw(inspect_terminal(STDOUT_FILENO), Detail::with_pss);
+        else if (!options_.json && !inspect_terminal(io::kStdout).live)
+            draw(inspect_terminal(io::kStdout), Detail::with_pss);
     }
 
     [[nodiscard]] std::string state() {
@@ -205,7 +203,7 @@ private:
 
     // While booting a line on a live terminal; afterwards the table, each time with the rates of the last second.
     void tick() {
-        const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+        const Terminal terminal = inspect_terminal(io::kStdout);
         if (stopping_ || !terminal.live) return;
         const bool booting = !ever_converged_ && cluster_.ready() < cluster_.planned();
         if (booting) {
@@ -221,11 +219,11 @@ private:
     void on_time_over() {
         if (stopping_) return;
         if (options_.json) {
-            states_.emplace(runtime_, STDOUT_FILENO);
+            states_.emplace(runtime_, io::kStdout);
             states_->write(state());
             stop_if_nobody_reads();
-        } else if (!inspect_terminal(STDOUT_FILENO).live) {
-            draw(inspect_terminal(STDOUT_FILENO), Detail::with_pss);
+        } else if (!inspect_terminal(io::kStdout).live) {
+            draw(inspect_terminal(io::kStdout), Detail::with_pss);
         }
         stop(cluster_.converged() && cluster_.is_whole() ? 0 : cli::exit_code(cli::Exit::not_ready));
     }

@@ -13,7 +13,9 @@
 #include "base/units.hpp"
 #include "cli/shared/stdio.hpp"
 #include "cli/shared/terminal.hpp"
-#include "host/telemetry/load_sampler.hpp"
+#include "platform/process/load_sampler.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/supervisor/console_child.hpp"
 #include "tools/supervisor/in_process_cluster.hpp"
 
@@ -37,7 +39,7 @@ public:
     int run() {
         runtime_.on_signal({SIGINT, SIGTERM, SIGHUP},
                            [this](int) { stop(options_.duration ? verdict() : cli::Exit::done); });
-        if (options_.json) states_.emplace(runtime_, STDOUT_FILENO);
+        if (options_.json) states_.emplace(runtime_, io::kStdout);
         cluster_.emplace(plan_, options_.cluster.root, usable_cores());
         if (const auto seconds = cluster_->probe_interval().count(); seconds > 1)
             say("so that the cores can carry them, these nodes probe their neighbours every " +
@@ -84,7 +86,7 @@ private:
         }
         if (was_whole && !is_whole()) broken_since_ = runtime_.now();
         if (is_whole() != was_whole && !(options_.json && options_.duration)) report();
-        if (!options_.json && inspect_terminal(STDOUT_FILENO).live)
+        if (!options_.json && inspect_terminal(io::kStdout).live)
             screen_.draw({line()});
         else if (!options_.json && was_whole && is_whole() && status_.overloaded == 0 &&
                  (was_overloaded || has_settled()))
@@ -122,7 +124,7 @@ private:
             {"nodes", plan_.nodes},        {"meshes", plan_.meshes()}, {"loops", cluster_->loops()},
             {"started", status_.started},  {"whole", status_.whole},   {"overloaded", status_.overloaded},
             {"converged", is_whole()},     {"converged_ms", nullptr},  {"cpu_millicores", load_.cpu_millicores},
-            {"rss_kib", load_.memory_kib}, {"pid", ::getpid()},        {"data_dir", options_.cluster.root.string()},
+            {"rss_kib", load_.memory_kib}, {"pid", io::process_id()},  {"data_dir", options_.cluster.root.string()},
             {"console", nullptr}};
         if (is_whole()) state["converged_ms"] = base::in_ms(converged_after_);
         if (console_ && console_->running()) state["console"] = console_->link();
@@ -148,7 +150,7 @@ private:
     const UpOptions& options_;
     const InProcessPlan& plan_;
     io::Runtime runtime_;
-    Screen screen_{runtime_, STDOUT_FILENO};
+    Screen screen_{runtime_, io::kStdout};
     std::optional<Output> states_;  // With --json.
     const base::TimePoint began_ = runtime_.now();
     base::TimePoint broken_since_ = began_;

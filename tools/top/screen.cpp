@@ -16,6 +16,8 @@
 
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -80,7 +82,7 @@ termios raw_of(termios mode) {
 }  // namespace
 
 base::Result<std::unique_ptr<TopScreen>> TopScreen::open(io::Runtime& runtime, Handlers handlers) {
-    if (::isatty(STDIN_FILENO) != 1 || !inspect_terminal(STDOUT_FILENO).live) {
+    if (::isatty(io::kStdin) != 1 || !inspect_terminal(io::kStdout).live) {
         return base::invalid(
             "no terminal to draw on: `grapevine top --once` prints one frame, `--once --json` one object");
     }
@@ -100,7 +102,7 @@ TopScreen::TopScreen(io::Runtime& runtime, io::Fd fd, termios before, Handlers h
     : runtime_(runtime), handlers_(std::move(handlers)), fd_(std::move(fd)), before_(before) {
     std::setlocale(LC_CTYPE, "");
     utf8_ = std::strcmp(::nl_langinfo(CODESET), "UTF-8") == 0;
-    color_ = inspect_terminal(STDOUT_FILENO).color;
+    color_ = inspect_terminal(io::kStdout).color;
 }
 
 TopScreen::~TopScreen() {
@@ -180,7 +182,7 @@ void TopScreen::forget() {
 
 void TopScreen::suspend() {
     leave();
-    ::kill(::getpid(), SIGSTOP);
+    ::kill(io::process_id(), SIGSTOP);
     enter();
 }
 

@@ -15,6 +15,7 @@
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/console/supervisor_socket.hpp"
 #include "tools/console/world/feed.hpp"
 #include "tools/console/world/world.hpp"
@@ -150,7 +151,7 @@ private:
     }
 
     [[nodiscard]] std::string words() const {
-        const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+        const Terminal terminal = inspect_terminal(io::kStdout);
         std::string out;
         for (const TopLine& line : report_of(model_, std::max(terminal.columns, kReportColumnsMin)))
             out += plain_text(line) + "\n";

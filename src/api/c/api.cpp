@@ -3,11 +3,11 @@
 #include <numeric>
 
 #include <grapevine.h>
-#include <poll.h>
 
 #include "api/c/arguments.hpp"
 #include "api/c/node_thread.hpp"
 #include "host/control/control.hpp"
+#include "platform/net/stream_io.hpp"
 #include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::capi {
@@ -97,8 +97,7 @@ std::vector<Item> receive(Mailbox& mailbox, int timeout_ms) {
     const Clock::time_point end = Clock::now() + std::chrono::milliseconds(timeout_ms);
     std::vector<Item> items = mailbox.receive();
     for (int left = timeout_ms; items.empty() && left != 0;) {
-        pollfd ready{mailbox.descriptor(), POLLIN, 0};
-        if (::poll(&ready, 1, left) <= 0) break;
+        if (!io::wait_for({mailbox.descriptor()}, std::chrono::milliseconds(left))) break;
         items = mailbox.receive();
         if (left > 0)
             left = static_cast<int>(

@@ -40,7 +40,10 @@ void require(std::string_view argument, const void* pointer) {
 
 std::string text_of(std::string_view argument, const char* text, std::size_t bytes_max) {
     require(argument, text);
-    const std::string_view view(text, ::strnlen(text, bytes_max + 1));
+    std::size_t length = 0;
+    while (length <= bytes_max && text[length] != '\0')
+        ++length;
+    const std::string_view view(text, length);
     if (view.size() > bytes_max) refuse(argument, "is longer than " + std::to_string(bytes_max) + " bytes");
     if (!base::is_utf8(view)) refuse(argument, "is not UTF-8");
     return std::string(view);

@@ -4,8 +4,6 @@
 #include <cerrno>
 #include <cstdint>
 
-#include <sys/eventfd.h>
-
 #include "api/cpp/convert.hpp"
 
 namespace grapevine::capi {
@@ -32,10 +30,7 @@ std::size_t index_of(Lane lane) {
 
 }  // namespace
 
-Mailbox::Mailbox(std::function<void()> wake)
-    : wake_(std::move(wake)), ready_(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)) {
-    if (!ready_.valid()) throw failure_of(io::system_error("the queue's descriptor", "cannot be made", errno));
-}
+Mailbox::Mailbox(std::function<void()> wake) : wake_(std::move(wake)), ready_(value_of(io::ReadyFlag::create())) {}
 
 Mailbox::OpenHandle* Mailbox::check(const HandleUse& use, Lane lane) {
     if (use.kinds == 0) return nullptr;
@@ -197,8 +192,7 @@ void Mailbox::update_descriptor() {
     const bool has_message = !messages_.empty() && messages_.rbegin()->first > last_received_;
     const bool is_ready = !items_.empty() || has_message || has_ended();
     if (std::exchange(is_ready_, is_ready) == is_ready) return;
-    eventfd_t count = 1;
-    static_cast<void>(is_ready ? ::eventfd_write(ready_.get(), count) : ::eventfd_read(ready_.get(), &count));
+    is_ready ? ready_.set() : ready_.clear();
 }
 
 }  // namespace grapevine::capi

@@ -20,6 +20,7 @@
 
 #include "api/c/item.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/loop/readiness.hpp"
 
 namespace grapevine::capi {
 
@@ -42,7 +43,7 @@ public:
     // `wake` makes the node's thread call take_commands(). Throws if there is no descriptor left.
     explicit Mailbox(std::function<void()> wake);
 
-    [[nodiscard]] int descriptor() const { return ready_.get(); }
+    [[nodiscard]] int descriptor() const { return ready_.fd(); }
 
     // Throws CLOSED, INVALID (another kind of handle), BUSY (a second read or write) or AGAIN, and then does nothing.
     void submit(Command command, const Charge& charge = {}, const HandleUse& use = {});
@@ -83,7 +84,7 @@ private:
     void update_descriptor();
 
     std::function<void()> wake_;
-    io::Fd ready_;
+    io::ReadyFlag ready_;
     std::mutex mutex_;
     bool is_ready_ = false, is_stopped_ = false, is_closed_ = false;
     Failure end_{GRAPEVINE_OK, ""};

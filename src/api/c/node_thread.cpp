@@ -8,30 +8,13 @@
 #include <mutex>
 #include <optional>
 
-#include <pthread.h>
-
 #include "platform/loop/process_ledger.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::capi {
 
 namespace {
-
-// A new thread inherits the mask, so there is no moment in which it could get a signal of the application.
-class SignalsBlocked {
-public:
-    SignalsBlocked() {
-        sigset_t all;
-        ::sigfillset(&all);
-        for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL})
-            ::sigdelset(&all, fault);
-        ::pthread_sigmask(SIG_BLOCK, &all, &before_);
-    }
-    ~SignalsBlocked() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-
-private:
-    sigset_t before_{};
-};
 
 // The one global of this interface: a closed handle can only be told from an open one by looking it up.
 class NodeTable {
@@ -50,7 +33,7 @@ public:
 
 private:
     NodeTable() {
-        ::pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
+        io::on_fork(before_fork, after_fork_in_parent, after_fork_in_child);
         static_cast<void>(std::atexit(stop_all));
     }
 
@@ -97,17 +80,15 @@ Failure no_such(grapevine_node node) {
 NodeThread::NodeThread(const NodeSettings& settings) : mailbox_([this] { loop_.post([this] { run_commands(); }); }) {
     std::promise<Outcome<void>> started;
     auto has_started = started.get_future();
-    {
-        const SignalsBlocked blocked;
-        thread_ = std::thread(&NodeThread::run, this, std::cref(settings), std::move(started));
-    }
+    io::with_signals_blocked(
+        [&] { thread_ = std::thread(&NodeThread::run, this, std::cref(settings), std::move(started)); });
     Outcome<void> outcome = has_started.get();
     if (!outcome) thread_.join();
     value_of(std::move(outcome));
 }
 
 void NodeThread::run(const NodeSettings& settings, std::promise<Outcome<void>> started) {
-    ::pthread_setname_np(::pthread_self(), "grapevine");
+    io::name_this_thread("grapevine");
     std::optional<Worker> worker;
     started.set_value(outcome_of([&] { worker_ = &worker.emplace(loop_, mailbox_, settings); }));
     if (!worker) return;

@@ -1,7 +1,5 @@
 // The settings that `grapevine init` and `join` save, and the token.
 
-#include <unistd.h>
-
 #include <boost/json/serialize.hpp>
 
 #include "api/cpp/joining.hpp"
@@ -9,6 +7,7 @@
 #include "base/encoding.hpp"
 #include "host/files/data_dir.hpp"
 #include "platform/files/files.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::cli {
 
@@ -32,7 +31,7 @@ std::string kept_item(std::string_view key, const std::string& item) {
 
 std::filesystem::path default_node_dir(const Environment& environment) {
     const std::filesystem::path state = default_state_dir(environment);
-    if (::geteuid() == 0 && (state.empty() || state == "/root/.local/state/grapevine"))
+    if (io::is_superuser() && (state.empty() || state == "/root/.local/state/grapevine"))
         return "/var/lib/grapevine/default";
     return state.empty() ? state : state / "default";
 }

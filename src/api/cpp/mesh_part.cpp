@@ -2,8 +2,6 @@
 
 #include <csignal>
 
-#include <unistd.h>
-
 #include "api/cpp/convert.hpp"
 #include "api/cpp/node_events.hpp"
 #include "cli/toolkit/version.hpp"
@@ -11,6 +9,7 @@
 #include "host/stack/services.hpp"
 #include "platform/files/files.hpp"
 #include "platform/log/audit_log.hpp"
+#include "platform/process/process.hpp"
 #include "services/admission/wire/admission.hpp"
 #include "telemetry/health_codes.hpp"
 
@@ -44,7 +43,7 @@ io::NodeRecord MeshPart::make_record() const {
     record.ticket = wire::ticket_text(host_.stack().addr());
     for (const base::SocketAddr& addr : host_.addrs())
         record.addresses.push_back(addr.text());
-    record.pid = ::getpid();
+    record.pid = io::process_id();
     record.started_unix_ms = started_unix_ms_;
     record.version = cli::version_number();
     if (!data_dir_) return record;
@@ -196,7 +195,7 @@ void MeshPart::request_stop() {
     if (listeners_.on_stop_request)
         tell("the handler of Node::on_stop_request", listeners_.on_stop_request);
     else
-        ::kill(::getpid(), SIGTERM);
+        io::request_termination();
 }
 
 }  // namespace grapevine

@@ -1,9 +1,5 @@
 #include "api/cpp/node_main.hpp"
 
-#include <fcntl.h>
-#include <malloc.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
@@ -40,6 +36,8 @@
 #include "platform/log/output.hpp"
 #include "platform/loop/orphans.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "services/admission/wire/join_token.hpp"
 #include "services/topics/hand_over.hpp"
 
@@ -103,11 +101,6 @@ Result<std::unique_ptr<Node>> start_in_free_dir(Loop& loop, NodeOptions options,
                                                        (state / options.mesh).string() + "' are in use"});
 }
 
-// Whether a hangup means that this program's terminal was closed. A service has none.
-bool has_terminal() {
-    return io::Fd(::open("/dev/tty", O_RDONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC)).valid();
-}
-
 // Runs one node from `ready` to the end of its leave.
 class Service {
 public:
@@ -116,9 +109,9 @@ public:
         : loop_(loop),
           report_(loop.runtime(), environment_of),
           orphans_(loop.runtime()),
-          has_terminal_(has_terminal()) {
+          has_terminal_(io::has_controlling_terminal()) {
         for (const char* name : {"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"})
-            ::unsetenv(name);  // They are not for the processes that this one starts.
+            io::unset_variable(name);  // They are not for the processes that this one starts.
         loop_.runtime().on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int signal) {
             signal == SIGHUP && !has_terminal_ ? reload() : on_terminate();
         });
@@ -126,7 +119,7 @@ public:
 
     // Prints the ready line. A slow reader still gets all of it. A closed standard output is not an error.
     bool announce(const Node& node) {
-        ready_.emplace(loop_.runtime(), STDOUT_FILENO);
+        ready_.emplace(loop_.runtime(), io::kStdout);
         ready_->write(line_of("ready", node));
         return !ready_->broken() || ready_->error() == EBADF;
     }
@@ -153,7 +146,7 @@ private:
             const bool is_last = pause >= kTicketLast;
             if (reach != Reach::anywhere && !is_last) return tell_ticket_later(pause * 2);
             if (reach < Reach::open) return;
-            if (!ready_) ready_.emplace(loop_.runtime(), STDOUT_FILENO);
+            if (!ready_) ready_.emplace(loop_.runtime(), io::kStdout);
             ready_->write(line_of("ticket", *node_));
             if (ready_->pending() == 0) ready_.reset();
         });
@@ -163,7 +156,7 @@ private:
     // process.
     void trim_heap_after(base::Duration pause) {
         loop_.after(pause, [this] {
-            ::malloc_trim(0);
+            io::trim_heap();
             trim_heap_after(kTrimEvery);
         });
     }
@@ -177,7 +170,7 @@ private:
     }
 
     void on_terminate() {
-        if (std::exchange(leaving_, true)) ::_exit(cli::exit_code(Exit::failed));
+        if (std::exchange(leaving_, true)) std::_Exit(cli::exit_code(Exit::failed));
         report_.stopping();
         node_->shutdown([this] { loop_.stop(); });
         loop_.after(kLeaveLimit, [this] { loop_.stop(); });
@@ -231,7 +224,7 @@ int exit_code_of(const JoinError& failure) {
 // Erases MESH_TOKEN, so that it is visible neither in /proc nor to child processes.
 void forget_token_variable() {
     if (char* value = std::getenv("MESH_TOKEN")) std::fill_n(value, std::strlen(value), 'x');
-    ::unsetenv("MESH_TOKEN");
+    io::unset_variable("MESH_TOKEN");
 }
 
 // The data directory of an ephemeral node, which its control socket needs. Those of dead processes are removed.
@@ -242,12 +235,12 @@ public:
         if (!parent) return parent;
         std::error_code ignored;
         for (const auto& other : std::filesystem::directory_iterator(*parent, ignored)) {
-            const auto pid =
-                static_cast<pid_t>(base::parse_number("", other.path().filename().string(), 1, INT_MAX).value_or(1));
-            const bool is_over = pid == ::getpid() || (::kill(pid, 0) != 0 && errno == ESRCH);
+            const auto pid = static_cast<std::int64_t>(
+                base::parse_number("", other.path().filename().string(), 1, INT_MAX).value_or(1));
+            const bool is_over = pid == io::process_id() || !io::process_exists(pid);
             if (is_over && !io::data_dir_holder(other.path())) std::filesystem::remove_all(other.path(), ignored);
         }
-        return path_ = *parent / std::to_string(::getpid());
+        return path_ = *parent / std::to_string(io::process_id());
     }
     ~TemporaryDataDir() {
         if (std::error_code ignored; !path_.empty()) std::filesystem::remove_all(path_, ignored);
@@ -310,12 +303,11 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
 
 int run_any(const NodePreset& preset, const cli::Parsed& parsed, OtherToken other_token) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
-    std::signal(SIGPIPE, SIG_IGN);
-    std::signal(SIGXFSZ, SIG_IGN);  // A write beyond RLIMIT_FSIZE then fails, as on a full disk.
+    io::ignore_write_signals();
     const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
     const auto settings = load();
     if (!settings) return cli::fail_with(settings.error());
-    for (const std::string& name : cli::unknown_variables(environ))
+    for (const std::string& name : cli::unknown_variables(io::environment_entries()))
         cli::complain("warning: " + name + ": no such setting, ignored");
     if (!settings->at("token").items.empty()) return join_and_run(preset, parsed, *settings, other_token);
     if (other_token == OtherToken::refuse)
@@ -388,7 +380,7 @@ int node_main(const NodePreset& preset, int argc, char** argv) {
     const auto outcome = cli::parse_words(line, words, cli::help_columns());
     if (!outcome) return cli::fail_with(outcome.error());
     if (const auto* answer = std::get_if<cli::Answer>(&*outcome))
-        return cli::write_all(STDOUT_FILENO, answer->text) ? 0 : cli::exit_code(Exit::failed);
+        return cli::write_all(io::kStdout, answer->text) ? 0 : cli::exit_code(Exit::failed);
     return cli::closing_code(cli::run_node(preset, std::get<cli::Parsed>(*outcome)));
 }
 

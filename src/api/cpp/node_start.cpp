@@ -1,7 +1,5 @@
 #include "api/cpp/node_start.hpp"
 
-#include <unistd.h>
-
 #include <cstdlib>
 #include <utility>
 
@@ -14,6 +12,7 @@
 #include "host/stack/modules.hpp"
 #include "host/telemetry/node_metrics.hpp"
 #include "kernel/wire/digest.hpp"
+#include "platform/process/process.hpp"
 #include "services/admission/mesh_admission.hpp"
 #include "services/topics/engine.hpp"
 #include "telemetry/catalogue.hpp"
@@ -114,11 +113,6 @@ base::Result<io::DiscoveryConfig> discovery_config(const NodeOptions& options) {
 
 io::OtelEnvironment environment() {
     return io::read_otel_environment([](const char* name) -> const char* { return std::getenv(name); });
-}
-
-std::string host_name() {
-    char name[256] = {};
-    return ::gethostname(name, sizeof name - 1) == 0 ? name : "";
 }
 
 }  // namespace
@@ -297,8 +291,8 @@ telemetry::Resource NodeStart::resource() const {
              {"service.namespace", "grapevine"},
              {"service.instance.id", impl_->stack().id().hex()},
              {"service.version", cli::version_number()},
-             {"host.name", host_name()},
-             {"process.pid", std::to_string(::getpid())},
+             {"host.name", io::host_name()},
+             {"process.pid", std::to_string(io::process_id())},
              {"mesh.id", options_.mesh},
              {"mesh.node.name", impl_->stack().node().own_name()}}};
 }

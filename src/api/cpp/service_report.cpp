@@ -4,17 +4,16 @@
 #include <utility>
 #include <vector>
 
-#include <unistd.h>
-
 #include "host/control/health_view.hpp"
 #include "platform/log/log.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine {
 
 ServiceReport::ServiceReport(io::Runtime& runtime, const io::ServiceManager::Environment& environment)
     : runtime_(runtime) {
     std::vector<std::string> warnings;
-    io::ServiceManager manager(environment, ::getpid(), warnings);
+    io::ServiceManager manager(environment, io::process_id(), warnings);
     for (const std::string& warning : warnings)
         runtime_.log().write(io::LogLevel::warn, "node.service", "%s", warning.c_str());
     if (manager.is_present()) manager_ = std::move(manager);

@@ -13,8 +13,8 @@
 
 #include "base/time.hpp"
 #include "host/host.hpp"
-#include "host/service_manager.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/service_manager.hpp"
 
 namespace grapevine {
 

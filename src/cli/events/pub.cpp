@@ -3,9 +3,6 @@
 #include <array>
 #include <cerrno>
 
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 #include <boost/json.hpp>
 
 #include "base/json.hpp"
@@ -17,6 +14,8 @@
 #include "cli/shared/stdio.hpp"
 #include "cli/toolkit/json.hpp"
 #include "platform/files/files.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "services/topics/wire/event_batch.hpp"
 
 namespace grapevine::apps {
@@ -67,16 +66,15 @@ public:
     // Runs until all events are stored.
     base::Status run() {
         while (!is_closed_ && (has_input_ || stored_ < added_)) {
-            std::array<pollfd, 2> ready{
-                {{node_.socket.fd(), static_cast<short>(out_.empty() ? POLLIN : POLLIN | POLLOUT), 0},
-                 {has_input_ && out_.empty() ? STDIN_FILENO : -1, POLLIN, 0}}};
+            std::array ready{io::Awaited{.fd = node_.socket.fd(), .to_write = !out_.empty()},
+                             io::Awaited{has_input_ && out_.empty() ? io::kStdin : -1}};
             const auto now = std::chrono::steady_clock::now();
             if (stored_ == added_) moved_at_ = now;
             const auto left = std::chrono::ceil<std::chrono::milliseconds>(moved_at_ + node_.timeout - now);
             if (left.count() <= 0) return base::fail(base::ErrorCode::busy, "timed out");
-            ::poll(ready.data(), ready.size(), stored_ == added_ ? -1 : static_cast<int>(left.count()));
+            stored_ == added_ ? io::wait_for(ready) : io::wait_for(ready, left);
             if (stored_ == added_) moved_at_ = std::chrono::steady_clock::now();
-            if (ready[1].revents != 0) read_input();
+            if (ready[1].is_ready) read_input();
             write();
             read_answers();
         }
@@ -87,25 +85,24 @@ public:
 private:
     void read_input() {
         std::array<char, Input::kReadMax> buffer;
-        const ssize_t got = ::read(STDIN_FILENO, buffer.data(), buffer.size());
-        if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
-        if (got < 0) error_ = io::system_error("standard input", "read", errno);
+        const io::Transfer got = io::read_some(io::kStdin, buffer);
+        if (got.would_block) return;
+        if (got.error != 0) error_ = io::system_error("standard input", "read", got.error);
         const auto line = [this](std::string_view text) { add(text); };
         const auto too_long = [this] {
             if (!error_)
                 error_ = base::invalid("line " + std::to_string(added_ + 1) + ": has more than 16 MiB").value();
         };
-        if (got > 0) lines_.push({buffer.data(), static_cast<std::size_t>(got)}, line, too_long);
-        if (got == 0) lines_.finish(line, too_long);
-        has_input_ = got > 0 && !error_;
+        if (got.bytes > 0) lines_.push({buffer.data(), got.bytes}, line, too_long);
+        if (got.is_end() && got.error == 0) lines_.finish(line, too_long);
+        has_input_ = got.bytes > 0 && !error_;
     }
 
     // A node that has refused an event takes no more, and says why.
     void write() {
-        const ssize_t sent =
-            ::send(node_.socket.fd(), out_.data() + written_, out_.size() - written_, MSG_DONTWAIT | MSG_NOSIGNAL);
-        written_ += static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
-        if (written_ < out_.size() && (sent >= 0 || errno == EAGAIN || errno == EINTR)) return;
+        const io::Transfer sent = io::send_some(node_.socket.fd(), base::as_bytes(out_).subspan(written_));
+        written_ += sent.bytes;
+        if (written_ < out_.size() && sent.error == 0) return;
         out_.clear();
         written_ = 0;
     }

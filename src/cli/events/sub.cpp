@@ -5,11 +5,6 @@
 #include <cerrno>
 #include <csignal>
 
-#include <fcntl.h>
-#include <sys/file.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <unistd.h>
 #include <boost/json.hpp>
 
 #include "base/durations.hpp"
@@ -25,6 +20,10 @@
 #include "cli/toolkit/json.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/lock_file.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/topics/wire/event_cursor.hpp"
 
@@ -37,9 +36,7 @@ std::atomic<bool> was_interrupted{false};
 
 void end_subscription(int signal) {
     if (signal != 0) was_interrupted = true;
-    const int saved = errno;
-    ::shutdown(socket_to_end.load(), SHUT_WR);
-    errno = saved;
+    io::finish_sending(socket_to_end.load());
 }
 
 base::Status add_start(boost::json::object& request, const std::string& from) {
@@ -83,19 +80,21 @@ class CursorLock {
 public:
     explicit CursorLock(const std::string& cursor) : cursor_(cursor), path_(cursor + ".lock") {}
     ~CursorLock() {
-        if (is_held_) ::unlink(path_.c_str());
+        if (is_held_) io::remove_file(path_);
     }
     CursorLock(const CursorLock&) = delete;
     CursorLock& operator=(const CursorLock&) = delete;
 
     // The last holder may have removed the file that this process has opened.
     base::Status take() {
-        for (struct stat opened{}; !is_held_; is_held_ = ::fstat(file_.get(), &opened) != 0 || opened.st_nlink > 0) {
-            file_ = io::Fd(::open(path_.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600));
-            if (file_.valid() && ::flock(file_.get(), LOCK_EX | LOCK_NB) == 0) continue;
-            const std::string subject = io::file_subject("cursor file", cursor_);
-            if (errno == EWOULDBLOCK) return base::fail(subject + ": another `grapevine sub` uses it");
-            return base::fail(io::system_error(subject, "lock", errno).message);
+        const std::string subject = io::file_subject("cursor file", cursor_);
+        for (; !is_held_; is_held_ = io::is_still_at(file_, path_)) {
+            auto lock = io::take_lock(subject, path_);
+            if (!lock)
+                return base::fail(lock.error().code == base::ErrorCode::busy
+                                      ? subject + ": another `grapevine sub` uses it"
+                                      : lock.error().message);
+            file_ = std::move(*lock);
         }
         return {};
     }
@@ -151,10 +150,9 @@ public:
             take_all();
             flush();
             if (code_) return *code_;
-            const ssize_t got = ::read(socket_, buffer.data(), buffer.size());
-            if (got < 0 && errno == EINTR) continue;
-            if (got <= 0) return cli::fail_with({base::ErrorCode::failed, "the node has gone"});
-            in_.append(buffer.data(), static_cast<std::size_t>(got));
+            const io::Transfer got = io::read_some(socket_, buffer);
+            if (got.is_end()) return cli::fail_with({base::ErrorCode::failed, "the node has gone"});
+            in_.append(buffer.data(), got.bytes);
         }
     }
 
@@ -223,9 +221,8 @@ private:
 
     // Call after writing all events before `cursor`. Pipes and terminals cannot be synced.
     void save(const std::string& cursor) {
-        if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS) {
-            code_ =
-                cli::fail_with({base::ErrorCode::failed, io::system_error("standard output", "sync", errno).message});
+        if (const auto synced = io::sync_output(); !synced) {
+            code_ = cli::fail_with(synced.error());
             return;
         }
         const auto saved =
@@ -235,7 +232,7 @@ private:
 
     const cli::Parsed& parsed_;
     bool is_json_;
-    bool is_terminal_ = ::isatty(STDOUT_FILENO) == 1;
+    bool is_terminal_ = io::is_terminal(io::kStdout);
     int socket_;
     std::string in_, out_;
     bool is_incomplete_ = false, has_caught_up_ = false;
@@ -254,16 +251,12 @@ int run_sub(const cli::Parsed& parsed) {
     const auto begun = node ? node->ask(*request) : tl::unexpected(node.error());
     if (!begun) return fail_query(begun.error());
     const int socket = node->socket.fd();
-    ::fcntl(socket, F_SETFL, 0);
+    io::make_blocking(socket);
     std::string frame;
     if (parsed.has("--cursor")) append_client_frame(frame, *cursor);
     (void)io::write_fully(socket, frame);  // If the node has gone, reading says so.
     socket_to_end = socket;
-    struct sigaction action{};
-    action.sa_handler = end_subscription;
-    action.sa_flags = static_cast<int>(SA_RESETHAND) | SA_RESTART;
-    for (const int signal : {SIGINT, SIGTERM})
-        ::sigaction(signal, &action, nullptr);
+    io::on_first_interrupt(end_subscription);
     return Subscribing(parsed, socket, node->socket.rest()).run();
 }
 

@@ -1,6 +1,5 @@
 // `grapevine topics`: the topics, who holds their logs, and who reads them.
 
-#include <unistd.h>
 #include <boost/json.hpp>
 
 #include "cli/command.hpp"
@@ -10,6 +9,7 @@
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
 #include "platform/files/files.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "services/topics/wire/event_cursor.hpp"
 
 namespace grapevine::apps {
@@ -28,7 +28,7 @@ Cell size_cell(const boost::json::object& row) {
 // Appends a table, separated from earlier output by a blank line. Empty tables are skipped.
 void add_table(std::string& out, std::vector<Column> columns, TopicRows rows) {
     if (rows.empty()) return;
-    out += (out.empty() ? "" : "\n") + table_text(inspect_terminal(STDOUT_FILENO), std::move(columns), std::move(rows));
+    out += (out.empty() ? "" : "\n") + table_text(inspect_terminal(io::kStdout), std::move(columns), std::move(rows));
 }
 
 std::string awaited_words(const boost::json::object& row) {

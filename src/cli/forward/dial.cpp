@@ -5,16 +5,14 @@
 #include <cerrno>
 #include <thread>
 
-#include <fcntl.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 #include <boost/json.hpp>
 
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "services/delivery/core/delivery_types.hpp"
 
 namespace grapevine::apps {
@@ -31,12 +29,10 @@ base::Result<Reply> dial_service(const cli::Parsed& parsed, base::Result<Respond
 int copy_all(int from, int to) {
     std::array<char, 65536> buffer;
     for (;;) {
-        pollfd ready{from, POLLIN, 0};  // Whoever shares it may have made it non-blocking.
-        ::poll(&ready, 1, -1);
-        const ssize_t got = ::read(from, buffer.data(), buffer.size());
-        if (got < 0 && (errno == EAGAIN || errno == EINTR)) continue;
-        if (got <= 0) return got == 0 ? 0 : errno;
-        if (!cli::write_all(to, {buffer.data(), static_cast<std::size_t>(got)})) return 0;
+        io::wait_for({from});  // Another process may have made it non-blocking.
+        const io::Transfer got = io::read_some(from, buffer);
+        if (got.is_end()) return got.error;
+        if (!cli::write_all(to, {buffer.data(), got.bytes})) return 0;
     }
 }
 
@@ -47,8 +43,8 @@ int await_end(const cli::Parsed& parsed, std::uint64_t number) {
         const auto reply = ask(connect_node(parsed), request);
         if (!reply)
             return cli::fail_with({base::ErrorCode::failed, parsed.positionals[0] + ": " + reply.error().message});
-        if (!flag_in(reply->value, "open") || ::isatty(STDIN_FILENO) != 0) return 0;
-        ::poll(nullptr, 0, pause_ms);
+        if (!flag_in(reply->value, "open") || io::is_terminal(io::kStdin)) return 0;
+        io::wait_for(io::Awaited(), std::chrono::milliseconds(pause_ms));
     }
 }
 
@@ -57,16 +53,18 @@ int run_dial(const cli::Parsed& parsed) {
     const auto opened = dial_service(parsed, node);
     if (!opened) return fail_query(opened.error());
     const int socket = node->socket.fd();
-    ::fcntl(socket, F_SETFL, 0);
+    io::make_blocking(socket);
     // Each direction may block while the other goes on. The process ends without waiting for its input.
-    std::thread([input = ::dup(socket)] {
-        if (const int error = copy_all(STDIN_FILENO, input); error != 0)
-            ::_exit(cli::fail_with({base::ErrorCode::failed, "standard input: " + io::errno_text(error)}));
-        ::shutdown(input, SHUT_WR);
+    // The thread shares the socket, and keeps it open after this function has returned.
+    const auto client = std::make_shared<io::ControlClient>(std::move(node->socket));
+    std::thread([client, input = socket] {
+        if (const int error = copy_all(io::kStdin, input); error != 0)
+            std::_Exit(cli::fail_with({base::ErrorCode::failed, "standard input: " + io::errno_text(error)}));
+        io::finish_sending(input);
     }).detach();
-    if (print(node->socket.rest()) == 0) copy_all(socket, STDOUT_FILENO);
+    if (print(client->rest()) == 0) copy_all(socket, io::kStdout);
     if (const int lost = cli::closing_code(0); lost != 0) return lost;
-    ::dup2(io::Fd(::open("/dev/null", O_WRONLY | O_CLOEXEC)).get(), STDOUT_FILENO);  // Its reader sees the end.
+    io::close_output();
     return await_end(parsed, number_in(opened->value, "number"));
 }
 

@@ -1,6 +1,5 @@
 // `grapevine expose`, `forward`, `services` and `connections`.
 
-#include <unistd.h>
 #include <boost/json.hpp>
 
 #include "cli/command.hpp"
@@ -9,6 +8,7 @@
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -22,7 +22,7 @@ constexpr cli::Flag kRemoveFlag{"--remove", cli::Arity::none, "", "remove the ru
 
 std::string table_or(std::string_view nothing, std::vector<Column> columns, Rows rows) {
     if (rows.empty()) return std::string(nothing) + '\n';
-    return table_text(inspect_terminal(STDOUT_FILENO), std::move(columns), std::move(rows));
+    return table_text(inspect_terminal(io::kStdout), std::move(columns), std::move(rows));
 }
 
 std::string exposed_table(const object& answer) {

@@ -1,7 +1,5 @@
 // `grapevine debug cache`: every node that a running node knows of, in its own mesh and in others, and how it knows.
 
-#include <unistd.h>
-
 #include <algorithm>
 
 #include <boost/json.hpp>
@@ -12,6 +10,7 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -103,7 +102,7 @@ std::string meshes_table(const Terminal& terminal, const object& answer) {
 
 int run_cache(const cli::Parsed& parsed) {
     return show_reply(parsed, ask(connect_subject(parsed), R"({"op":"cache"})"), [](const object& answer) {
-        const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+        const Terminal terminal = inspect_terminal(io::kStdout);
         return nodes_table(terminal, answer) + meshes_table(terminal, answer);
     });
 }

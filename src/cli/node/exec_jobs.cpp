@@ -1,8 +1,5 @@
 #include "cli/node/exec_jobs.hpp"
 
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
@@ -12,7 +9,8 @@
 #include <utility>
 
 #include "cli/shared/numbers.hpp"
-#include "cli/shared/spawn_process.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/spawn_process.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -36,7 +34,7 @@ class ExecJobs::Job {
 public:
     using Done = std::function<void(Answer)>;  // Destroys the job.
 
-    Job(io::Runtime& runtime, const ExecOptions& options, SpawnedProcess process, std::vector<std::uint8_t> payload,
+    Job(io::Runtime& runtime, const ExecOptions& options, io::SpawnedProcess process, std::vector<std::uint8_t> payload,
         Done done)
         : runtime_(runtime),
           options_(options),
@@ -46,10 +44,7 @@ public:
 
     ~Job() {
         unwatch();
-        if (process_.pid != 0) {
-            ::kill(process_.pid, SIGKILL);  // It may not lead its group yet.
-            static_cast<void>(reap());
-        }
+        if (process_.pid != 0) io::kill_and_reap(process_);
     }
     Job(const Job&) = delete;
     Job& operator=(const Job&) = delete;
@@ -86,12 +81,12 @@ private:
 
     void feed() {
         while (in_watch_ && fed_ < payload_.size()) {
-            const ssize_t put = ::write(process_.in.get(), payload_.data() + fed_, payload_.size() - fed_);
-            if (put > 0)
-                fed_ += static_cast<std::size_t>(put);
-            else if (put < 0 && errno == EAGAIN)
+            const io::Transfer put = io::write_some(process_.in.get(), base::as_text(payload_).substr(fed_));
+            if (put.bytes > 0)
+                fed_ += put.bytes;
+            else if (put.would_block)
                 return runtime_.when_writable(*in_watch_, [this] { feed(); });
-            else if (put < 0 && errno != EINTR)
+            else
                 break;  // The child closed its stdin; discard the remaining input.
         }
         close_input();
@@ -103,8 +98,8 @@ private:
     }
 
     void on_output() {
-        Chunk chunk;
-        const auto text = read_some(process_.out.get(), chunk);
+        io::Chunk chunk;
+        const auto text = io::read_chunk(process_.out.get(), chunk);
         if (!text) return unwatch(out_watch_);
         reply_.insert(reply_.end(), text->begin(), text->end());
         if (reply_.size() > options_.output_max)
@@ -112,8 +107,8 @@ private:
     }
 
     void on_errors() {
-        Chunk chunk;
-        const auto text = read_some(process_.err.get(), chunk);
+        io::Chunk chunk;
+        const auto text = io::read_chunk(process_.err.get(), chunk);
         if (!text) return unwatch(err_watch_);
         keep_complaint(*text);
     }
@@ -124,31 +119,18 @@ private:
     }
 
     void on_exit() {
-        siginfo_t info{};
-        if (::waitid(P_PID, static_cast<id_t>(process_.pid), &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-            info.si_pid == 0) {
-            return;
-        }
-        const int status = reap();
-        drain(process_.out.get(),
-              [this](std::string_view text) { reply_.insert(reply_.end(), text.begin(), text.end()); });
-        drain(process_.err.get(), [this](std::string_view text) { keep_complaint(text); });
+        if (!io::has_exited(process_)) return;
+        const int status = io::kill_and_reap(process_);
+        io::drain(process_.out.get(),
+                  [this](std::string_view text) { reply_.insert(reply_.end(), text.begin(), text.end()); });
+        io::drain(process_.err.get(), [this](std::string_view text) { keep_complaint(text); });
         if (status != 0) {
             const std::string line = last_line(complaints_);
-            return fail(line.empty() ? describe_wait_status(status) : line);
+            return fail(line.empty() ? io::describe_wait_status(status) : line);
         }
         if (reply_.size() > options_.output_max)
             return fail("more than " + std::to_string(options_.output_max) + " bytes of output");
         finish({Answer::Disposition::done, std::move(reply_)});
-    }
-
-    // Kills the group before waiting: the pid, and so the group id, cannot be reused until then.
-    int reap() {
-        int status = 0;
-        ::kill(-process_.pid, SIGKILL);
-        ::waitpid(process_.pid, &status, 0);
-        process_.pid = 0;
-        return status;
     }
 
     void fail(const std::string& text) { finish(failure(text)); }
@@ -161,7 +143,7 @@ private:
 
     io::Runtime& runtime_;
     const ExecOptions& options_;
-    SpawnedProcess process_;
+    io::SpawnedProcess process_;
     std::vector<std::uint8_t> payload_;
     Done done_;
     std::size_t fed_ = 0;
@@ -184,7 +166,7 @@ void ExecJobs::run(const Incoming& incoming, Answerer answer) {
 void ExecJobs::run(std::vector<std::uint8_t> input, const std::vector<std::string>& environment,
                    base::Duration time_left, Answerer answer) {
     if (jobs_.size() >= options_.jobs_max) return answer({Answer::Disposition::refused, {}});
-    auto process = spawn_process({"/bin/sh", "-c", options_.command}, ChildInput::pipe, environment);
+    auto process = io::spawn_process({"/bin/sh", "-c", options_.command}, io::ChildInput::pipe, environment);
     if (!process) return answer(failure(process.error().message));
     const std::uint64_t id = ++last_id_;
     const auto done = [this, id, answer](Answer given) {

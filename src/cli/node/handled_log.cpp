@@ -1,9 +1,5 @@
 #include "cli/node/handled_log.hpp"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <array>
 #include <cerrno>
 #include <cstdio>
@@ -39,23 +35,14 @@ std::string encode_handled(const Incoming& incoming, HandledLog::Format format) 
 
 base::Result<HandledLog> HandledLog::open(const std::filesystem::path& path, Format format) {
     std::string subject = io::file_subject("record", path);
-    io::Fd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
-    if (!file.valid()) return tl::unexpected(io::system_error(subject, "cannot be opened", errno));
-    return HandledLog(std::move(file), std::move(subject), format);
+    auto file = io::open_for_appending(subject, path);
+    if (!file) return tl::unexpected(file.error());
+    return HandledLog(std::move(*file), std::move(subject), format);
 }
 
 base::Status HandledLog::add(const Incoming& incoming) {
     const std::string record = encode_handled(incoming, format_);
-    ssize_t put = -1;
-    do {
-        put = ::write(file_.get(), record.data(), record.size());
-    } while (put < 0 && errno == EINTR);
-    if (put == static_cast<ssize_t>(record.size())) return {};
-    if (put < 0) return tl::unexpected(io::system_error(subject_, "cannot be written", errno));
-    struct stat info{};
-    const bool undone = ::fstat(file_.get(), &info) == 0 && ::ftruncate(file_.get(), info.st_size - put) == 0;
-    return base::fail(base::ErrorCode::exhausted,
-                      subject_ + ": no room for a record" + (undone ? "" : ", and half of one stands at its end"));
+    return io::append_whole(subject_, file_, record);
 }
 
 }  // namespace grapevine::apps

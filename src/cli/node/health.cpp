@@ -1,7 +1,5 @@
 // `grapevine health`: whether the nodes of this machine are well, for people and for whoever restarts or pages.
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -21,6 +19,7 @@
 #include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -154,7 +153,7 @@ int show(const cli::Parsed& parsed, const std::vector<Patient>& patients) {
             nodes.emplace_back(object_of(patient));
         return print(cli::json_line(object{{"nodes", std::move(nodes)}}));
     }
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::string out;
     for (const Patient& patient : patients)
         out += lines_of(terminal, patient);

@@ -1,8 +1,5 @@
 // `grapevine debug ledger`: everything that lives in a running node, by kind, and whether its invariant is kept.
 
-#include <signal.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -16,6 +13,7 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -80,7 +78,7 @@ std::string summary(const Terminal& terminal, const object& answer) {
 }
 
 std::vector<std::string> ledger_lines(const object& answer) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::vector<std::string> lines{summary(terminal, answer)};
     std::vector<std::vector<Cell>> rows;
     for (const object* row : sorted_rows(answer)) {
@@ -113,7 +111,7 @@ int run_ledger(const cli::Parsed& parsed) {
         parsed, std::chrono::seconds(1), [&] { return node->ask(R"({"op":"ledger"})"); },
         [&](const object& answer) {
             std::vector<std::string> lines = ledger_lines(answer);
-            if (parsed.has("--watch") && !inspect_terminal(STDOUT_FILENO).live) lines.emplace_back();
+            if (parsed.has("--watch") && !inspect_terminal(io::kStdout).live) lines.emplace_back();
             return lines;
         });
 }

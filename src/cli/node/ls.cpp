@@ -4,8 +4,6 @@
 // the table is drawn anew in place once a second, with the newest events below it; elsewhere events follow it line by
 // line, as words or as JSON.
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <csignal>
 #include <deque>
@@ -30,6 +28,7 @@
 #include "cli/toolkit/json.hpp"
 #include "host/control/node_follower.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -135,10 +134,10 @@ public:
         : parsed_(parsed),
           timeout_(timeout),
           watch_(parsed.has("--watch")),
-          form_(parsed.has("--json")                             ? Form::json
-                : watch_ && inspect_terminal(STDOUT_FILENO).live ? Form::table
-                                                                 : Form::words),
-          screen_(STDOUT_FILENO) {}
+          form_(parsed.has("--json")                           ? Form::json
+                : watch_ && inspect_terminal(io::kStdout).live ? Form::table
+                                                               : Form::words),
+          screen_(io::kStdout) {}
     ~Ls() {
         if (next_) runtime_.cancel(*next_);
     }
@@ -235,7 +234,7 @@ private:
             answers.begin(), answers.end(), [](const DirectoryAnswer& answer) { return answer.directory.has_value(); });
         if (all_silent && !shown_) return end(fail_query(answers.front().directory.error()));
         directory_ = merge_directories(answers);
-        const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+        const Terminal terminal = inspect_terminal(io::kStdout);
         std::string out = form_ == Form::json    ? cli::json_line(directory_)
                           : form_ == Form::words ? lines_text(directory_lines(terminal, directory_))
                                                  : "";
@@ -251,7 +250,7 @@ private:
     }
 
     void draw() {
-        const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+        const Terminal terminal = inspect_terminal(io::kStdout);
         std::vector<std::string> lines = directory_lines(terminal, directory_);
         const std::size_t taken = recent_.size() + 2;
         const std::size_t room = std::max(kRowsMin, terminal.rows > taken ? terminal.rows - taken : 0);

@@ -1,7 +1,5 @@
 // `grapevine debug netcheck`: what the network around a running node allows, in a few lines for a bug report.
 
-#include <unistd.h>
-
 #include <string>
 #include <vector>
 

@@ -1,7 +1,5 @@
 // `grapevine debug resolve`: where a name of any mesh is, as a running node finds it out.
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <string>
 
@@ -15,6 +13,7 @@
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -80,7 +79,7 @@ int run_resolve(const cli::Parsed& parsed) {
     const int shown = show_reply(parsed, reply, [&](const object& answer) {
         const bool rows = verdict == "found" || verdict == "ambiguous";
         return (parsed.has("--trace") ? trace_of(answer) : "") +
-               (rows ? candidates_table(inspect_terminal(STDOUT_FILENO), answer) : "");
+               (rows ? candidates_table(inspect_terminal(io::kStdout), answer) : "");
     });
     if (shown != 0 || verdict == "found") return shown;
     const std::string text = text_in(reply->value, "text");

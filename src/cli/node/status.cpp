@@ -1,7 +1,5 @@
 // `grapevine status`: one running node in detail. `grapevine debug ping`: a round trip to another.
 
-#include <unistd.h>
-
 #include <boost/json.hpp>
 
 #include "base/parsing.hpp"
@@ -13,6 +11,7 @@
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -97,7 +96,7 @@ std::string ledger_table(const Terminal& terminal, const object& answer) {
 }
 
 std::string status_text(const object& answer) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::string out = field(terminal, "name", tinted(terminal, Tint::bold, text_or_dash(answer, "name")));
     out +=
         field(terminal, "id", text_or_dash(answer, "id")) + field(terminal, "ticket", text_or_dash(answer, "ticket"));

@@ -1,7 +1,5 @@
 // `grapevine why`: what running nodes can tell of a name, or two of each other.
 
-#include <unistd.h>
-
 #include <algorithm>
 
 #include <boost/json.hpp>
@@ -15,6 +13,7 @@
 #include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "net/wire/addr.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "services/forward/forward_rules.hpp"
 
 namespace grapevine::apps {
@@ -173,7 +172,7 @@ std::string question_about(const std::string& name) {
 
 int show(const cli::Parsed& parsed, const base::Result<Reply>& reply) {
     return show_reply(parsed, reply,
-                      [](const object& answer) { return history_of_peer(inspect_terminal(STDOUT_FILENO), answer); });
+                      [](const object& answer) { return history_of_peer(inspect_terminal(io::kStdout), answer); });
 }
 
 // Extracts the id from a ticket or a prefixed dumbpipe name.

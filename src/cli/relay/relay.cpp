@@ -1,7 +1,5 @@
 // `grapevine relay`: a relay for nodes that cannot reach each other directly.
 
-#include <unistd.h>
-
 #include <csignal>
 #include <memory>
 #include <set>
@@ -21,6 +19,8 @@
 #include "platform/log/output.hpp"
 #include "platform/loop/orphans.hpp"
 #include "platform/net/announced_addrs.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -145,8 +145,10 @@ std::string relay_ready_line(const cli::Parsed& parsed, const io::RelayHost& hos
         boost::json::array discovery;
         for (const base::SocketAddr& address : host.discovery_bound())
             discovery.emplace_back(address.text());
-        return cli::json_line(
-            {{"event", "ready"}, {"urls", std::move(urls)}, {"discovery", std::move(discovery)}, {"pid", ::getpid()}});
+        return cli::json_line({{"event", "ready"},
+                               {"urls", std::move(urls)},
+                               {"discovery", std::move(discovery)},
+                               {"pid", io::process_id()}});
     }
     std::string text;
     for (const base::SocketAddr& address : host.bound())
@@ -187,7 +189,7 @@ int run_relay(const cli::Parsed& parsed) {
         if (std::exchange(ending, true)) return runtime.stop();
         host.restart(kRestartPatience, [&runtime] { runtime.stop(); });
     });
-    io::Output output(runtime, STDOUT_FILENO);
+    io::Output output(runtime, io::kStdout);
     output.write(relay_ready_line(parsed, host));
     if (output.broken())
         return cli::fail_with(io::system_error("standard output", "cannot be written", output.error()));

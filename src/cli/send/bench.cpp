@@ -1,7 +1,5 @@
 // `grapevine debug bench`: a load from a running node to a name, and how it fared.
 
-#include <unistd.h>
-
 #include <chrono>
 
 #include <boost/json.hpp>
@@ -15,6 +13,7 @@
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -90,20 +89,20 @@ int show_end(const cli::Parsed& parsed, const base::Result<Reply>& reply, Screen
     if (parsed.has("--json")) {
         if (print(reply->line + "\n") != 0) return cli::exit_code(cli::Exit::failed);
     } else {
-        screen.draw(load_lines(inspect_terminal(STDOUT_FILENO), reply->value));
+        screen.draw(load_lines(inspect_terminal(io::kStdout), reply->value));
     }
     return went_well(reply->value) ? 0 : cli::exit_code(cli::Exit::failed);
 }
 
 int follow(const cli::Parsed& parsed, io::ControlClient& client, base::Duration patience) {
-    Screen screen(STDOUT_FILENO);
+    Screen screen(io::kStdout);
     while (true) {
         const auto line = client.next_line(patience);
         const auto object = line ? base::parse_json_object("node", *line) : tl::unexpected(line.error());
         if (!object || !object->contains("event")) return show_end(parsed, read_reply(line), screen);
         if (parsed.has("--json")) {
             if (print(*line + "\n") != 0) return cli::exit_code(cli::Exit::failed);
-        } else if (inspect_terminal(STDOUT_FILENO).live) {
+        } else if (inspect_terminal(io::kStdout).live) {
             screen.draw({load_progress(*object)});
         }
     }

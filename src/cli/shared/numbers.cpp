@@ -8,6 +8,7 @@
 #include <ctime>
 
 #include "base/units.hpp"
+#include "platform/loop/wall_clock.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -63,12 +64,7 @@ std::string nanoseconds_text(std::int64_t nanoseconds) {
 }
 
 std::string local_time(std::int64_t unix_s, std::int64_t now_s, const char* other_day) {
-    const std::time_t seconds = unix_s;
-    const std::time_t now = now_s;
-    std::tm then{};
-    std::tm today{};
-    ::localtime_r(&seconds, &then);
-    ::localtime_r(&now, &today);
+    const std::tm then = io::local_date(unix_s), today = io::local_date(now_s);
     const bool same_day = then.tm_yday == today.tm_yday && then.tm_year == today.tm_year;
     std::array<char, 48> text{};
     return std::strftime(text.data(), text.size(), same_day ? kTimeOfDay : other_day, &then) == 0 ? "-" : text.data();

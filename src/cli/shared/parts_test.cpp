@@ -8,11 +8,11 @@
 #include "cli/shared/node_view.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/shared/spawn_process.hpp"
 #include "cli/shared/stdio.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
 #include "cli/toolkit/version.hpp"
+#include "platform/process/spawn_process.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -96,8 +96,8 @@ TEST(Texts, AreShort) {
 }
 
 TEST(WaitStatus, IsDescribed) {
-    EXPECT_EQ(describe_wait_status(3 << 8), "exit code 3");
-    EXPECT_TRUE(describe_wait_status(9).starts_with("signal 9"));
+    EXPECT_EQ(io::describe_wait_status(3 << 8), "exit code 3");
+    EXPECT_TRUE(io::describe_wait_status(9).starts_with("signal 9"));
 }
 
 TEST(Query, ANodeOfAnotherReleaseIsNamed) {

@@ -1,12 +1,11 @@
 #include "cli/shared/programs.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <string>
 #include <system_error>
 #include <vector>
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -28,17 +27,13 @@ std::vector<fs::path> program_folders() {
 }  // namespace
 
 base::Result<fs::path> program_dir() {
-    std::error_code error;
-    const fs::path self = fs::read_symlink("/proc/self/exe", error);
-    if (error) return base::fail("/proc/self/exe: " + error.message());
-    return self.parent_path();
+    return io::own_program().map([](const fs::path& self) { return self.parent_path(); });
 }
 
 base::Result<fs::path> find_program(std::string_view name) {
     for (const fs::path& folder : program_folders()) {
         const fs::path path = folder / name;
-        std::error_code ignored;
-        if (fs::is_regular_file(path, ignored) && ::access(path.c_str(), X_OK) == 0) return path;
+        if (io::is_executable(path)) return path;
     }
     return base::fail(base::ErrorCode::not_found,
                       "needs the package " + std::string(name) + ", which is not installed");

@@ -1,12 +1,8 @@
 #include "cli/shared/query.hpp"
 
-#include <signal.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <ctime>
-#include <fstream>
 
 #include <boost/json.hpp>
 
@@ -22,6 +18,9 @@
 #include "host/control/supervisor_registry.hpp"
 #include "host/files/data_dir.hpp"
 #include "kernel/wire/names.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "services/common/operation.hpp"
 
 namespace grapevine::apps {
@@ -78,10 +77,8 @@ base::Result<Respondent> connect_chosen(const cli::Parsed& parsed, const NodeSel
 constexpr const char* kSupervisorTimeout = "40s";  // Longer than the supervisor's own deadline.
 
 bool is_up_in_process(const io::NodeRecord& node) {
-    std::ifstream words("/proc/" + std::to_string(node.pid) + "/cmdline");
-    for (std::string word; std::getline(words, word, '\0');)
-        if (word.starts_with("--in-process")) return true;
-    return false;
+    return std::ranges::any_of(io::command_line_of(node.pid),
+                               [](const std::string& word) { return word.starts_with("--in-process"); });
 }
 
 base::Result<std::string> run_dir_of(const cli::Parsed& parsed) {
@@ -269,24 +266,19 @@ int show_reply(const cli::Parsed& parsed, const base::Result<Reply>& reply,
 int show_replies(const cli::Parsed& parsed, base::Duration every, const std::function<base::Result<Reply>()>& ask,
                  const std::function<std::vector<std::string>(const boost::json::object&)>& lines) {
     const bool watch = parsed.has("--watch");
-    const bool drawn = watch && !parsed.has("--json") && inspect_terminal(STDOUT_FILENO).live;
-    const timespec pause{every / std::chrono::seconds(1), 0};
-    sigset_t ends;
-    ::sigemptyset(&ends);
-    for (const int signal : {SIGINT, SIGTERM, SIGHUP})
-        ::sigaddset(&ends, signal);
-    Screen screen(STDOUT_FILENO);
+    const bool drawn = watch && !parsed.has("--json") && inspect_terminal(io::kStdout).live;
+    Screen screen(io::kStdout);
     do {
         const auto reply = ask();
         if (!reply) return fail_query(reply.error());
-        if (watch) ::sigprocmask(SIG_BLOCK, &ends, nullptr);  // The screen's cursor must come back, however this ends.
+        if (watch) io::defer_interrupts();  // The screen's cursor must come back, however this ends.
         if (drawn)
             screen.draw(lines(reply->value));
         else if (const int shown =
                      show_reply(parsed, reply, [&](const auto& value) { return lines_text(lines(value)); });
                  shown != 0)
             return shown;
-    } while (watch && ::sigtimedwait(&ends, nullptr, &pause) < 0);
+    } while (watch && !io::await_interrupt(every));
     return 0;
 }
 
@@ -294,10 +286,11 @@ base::Result<std::string> read_stdin(std::size_t bytes_max) {
     std::string text;
     std::string chunk(65536, '\0');
     while (text.size() <= bytes_max) {
-        const ssize_t got = ::read(STDIN_FILENO, chunk.data(), chunk.size());
-        if (got < 0) return base::fail("stdin: cannot be read");
-        if (got == 0) return text;
-        text.append(chunk.data(), static_cast<std::size_t>(got));
+        const io::Transfer got = io::read_some(io::kStdin, chunk);
+        if (got.error != 0) return base::fail("stdin: cannot be read");
+        if (got.is_end()) return text;
+        if (got.would_block) io::wait_for({io::kStdin});
+        text.append(chunk.data(), got.bytes);
     }
     return text;
 }

@@ -1,13 +1,12 @@
 #include "cli/shared/stdio.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <array>
 #include <cerrno>
 
 #include "base/encoding.hpp"
 #include "cli/toolkit/text.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -17,15 +16,15 @@ constexpr std::size_t kRemarkMax = 400;  // Characters, as of a complaint.
 }  // namespace
 
 void remark(std::string_view message) {
-    io::LineWriter writer(STDERR_FILENO);
+    io::LineWriter writer(io::kStderr);
     static_cast<void>(writer.write("grapevine: " + base::printable(message, kRemarkMax) + "\n"));
 }
 
 Input::Input(io::Runtime& runtime, int fd, std::function<void(std::string_view)> data)
     : runtime_(runtime),
-      own_(io::open_again(fd, O_RDONLY)),
+      own_(io::open_input_again(fd)),
       fd_(own_.valid() ? own_.get() : fd),
-      flags_(::fcntl(fd_, F_GETFL)),
+      was_blocking_(io::is_blocking(fd_)),
       data_(std::move(data)) {
     if (const auto watch = runtime_.watch(fd_, [this] { on_readable(); }))
         watch_ = *watch;
@@ -35,7 +34,7 @@ Input::Input(io::Runtime& runtime, int fd, std::function<void(std::string_view)>
 
 Input::~Input() {
     if (watch_) runtime_.unwatch(*watch_);
-    if (flags_ >= 0) ::fcntl(fd_, F_SETFL, flags_);
+    if (was_blocking_) io::make_blocking(fd_);
 }
 
 void Input::pause() {
@@ -51,10 +50,10 @@ void Input::resume() {
 void Input::on_readable() {
     if (paused_ || ended_) return;
     std::array<char, kReadMax> chunk;
-    const ssize_t size = ::read(fd_, chunk.data(), chunk.size());
-    if (size > 0)
-        data_(std::string_view(chunk.data(), static_cast<std::size_t>(size)));
-    else if (size == 0 || (errno != EAGAIN && errno != EINTR))
+    const io::Transfer got = io::read_some(fd_, chunk);
+    if (got.bytes > 0)
+        data_(std::string_view(chunk.data(), got.bytes));
+    else if (got.is_end())
         end();
 }
 

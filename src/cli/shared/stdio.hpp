@@ -51,7 +51,7 @@ private:
     io::Runtime& runtime_;
     io::Fd own_;  // Of a pipe or a terminal.
     int fd_;
-    int flags_;  // To put back for what could only be watched as it is.
+    bool was_blocking_;
     std::function<void(std::string_view)> data_;
     std::optional<io::WatchId> watch_;
     bool paused_ = false;

@@ -1,13 +1,11 @@
 #include "cli/shared/terminal.hpp"
 
-#include <sys/ioctl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <cstdlib>
 
 #include "cli/toolkit/text.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -87,14 +85,13 @@ std::string coloured(const Terminal& terminal, std::string_view code, std::strin
 Terminal inspect_terminal(int fd) {
     Terminal terminal;
     const char* kind = std::getenv("TERM");
-    terminal.live = ::isatty(fd) == 1 && kind != nullptr && std::string_view(kind) != "dumb";
+    terminal.live = io::is_terminal(fd) && kind != nullptr && std::string_view(kind) != "dumb";
     const char* no_color = std::getenv("NO_COLOR");
     terminal.color = terminal.live && (no_color == nullptr || *no_color == '\0');
     terminal.utf8 = terminal.live && locale_is_utf8();
-    winsize size{};
-    if (::ioctl(fd, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 && size.ws_row > 0) {
-        terminal.columns = size.ws_col;
-        terminal.rows = size.ws_row;
+    if (const auto size = io::terminal_size(fd); size && size->rows > 0) {
+        terminal.columns = size->columns;
+        terminal.rows = size->rows;
     } else if (!terminal.live) {
         terminal.columns = 160;  // A file or a pipe: nothing is left out.
         terminal.rows = 1000;

@@ -1,33 +1,15 @@
 #include "cli/shared/text.hpp"
 
 #include <algorithm>
-#include <clocale>
 #include <cstdint>
-#include <cwchar>
 
 #include "base/utf8.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
 
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
-
-// Switches the calling thread to a UTF-8 locale for this object's lifetime.
-class Utf8Locale {
-public:
-    Utf8Locale() : before_(::uselocale(shared())) {}
-    ~Utf8Locale() { ::uselocale(before_); }
-    Utf8Locale(const Utf8Locale&) = delete;
-    Utf8Locale& operator=(const Utf8Locale&) = delete;
-
-private:
-    // Cached, because creating the locale costs more than the measuring it is used for.
-    static locale_t shared() {
-        static const locale_t made = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-        return made;  // Null where the system has none: then nothing changes, and only ASCII is shown.
-    }
-    locale_t before_;
-};
 
 struct Character {
     std::string_view bytes;
@@ -54,10 +36,10 @@ bool is_invisible(char32_t code) {
            (code >= 0xFFF0 && code <= 0xFFFB) || (code >= 0xE0000 && code <= 0xE0FFF);
 }
 
-// Columns in the locale of the thread; negative: must not be shown.
+// Negative if the character must not be shown.
 int columns_of(char32_t code) {
     if (code < 0x20 || (code >= 0x7F && code < 0xA0) || is_invisible(code)) return -1;
-    return code < 0x7F ? 1 : ::wcwidth(static_cast<wchar_t>(code));
+    return code < 0x7F ? 1 : io::character_width(code);
 }
 
 struct Step {
@@ -65,7 +47,7 @@ struct Step {
     std::size_t columns = 0;
 };
 
-// One of our colour codes, or a character; in the locale of the thread.
+// One of our colour codes, or a character.
 Step step_of(std::string_view text) {
     if (text.starts_with("\x1b[")) return {text.substr(0, std::min(text.find('m'), text.size() - 1) + 1), 0};
     const Character character = first_of(text);
@@ -76,7 +58,6 @@ Step step_of(std::string_view text) {
 }  // namespace
 
 std::string harmless(std::string_view text) {
-    const Utf8Locale locale;
     const base::SafeText safe(text);
     std::string out;
     std::size_t marks = kMarksMax;  // None before the first character.
@@ -92,7 +73,6 @@ std::string harmless(std::string_view text) {
 }
 
 std::size_t display_width(std::string_view text) {
-    const Utf8Locale locale;
     std::size_t width = 0;
     while (!text.empty()) {
         const Step step = step_of(text);
@@ -104,7 +84,6 @@ std::size_t display_width(std::string_view text) {
 
 std::string cut_to(std::string_view text, std::size_t columns, std::string_view mark) {
     if (columns == 0 || display_width(text) <= columns) return columns == 0 ? std::string() : std::string(text);
-    const Utf8Locale locale;
     std::string out;
     std::size_t left = columns - mark.size();
     for (Step step = step_of(text); step.columns <= left; step = step_of(text)) {

@@ -1,7 +1,5 @@
 #include "cli/streams/app_endpoint.hpp"
 
-#include <unistd.h>
-
 #include "api/cpp/convert.hpp"
 #include "base/ed25519.hpp"
 #include "base/parsing.hpp"
@@ -10,6 +8,7 @@
 #include "net/wire/addr.hpp"
 #include "platform/files/key_file.hpp"
 #include "platform/log/stream_writer.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -77,7 +76,7 @@ base::Result<std::unique_ptr<io::Host>> start_app_host(io::Runtime& runtime, con
 }
 
 void report_closed(const quic::CloseReason& reason) {
-    io::LineWriter writer(STDERR_FILENO);
+    io::LineWriter writer(io::kStderr);
     // The line is dropped if it cannot be written.
     static_cast<void>(writer.write(cli::json_line({{"event", "closed"},
                                                    {"code", reason.code},

@@ -1,7 +1,5 @@
 // `grapevine iroh connect`: dials a ticket and talks on one or several streams.
 
-#include <unistd.h>
-
 #include <array>
 #include <chrono>
 #include <csignal>
@@ -18,6 +16,7 @@
 #include "cli/streams/app_endpoint.hpp"
 #include "cli/streams/pipe.hpp"
 #include "platform/loop/end_guard.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -96,7 +95,7 @@ struct ConnectOptions {
 class Dialer : public io::HostListener {
 public:
     Dialer(io::Runtime& runtime, ConnectOptions options)
-        : runtime_(runtime), options_(std::move(options)), output_(runtime, STDOUT_FILENO) {
+        : runtime_(runtime), options_(std::move(options)), output_(runtime, io::kStdout) {
         output_.on_progress([this] { on_output_progress(); });
     }
 
@@ -137,7 +136,7 @@ private:
 
     void on(const quic::Connected&) {
         if (options_.mode == Mode::streams || options_.mode == Mode::hold) {
-            input_.emplace(runtime_, STDIN_FILENO, [this](std::string_view data) { on_block(data); });
+            input_.emplace(runtime_, io::kStdin, [this](std::string_view data) { on_block(data); });
             return;
         }
         const auto direction =
@@ -149,7 +148,7 @@ private:
         }
         piped_ = *stream;
         pipe_.emplace(*host_, connection_, *stream, output_);
-        pipe_->start_input(STDIN_FILENO);
+        pipe_->start_input(io::kStdin);
     }
 
     // Gathers all of the input, then begins.
@@ -311,7 +310,7 @@ private:
     }
 
     void on_terminate() {
-        if (closing_) ::_exit(cli::exit_code(cli::Exit::failed));
+        if (closing_) std::_Exit(cli::exit_code(cli::Exit::failed));
         exit_code_ = cli::exit_code(cli::Exit::failed);
         close();
     }

@@ -1,8 +1,5 @@
 // `grapevine iroh gossip`: the C++ counterpart of iroh-gossip's chat example.
 
-#include <sys/ioctl.h>
-#include <unistd.h>
-
 #include <csignal>
 #include <deque>
 #include <memory>
@@ -20,6 +17,7 @@
 #include "cli/streams/app_endpoint.hpp"
 #include "cli/toolkit/json.hpp"
 #include "platform/loop/end_guard.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -37,7 +35,7 @@ std::string neighbor_line(std::string_view event, std::string_view peer) {
 class Chat : public TopicListener {
 public:
     Chat(Loop& loop, std::string topic)
-        : loop_(loop), topic_(std::move(topic)), output_(loop.runtime(), STDOUT_FILENO), lines_(kContentMax) {
+        : loop_(loop), topic_(std::move(topic)), output_(loop.runtime(), io::kStdout), lines_(kContentMax) {
         output_.on_progress([this] { on_output_progress(); });
     }
 
@@ -47,7 +45,7 @@ public:
         endpoint_ = std::move(*endpoint);
         if (auto joined = endpoint_->join(topic_, tickets, *this); !joined) return joined;
         emit(endpoint_ready_line(endpoint_->id(), endpoint_->ticket(), endpoint_->addresses()));
-        input_.emplace(loop_.runtime(), STDIN_FILENO, [this](std::string_view data) { on_input(data); });
+        input_.emplace(loop_.runtime(), io::kStdin, [this](std::string_view data) { on_input(data); });
         neighbors_ == 0 ? input_->pause() : input_->resume();
         loop_.runtime().on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int) {
             io::note_end_asked();
@@ -125,13 +123,12 @@ private:
     }
 
     void on_terminate() {
-        if (std::exchange(leaving_, true)) ::_exit(cli::exit_code(cli::Exit::failed));
+        if (std::exchange(leaving_, true)) std::_Exit(cli::exit_code(cli::Exit::failed));
         if (input_) input_->pause();
-        int unread = 0;  // Bytes; unknown for what has none, such as /dev/null.
-        if (::ioctl(STDIN_FILENO, FIONREAD, &unread) != 0) unread = 0;
-        if (!waiting_.empty() || unread > 0) {
+        const bool has_more = io::has_unread_input();
+        if (!waiting_.empty() || has_more) {
             remark("standard input: " + std::to_string(waiting_.size()) + " lines were read and not sent" +
-                   (unread > 0 ? ", and more was not read" : ""));
+                   (has_more ? ", and more was not read" : ""));
             code_ = cli::exit_code(cli::Exit::failed);
         }
         endpoint_->leave(topic_);

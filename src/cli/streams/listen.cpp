@@ -1,7 +1,5 @@
 // `grapevine iroh listen`: an endpoint that echoes, or one stream joined to standard input and output.
 
-#include <unistd.h>
-
 #include <compare>
 #include <csignal>
 #include <map>
@@ -12,6 +10,7 @@
 #include "cli/streams/app_endpoint.hpp"
 #include "cli/streams/pipe.hpp"
 #include "platform/loop/end_guard.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -171,8 +170,8 @@ public:
         : runtime_(runtime),
           close_(std::move(close)),
           mode_(mode),
-          output_(runtime, STDOUT_FILENO),
-          errors_(runtime, STDERR_FILENO) {
+          output_(runtime, io::kStdout),
+          errors_(runtime, io::kStderr) {
         output_.on_progress([this] {
             if (pipe_) pipe_->on_output_progress();
         });
@@ -228,7 +227,7 @@ private:
         } else if (piped_ == event.connection && !pipe_ && event.stream.is_bidirectional()) {
             stream_ = event.stream;
             pipe_.emplace(*host_, event.connection, event.stream, output_);
-            pipe_->start_input(STDIN_FILENO);
+            pipe_->start_input(io::kStdin);
         } else {
             host_->stack().stop_sending(event.connection, event.stream, kBusyCode);
             host_->touch();
@@ -292,7 +291,7 @@ private:
     }
 
     void on_terminate() {
-        if (leaving_) ::_exit(cli::exit_code(cli::Exit::failed));
+        if (leaving_) std::_Exit(cli::exit_code(cli::Exit::failed));
         leave();
     }
 

@@ -1,2 +1,2 @@
-grapevine_layer(toolkit DEPENDS base EXTERNAL cli11 json toml)
+grapevine_layer(toolkit DEPENDS platform EXTERNAL cli11 json toml)
 grapevine_stamp_version(grapevine_toolkit)

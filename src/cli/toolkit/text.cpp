@@ -1,9 +1,5 @@
 #include "cli/toolkit/text.hpp"
 
-#include <poll.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -16,6 +12,8 @@
 
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -34,7 +32,7 @@ int exit_code(Exit code) {
 }
 
 void complain(std::string_view message) {
-    write_all(STDERR_FILENO, "grapevine: " + base::printable(message, kMessageMax) + "\n");
+    write_all(io::kStderr, "grapevine: " + base::printable(message, kMessageMax) + "\n");
 }
 
 int fail_with(const base::Error& error) {
@@ -76,10 +74,9 @@ std::string wrapped(std::string_view text, std::size_t columns, std::size_t inde
 }
 
 std::size_t help_columns() {
-    winsize size{};
     std::size_t columns = kColumnsDefault;
-    if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0)
-        columns = size.ws_col;
+    if (const auto size = io::terminal_size(io::kStdout))
+        columns = size->columns;
     else if (const char* text = std::getenv("COLUMNS"))
         columns = base::parse_number("COLUMNS", text, kColumnsMin, kColumnsMax).value_or(kColumnsDefault);
     return std::clamp(columns, kColumnsMin, kColumnsMax);
@@ -87,14 +84,11 @@ std::size_t help_columns() {
 
 bool write_all(int fd, std::string_view text) {
     while (!text.empty()) {
-        const ssize_t written = ::write(fd, text.data(), text.size());
-        if (written >= 0) {
-            text.remove_prefix(static_cast<std::size_t>(written));
-        } else if (errno == EAGAIN) {
-            pollfd waiting{.fd = fd, .events = POLLOUT, .revents = 0};
-            ::poll(&waiting, 1, -1);
-        } else if (errno != EINTR) {
-            note_output_error(fd, errno);
+        const io::Transfer written = io::write_some(fd, text);
+        text.remove_prefix(written.bytes);
+        if (written.would_block) io::wait_for({.fd = fd, .to_read = false, .to_write = true});
+        if (written.error != 0) {
+            note_output_error(fd, written.error);
             return false;
         }
     }
@@ -102,7 +96,7 @@ bool write_all(int fd, std::string_view text) {
 }
 
 void note_output_error(int fd, int error) {
-    if (fd == STDOUT_FILENO && !output_lost.exchange(true) && error != EPIPE)
+    if (fd == io::kStdout && !output_lost.exchange(true) && error != EPIPE)
         complain("standard output: " + std::generic_category().message(error));
 }
 

@@ -6,12 +6,9 @@
 #include <ctime>
 #include <thread>
 
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include "host/control/control_socket.hpp"
 #include "platform/files/files.hpp"
+#include "platform/net/control_socket.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::io {
 
@@ -20,9 +17,7 @@ namespace {
 constexpr auto kQueueFullPause = std::chrono::milliseconds(10);
 
 base::TimePoint monotonic_now() {
-    timespec time{};
-    ::clock_gettime(CLOCK_MONOTONIC, &time);
-    return base::TimePoint(std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec));
+    return base::TimePoint(std::chrono::steady_clock::now().time_since_epoch());
 }
 
 }  // namespace
@@ -33,7 +28,7 @@ base::Result<ControlClient> ControlClient::connect(const std::filesystem::path& 
     if (!socket) return tl::unexpected(socket.error());
     const std::string_view who = peer == ControlPeer::node ? "node at" : "supervisor at";
     ControlClient client(std::move(*socket), file_subject(who, data_dir));
-    if (const auto status = client.wait(POLLOUT, monotonic_now() + deadline); !status)
+    if (const auto status = client.wait(Direction::out, monotonic_now() + deadline); !status)
         return tl::unexpected(status.error());
     return client;
 }
@@ -50,14 +45,12 @@ base::Result<ControlClient> ControlClient::connect_patiently(const std::filesyst
     return client;
 }
 
-base::Status ControlClient::wait(short events, base::TimePoint until) {
+base::Status ControlClient::wait(Direction direction, base::TimePoint until) {
     while (true) {
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - monotonic_now()).count();
-        pollfd entry{socket_.get(), events, 0};
-        const int ready = ::poll(&entry, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, 1'000'000)));
-        if (ready > 0) return {};
-        if (ready < 0 && errno != EINTR) return tl::unexpected(system_error(subject_, "cannot be waited for", errno));
-        if (left <= 0) return base::fail(base::ErrorCode::busy, subject_ + ": no answer in time");
+        const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - monotonic_now());
+        const bool reads = direction == Direction::in;
+        if (wait_for({fd(), reads, !reads}, std::max(left, {}))) return {};
+        if (left.count() <= 0) return base::fail(base::ErrorCode::busy, subject_ + ": no answer in time");
     }
 }
 
@@ -68,14 +61,12 @@ base::Status ControlClient::send(std::string_view request, base::Duration deadli
     const std::string line = std::string(request) + '\n';
     std::string_view rest = line;
     while (!rest.empty()) {
-        const ssize_t sent = ::send(socket_.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
-        if (sent >= 0) {
-            rest.remove_prefix(static_cast<std::size_t>(sent));
-            continue;
-        }
-        if (errno == EPIPE || errno == ECONNRESET) return {};
-        if (errno != EAGAIN && errno != EINTR) return tl::unexpected(system_error(subject_, "cannot be asked", errno));
-        if (auto status = wait(POLLOUT, until); !status) return status;
+        const Transfer sent = send_some(fd(), base::as_bytes(rest));
+        rest.remove_prefix(sent.bytes);
+        if (sent.error == EPIPE || sent.error == ECONNRESET) return {};
+        if (sent.error != 0) return tl::unexpected(system_error(subject_, "cannot be asked", sent.error));
+        if (!sent.would_block) continue;
+        if (auto status = wait(Direction::out, until); !status) return status;
     }
     return {};
 }
@@ -98,15 +89,11 @@ base::Result<std::optional<std::string>> ControlClient::try_line() {
         if (buffer_.size() > kControlAnswerMax)
             return base::invalid(subject_ + ": answered more than " + std::to_string(kControlAnswerMax) + " bytes");
         std::array<char, 16384> chunk;
-        const ssize_t got = ::recv(socket_.get(), chunk.data(), chunk.size(), 0);
-        if (got > 0)
-            buffer_.append(chunk.data(), static_cast<std::size_t>(got));
-        else if (got == 0)
-            return base::fail(subject_ + ": closed the control socket");
-        else if (errno == EAGAIN)
-            return std::optional<std::string>();
-        else if (errno != EINTR)
-            return tl::unexpected(system_error(subject_, "cannot be read", errno));
+        const Transfer got = read_some(fd(), chunk);
+        if (got.would_block) return std::optional<std::string>();
+        if (got.error != 0) return tl::unexpected(system_error(subject_, "cannot be read", got.error));
+        if (got.is_end()) return base::fail(subject_ + ": closed the control socket");
+        buffer_.append(chunk.data(), got.bytes);
     }
 }
 
@@ -116,7 +103,7 @@ base::Result<std::string> ControlClient::next_line(base::Duration deadline) {
         auto line = try_line();
         if (!line) return tl::unexpected(line.error());
         if (*line) return std::move(**line);
-        if (const auto status = wait(POLLIN, until); !status) return tl::unexpected(status.error());
+        if (const auto status = wait(Direction::in, until); !status) return tl::unexpected(status.error());
     }
 }
 

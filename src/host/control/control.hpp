@@ -17,16 +17,12 @@
 #include "base/time.hpp"
 #include "host/control/node_registry.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/net/control_socket.hpp"
 
 namespace grapevine::io {
 
 inline constexpr std::size_t kControlLineMax = 96U * 1024U;  // Bytes of a request: the largest message in base64.
 inline constexpr std::size_t kControlAnswerMax = 16U * 1024U * 1024U;  // Bytes of an answer.
-inline constexpr std::string_view kControlSocketName = "control.sock";
-inline constexpr std::string_view kSupervisorSocketName = "supervisor.sock";
-
-// The kind of process that serves the socket. Both behave the same (control_server.hpp).
-enum class ControlPeer : std::uint8_t { node, supervisor };
 
 class ControlClient {
 public:
@@ -54,7 +50,8 @@ public:
 private:
     ControlClient(Fd socket, std::string subject) : socket_(std::move(socket)), subject_(std::move(subject)) {}
     std::optional<std::string> take_line();
-    base::Status wait(short events, base::TimePoint until);
+    enum class Direction : std::uint8_t { in, out };
+    base::Status wait(Direction direction, base::TimePoint until);
 
     Fd socket_;
     std::string subject_;

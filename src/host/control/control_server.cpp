@@ -6,23 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include "host/control/control.hpp"
+#include "platform/files/files.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/net/tcp.hpp"
 
 namespace grapevine::io {
-
-namespace {
-
-bool is_own_user(int fd) {
-    ucred peer{};
-    socklen_t length = sizeof peer;
-    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return false;
-    return peer.uid == ::geteuid() || peer.uid == 0;
-}
-
-}  // namespace
 
 base::Result<std::unique_ptr<ControlServer>> ControlServer::listen(Runtime& runtime,
                                                                    const std::filesystem::path& data_dir,
@@ -72,8 +61,7 @@ ControlServer::~ControlServer() {
         forget(clients_.begin()->first);
     if (retry_) runtime_.cancel(*retry_);
     runtime_.unwatch(watch_);
-    if (socket_file(path_) == file_)
-        ::unlink(path_.c_str());  // A different file would belong to the directory's new owner.
+    if (socket_file(path_) == file_) remove_file(path_);  // A different file would belong to the directory's new owner.
 }
 
 std::size_t ControlServer::watchers() const {
@@ -88,12 +76,12 @@ ControlServer::Client* ControlServer::find(ClientId id) {
 
 void ControlServer::on_acceptable() {
     for (std::size_t i = 0; i < kClientsMax; ++i) {
-        Fd socket(::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-        if (socket.valid()) {
-            admit(std::move(socket));
+        auto client = accept_on(socket_);
+        if (client && client->socket.valid()) {
+            admit(std::move(client->socket));
             continue;
         }
-        if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
+        if (!client) {
             // The connection stays in the queue; asking again at once would spin.
             runtime_.pause_reading(watch_);
             retry_ = runtime_.at(runtime_.now() + std::chrono::seconds(1), base::Duration(0), [this] {
@@ -114,7 +102,7 @@ void ControlServer::admit(Fd socket) {
         ++counters_.refused_full;
         const std::string line =
             services::encode_control_error({base::ErrorCode::busy, "control socket: too many clients"}) + '\n';
-        static_cast<void>(::send(socket.get(), line.data(), line.size(), MSG_NOSIGNAL | MSG_DONTWAIT) >= 0);
+        send_some(socket.get(), base::as_bytes(line));
         return;
     }
     const ClientId id{++last_id_};
@@ -161,14 +149,14 @@ void ControlServer::on_readable(ClientId id) {
     Client* client = find(id);
     if (client == nullptr) return;
     std::array<char, 4096> chunk;
-    const ssize_t got = ::recv(client->socket.get(), chunk.data(), chunk.size(), MSG_DONTWAIT);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    if (got <= 0) {
+    const Transfer got = read_some(client->socket.get(), chunk);
+    if (got.would_block) return;
+    if (got.is_end()) {
         drop(id);
         return;
     }
     if (client->ending) return;
-    client->in.append(chunk.data(), static_cast<std::size_t>(got));
+    client->in.append(chunk.data(), got.bytes);
     restart_idle(id, *client);
     take_requests(id);
 }
@@ -284,14 +272,13 @@ void ControlServer::append(ClientId id, Client& client, std::string_view line) {
 void ControlServer::write(ClientId id) {
     Client* client = find(id);
     if (client == nullptr) return;
-    const ssize_t sent =
-        ::send(client->socket.get(), client->out.data(), client->out.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+    const Transfer sent = send_some(client->socket.get(), base::as_bytes(client->out));
+    if (sent.error != 0) {
         drop(id);
         return;
     }
-    if (sent > 0) {
-        client->out.erase(0, static_cast<std::size_t>(sent));
+    if (sent.bytes > 0) {
+        client->out.erase(0, sent.bytes);
         restart_idle(id, *client);
     }
     client->blocked = !client->out.empty();

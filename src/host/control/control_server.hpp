@@ -24,9 +24,9 @@
 
 #include "base/result.hpp"
 #include "host/control/control.hpp"
-#include "host/control/control_socket.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/control_socket.hpp"
 #include "services/common/operation.hpp"
 #include "telemetry/ledger.hpp"
 

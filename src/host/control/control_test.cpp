@@ -11,9 +11,9 @@
 
 #include "host/control/control_request.hpp"
 #include "host/control/control_server.hpp"
-#include "host/control/control_socket.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
+#include "platform/net/control_socket.hpp"
 
 namespace grapevine::io {
 namespace {

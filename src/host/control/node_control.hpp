@@ -1,6 +1,7 @@
 #pragma once
 
-// Runs the operations of a mesh node (control_request.hpp), for the clients of its control socket and for its application.
+// Runs the operations of a mesh node (control_request.hpp), for the clients of its control socket and for its
+// application.
 
 #include <functional>
 #include <map>

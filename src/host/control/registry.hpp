@@ -25,8 +25,6 @@
 #include <variant>
 #include <vector>
 
-#include <unistd.h>
-
 #include "base/result.hpp"
 #include "host/files/data_dir.hpp"
 #include "platform/files/files.hpp"
@@ -91,7 +89,7 @@ public:
     void remove(const Record& record) const {
         const std::filesystem::path path = place_of(record);
         const auto there = read_alive(path);
-        if (there && is_same(*there, record)) ::unlink(path.c_str());
+        if (there && is_same(*there, record)) remove_file(path);
     }
     // Returns the records of live processes, and removes the others' files.
     [[nodiscard]] std::vector<Record> list() const {
@@ -114,7 +112,7 @@ private:
         auto record = text ? decode_record<Record>(*text) : tl::unexpected(text.error());
         if (!record) return std::nullopt;
         if (is_held_by(record->locked(), record->pid)) return std::move(*record);
-        ::unlink(path.c_str());
+        remove_file(path);
         return std::nullopt;
     }
     static bool is_same(const Record& one, const Record& other) {
@@ -126,7 +124,7 @@ private:
         const std::filesystem::path other = dir_ / (record.file_name() + '-' + std::to_string(record.pid) + ".json");
         const auto there = read_alive(usual);
         if (there && !is_same(*there, record)) return other;
-        ::unlink(other.c_str());  // Left over from an earlier name collision.
+        remove_file(other);  // Left over from an earlier name collision.
         return usual;
     }
 

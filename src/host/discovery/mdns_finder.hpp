@@ -9,9 +9,9 @@
 #include "base/ids.hpp"
 #include "base/rng.hpp"
 #include "host/discovery/finder.hpp"
-#include "host/discovery/multicast_socket.hpp"
 #include "net/paths/mdns.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/multicast_socket.hpp"
 
 namespace grapevine::io {
 

@@ -4,13 +4,11 @@
 #include <csignal>
 #include <utility>
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "kernel/wire/digest.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/log_files.hpp"
+#include "platform/process/process.hpp"
 #include "services/topics/state_file.hpp"
 
 namespace grapevine::io {
@@ -22,10 +20,6 @@ using services::topics::DiskOp;
 using services::topics::DiskResult;
 
 constexpr int kLogFolderDepth = 2;  // The tenant, the publisher.
-
-base::Status log_file_error(const fs::path& path, std::string_view action, int error = errno) {
-    return tl::unexpected(system_error(file_subject("event log", path), action, error));
-}
 
 // Relative to the folder that contains the root.
 fs::path place_of(const fs::path& root, const std::string& path) {
@@ -59,75 +53,6 @@ base::Status list_event_files(const fs::path& root, DiskResult& result) {
     return list_log_files(root, "", 0, result);
 }
 
-base::Status read_log_file(const fs::path& path, const DiskOp& op, DiskResult& result) {
-    const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!file.valid()) return log_file_error(path, "open");
-    result.data.resize(op.size);
-    std::size_t done = 0;
-    ssize_t got = 1;
-    for (; done < op.size && got > 0; done += static_cast<std::size_t>(std::max<ssize_t>(got, 0)))
-        got = ::pread(file.get(), result.data.data() + done, op.size - done, static_cast<off_t>(op.at + done));
-    const int error = errno;
-    result.data.resize(done);
-    return got < 0 ? log_file_error(path, "read", error) : base::Status();
-}
-
-// Makes the folders that lead from `folder` to `file`.
-base::Status make_log_folders(fs::path folder, const fs::path& file) {
-    for (const fs::path& part : file.parent_path()) {
-        folder /= part;
-        if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return log_file_error(folder, "make");
-    }
-    return {};
-}
-
-// A new file survives a power cut only if the folders that lead to it are synced, too.
-base::Status sync_log_folders(fs::path folder, const fs::path& file) {
-    for (const fs::path& part : file) {
-        const Fd opened(::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-        if (!opened.valid() || ::fsync(opened.get()) != 0) return log_file_error(folder, "sync");
-        folder /= part;
-    }
-    return {};
-}
-
-base::Status write_log_file(const fs::path& home, const fs::path& name, const DiskOp& op) {
-    const fs::path path = home / name;
-    const bool is_new = op.at == 0;
-    if (auto made = is_new ? make_log_folders(home, name) : base::Status(); !made) return made;
-    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT : 0), 0600));
-    const off_t size = file.valid() ? ::lseek(file.get(), 0, SEEK_END) : -1;
-    if (size < 0) return log_file_error(path, "open");
-    if (std::cmp_less(size, op.at))
-        return base::fail(base::ErrorCode::not_found, file_subject("event log", path) + ": is shorter than it was");
-    if (std::cmp_greater(size, op.at) && ::lseek(file.get(), static_cast<off_t>(op.at), SEEK_SET) < 0)
-        return log_file_error(path, "seek");
-    if (const int error = write_fully(file.get(), base::as_text(op.data)); error != 0)
-        return log_file_error(path, "write", error);
-    // Truncate only after writing: on a full disk, another file could take the freed blocks.
-    if (is_new && std::cmp_greater(size, op.data.size()) &&
-        ::ftruncate(file.get(), static_cast<off_t>(op.data.size())) != 0)
-        return log_file_error(path, "truncate");
-    if (!op.is_synced) return {};
-    if (::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
-    return is_new ? sync_log_folders(home, name) : base::Status();
-}
-
-// Syncs first, because after a process crash a complete file may exist only in the page cache.
-base::Status rename_log_file(const fs::path& home, const fs::path& name, const fs::path& to) {
-    const fs::path path = home / name;
-    if (const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC)); file.valid()) ::fdatasync(file.get());
-    if (to.parent_path() != name.parent_path())
-        if (auto made = make_log_folders(home, to); !made) return made;
-    return ::rename(path.c_str(), (home / to).c_str()) == 0 ? base::Status() : log_file_error(path, "rename");
-}
-
-base::Status remove_log_file(const fs::path& path) {
-    if (::unlink(path.c_str()) != 0) return log_file_error(path, "remove");
-    if (::rmdir(path.parent_path().c_str()) == 0) ::rmdir(path.parent_path().parent_path().c_str());
-    return {};
-}
-
 }  // namespace
 
 DiskResult execute(const fs::path& root, const DiskOp& op) {
@@ -136,8 +61,10 @@ DiskResult execute(const fs::path& root, const DiskOp& op) {
     base::Status done;
     switch (op.kind) {
         case DiskOp::Kind::list: done = list_event_files(root, result); break;
-        case DiskOp::Kind::read: done = read_log_file(home / name, op, result); break;
-        case DiskOp::Kind::write: done = write_log_file(home, name, op); break;
+        case DiskOp::Kind::read: done = read_log_file(home / name, op.at, op.size, result.data); break;
+        case DiskOp::Kind::write:
+            done = write_log_file(home, name, op.at, op.data, op.is_synced ? Durability::synced : Durability::process);
+            break;
         case DiskOp::Kind::rename: done = rename_log_file(home, name, place_of(root, op.to)); break;
         case DiskOp::Kind::remove: done = remove_log_file(home / name); break;
     }
@@ -145,18 +72,13 @@ DiskResult execute(const fs::path& root, const DiskOp& op) {
     return result;
 }
 
-// The new thread inherits the mask.
 DiskWorker::DiskWorker(Runtime& runtime) : runtime_(runtime) {
-    sigset_t all, before;
-    ::sigfillset(&all);
-    ::pthread_sigmask(SIG_SETMASK, &all, &before);
     try {
-        thread_ = std::thread([this] { work(); });
+        with_signals_blocked([this] { thread_ = std::thread([this] { work(); }); });
     } catch (const std::system_error& error) {
         runtime.log().write(LogLevel::warn, "delivery.events", "no thread (%s): the loop waits for the disk",
                             error.what());
     }
-    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 DiskWorker::~DiskWorker() {

@@ -3,10 +3,10 @@
 #include <cerrno>
 #include <utility>
 
-#include <sys/socket.h>
 #include <boost/json/serialize.hpp>
 
 #include "host/host.hpp"
+#include "platform/net/stream_io.hpp"
 #include "services/common/operation.hpp"
 #include "services/topics/event_views.hpp"
 
@@ -65,10 +65,10 @@ void EventClients::say(Client& client, std::string_view line) {
 
 void EventClients::on_readable(Id id, Client& client) {
     const std::span<std::uint8_t> buffer = host_.runtime().scratch(kBufferBytes).first(kBufferBytes);
-    const ssize_t got = ::recv(client.socket.get(), buffer.data(), buffer.size(), 0);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    if (got > 0 && !client.subscription) client.in.append(buffer.first(static_cast<std::size_t>(got)));
-    client.has_ended = client.has_ended || got <= 0;
+    const Transfer got = receive_some(client.socket.get(), buffer);
+    if (got.would_block) return;
+    if (!client.subscription) client.in.append(buffer.first(got.bytes));
+    client.has_ended = client.has_ended || got.is_end();
     serve(id, client);
 }
 
@@ -188,9 +188,9 @@ void EventClients::deliver(Id id, Client& client, const services::SubRequest& re
 void EventClients::write(Id id, Client& client) {
     if (client.is_blocked) return;
     const std::string_view rest = std::string_view(client.out).substr(client.written);
-    const ssize_t sent = rest.empty() ? 0 : ::send(client.socket.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
-    if (sent < 0 && errno != EAGAIN && errno != EINTR) return drop(id);
-    client.written += static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
+    const Transfer sent = rest.empty() ? Transfer() : send_some(client.socket.get(), base::as_bytes(rest));
+    if (sent.error != 0) return drop(id);
+    client.written += sent.bytes;
     if (client.written == client.out.size()) {
         if (client.is_over) return drop(id);
         const bool has_more = client.out.size() >= kBufferBytes || client.told != client.stored;

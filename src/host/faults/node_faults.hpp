@@ -14,8 +14,8 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "host/faults/fault_spec.hpp"
-#include "host/faults/full_disk.hpp"
 #include "host/host.hpp"
+#include "platform/files/full_disk.hpp"
 
 namespace grapevine::io {
 

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include <string.h>
-
 #include "base/encoding.hpp"
 #include "kernel/wire/digest.hpp"
 #include "platform/files/files.hpp"
@@ -32,7 +30,7 @@ bool is_lower_hex(std::string_view text) {
 }
 
 void wipe(std::string& text) {
-    ::explicit_bzero(text.data(), text.size());
+    base::wipe(text);
 }
 
 }  // namespace
@@ -52,7 +50,7 @@ base::Result<Authority> decode_authority(std::string_view subject, std::string_v
     auto seed = base::hex_decode(digits);
     auto key = seed ? base::SecretKey::from_seed(*seed)
                     : base::Result<base::SecretKey>(base::invalid(prefix + "its secret is none"));
-    if (seed) ::explicit_bzero(seed->data(), seed->size());
+    if (seed) base::wipe(*seed);
     if (!key) return tl::unexpected(key.error());
     return Authority{*mesh, std::move(*key)};
 }

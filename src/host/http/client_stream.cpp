@@ -5,30 +5,10 @@
 #include <cerrno>
 #include <utility>
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-
 #include "platform/net/interfaces.hpp"
-#include "platform/net/sockaddr.hpp"
+#include "platform/net/tcp.hpp"
 
 namespace grapevine::io {
-
-namespace {
-
-// Returns EINPROGRESS while the connect is pending.
-int connect_result(int fd) {
-    int error = 0;
-    socklen_t length = sizeof error;
-    ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
-    if (error != 0) return error;
-    sockaddr_storage peer{};
-    length = sizeof peer;
-    if (::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &length) == 0) return 0;
-    return errno == ENOTCONN ? EINPROGRESS : errno;
-}
-
-}  // namespace
 
 ClientStream::ClientStream(Runtime& runtime, HttpServer server, Options options, Listener listener)
     : runtime_(runtime),
@@ -107,14 +87,9 @@ void ClientStream::note(HttpFailure failure, std::string why) {
 std::string ClientStream::dial(const base::SocketAddr& address) {
     if (options_.refuses && !proxy_)
         if (std::string why = options_.refuses(address); !why.empty()) return why;
-    const NativeAddr native = to_native(address);
-    const int fd = ::socket(native.get()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    fd_ = options_.counted_as ? Fd(fd, *options_.counted_as) : Fd(fd);
-    if (!fd_.valid()) return errno_text(errno);
-    const int on = 1;
-    ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    if (has_small_segments_) ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_MAXSEG, &kSmallSegment, sizeof kSmallSegment);
-    if (::connect(fd_.get(), native.get(), native.length) != 0 && errno != EINPROGRESS) return errno_text(errno);
+    auto socket = connect_tcp(address, has_small_segments_ ? kSmallSegment : 0, options_.counted_as);
+    if (!socket) return socket.error().message;
+    fd_ = std::move(*socket);
     const auto watch = runtime_.watch(fd_.get(), [this] { on_event(); });
     if (!watch) return watch.error().message;
     watch_ = *watch;
@@ -130,16 +105,13 @@ void ClientStream::start_timer() {
     timer_ = runtime_.at(runtime_.now() + share, std::chrono::milliseconds(10), [this] {
         timer_.reset();
         note(HttpFailure::timeout,
-             state_ == State::handshaking ? "no end of the TLS handshake" : "no answer to the connection");
+             state_ == State::handshaking ? "the TLS handshake did not finish" : "no answer to the connection");
         try_next_address();
     });
 }
 
 bool ClientStream::is_orphaned() const {
-    sockaddr_storage own{};
-    socklen_t length = sizeof own;
-    if (!fd_.valid() || ::getsockname(fd_.get(), reinterpret_cast<sockaddr*>(&own), &length) != 0) return false;
-    const auto addr = from_native(reinterpret_cast<const sockaddr&>(own));
+    const auto addr = local_addr(fd_);
     return addr && !addr->is_unspecified() && !is_on_this_machine(*addr);
 }
 

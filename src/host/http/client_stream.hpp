@@ -17,11 +17,11 @@
 #include <string_view>
 #include <vector>
 
-#include "host/http/byte_stream.hpp"
 #include "host/http/http_client.hpp"
 #include "host/http/proxy.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/byte_stream.hpp"
 #include "platform/net/host_resolver.hpp"
 #include "telemetry/ledger.hpp"
 

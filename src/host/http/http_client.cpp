@@ -47,7 +47,7 @@ tl::expected<std::string, std::string> make_head(const HttpServer& server, const
     for (const auto& [key, value] : request.headers) {
         if (!is_http_header(key, value) || is_http_client_header(key))
             return tl::unexpected<std::string>(
-                "a header has a control character, a name that is no token, or is the client's own");
+                "a header has a control character, an invalid name, or a name that the client sets itself");
         head.append(key).append(": ").append(value).append("\r\n");
     }
     if (!request.body.empty() || request.method == "POST" || request.method == "PUT")

@@ -33,6 +33,7 @@
 #include "host/http/tls_stream.hpp"
 #include "platform/loop/runtime.hpp"
 #include "platform/net/host_resolver.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::io {
 

@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "host/http/byte_stream.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/byte_stream.hpp"
 
 namespace grapevine::io {
 

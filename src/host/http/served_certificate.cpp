@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include <sys/stat.h>
-
 #include "host/control/health_view.hpp"
 #include "telemetry/health_codes.hpp"
 
@@ -25,11 +23,7 @@ base::Result<std::unique_ptr<ServedCertificate>> ServedCertificate::load(Runtime
 }
 
 ServedCertificate::Stamp ServedCertificate::stamp() const {
-    struct stat certificate{}, key{};
-    ::stat(certificate_file_.c_str(), &certificate);
-    ::stat(key_file_.c_str(), &key);
-    return {static_cast<std::int64_t>(certificate.st_ino), certificate.st_ctim.tv_sec, certificate.st_ctim.tv_nsec,
-            static_cast<std::int64_t>(key.st_ino),         key.st_ctim.tv_sec,         key.st_ctim.tv_nsec};
+    return {file_stamp(certificate_file_), file_stamp(key_file_)};
 }
 
 base::Status ServedCertificate::read() {

@@ -15,9 +15,10 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "host/http/certificate_validity.hpp"
 #include "host/http/tls_stream.hpp"
+#include "platform/files/files.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/certificate_validity.hpp"
 #include "telemetry/health.hpp"
 
 namespace grapevine::io {
@@ -46,7 +47,7 @@ public:
 
 private:
     // Differs after a file was written or replaced, or got other permissions.
-    using Stamp = std::array<std::int64_t, 6>;
+    using Stamp = std::pair<FileStamp, FileStamp>;
 
     ServedCertificate(Runtime& runtime, std::string certificate_file, std::string key_file);
     [[nodiscard]] Stamp stamp() const;

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include <gnutls/gnutls.h>
-#include <sys/socket.h>
 
 #include "base/assert.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::io {
 
@@ -20,7 +20,12 @@ struct TlsServerStream::Hooks {
 
     static ssize_t pull(gnutls_transport_ptr_t stream, void* out, std::size_t size) {
         TlsServerStream& it = self(stream);
-        if (it.shaking_hands_) return ::recv(it.fd_, out, size, 0);
+        if (it.shaking_hands_) {
+            const Transfer got = receive_some(it.fd_, {static_cast<std::uint8_t*>(out), size});
+            if (!got.would_block && got.error == 0) return static_cast<ssize_t>(got.bytes);
+            gnutls_transport_set_errno(it.session_, got.would_block ? EAGAIN : got.error);
+            return -1;
+        }
         const std::size_t taken = std::min(size, it.arrived_.size());
         if (taken == 0) {
             gnutls_transport_set_errno(it.session_, EAGAIN);
@@ -73,10 +78,10 @@ bool TlsServerStream::was_certificate_refused() const {
 
 StreamStep TlsServerStream::read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out) {
     GRAPEVINE_ASSERT(out.size() >= 2 * kRecordBytes, "room for a record that had begun, and for more");
-    const ssize_t got = ::recv(fd_, sealed.data(), std::min(sealed.size(), out.size() - kRecordBytes), 0);
-    if (got == 0) return {State::closed, 0, {}};
-    if (got < 0) return {errno == EAGAIN || errno == EINTR ? State::want_read : State::failed, 0, {}};
-    arrived_ = sealed.first(static_cast<std::size_t>(got));
+    const Transfer got = receive_some(fd_, sealed.first(std::min(sealed.size(), out.size() - kRecordBytes)));
+    if (got.bytes == 0)
+        return {got.would_block ? State::want_read : got.error != 0 ? State::failed : State::closed, 0, {}};
+    arrived_ = sealed.first(got.bytes);
     StreamStep step{State::done, 0, {}};
     while (step.state == State::done) {
         const std::size_t left = arrived_.size();
@@ -143,11 +148,10 @@ State TlsServerStream::flush() {
 State TlsServerStream::send_unsent() {
     std::size_t sent = 0;
     while (sent < unsent_.size()) {
-        const ssize_t result = ::send(fd_, unsent_.data() + sent, unsent_.size() - sent, MSG_NOSIGNAL);
-        if (result < 0 && errno == EINTR) continue;
-        if (result < 0 && errno != EAGAIN) return State::failed;
-        if (result < 0) break;
-        sent += static_cast<std::size_t>(result);
+        const Transfer step = send_some(fd_, base::ByteView(unsent_).subspan(sent));
+        if (step.error != 0) return State::failed;
+        if (step.would_block) break;
+        sent += step.bytes;
     }
     if (sent == unsent_.size()) {
         unsent_.clear();

@@ -16,8 +16,8 @@
 #include <type_traits>
 
 #include "base/bytes.hpp"
-#include "host/http/byte_stream.hpp"
 #include "host/http/tls_stream.hpp"
+#include "platform/net/byte_stream.hpp"
 
 namespace grapevine::io {
 

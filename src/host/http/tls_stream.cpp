@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include <arpa/inet.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 
 #include "base/assert.hpp"
 #include "base/encoding.hpp"
+#include "base/ip_text.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::io {
@@ -51,8 +51,7 @@ gnutls_datum_t datum_of(std::string_view text) {
 }
 
 bool is_address(const std::string& host) {
-    std::array<std::uint8_t, 16> ip{};
-    return ::inet_pton(AF_INET, host.c_str(), ip.data()) == 1 || ::inet_pton(AF_INET6, host.c_str(), ip.data()) == 1;
+    return base::parse_ip(host).has_value();
 }
 
 TlsIdentity no_identity() {
@@ -119,8 +118,10 @@ std::string first_name_of(gnutls_x509_crt_t certificate) {
     const int kind = gnutls_x509_crt_get_subject_alt_name(certificate, 0, name.data(), &size, nullptr);
     if (kind == GNUTLS_SAN_DNSNAME) return base::printable({name.data(), size});
     if (kind != GNUTLS_SAN_IPADDRESS || (size != 4 && size != 16)) return {};
-    std::array<char, INET6_ADDRSTRLEN> text{};
-    return ::inet_ntop(size == 4 ? AF_INET : AF_INET6, name.data(), text.data(), text.size());
+    base::SocketAddr ip{size == 4 ? base::IpFamily::v4 : base::IpFamily::v6, {}, 0};
+    std::copy_n(name.begin(), size, ip.ip.begin());
+    const std::string text = ip.text();
+    return text.substr(0, text.rfind(':'));
 }
 
 // Describes all problems with a server's certificate. Uncommon ones use GnuTLS's wording.

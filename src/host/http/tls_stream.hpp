@@ -16,7 +16,7 @@
 #include <string>
 
 #include "base/result.hpp"
-#include "host/http/byte_stream.hpp"
+#include "platform/net/byte_stream.hpp"
 
 struct gnutls_certificate_credentials_st;
 struct gnutls_session_int;

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "host/http/byte_stream.hpp"
+#include "platform/net/byte_stream.hpp"
 
 namespace grapevine::io {
 

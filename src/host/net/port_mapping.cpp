@@ -6,12 +6,9 @@
 #include <utility>
 #include <variant>
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include "base/blake3.hpp"
 #include "platform/net/gateway.hpp"
-#include "platform/net/sockaddr.hpp"
+#include "platform/net/multicast_socket.hpp"
 
 namespace grapevine::io {
 
@@ -192,16 +189,8 @@ void PortMapping::on_datagram(const base::SocketAddr& from, base::ByteView datag
 // Listens for router announcements, on a port shared by this machine's nodes. If that fails, a router restart is
 // noticed at the next renewal.
 void PortMapping::listen() {
-    Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), telemetry::Kind::socket);
-    const int yes = 1;
-    ip_mreq group{};
-    group.imr_multiaddr.s_addr = htonl(INADDR_ALLHOSTS_GROUP);
-    std::copy(gateway_->self.begin(), gateway_->self.end(), reinterpret_cast<std::uint8_t*>(&group.imr_interface));
-    const NativeAddr local = to_native(base::SocketAddr::v4(224, 0, 0, 1, wire::kAnnouncementPort));
-    if (!socket.valid() || ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
-        ::bind(socket.get(), local.get(), local.length) != 0 ||
-        ::setsockopt(socket.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, &group, sizeof group) != 0)
-        return;
+    Fd socket = listen_to_all_hosts(gateway_->self, wire::kAnnouncementPort);
+    if (!socket.valid()) return;
     const auto watch = runtime_.watch(socket.get(), [this] { hear(); });
     if (!watch) return;
     announcements_ = std::move(socket);
@@ -210,14 +199,10 @@ void PortMapping::listen() {
 
 void PortMapping::hear() {
     std::array<std::uint8_t, wire::kRouterAnswerMax + 1> datagram;
-    sockaddr_storage from{};
-    socklen_t length = sizeof from;
-    const ssize_t size = ::recvfrom(announcements_.get(), datagram.data(), datagram.size(), 0,
-                                    reinterpret_cast<sockaddr*>(&from), &length);
-    if (size < 0) return;
-    const auto remote = from_native(reinterpret_cast<const sockaddr&>(from));
+    std::span<std::uint8_t> received = datagram;
+    const auto remote = receive_datagram(announcements_, received);
     if (!remote || !gateway_ || !has_ip(*remote, gateway_->router)) return;
-    step([&](auto&) { mapper_.on_announcement({datagram.data(), static_cast<std::size_t>(size)}, runtime_.now()); });
+    step([&](auto&) { mapper_.on_announcement(received, runtime_.now()); });
 }
 
 void PortMapping::settle() {

@@ -11,9 +11,9 @@
 #include <optional>
 #include <string>
 
-#include "host/http/certificate_validity.hpp"
 #include "host/http/client_stream.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/certificate_validity.hpp"
 
 namespace grapevine::io {
 

@@ -5,16 +5,11 @@
 #include <cerrno>
 #include <utility>
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/epoll.h>
-#include <sys/resource.h>
-#include <sys/socket.h>
-#include <sys/uio.h>
-
 #include "host/relay/discovery_host.hpp"
 #include "platform/loop/process_ledger.hpp"
-#include "platform/net/sockaddr.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/net/tcp.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::io {
 
@@ -23,55 +18,27 @@ namespace {
 using State = StreamStep::State;
 
 constexpr std::uint64_t kSlotMask = 0xffffffffU;
-constexpr int kEventsMax = 32;   // Per turn, which keeps a turn within a few milliseconds.
 constexpr int kAcceptsMax = 64;  // In one turn.
-constexpr std::size_t kPiecesMax = 64;
-constexpr rlim_t kOtherDescriptors = 64 + kAcceptsMax;  // Besides those of clients, who may make room a turn later.
+constexpr std::size_t kOtherDescriptors =
+    64 + kAcceptsMax;  // Besides those of clients, who may make room a turn later.
 constexpr base::Duration kAcceptPause = std::chrono::milliseconds(500);
 constexpr base::Duration kDeadlineSlack = std::chrono::milliseconds(500);
 
 // How many of these clients the process's limit of open files leaves room for.
 std::size_t clients_that_fit(std::size_t clients) {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return clients;
-    return std::min<std::size_t>(clients, std::max(limit.rlim_cur, kOtherDescriptors + 1) - kOtherDescriptors);
+    return std::min<std::size_t>(clients, std::max(descriptor_limit(), kOtherDescriptors + 1) - kOtherDescriptors);
 }
 
-void set_relay_option(int fd, int level, int name, int value) {
-    ::setsockopt(fd, level, name, &value, sizeof value);
-}
-
-base::Result<Fd> bound_listener(const base::SocketAddr& addr) {
-    const NativeAddr native = to_native(addr);
-    const int family = native.get()->sa_family;
-    Fd fd(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    if (!fd.valid()) return tl::unexpected(system_error(addr.text(), "cannot make a socket", errno));
-    set_relay_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-    if (family == AF_INET6) set_relay_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1);
-    if (::bind(fd.get(), native.get(), native.length) != 0)
-        return tl::unexpected(system_error(addr.text(), "cannot listen there", errno));
-    return fd;
-}
-
-base::Status begin_listening(int epoll, int fd, std::size_t listener, const base::SocketAddr& addr) {
-    if (::listen(fd, SOMAXCONN) != 0) return tl::unexpected(system_error(addr.text(), "cannot listen there", errno));
-    epoll_event event{};
-    event.events = EPOLLIN;
-    event.data.u64 = listener;  // Refs of clients are larger than all slots.
-    ::epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event);
-    return {};
+// The key of a listener is its index. Those of clients are larger.
+base::Status begin_listening(SocketSet& events, const Fd& socket, std::size_t listener) {
+    base::Status listening = listen_on(socket);
+    if (listening) events.add(socket, listener);
+    return listening;
 }
 
 StreamStep write_plain(int fd, std::span<const base::ByteView> pieces) {
-    std::array<iovec, kPiecesMax> vectors{};
-    for (std::size_t i = 0; i < pieces.size(); ++i)
-        vectors[i] = {const_cast<std::uint8_t*>(pieces[i].data()), pieces[i].size()};
-    msghdr message{};
-    message.msg_iov = vectors.data();
-    message.msg_iovlen = pieces.size();
-    const ssize_t sent = ::sendmsg(fd, &message, MSG_NOSIGNAL);
-    if (sent >= 0) return {State::done, static_cast<std::size_t>(sent), {}};
-    return {errno == EAGAIN || errno == EINTR ? State::want_write : State::failed, 0, {}};
+    const Transfer sent = send_gathered(fd, pieces);
+    return {sent.would_block ? State::want_write : sent.error != 0 ? State::failed : State::done, sent.bytes, {}};
 }
 
 }  // namespace
@@ -80,7 +47,7 @@ struct RelayHost::Socket {
     Ref ref;
     Fd fd;
     std::unique_ptr<TlsServerStream> tls;  // Null for plain TCP.
-    std::uint32_t wanted = EPOLLIN;
+    SocketSet::Events wanted{.in = true};
     bool ready = false;    // The TLS handshake is over.
     bool blocked = false;  // The send buffer is full.
     ConnectionRoom room{1};
@@ -110,30 +77,26 @@ base::Status RelayHost::open() {
         certificate_ = std::move(*loaded);
         on_certificate_changed();
     }
-    events_ = Fd(::epoll_create1(EPOLL_CLOEXEC));
-    if (!events_.valid()) return tl::unexpected(system_error("relay", "cannot wait for sockets", errno));
+    if (auto opened = events_.open(); !opened) return opened;
     for (const base::SocketAddr& addr : config_.listen)
         if (const auto status = listen(addr); !status) return status;
-    const auto watch = runtime_.watch(events_.get(), [this] { on_events(); });
+    const auto watch = runtime_.watch(events_.fd(), [this] { on_events(); });
     if (!watch) return tl::unexpected(watch.error());
     watch_ = *watch;
     return {};
 }
 
 bool is_taken_for_relay(const base::SocketAddr& addr) {
-    const auto fd = bound_listener(addr);
+    const auto fd = bind_tcp(addr);
     return !fd && fd.error().code == base::ErrorCode::busy;
 }
 
 base::Status RelayHost::listen(const base::SocketAddr& addr) {
-    auto fd = bound_listener(addr);
+    auto fd = bind_tcp(addr);
     if (!fd) return tl::unexpected(fd.error());
-    sockaddr_storage own{};
-    socklen_t length = sizeof own;
-    ::getsockname(fd->get(), reinterpret_cast<sockaddr*>(&own), &length);
-    bound_.push_back(from_native(reinterpret_cast<const sockaddr&>(own)).value_or(addr));
+    bound_.push_back(local_addr(*fd).value_or(addr));
     listeners_.push_back(std::move(*fd));
-    return begin_listening(events_.get(), listeners_.back().get(), listeners_.size() - 1, addr);
+    return begin_listening(events_, listeners_.back(), listeners_.size() - 1);
 }
 
 base::Status RelayHost::serve_discovery(const base::SocketAddr& addr) {
@@ -183,58 +146,41 @@ void RelayHost::advise() {
 }
 
 void RelayHost::on_events() {
-    std::array<epoll_event, kEventsMax> events{};
-    const int count = ::epoll_wait(events_.get(), events.data(), kEventsMax, 0);
-    for (int i = 0; i < count; ++i) {
-        const epoll_event& event = events[static_cast<std::size_t>(i)];
-        if (event.data.u64 < listeners_.size())
-            accept_from(event.data.u64);
-        else
-            on_event(Ref{event.data.u64}, event.events);
-    }
+    events_.each_ready([this](std::uint64_t key, SocketSet::Events events) {
+        key < listeners_.size() ? accept_from(key) : on_event(Ref{key}, events);
+    });
     finish();
     advise();
 }
 
 void RelayHost::accept_from(std::size_t listener) {
     for (int i = 0; i < kAcceptsMax; ++i) {
-        sockaddr_storage from{};
-        socklen_t length = sizeof from;
-        auto* const native = reinterpret_cast<sockaddr*>(&from);
-        const int fd = ::accept4(listeners_[listener].get(), native, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
-        if (fd >= 0) {
-            add_client(Fd(fd), from_native(*native).value_or(base::SocketAddr{}));
-            continue;
-        }
-        if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) pause_accepting();
-        if (errno != EINTR && errno != ECONNABORTED) return;
+        auto client = accept_on(listeners_[listener]);
+        if (!client) return pause_accepting(client.error());
+        if (!client->socket.valid()) return;
+        add_client(std::move(client->socket), client->from);
     }
 }
 
 // The kernel would report the waiting connection again and again.
-void RelayHost::pause_accepting() {
-    runtime_.log().write(LogLevel::error, "io.relay", "cannot accept connections: %s", errno_text(errno).c_str());
+void RelayHost::pause_accepting(const base::Error& cause) {
+    runtime_.log().write(LogLevel::error, "io.relay", "cannot accept connections: %s", cause.message.c_str());
     if (accept_task_) return;
-    const auto set = [this](std::uint32_t wanted) {
-        for (std::size_t i = 0; i < listeners_.size(); ++i) {
-            epoll_event event{};
-            event.events = wanted;
-            event.data.u64 = i;
-            ::epoll_ctl(events_.get(), EPOLL_CTL_MOD, listeners_[i].get(), &event);
-        }
+    const auto set = [this](SocketSet::Events wanted) {
+        for (std::size_t i = 0; i < listeners_.size(); ++i)
+            events_.change(listeners_[i], i, wanted);
     };
-    set(0);
+    set({});
     accept_task_ = runtime_.at(runtime_.now() + kAcceptPause, kAcceptPause / 4, [this, set] {
         accept_task_.reset();
-        set(EPOLLIN);
+        set({.in = true});
     });
 }
 
 void RelayHost::add_client(Fd fd, const base::SocketAddr& from) {
     const auto ref = server_.connect(runtime_.now(), from);
     if (!ref) return;
-    set_relay_option(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);
-    set_relay_option(fd.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, kKernelBytesMax);
+    limit_unsent(fd, kKernelBytesMax);
     auto socket = std::make_unique<Socket>();
     socket->ref = *ref;
     socket->ready = !certificate_;
@@ -242,10 +188,7 @@ void RelayHost::add_client(Fd fd, const base::SocketAddr& from) {
         if (runtime_.now() - files_seen_ >= kFilesInterval) refresh_certificate();
         socket->tls = std::make_unique<TlsServerStream>(fd.get(), certificate_->identity(), tls_spare_);
     }
-    epoll_event event{};
-    event.events = socket->wanted;
-    event.data.u64 = ref->value;
-    ::epoll_ctl(events_.get(), EPOLL_CTL_ADD, fd.get(), &event);
+    events_.add(fd, ref->value);
     socket->fd = std::move(fd);
     const std::size_t slot = ref->value & kSlotMask;
     if (sockets_.size() <= slot) sockets_.resize(slot + 1);
@@ -258,13 +201,13 @@ RelayHost::Socket* RelayHost::find(Ref ref) {
     return socket != nullptr && socket->ref == ref ? socket : nullptr;
 }
 
-void RelayHost::on_event(Ref ref, std::uint32_t events) {
+void RelayHost::on_event(Ref ref, SocketSet::Events events) {
     Socket* const socket = find(ref);
     if (socket == nullptr) return;
-    if ((events & EPOLLOUT) != 0) socket->blocked = socket->tls && socket->tls->flush() == State::want_write;
+    if (events.out) socket->blocked = socket->tls && socket->tls->flush() == State::want_write;
     if (!socket->ready && !shake_hands(*socket)) return;
-    if ((events & EPOLLOUT) != 0) write(*socket);
-    if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0) read(*socket);
+    if (events.out) write(*socket);
+    if (events.in) read(*socket);
     want(*socket);
 }
 
@@ -283,9 +226,9 @@ bool RelayHost::shake_hands(Socket& socket) {
 void RelayHost::read(Socket& socket) {
     if (socket.tls) return read_tls(socket);
     const std::span<std::uint8_t> scratch = runtime_.scratch(kReadBytes).first(kReadBytes);
-    const ssize_t got = ::recv(socket.fd.get(), scratch.data(), scratch.size(), 0);
-    if (got > 0) return put(socket, scratch.first(static_cast<std::size_t>(got)));
-    if (got == 0 || (errno != EAGAIN && errno != EINTR)) close(socket.ref);
+    const Transfer got = receive_some(socket.fd.get(), scratch);
+    if (got.bytes > 0) put(socket, scratch.first(got.bytes));
+    if (got.is_end()) close(socket.ref);
 }
 
 void RelayHost::read_tls(Socket& socket) {
@@ -318,7 +261,7 @@ StreamStep RelayHost::write_pieces(Socket& socket, std::span<const base::ByteVie
 
 void RelayHost::write(Socket& socket) {
     while (!socket.blocked && socket.ready && server_.waiting_bytes(socket.ref) > 0) {
-        std::array<base::ByteView, kPiecesMax> room;
+        std::array<base::ByteView, kGatheredPiecesMax> room;
         const std::span pieces(room.data(), server_.gather(socket.ref, room));
         const StreamStep step = write_pieces(socket, pieces);
         if (step.state == State::failed) return close(socket.ref);
@@ -328,16 +271,9 @@ void RelayHost::write(Socket& socket) {
     }
 }
 
-// What epoll should report.
 void RelayHost::want(Socket& socket) {
-    const std::uint32_t in = server_.is_paused(socket.ref) ? 0U : static_cast<std::uint32_t>(EPOLLIN);
-    const std::uint32_t wanted = in | (socket.blocked ? static_cast<std::uint32_t>(EPOLLOUT) : 0U);
-    if (wanted == socket.wanted) return;
-    socket.wanted = wanted;
-    epoll_event event{};
-    event.events = wanted;
-    event.data.u64 = socket.ref.value;
-    ::epoll_ctl(events_.get(), EPOLL_CTL_MOD, socket.fd.get(), &event);
+    const SocketSet::Events wanted{!server_.is_paused(socket.ref), socket.blocked};
+    if (std::exchange(socket.wanted, wanted) != wanted) events_.change(socket.fd, socket.ref.value, wanted);
 }
 
 void RelayHost::drop(Ref ref) {
@@ -393,22 +329,19 @@ void RelayHost::set_fault(RelayFault fault) {
         base::Status done;
         if (fault == RelayFault::shut) listeners_[i].reset();
         if (!listeners_[i].valid()) {
-            auto fd = bound_listener(bound_[i]);
+            auto fd = bind_tcp(bound_[i]);
             if (fd)
                 listeners_[i] = std::move(*fd);
             else
                 done = tl::unexpected(fd.error());
         }
-        if (done && before == RelayFault::shut)
-            done = begin_listening(events_.get(), listeners_[i].get(), i, bound_[i]);
+        if (done && before == RelayFault::shut) done = begin_listening(events_, listeners_[i], i);
         if (!done) runtime_.log().write(LogLevel::error, "io.relay", "%s", done.error().message.c_str());
     }
     if (fault != RelayFault::drop) close_all();
 }
 
 void RelayHost::restart(base::Duration patience, std::function<void()> done) {
-    for (const Fd& listener : listeners_)
-        ::epoll_ctl(events_.get(), EPOLL_CTL_DEL, listener.get(), nullptr);
     listeners_.clear();
     discovery_.reset();  // The next process needs the port.
     server_.restart(runtime_.now());

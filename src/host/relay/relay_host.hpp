@@ -4,7 +4,7 @@
 // relay::RelayServer, which implements the protocol.
 //
 // Rules
-//  1. All clients share one epoll descriptor, which the runtime watches, so a client needs no timer, watch or buffer.
+//  1. All clients share one SocketSet, which the runtime watches, so a client needs no timer, watch or buffer.
 //     All ready clients are read in one turn, at most kReadBytes each.
 //  2. The frames of one turn for one client are written together. Large frames, and those for which there is no memory,
 //     are written at once from the read buffer.
@@ -28,6 +28,7 @@
 #include "host/http/tls_server_stream.hpp"
 #include "net/relay/relay_server.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/loop/readiness.hpp"
 #include "platform/loop/runtime.hpp"
 
 namespace grapevine::io {
@@ -98,9 +99,9 @@ private:
     void on_events();
     void accept_from(std::size_t listener);
     void add_client(Fd fd, const base::SocketAddr& from);
-    void pause_accepting();
+    void pause_accepting(const base::Error& cause);
     Socket* find(Ref ref);
-    void on_event(Ref ref, std::uint32_t events);
+    void on_event(Ref ref, SocketSet::Events events);
     bool shake_hands(Socket& socket);
     void read(Socket& socket);
     void read_tls(Socket& socket);
@@ -124,7 +125,7 @@ private:
     std::uint64_t certificates_refused_ = 0;
     Advice about_url_, about_upgrade_, about_certificate_;
     base::TimePoint files_seen_;
-    Fd events_;
+    SocketSet events_;
     std::optional<WatchId> watch_;
     std::vector<std::unique_ptr<Socket>> sockets_;  // By the slot of the client.
     std::vector<Ref> closing_;

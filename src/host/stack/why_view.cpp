@@ -40,7 +40,7 @@ std::string list_of(const StackView& view, const std::vector<base::EndpointId>& 
     return out;
 }
 
-std::string_view purpose_of(std::string_view alpn) {
+std::string_view protocol_label(std::string_view alpn) {
     if (alpn == wire::kGossipAlpn) return "gossip";
     return alpn == wire::kMeshAlpn ? "session" : alpn;
 }
@@ -142,7 +142,7 @@ std::string verdict_of(const StackView& view, const Why& why) {
 
 json::object connection_object(const WhyConnection& row, base::TimePoint now) {
     json::object out;
-    out["for"] = purpose_of(row.seen.alpn);
+    out["for"] = protocol_label(row.seen.alpn);
     out["state"] = row.seen.up ? "up" : "dialling";
     out["origin"] = row.seen.origin == quic::Origin::outgoing ? "outgoing" : "incoming";
     out["since_ms"] = base::in_ms(now - row.seen.since);

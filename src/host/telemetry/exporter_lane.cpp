@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "host/telemetry/exporter_gzip.hpp"
+#include "platform/loop/wall_clock.hpp"
 #include "telemetry/otlp/encode.hpp"
 
 namespace grapevine::io {
@@ -35,7 +36,7 @@ std::time_t parse_http_date(const std::string& text) {
     if (static_cast<std::size_t>(used) != text.size() || at == std::string_view::npos || at % 3 != 0) return -1;
     tm.tm_mon = static_cast<int>(at / 3);
     tm.tm_year -= 1900;
-    return ::timegm(&tm);
+    return unix_time(tm);
 }
 
 }  // namespace

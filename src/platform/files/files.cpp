@@ -180,4 +180,33 @@ base::Status make_folder_of(std::string_view what, const std::filesystem::path& 
     return make_private_dir("folder of " + std::string(what), folder);
 }
 
+void remove_file(const std::filesystem::path& path) {
+    ::unlink(path.c_str());
+}
+
+FileStamp file_stamp(const std::filesystem::path& path) {
+    struct stat file{};
+    ::stat(path.c_str(), &file);
+    return {static_cast<std::int64_t>(file.st_ino), file.st_ctim.tv_sec, file.st_ctim.tv_nsec};
+}
+
+base::Result<Fd> open_for_appending(std::string_view subject, const std::filesystem::path& path) {
+    Fd file(::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
+    if (!file.valid()) return tl::unexpected(system_error(subject, "cannot be opened", errno));
+    return file;
+}
+
+base::Status append_whole(const std::string& subject, const Fd& file, std::string_view record) {
+    ssize_t put = -1;
+    do {
+        put = ::write(file.get(), record.data(), record.size());
+    } while (put < 0 && errno == EINTR);
+    if (put == static_cast<ssize_t>(record.size())) return {};
+    if (put < 0) return tl::unexpected(system_error(subject, "cannot be written", errno));
+    struct stat info{};
+    const bool undone = ::fstat(file.get(), &info) == 0 && ::ftruncate(file.get(), info.st_size - put) == 0;
+    return base::fail(base::ErrorCode::exhausted,
+                      subject + ": no room for a record" + (undone ? "" : ", and a part of it remains"));
+}
+
 }  // namespace grapevine::io

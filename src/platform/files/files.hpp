@@ -10,7 +10,9 @@
 
 #include <sys/types.h>
 
+#include <array>
 #include "base/result.hpp"
+#include "platform/files/fd.hpp"
 
 namespace grapevine::io {
 
@@ -46,5 +48,16 @@ base::Status make_private_dir(std::string_view what, const std::filesystem::path
 // Creates the parent of a user-named `file` with make_private_dir() if it is missing. An existing folder is not
 // checked.
 base::Status make_folder_of(std::string_view what, const std::filesystem::path& file);
+
+// Errors are ignored.
+void remove_file(const std::filesystem::path& path);
+
+// Differs after the file was changed or replaced. All zero if there is no file.
+using FileStamp = std::array<std::int64_t, 3>;
+FileStamp file_stamp(const std::filesystem::path& path);
+
+// A new file has mode 0600. append_whole() writes all of `record` or nothing. Errors begin with `subject`.
+base::Result<Fd> open_for_appending(std::string_view subject, const std::filesystem::path& path);
+base::Status append_whole(const std::string& subject, const Fd& file, std::string_view record);
 
 }  // namespace grapevine::io

@@ -14,12 +14,6 @@ namespace {
 constexpr std::string_view kKeyFile = "key file";
 constexpr std::size_t kKeyReadMax = 4096;  // Large enough to report "wrong length" for a file that is not a key.
 
-// Erases a secret that passed through memory.
-template <typename Container>
-void wipe(Container& container) {
-    ::explicit_bzero(container.data(), container.size());
-}
-
 }  // namespace
 
 base::Result<base::SecretKey> decode_key(std::string_view subject, std::string_view text) {
@@ -32,7 +26,7 @@ base::Result<base::SecretKey> decode_key(std::string_view subject, std::string_v
     auto seed = base::hex_decode(text.substr(0, kKeyFileBytes - 1));
     if (!seed) return base::invalid(prefix + "must be 64 hex characters and a newline, and nothing else");
     auto key = base::SecretKey::from_seed(*seed);
-    wipe(*seed);
+    base::wipe(*seed);
     return key;
 }
 
@@ -40,14 +34,14 @@ base::Result<base::SecretKey> read_key_file(const std::filesystem::path& path) {
     auto text = read_file(kKeyFile, path, kKeyReadMax, Privacy::owner_only);
     if (!text) return tl::unexpected(text.error());
     auto key = decode_key(file_subject(kKeyFile, path), *text);
-    wipe(*text);
+    base::wipe(*text);
     return key;
 }
 
 base::Status write_key_file(const std::filesystem::path& path, const base::SecretKey& key) {
     std::string text = base::hex_encode(key.seed()) + '\n';
     auto status = write_file_atomically(kKeyFile, path, text, 0600, Durability::synced);
-    wipe(text);
+    base::wipe(text);
     return status;
 }
 

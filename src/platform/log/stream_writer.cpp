@@ -109,4 +109,8 @@ bool LineWriter::write(std::string_view line) {
     return taken > 0;
 }
 
+Fd open_input_again(int fd) {
+    return open_again(fd, O_RDONLY);
+}
+
 }  // namespace grapevine::io

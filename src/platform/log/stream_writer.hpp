@@ -67,4 +67,6 @@ private:
     std::string rest_;
 };
 
+Fd open_input_again(int fd);  // As open_again(), for reading.
+
 }  // namespace grapevine::io

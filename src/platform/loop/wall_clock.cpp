@@ -29,4 +29,20 @@ void WallClock::realign(base::Duration skew) {
     if (gained > kRealignMin.count() || gained < -kRealignMin.count()) base_ns_ = fresh;
 }
 
+std::tm utc_date(std::time_t unix_s) {
+    std::tm date{};
+    ::gmtime_r(&unix_s, &date);
+    return date;
+}
+
+std::tm local_date(std::time_t unix_s) {
+    std::tm date{};
+    ::localtime_r(&unix_s, &date);
+    return date;
+}
+
+std::time_t unix_time(std::tm utc) {
+    return ::timegm(&utc);
+}
+
 }  // namespace grapevine::io

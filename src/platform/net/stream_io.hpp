@@ -1,9 +1,11 @@
 #pragma once
 
-// Reads and writes a connected stream socket without blocking, and without SIGPIPE.
+// Reads and writes sockets, pipes and the standard streams.
 
+#include <chrono>
 #include <cstdint>
 #include <span>
+#include <string_view>
 #include "base/bytes.hpp"
 
 namespace grapevine::io {
@@ -17,9 +19,28 @@ struct Transfer {
     [[nodiscard]] bool is_end() const { return bytes == 0 && !would_block; }
 };
 
+inline constexpr std::size_t kGatheredPiecesMax = 64;
+
+// Of connected sockets. They never block, and never raise SIGPIPE.
 Transfer receive_some(int socket, std::span<std::uint8_t> buffer);
 Transfer send_some(int socket, base::ByteView data);
-// The peer reads the end of the stream after what was sent.
+Transfer send_gathered(int socket, std::span<const base::ByteView> pieces);
+// The peer reads the end of the stream after what was sent. Safe in a signal handler.
 void finish_sending(int socket);
+
+// Of any descriptor. They block if it does.
+Transfer read_some(int fd, std::span<char> buffer);
+Transfer write_some(int fd, std::string_view data);
+[[nodiscard]] bool is_blocking(int fd);
+void make_blocking(int fd);
+
+struct Awaited {
+    int fd = -1;  // A negative one is ignored.
+    bool to_read = true, to_write = false;
+    bool is_ready = false;  // The result. A descriptor that has failed is ready too.
+};
+// Blocks until one is ready, a signal comes or the time has passed; a negative time never does. False: none is ready.
+bool wait_for(std::span<Awaited> all, std::chrono::milliseconds limit = std::chrono::milliseconds(-1));
+bool wait_for(Awaited one, std::chrono::milliseconds limit = std::chrono::milliseconds(-1));
 
 }  // namespace grapevine::io

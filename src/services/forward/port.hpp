@@ -30,7 +30,8 @@ public:
     virtual void resume_reading() = 0;
     virtual void when_writable(std::function<void()> writable) = 0;
 
-    // Returns bytes that are valid until the next read of any socket; none at the end; nullopt if it would have to wait.
+    // Returns bytes that are valid until the next read of any socket; none at the end; nullopt if it would have to
+    // wait.
     virtual base::Result<std::optional<base::ByteView>> read(std::size_t bytes_max) = 0;
     // Returns how many bytes it took, which is 0 if it would have to wait.
     virtual base::Result<std::size_t> write(base::ByteView data) = 0;

@@ -1,7 +1,5 @@
 // `grapevine chaos`: hurts the nodes of a running grapevine up, and judges whether the others notice and all heals.
 
-#include <unistd.h>
-
 #include <optional>
 
 #include <boost/json.hpp>
@@ -16,6 +14,8 @@
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
 #include "platform/files/files.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/chaos/evidence.hpp"
 #include "tools/chaos/report.hpp"
 #include "tools/commands/chaos/arena.hpp"
@@ -65,7 +65,7 @@ int run_chaos_ls(const cli::Parsed& parsed) {
                         {std::string(spec.summary)}});
     }
     if (parsed.has("--json")) return print(lines);
-    return print(table_text(inspect_terminal(STDOUT_FILENO),
+    return print(table_text(inspect_terminal(io::kStdout),
                             {{"PRIMITIVE"},
                              {"PARAMETERS", Align::left, 1},
                              {"NOTICED", Align::right},
@@ -113,7 +113,7 @@ std::string verdict_text(const Terminal& terminal, const chaos::TrialResult& res
 }
 
 std::string trial_text(const chaos::Fault& fault, const chaos::TrialResult& result, chaos::Deed deed) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::string text = chaos::to_text(fault) + "\n" + verdict_text(terminal, result) + "\n";
     if (deed == chaos::Deed::nothing) return "control, nothing was done: " + text;
     std::vector<std::vector<Cell>> rows;
@@ -172,7 +172,7 @@ int run_trial_command(const cli::Parsed& parsed) {
 
 // One line a step, as it ends.
 void show_step(const chaos::StepResult& step) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::string faults;
     for (const chaos::Fault& fault : step.step.faults)
         faults += (faults.empty() ? "" : " + ") + chaos::to_text(fault);
@@ -266,7 +266,7 @@ base::Status check_report_path(const std::filesystem::path& path) {
     const std::string subject = io::file_subject("--report", path);
     if (std::filesystem::exists(path, error) && !std::filesystem::is_regular_file(path, error))
         return base::invalid(subject + ": is not a regular file");
-    const std::filesystem::path probe = path.string() + ".probe-" + std::to_string(::getpid());
+    const std::filesystem::path probe = path.string() + ".probe-" + std::to_string(io::process_id());
     if (!write_report(probe, "{}")) return base::invalid(subject + ": its folder is not there, or cannot be written");
     std::filesystem::remove(probe, error);
     return {};

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "platform/net/udp_socket.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 
@@ -23,7 +24,7 @@ bool may_filter_packets() {
 }
 
 std::string own_table() {
-    return "table inet grapevine_chaos_" + std::to_string(::getpid());
+    return "table inet grapevine_chaos_" + std::to_string(io::process_id());
 }
 
 // Matches what passes between two groups of ports, in both directions.

@@ -1,7 +1,5 @@
 // `grapevine console`: the web console, with the collector behind it.
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cctype>
 #include <csignal>
@@ -35,6 +33,7 @@
 
 #include <grapevine/loop.hpp>
 #include <grapevine/node.hpp>
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -242,7 +241,7 @@ int run_console(const cli::Parsed& parsed) {
         else
             loop.stop();
     });
-    io::Output output(runtime, STDOUT_FILENO);
+    io::Output output(runtime, io::kStdout);
     output.write(ready_line(parsed, shown.record(), token));
     if (output.broken())
         return cli::fail_with(io::system_error("standard output", "cannot be written", output.error()));

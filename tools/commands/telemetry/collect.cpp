@@ -1,6 +1,5 @@
-// `grapevine telemetry collect`: receives OTLP/HTTP, keeps a bounded store, and answers what trace, boot, spans and metrics ask.
-
-#include <unistd.h>
+// `grapevine telemetry collect`: receives OTLP/HTTP, keeps a bounded store, and answers what trace, boot, spans and
+// metrics ask.
 
 #include <csignal>
 
@@ -9,6 +8,7 @@
 #include "cli/toolkit/json.hpp"
 #include "platform/log/output.hpp"
 #include "platform/loop/orphans.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/commands/telemetry/collector_options.hpp"
 #include "tools/console/collector/collector.hpp"
 #include "tools/program.hpp"
@@ -37,7 +37,7 @@ int run_collect(const cli::Parsed& parsed) {
     if (!collector) return cli::fail_with(collector.error());
     if (!config->listen.is_loopback())
         cli::complain("--listen: not loopback: whoever reaches this address can write to and read from the store");
-    io::Output output(runtime, STDOUT_FILENO);
+    io::Output output(runtime, io::kStdout);
     output.write(ready_line(parsed, (*collector)->record()));
     if (output.broken())
         return cli::fail_with(io::system_error("standard output", "cannot be written", output.error()));

@@ -1,6 +1,5 @@
-// `grapevine telemetry metrics`: which metrics a collector has, and one of them with its newest values and their course.
-
-#include <unistd.h>
+// `grapevine telemetry metrics`: which metrics a collector has, and one of them with its newest values and their
+// course.
 
 #include <algorithm>
 #include <chrono>
@@ -13,6 +12,7 @@
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 #include "tools/program.hpp"
 
@@ -27,7 +27,7 @@ constexpr std::size_t kSparkColumnsNarrow = 12;
 constexpr std::size_t kMetricsWide = 110;
 
 std::string metrics_text(const object& answer) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::vector<std::vector<Cell>> rows;
     for (const object* metric : objects_in(answer, "metrics")) {
         rows.push_back({{shown_in(*metric, "name").substr(0, kTextShown), Tint::bold},
@@ -165,7 +165,7 @@ std::vector<Column> columns_for(const object& metric) {
 }
 
 std::string metric_text(const object& metric) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::vector<std::vector<Cell>> rows;
     for (const object* series : objects_in(metric, "series"))
         rows.push_back(row_of(terminal, metric, *series));

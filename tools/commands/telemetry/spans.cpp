@@ -1,6 +1,5 @@
-// `grapevine telemetry spans`: how often each span comes. One that used to come and is gone is the cheapest early warning.
-
-#include <unistd.h>
+// `grapevine telemetry spans`: how often each span comes. One that used to come and is gone is the cheapest early
+// warning.
 
 #include <algorithm>
 #include <chrono>
@@ -9,6 +8,7 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/terminal.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 #include "tools/program.hpp"
 
@@ -40,7 +40,7 @@ std::vector<Cell> cells_of_span(const object& row) {
 }
 
 std::vector<std::string> lines_of(const object& answer) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     auto names = objects_in(answer, "spans");
     // List silent spans first, since they are of most interest.
     std::stable_partition(names.begin(), names.end(),

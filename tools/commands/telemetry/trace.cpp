@@ -1,6 +1,5 @@
-// `grapevine telemetry traces` and `grapevine telemetry trace`, and `grapevine telemetry boot`: traces as a collector has them.
-
-#include <unistd.h>
+// `grapevine telemetry traces` and `grapevine telemetry trace`, and `grapevine telemetry boot`: traces as a collector
+// has them.
 
 #include <algorithm>
 #include <chrono>
@@ -10,6 +9,7 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
+#include "platform/process/standard_streams.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 #include "tools/commands/telemetry/waterfall.hpp"
 #include "tools/program.hpp"
@@ -41,7 +41,7 @@ std::vector<Cell> cells_of(const Terminal& terminal, const object& trace) {
 }
 
 std::string traces_text(const object& answer) {
-    const Terminal terminal = inspect_terminal(STDOUT_FILENO);
+    const Terminal terminal = inspect_terminal(io::kStdout);
     std::vector<std::vector<Cell>> rows;
     for (const object* trace : objects_in(answer, "traces"))
         rows.push_back(cells_of(terminal, *trace));
@@ -82,7 +82,7 @@ int run_trace_ls(const cli::Parsed& parsed) {
 }
 
 std::string waterfall_text(const cli::Parsed& parsed, const object& trace) {
-    return lines_text(waterfall_lines(inspect_terminal(STDOUT_FILENO), trace,
+    return lines_text(waterfall_lines(inspect_terminal(io::kStdout), trace,
                                       parsed.has("--verbose") ? Attributes::shown : Attributes::hidden));
 }
 
@@ -99,7 +99,7 @@ int run_boot(const cli::Parsed& parsed) {
         const double covered = covered_by_children(trace);
         return waterfall_text(parsed, trace) +
                (covered < 0 ? ""
-                            : tinted(inspect_terminal(STDOUT_FILENO), covered >= 0.9 ? Tint::good : Tint::warn,
+                            : tinted(inspect_terminal(io::kStdout), covered >= 0.9 ? Tint::good : Tint::warn,
                                      formatted("its steps cover %.1f %% of the boot", covered * 100)) +
                                   "\n");
     });

@@ -1,7 +1,5 @@
 #include "tools/console/collector/collector.hpp"
 
-#include <unistd.h>
-
 #include <iterator>
 #include <utility>
 #include <vector>
@@ -9,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include "host/files/data_dir.hpp"
+#include "platform/process/process.hpp"
 #include "tools/console/api.hpp"
 #include "tools/console/collector/otlp_receiver.hpp"
 #include "tools/console/collector/queries.hpp"
@@ -92,7 +91,7 @@ public:
                                                std::move(guests.policy));
         if (!server) return tl::unexpected(server.error());
         server_ = std::move(*server);
-        record_ = {server_->url(), lock_.path().string(), ::getpid(), runtime_.wall_now().unix_ms};
+        record_ = {server_->url(), lock_.path().string(), io::process_id(), runtime_.wall_now().unix_ms};
         const auto added = registry_.add(record_);
         maintain();
         return added;

@@ -8,6 +8,7 @@
 #include <boost/beast/http/write.hpp>
 
 #include "platform/net/sockaddr.hpp"
+#include "platform/net/stream_io.hpp"
 #include "tools/console/http/gunzip.hpp"
 #include "tools/console/http/http_server_impl.hpp"
 #include "tools/console/http/http_target.hpp"

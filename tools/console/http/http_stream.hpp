@@ -1,7 +1,7 @@
 #pragma once
 
-// Adapts a plain or TLS byte stream (host/http/byte_stream.hpp) to Boost's AsyncReadStream and AsyncWriteStream. Only
-// the HTTP server's sources include it.
+// Adapts a plain or TLS byte stream (platform/net/byte_stream.hpp) to Boost's AsyncReadStream and AsyncWriteStream.
+// Only the HTTP server's sources include it.
 //
 // Rules
 //  1. One read and one write may be pending at a time, or else one handshake. No operation completes within its own

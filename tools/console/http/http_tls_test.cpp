@@ -15,6 +15,7 @@
 #include "host/http/tls_stream.hpp"
 #include "host/http/tls_stream_testing.hpp"
 #include "platform/files/temp_dir_testing.hpp"
+#include "platform/net/sockaddr.hpp"
 #include "tools/console/http/http_server.hpp"
 #include "tools/console/http/plain_client_testing.hpp"
 

@@ -1,4 +1,4 @@
-#include "host/service_manager.hpp"
+#include "platform/process/service_manager.hpp"
 
 #include <map>
 #include <string>

@@ -49,4 +49,9 @@ private:
     WatchId watch_{};
 };
 
+// Listens to the group 224.0.0.1 on the interface with this address, beside other processes. Invalid if that fails.
+Fd listen_to_all_hosts(std::span<const std::uint8_t, 4> interface, std::uint16_t port);
+// Returns the sender, and cuts `buffer` to the datagram. Nothing: none waits.
+std::optional<base::SocketAddr> receive_datagram(const Fd& socket, std::span<std::uint8_t>& buffer);
+
 }  // namespace grapevine::io

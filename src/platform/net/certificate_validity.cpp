@@ -1,17 +1,16 @@
-#include "host/http/certificate_validity.hpp"
+#include "platform/net/certificate_validity.hpp"
 
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include "platform/loop/wall_clock.hpp"
 
 namespace grapevine::io {
 
 namespace {
 
 std::string utc_minute(base::WallTime time) {
-    const auto seconds = static_cast<std::time_t>(time.unix_ms / 1000);
-    std::tm parts{};
-    ::gmtime_r(&seconds, &parts);
+    const std::tm parts = utc_date(static_cast<std::time_t>(time.unix_ms / 1000));
     std::array<char, 40> text{};
     return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M UTC", &parts)};
 }

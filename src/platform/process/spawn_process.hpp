@@ -2,29 +2,25 @@
 
 // Starts a child process that dies with its parent, and reads its output.
 
-#include <unistd.h>
-
 #include <array>
-#include <cerrno>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <sys/types.h>
-
 #include "base/result.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/net/stream_io.hpp"
 
-namespace grapevine::apps {
+namespace grapevine::io {
 
 struct SpawnedProcess {
-    pid_t pid = 0;
-    io::Fd pidfd;  // Readable once the child has ended.
-    io::Fd in;     // Its stdin, if that is a pipe.
-    io::Fd out;    // Its stdout and stderr.
-    io::Fd err;
+    int pid = 0;
+    Fd pidfd;  // Readable once the child has ended.
+    Fd in;     // Its stdin, if that is a pipe.
+    Fd out;    // Its stdout and stderr.
+    Fd err;
 };
 
 enum class ChildInput : std::uint8_t { none, pipe };
@@ -34,6 +30,10 @@ enum class ChildInput : std::uint8_t { none, pipe };
 base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& command, ChildInput input = ChildInput::none,
                                            const std::vector<std::string>& extra = {});
 
+[[nodiscard]] bool has_exited(const SpawnedProcess& process);
+// Kills the process and its group, and waits for it. Returns its status, and sets its `pid` to 0.
+int kill_and_reap(SpawnedProcess& process);
+
 // "exit code 1", "signal 9 (Killed)"; of a status as waitpid gives it.
 std::string describe_wait_status(int status);
 
@@ -41,18 +41,17 @@ std::string describe_wait_status(int status);
 using Chunk = std::array<char, 4096>;
 
 // Reads once into `chunk`. Returns an empty view if no data is ready, and nullopt at EOF.
-inline std::optional<std::string_view> read_some(int fd, Chunk& chunk) {
-    const ssize_t size = ::read(fd, chunk.data(), chunk.size());
-    if (size > 0) return std::string_view(chunk.data(), static_cast<std::size_t>(size));
-    return size < 0 && (errno == EAGAIN || errno == EINTR) ? std::optional<std::string_view>("") : std::nullopt;
+inline std::optional<std::string_view> read_chunk(int fd, Chunk& chunk) {
+    const Transfer got = read_some(fd, chunk);
+    return got.is_end() ? std::nullopt : std::optional(std::string_view(chunk.data(), got.bytes));
 }
 
 // Passes the currently available data to `sink`.
 template <typename Sink>
 void drain(int fd, Sink sink) {
     Chunk chunk;
-    for (auto text = read_some(fd, chunk); text && !text->empty(); text = read_some(fd, chunk))
+    for (auto text = read_chunk(fd, chunk); text && !text->empty(); text = read_chunk(fd, chunk))
         sink(*text);
 }
 
-}  // namespace grapevine::apps
+}  // namespace grapevine::io

@@ -1,4 +1,4 @@
-#include "host/telemetry/load_sampler.hpp"
+#include "platform/process/load_sampler.hpp"
 
 #include <algorithm>
 #include <array>

@@ -5,13 +5,17 @@
 
 #include <filesystem>
 
-#include <sys/types.h>
-
 #include "base/result.hpp"
-#include "host/control/control.hpp"
 #include "platform/files/fd.hpp"
 
 namespace grapevine::io {
+
+inline constexpr std::string_view kControlSocketName = "control.sock";
+
+inline constexpr std::string_view kSupervisorSocketName = "supervisor.sock";
+
+// The kind of process that serves the socket. Both behave the same (control_server.hpp).
+enum class ControlPeer : std::uint8_t { node, supervisor };
 
 // The file's name in the directory.
 std::string_view socket_name(ControlPeer peer);
@@ -23,13 +27,16 @@ base::Result<Fd> listen_control_socket(const std::filesystem::path& data_dir, in
 
 // Identifies a socket file, to detect its replacement. All zero if there is no file.
 struct SocketFile {
-    dev_t device = 0;
-    ino_t inode = 0;
+    std::uint64_t device = 0;
+    std::uint64_t inode = 0;
     friend bool operator==(const SocketFile&, const SocketFile&) = default;
 };
 SocketFile socket_file(const std::filesystem::path& path);
 
 // Blocking for a moment at most: the kernel queues the connection or refuses. The result is non-blocking.
 base::Result<Fd> connect_control_socket(const std::filesystem::path& data_dir, ControlPeer peer = ControlPeer::node);
+
+// Whether the client runs as this process's user, or as root.
+[[nodiscard]] bool is_own_user(int fd);
 
 }  // namespace grapevine::io

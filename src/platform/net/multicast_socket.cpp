@@ -1,4 +1,4 @@
-#include "host/discovery/multicast_socket.hpp"
+#include "platform/net/multicast_socket.hpp"
 
 #include <array>
 #include <cerrno>
@@ -119,6 +119,29 @@ void MulticastSocket::read() {
         const auto from = from_native(reinterpret_cast<const sockaddr&>(storage));
         if (from) sink_(room.first(static_cast<std::size_t>(size)), *from);
     }
+}
+
+Fd listen_to_all_hosts(std::span<const std::uint8_t, 4> interface, std::uint16_t port) {
+    Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), telemetry::Kind::socket);
+    const int yes = 1;
+    ip_mreq group{};
+    group.imr_multiaddr.s_addr = htonl(INADDR_ALLHOSTS_GROUP);
+    std::ranges::copy(interface, reinterpret_cast<std::uint8_t*>(&group.imr_interface));
+    const NativeAddr local = to_native(base::SocketAddr::v4(224, 0, 0, 1, port));
+    if (::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
+        ::bind(socket.get(), local.get(), local.length) != 0 ||
+        ::setsockopt(socket.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, &group, sizeof group) != 0)
+        socket.reset();
+    return socket;
+}
+
+std::optional<base::SocketAddr> receive_datagram(const Fd& socket, std::span<std::uint8_t>& buffer) {
+    NativeAddr from{{}, sizeof from.storage};
+    const ssize_t size = ::recvfrom(socket.get(), buffer.data(), buffer.size(), 0,
+                                    reinterpret_cast<sockaddr*>(&from.storage), &from.length);
+    if (size < 0) return std::nullopt;
+    buffer = buffer.first(static_cast<std::size_t>(size));
+    return from_native(*from.get());
 }
 
 }  // namespace grapevine::io

@@ -1,4 +1,4 @@
-#include "host/service_manager.hpp"
+#include "platform/process/service_manager.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -30,7 +30,7 @@ std::optional<std::uint64_t> parse_positive(std::string_view text) {
 
 }  // namespace
 
-ServiceManager::ServiceManager(const Environment& environment, pid_t pid, std::vector<std::string>& warnings) {
+ServiceManager::ServiceManager(const Environment& environment, std::int64_t pid, std::vector<std::string>& warnings) {
     if (const std::string_view address = value_of(environment, "NOTIFY_SOCKET"); !address.empty())
         open(address, warnings);
     read_watchdog(environment, pid, warnings);
@@ -53,7 +53,8 @@ void ServiceManager::open(std::string_view address, std::vector<std::string>& wa
     socket_ = std::move(socket);
 }
 
-void ServiceManager::read_watchdog(const Environment& environment, pid_t pid, std::vector<std::string>& warnings) {
+void ServiceManager::read_watchdog(const Environment& environment, std::int64_t pid,
+                                   std::vector<std::string>& warnings) {
     const std::string_view period = value_of(environment, "WATCHDOG_USEC");
     const std::string_view whose = value_of(environment, "WATCHDOG_PID");
     if (period.empty() || (!whose.empty() && parse_positive(whose) != static_cast<std::uint64_t>(pid)))

@@ -1,4 +1,4 @@
-#include "cli/shared/spawn_process.hpp"
+#include "platform/process/spawn_process.hpp"
 
 #include <fcntl.h>
 #include <sys/prctl.h>
@@ -12,25 +12,25 @@
 #include <cstring>
 #include <string_view>
 
-namespace grapevine::apps {
+namespace grapevine::io {
 namespace {
 
 constexpr int kExecFailed = 127;  // As shells say it.
 
 struct Pipe {
-    io::Fd read_end;
-    io::Fd write_end;
+    Fd read_end;
+    Fd write_end;
 };
 
 base::Result<Pipe> make_pipe() {
     std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return tl::unexpected(io::system_error("pipe", "create", errno));
-    return Pipe{io::Fd(ends[0]), io::Fd(ends[1])};
+    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return tl::unexpected(system_error("pipe", "create", errno));
+    return Pipe{Fd(ends[0]), Fd(ends[1])};
 }
 
 base::Result<Pipe> open_nothing() {
-    io::Fd null(::open("/dev/null", O_RDONLY | O_CLOEXEC));
-    if (!null.valid()) return tl::unexpected(io::system_error("/dev/null", "open", errno));
+    Fd null(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+    if (!null.valid()) return tl::unexpected(system_error("/dev/null", "open", errno));
     return Pipe{std::move(null), {}};
 }
 
@@ -119,11 +119,11 @@ base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& comma
     }
     const int fork_error = errno;
     ::sigprocmask(SIG_SETMASK, &before, nullptr);
-    if (pid < 0) return tl::unexpected(io::system_error(command[0], "fork", fork_error));
-    SpawnedProcess child{pid, io::Fd(open_pidfd(pid)), std::move(in->write_end), std::move(out->read_end),
+    if (pid < 0) return tl::unexpected(system_error(command[0], "fork", fork_error));
+    SpawnedProcess child{pid, Fd(open_pidfd(pid)), std::move(in->write_end), std::move(out->read_end),
                          std::move(err->read_end)};
     if (!child.pidfd.valid()) {
-        const base::Error error = io::system_error(command[0], "pidfd_open", errno);
+        const base::Error error = system_error(command[0], "pidfd_open", errno);
         ::kill(pid, SIGKILL);
         ::waitpid(pid, nullptr, 0);
         return tl::unexpected(error);
@@ -131,4 +131,18 @@ base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& comma
     return child;
 }
 
-}  // namespace grapevine::apps
+bool has_exited(const SpawnedProcess& process) {
+    siginfo_t info{};
+    return ::waitid(P_PID, static_cast<id_t>(process.pid), &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0;
+}
+
+// The id of the group cannot be reused until its leader is reaped.
+int kill_and_reap(SpawnedProcess& process) {
+    ::kill(process.pid, SIGKILL);  // It may not lead its group yet.
+    ::kill(-process.pid, SIGKILL);
+    int status = 0;
+    ::waitpid(std::exchange(process.pid, 0), &status, 0);
+    return status;
+}
+
+}  // namespace grapevine::io

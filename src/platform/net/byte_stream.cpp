@@ -1,4 +1,4 @@
-#include "host/http/byte_stream.hpp"
+#include "platform/net/byte_stream.hpp"
 
 #include <cerrno>
 

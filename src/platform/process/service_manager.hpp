@@ -30,7 +30,7 @@ public:
     using Environment = std::function<const char*(const char* name)>;
 
     // `pid` is this process. What is wrong with a variable is appended to `warnings`.
-    ServiceManager(const Environment& environment, pid_t pid, std::vector<std::string>& warnings);
+    ServiceManager(const Environment& environment, std::int64_t pid, std::vector<std::string>& warnings);
 
     [[nodiscard]] bool is_present() const { return socket_.valid(); }
     // How often to send "WATCHDOG=1": half the time after which the manager would restart this process.
@@ -41,7 +41,7 @@ public:
 
 private:
     void open(std::string_view address, std::vector<std::string>& warnings);
-    void read_watchdog(const Environment& environment, pid_t pid, std::vector<std::string>& warnings);
+    void read_watchdog(const Environment& environment, std::int64_t pid, std::vector<std::string>& warnings);
 
     Fd socket_;
     std::string address_;  // As in sockaddr_un: an abstract name begins with a zero byte.

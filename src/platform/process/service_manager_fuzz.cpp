@@ -8,7 +8,7 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
-#include "host/service_manager.hpp"
+#include "platform/process/service_manager.hpp"
 
 using namespace grapevine;
 

@@ -1,4 +1,4 @@
-#include "host/control/control_socket.hpp"
+#include "platform/net/control_socket.hpp"
 
 #include <cerrno>
 #include <cstring>
@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/assert.hpp"
-#include "host/control/control.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::io {
@@ -80,6 +79,13 @@ base::Result<Fd> connect_control_socket(const std::filesystem::path& data_dir, C
                                                                : ": the supervisor there does not answer"));
     }
     return tl::unexpected(system_error(subject, "its control socket cannot be reached", errno));
+}
+
+bool is_own_user(int fd) {
+    ucred peer{};
+    socklen_t length = sizeof peer;
+    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return false;
+    return peer.uid == ::geteuid() || peer.uid == 0;
 }
 
 }  // namespace grapevine::io

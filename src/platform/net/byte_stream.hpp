@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "host/http/certificate_validity.hpp"
+#include "platform/net/certificate_validity.hpp"
 
 namespace grapevine::io {
 

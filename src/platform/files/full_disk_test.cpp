@@ -1,4 +1,4 @@
-#include "host/faults/full_disk.hpp"
+#include "platform/files/full_disk.hpp"
 
 #include <cerrno>
 #include <optional>

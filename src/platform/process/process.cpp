@@ -1,0 +1,147 @@
+#include "platform/process/process.hpp"
+
+#include <malloc.h>
+#include <pthread.h>
+#include <sys/resource.h>
+#include <unistd.h>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <fstream>
+#include "platform/files/fd.hpp"
+
+namespace grapevine::io {
+
+namespace {
+
+// A new thread inherits the mask, so there is no moment in which it could get a signal of the application.
+class SignalsBlocked {
+public:
+    SignalsBlocked() {
+        sigset_t all;
+        ::sigfillset(&all);
+        for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL})
+            ::sigdelset(&all, fault);
+        ::pthread_sigmask(SIG_BLOCK, &all, &before_);
+    }
+    ~SignalsBlocked() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+
+private:
+    sigset_t before_{};
+};
+
+sigset_t interrupts() {
+    sigset_t set;
+    ::sigemptyset(&set);
+    for (const int signal : {SIGINT, SIGTERM, SIGHUP})
+        ::sigaddset(&set, signal);
+    return set;
+}
+
+}  // namespace
+
+std::int64_t process_id() {
+    return ::getpid();
+}
+
+bool process_exists(std::int64_t id) {
+    return ::kill(static_cast<pid_t>(id), 0) == 0 || errno != ESRCH;
+}
+
+std::vector<std::string> command_line_of(std::int64_t id) {
+    std::ifstream file("/proc/" + std::to_string(id) + "/cmdline");
+    std::vector<std::string> words;
+    for (std::string word; std::getline(file, word, '\0');)
+        words.push_back(word);
+    return words;
+}
+
+std::string user_id() {
+    return std::to_string(::geteuid());
+}
+
+bool is_superuser() {
+    return ::geteuid() == 0;
+}
+
+std::string host_name() {
+    char name[256] = {};
+    return ::gethostname(name, sizeof name - 1) == 0 ? name : "";
+}
+
+std::size_t descriptor_limit() {
+    rlimit limit{};
+    return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : SIZE_MAX;
+}
+
+char** environment_entries() {
+    return environ;
+}
+
+base::Result<std::filesystem::path> own_program() {
+    std::error_code error;
+    std::filesystem::path path = std::filesystem::read_symlink("/proc/self/exe", error);
+    if (error) return base::fail("/proc/self/exe: " + error.message());
+    return path;
+}
+
+bool is_executable(const std::filesystem::path& path) {
+    std::error_code ignored;
+    return std::filesystem::is_regular_file(path, ignored) && ::access(path.c_str(), X_OK) == 0;
+}
+
+void with_signals_blocked(const std::function<void()>& start) {
+    const SignalsBlocked blocked;
+    start();
+}
+
+void name_this_thread(const char* name) {
+    ::pthread_setname_np(::pthread_self(), name);
+}
+
+void on_fork(void (*before)(), void (*in_parent)(), void (*in_child)()) {
+    ::pthread_atfork(before, in_parent, in_child);
+}
+
+void request_termination() {
+    ::kill(::getpid(), SIGTERM);
+}
+
+void unset_variable(const char* name) {
+    ::unsetenv(name);
+}
+
+void trim_heap() {
+    ::malloc_trim(0);
+}
+
+void ignore_write_signals() {
+    std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN);
+}
+
+base::Error replace_process(const std::filesystem::path& program, char** argv) {
+    ::execv(program.c_str(), argv);
+    return system_error(program.string(), "execute", errno);
+}
+
+void on_first_interrupt(void (*handler)(int)) {
+    struct sigaction action{};
+    action.sa_handler = handler;
+    action.sa_flags = static_cast<int>(SA_RESETHAND) | SA_RESTART;
+    for (const int signal : {SIGINT, SIGTERM})
+        ::sigaction(signal, &action, nullptr);
+}
+
+void defer_interrupts() {
+    const sigset_t set = interrupts();
+    ::sigprocmask(SIG_BLOCK, &set, nullptr);
+}
+
+bool await_interrupt(base::Duration limit) {
+    const sigset_t set = interrupts();
+    const timespec time{limit / std::chrono::seconds(1), (limit % std::chrono::seconds(1)).count()};
+    return ::sigtimedwait(&set, nullptr, &time) >= 0;
+}
+
+}  // namespace grapevine::io

@@ -1,0 +1,50 @@
+#pragma once
+
+// This process, its threads and its signals. The library is a guest in its process, so only programs may call the
+// functions that change it.
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <string>
+#include <vector>
+#include "base/result.hpp"
+#include "base/time.hpp"
+
+namespace grapevine::io {
+
+[[nodiscard]] std::int64_t process_id();
+[[nodiscard]] bool process_exists(std::int64_t id);
+// Empty if it cannot be read.
+[[nodiscard]] std::vector<std::string> command_line_of(std::int64_t id);
+[[nodiscard]] std::string user_id();
+[[nodiscard]] bool is_superuser();
+[[nodiscard]] std::string host_name();
+[[nodiscard]] std::size_t descriptor_limit();
+// The entries "NAME=value", up to a null pointer.
+[[nodiscard]] char** environment_entries();
+[[nodiscard]] base::Result<std::filesystem::path> own_program();
+[[nodiscard]] bool is_executable(const std::filesystem::path& path);
+
+// Runs `start` with signals blocked. Threads that it starts inherit that, and so leave the signals to the application.
+void with_signals_blocked(const std::function<void()>& start);
+void name_this_thread(const char* name);
+void on_fork(void (*before)(), void (*in_parent)(), void (*in_child)());
+// As if a user had sent SIGTERM.
+void request_termination();
+
+// For programs.
+void unset_variable(const char* name);
+// Returns free memory to the system.
+void trim_heap();
+// A write to a closed pipe, or beyond the limit of a file's size, then fails instead of ending the process.
+void ignore_write_signals();
+// Returns only if it fails.
+base::Error replace_process(const std::filesystem::path& program, char** argv);
+// The first SIGINT or SIGTERM calls `handler` as a signal handler; a second one ends the process.
+void on_first_interrupt(void (*handler)(int));
+// From now on, requests to terminate stay pending. await_interrupt() returns whether one has come within the time.
+void defer_interrupts();
+[[nodiscard]] bool await_interrupt(base::Duration limit);
+
+}  // namespace grapevine::io

@@ -1,0 +1,31 @@
+#pragma once
+
+// The standard streams of the process, and its terminal.
+
+#include <cstddef>
+#include <optional>
+#include "base/result.hpp"
+
+namespace grapevine::io {
+
+inline constexpr int kStdin = 0, kStdout = 1, kStderr = 2;
+
+[[nodiscard]] bool is_terminal(int fd);
+// A service has none, so a hangup does not mean that its user has gone.
+[[nodiscard]] bool has_controlling_terminal();
+
+struct TerminalSize {
+    std::size_t columns = 0, rows = 0;
+};
+[[nodiscard]] std::optional<TerminalSize> terminal_size(int fd);
+// In columns. Negative if it is not printable, or is not ASCII and the system has no UTF-8 locale.
+[[nodiscard]] int character_width(char32_t code);
+
+// False also if that cannot be known.
+[[nodiscard]] bool has_unread_input();
+// Makes standard output durable if it is a file.
+base::Status sync_output();
+// The reader of standard output sees its end. Later writes are discarded.
+void close_output();
+
+}  // namespace grapevine::io
