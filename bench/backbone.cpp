@@ -71,7 +71,7 @@ struct Stretch {
 };
 
 Stretch measure(sim::BackboneWorld& world, base::Duration length) {
-    const sim::TopicNetwork& network = world.network();
+    const sim::SwarmNetwork& network = world.network();
     const sim::WireCost cost = network.cost();
     std::vector<std::uint64_t> sent(network.size());
     for (std::size_t node = 0; node < network.size(); ++node)

@@ -1,4 +1,4 @@
-// Latency of a broadcast: 18 endpoints in one topic on loopback, 200-byte messages, one at a time from a random
+// Latency of a broadcast: 18 endpoints in one swarm on loopback, 200-byte messages, one at a time from a random
 // member. For each message the times at which the 17 others have it. The endpoints share as many loops and threads as
 // asked for.
 //
@@ -34,7 +34,7 @@ struct Round {
     std::array<std::atomic<double>, kEndpoints> at{};
 };
 
-class Listener final : public TopicListener {
+class Listener final : public SwarmListener {
 public:
     Listener(Round& round, std::size_t index) : round_(round), index_(index) {}
     void on_received(std::string_view, std::span<const std::uint8_t> content, std::string_view) override {
@@ -54,10 +54,10 @@ private:
     std::size_t index_;
 };
 
-// Endpoints spread over `threads` loops, all in one topic.
+// Endpoints spread over `threads` loops, all in one swarm.
 class Swarm {
 public:
-    explicit Swarm(std::size_t threads) : loops_(threads), topic_(64, '7') {
+    explicit Swarm(std::size_t threads) : loops_(threads), swarm_(64, '7') {
         EndpointOptions options;
         options.bind = {"127.0.0.1:0"};
         for (std::size_t i = 0; i < kEndpoints; ++i) {
@@ -67,7 +67,7 @@ public:
             listeners_.emplace_back(round_, i);
             std::vector<std::string> seeds;
             if (i > 0) seeds.push_back(endpoints_[0]->ticket());
-            if (!endpoints_[i]->join(topic_, seeds, listeners_[i])) throw std::runtime_error("cannot join the topic");
+            if (!endpoints_[i]->join(swarm_, seeds, listeners_[i])) throw std::runtime_error("cannot join the swarm");
         }
         for (Loop& loop : loops_)
             threads_.emplace_back([&loop] { loop.run(); });
@@ -99,7 +99,7 @@ public:
         round_.begin = 0;
         loops_[sender % loops_.size()].post([this, sender, content = std::move(content)] {
             round_.begin = wall_now();
-            if (!endpoints_[sender]->broadcast(topic_, content)) round_.begin = -1;
+            if (!endpoints_[sender]->broadcast(swarm_, content)) round_.begin = -1;
         });
         const double patience = wall_now() + 1;
         while (round_.begin == 0 || (round_.arrived < kEndpoints - 1 && wall_now() < patience))
@@ -112,7 +112,7 @@ public:
 
 private:
     std::deque<Loop> loops_;
-    std::string topic_;
+    std::string swarm_;
     Round round_;
     std::deque<Listener> listeners_;
     std::vector<std::unique_ptr<Endpoint>> endpoints_;
@@ -131,7 +131,7 @@ Latencies measure(std::size_t threads, std::size_t messages, Figures& figures) {
     const double patience = wall_now() + 10;
     while (!swarm.joined() && wall_now() < patience)
         ::usleep(1000);
-    if (!swarm.joined()) figures.fail("the topic did not come together");
+    if (!swarm.joined()) figures.fail("the swarm did not come together");
     base::Rng rng(1);
     // The first messages make the eager links a tree.
     for (std::size_t i = 0; i < 200; ++i)

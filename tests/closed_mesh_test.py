@@ -34,7 +34,7 @@ def an_outsider_learns_nothing(home):
         outsider = stack.enter_context(mesh.start("c", [seed["ticket"]], closed=False))
         alone = outsider.event("ready")["id"]
         cli.wait_until(lambda: "denied: " in first.errors(), 20, "the refusal is in the member's log")
-        assert alone[:10] + " speaks on the mesh's topic and is not admitted" in first.errors(), first.errors()
+        assert alone[:10] + " speaks on the mesh's swarm and is not admitted" in first.errors(), first.errors()
         assert mesh.known("c") == {alone} and mesh.known("a") == members
         code, out, err = cli.run(home, "debug", "ping", seed["id"], "--data-dir", home / "c")
         assert code != 0 and "m1." not in out, (code, out, err)

@@ -8,7 +8,7 @@ import sys
 import cli_support as cli
 
 BUILD = cli.BIN.parent
-PROGRAMS = ["usr/bin/grapevine", "usr/lib/systemd/system/grapevine@.service", "usr/share/doc/grapevine/reference/operations.md",
+PROGRAMS = ["usr/bin/grapevine", "usr/lib/systemd/system/grapevine@.service", "usr/share/doc/grapevine/reference/operating.md",
             "usr/share/bash-completion/completions/grapevine"]
 TOOLS = ["usr/bin/grapevine-tools", "usr/lib/systemd/system/grapevine-console.service",
          "usr/share/grapevine/scenarios/idle-18.toml", "usr/share/grapevine/nat_lab/__main__.py"]

@@ -1,7 +1,7 @@
 #pragma once
 
 /// A QUIC endpoint that is a key pair: dial and accept by public key, streams and datagrams on your own ALPNs, and
-/// gossip topics, on the wire of iroh 1.x and iroh-gossip.
+/// gossip swarms, on the wire of iroh 1.x and iroh-gossip.
 
 #include <cstddef>
 #include <cstdint>
@@ -66,18 +66,18 @@ public:
     virtual void on_closed(Connection, const Closing&);  ///< Exactly once per connection.
 };
 
-/// Callbacks for the events of a gossip topic.
-class TopicListener {
+/// Callbacks for the events of a gossip swarm.
+class SwarmListener {
 public:
-    virtual ~TopicListener() = default;
-    virtual void on_received(std::string_view topic, std::span<const std::uint8_t> content, std::string_view from_id);
-    virtual void on_neighbor_up(std::string_view topic, std::string_view peer_id);
-    virtual void on_neighbor_down(std::string_view topic, std::string_view peer_id);
-    virtual void on_room(std::string_view topic);  ///< After broadcast() was refused as `exhausted`.
-    /// The neighbour reads so slowly that the topic no longer waits for it. It may miss messages.
-    virtual void on_neighbor_behind(std::string_view topic, std::string_view peer_id);
+    virtual ~SwarmListener() = default;
+    virtual void on_received(std::string_view swarm, std::span<const std::uint8_t> content, std::string_view from_id);
+    virtual void on_neighbor_up(std::string_view swarm, std::string_view peer_id);
+    virtual void on_neighbor_down(std::string_view swarm, std::string_view peer_id);
+    virtual void on_room(std::string_view swarm);  ///< After broadcast() was refused as `exhausted`.
+    /// The neighbour reads so slowly that the swarm no longer waits for it. It may miss messages.
+    virtual void on_neighbor_behind(std::string_view swarm, std::string_view peer_id);
     /// A slow neighbour has caught up or is gone. `messages` counts the messages it missed from this endpoint.
-    virtual void on_neighbor_missed(std::string_view topic, std::string_view peer_id, std::uint64_t messages);
+    virtual void on_neighbor_missed(std::string_view swarm, std::string_view peer_id, std::uint64_t messages);
 };
 
 struct EndpointOptions {
@@ -125,14 +125,14 @@ public:
     Status send_datagram(Connection connection, std::span<const std::uint8_t> data);
     void close(Connection connection, std::uint64_t code, std::string_view reason);
 
-    /// Joins a topic (64 hex characters) through the given tickets, which are retried for ever.
-    Status join(std::string_view topic, const std::vector<std::string>& tickets, TopicListener& listener);
-    /// Sends 0 to 4,057 bytes to all peers on the topic. Fails with `exhausted` while earlier broadcasts are backed up;
-    /// retry after on_room(). Also fails if the topic carried the same content within the last 90 s.
-    Status broadcast(std::string_view topic, std::span<const std::uint8_t> content);
-    void leave(std::string_view topic);
+    /// Joins a swarm (64 hex characters) through the given tickets, which are retried for ever.
+    Status join(std::string_view swarm, const std::vector<std::string>& tickets, SwarmListener& listener);
+    /// Sends 0 to 4,057 bytes to all peers on the swarm. Fails with `exhausted` while earlier broadcasts are backed up;
+    /// retry after on_room(). Also fails if the swarm carried the same content within the last 90 s.
+    Status broadcast(std::string_view swarm, std::span<const std::uint8_t> content);
+    void leave(std::string_view swarm);
 
-    /// Says goodbye to peers and topics, then calls `done` (within 2 s). The endpoint must stay alive until then.
+    /// Says goodbye to peers and swarms, then calls `done` (within 2 s). The endpoint must stay alive until then.
     void shutdown(std::function<void()> done);
 
     class Impl;

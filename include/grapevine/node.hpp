@@ -96,11 +96,11 @@ struct NodeOptions {
     /// without overload that is 5 s. This holds if one of its neighbours survives and still hears others, and round
     /// trips take less than 160 ms. docs/concepts/failure-detection.md has the other cases.
     ///
-    /// Topics look for spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends
+    /// Swarms look for spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends
     /// after 30 intervals, or after the peer's timeout if that is shorter.
     std::chrono::milliseconds probe_interval{1000};
-    /// What everybody may use although the mesh is closed: any of `alpns`, and gossip topics (64 hex characters, lower
-    /// case). All other topics are for members; all other protocols for members, and for visitors that have sent a
+    /// What everybody may use although the mesh is closed: any of `alpns`, and gossip swarms (64 hex characters, lower
+    /// case). All other swarms are for members; all other protocols for members, and for visitors that have sent a
     /// message within the last ten seconds.
     std::vector<std::string> open{};
     /// How long an open stream waits for an unresponsive peer, even one declared dead: 0 to 24 h. The shorter setting
@@ -148,7 +148,7 @@ struct DirectoryEntry {
     std::vector<std::string> suspected_by;  ///< Names or ids of its accusers, while it is under suspicion.
     std::uint32_t cpu_budget_millicores = 0;
     std::uint32_t memory_budget_kib = 0;
-    std::uint64_t messages_sent = 0;  ///< On its mesh's topic.
+    std::uint64_t messages_sent = 0;  ///< On its mesh's swarm.
     std::uint64_t messages_received = 0;
     std::string version;                ///< Its grapevine version: "0.2.0".
     std::vector<std::string> services;  ///< The services it offers: "pg".

@@ -27,7 +27,7 @@ Result<Id<Tag>> Id<Tag>::parse(std::string_view text) {
 }
 
 template struct Id<EndpointTag>;
-template struct Id<TopicTag>;
+template struct Id<SwarmTag>;
 template struct Id<MessageTag>;
 
 }  // namespace grapevine::base

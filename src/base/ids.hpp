@@ -55,19 +55,19 @@ struct Id {
 struct EndpointTag {
     static constexpr std::string_view kName = "endpoint id";
 };
-struct TopicTag {
-    static constexpr std::string_view kName = "topic";
+struct SwarmTag {
+    static constexpr std::string_view kName = "swarm";
 };
 struct MessageTag {
     static constexpr std::string_view kName = "message id";
 };
 
 using EndpointId = Id<EndpointTag>;  // An Ed25519 public key, which is the node's address.
-using TopicId = Id<TopicTag>;        // BLAKE3 of the mesh name, or any 32 bytes.
+using SwarmId = Id<SwarmTag>;        // BLAKE3 of the mesh name, or any 32 bytes.
 using MessageId = Id<MessageTag>;    // BLAKE3 of the content.
 
 extern template struct Id<EndpointTag>;
-extern template struct Id<TopicTag>;
+extern template struct Id<SwarmTag>;
 extern template struct Id<MessageTag>;
 
 // Mixed into each IdHash, so that hash tables have another order. Nothing may depend on that order: the simulator runs

@@ -39,14 +39,14 @@ TEST(Ids, BadTextIsAnErrorThatNamesTheKindAndTheText) {
         EXPECT_EQ(id.error().code, ErrorCode::invalid);
         EXPECT_TRUE(id.error().message.starts_with("endpoint id '")) << id.error().message;
     }
-    EXPECT_TRUE(TopicId::parse("zz").error().message.starts_with("topic 'zz'"));
+    EXPECT_TRUE(SwarmId::parse("zz").error().message.starts_with("swarm 'zz'"));
 }
 
 TEST(Ids, OnlyThirtyTwoBytesAreAnId) {
     EXPECT_EQ(EndpointId::from_bytes(id_of_seed(1).view()), id_of_seed(1));
     EXPECT_EQ(EndpointId::from_bytes(Bytes(31)).error().message, "endpoint id: 31 bytes where 32 are needed");
     EXPECT_FALSE(MessageId::from_bytes(Bytes(33)));
-    EXPECT_FALSE(TopicId::from_bytes({}));
+    EXPECT_FALSE(SwarmId::from_bytes({}));
 }
 
 TEST(Ids, OrderIsThatOfTheBytes) {
@@ -64,8 +64,8 @@ TEST(Ids, ShortFormIsThePrefix) {
 }
 
 TEST(Ids, KindsDoNotMix) {
-    static_assert(!std::is_convertible_v<TopicId, EndpointId>);
-    static_assert(!std::is_convertible_v<MessageId, TopicId>);
+    static_assert(!std::is_convertible_v<SwarmId, EndpointId>);
+    static_assert(!std::is_convertible_v<MessageId, SwarmId>);
     EXPECT_NE(IdHash{}(id_of_seed(0)), IdHash{}(id_of_seed(1)));
 }
 

@@ -37,7 +37,7 @@ inline constexpr RateLimit kUnvalidatedHandshakes{200, kConnectionsMax};
 inline constexpr RateLimit kDialPackets{2, 24};
 inline constexpr std::size_t kUnverifiedPackets = 2;  // Per dial and network, for addresses that a third party named.
 
-// Limits on a host's requests to join a gossip topic, and on the random walks that neighbours forward.
+// Limits on a host's requests to join a gossip swarm, and on the random walks that neighbours forward.
 inline constexpr RateLimit kJoins{5, 1024};
 inline constexpr RateLimit kWalks{100, 2048};
 // A shared limit for broadcast messages from peers that are not neighbours.
@@ -45,7 +45,7 @@ inline constexpr RateLimit kStrayBroadcasts{200, 1000};
 
 // Limits the memory for partial frames, and for unread answers and gossip, across all peers. It excludes the
 // application's stream data, and its replies, which the inbox limits. Gossip counts at half its size, so that five slow
-// neighbours on a topic at full speed stay below the limit.
+// neighbours on a swarm at full speed stay below the limit.
 inline constexpr std::size_t kHeldBytesMax = 16U * 1024U * 1024U;
 // Limits the total out-of-order data of the connections that each hold more than kGapBytesUsual of it. It exceeds one
 // connection's window. For this limit and kHeldBytesMax, holdings.hpp chooses what to drop.

@@ -31,20 +31,20 @@ RelayTrust::Loopback relays_on_loopback(const std::vector<base::SocketAddr>& soc
     return all ? RelayTrust::Loopback::allowed : RelayTrust::Loopback::refused;
 }
 
-std::string flow_subject(const base::EndpointId& peer, const base::TopicId& topic) {
-    return peer.hex() + '/' + topic.hex();
+std::string flow_subject(const base::EndpointId& peer, const base::SwarmId& swarm) {
+    return peer.hex() + '/' + swarm.hex();
 }
 
 // Reports a neighbour that misses messages as a health issue.
 void note_flow(Host& host, const stack::Event& event) {
-    const auto* flow = std::get_if<stack::TopicFlow>(&event);
+    const auto* flow = std::get_if<stack::SwarmFlow>(&event);
     if (flow == nullptr) return;
-    if (const auto* behind = std::get_if<stack::TopicPeerBehind>(flow)) {
+    if (const auto* behind = std::get_if<stack::SwarmPeerBehind>(flow)) {
         const std::string text = host.stack().node().name_of(behind->peer) +
                                  " takes gossip so slowly that the others no longer wait for it: it misses messages";
-        host.health().raise(telemetry::kPeerBehind, flow_subject(behind->peer, behind->topic), text, host.now());
-    } else if (const auto* missed = std::get_if<stack::TopicPeerMissed>(flow)) {
-        host.health().clear(telemetry::kPeerBehind, flow_subject(missed->peer, missed->topic));
+        host.health().raise(telemetry::kPeerBehind, flow_subject(behind->peer, behind->swarm), text, host.now());
+    } else if (const auto* missed = std::get_if<stack::SwarmPeerMissed>(flow)) {
+        host.health().clear(telemetry::kPeerBehind, flow_subject(missed->peer, missed->swarm));
         if (missed->messages == 0) return;
         host.runtime().log().write(LogLevel::warn, "gossip.peer_missed", "%s was behind and has lost %llu messages",
                                    host.stack().node().name_of(missed->peer).c_str(),

@@ -26,7 +26,7 @@ std::optional<Level> parse_level(std::string_view text);
 enum class Target : std::uint8_t {
     node,       // Start, stop.
     peer,       // Connections to peers.
-    gossip,     // Topics, neighbours, broadcasts.
+    gossip,     // Swarms, neighbours, broadcasts.
     directory,  // Members, suspicion, death.
     paths,      // Seeds, addresses, probes.
     sync,       // Directory exchanges.

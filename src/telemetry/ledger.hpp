@@ -29,7 +29,7 @@ enum class Kind : std::uint8_t {
     passive_peer,
     directory_entry,
     remembered_peer,
-    gossip_topic,
+    gossip_swarm,
     gossip_message,
     sync_session,
     send_queue,

@@ -56,19 +56,19 @@ std::optional<Place> find_place(std::string_view counter, std::span<const Metric
     return std::nullopt;
 }
 
-// Gossip counters also get a topic label: "gossip.x" belongs to the mesh topic, "topic.<hex>.x" to another.
+// Gossip counters also get a swarm label: "gossip.x" belongs to the mesh swarm, "swarm.<hex>.x" to another.
 std::optional<Place> place_of(std::string counter, std::span<const MetricTable* const> services) {
     for (const MetricTable* table : services)
         if (auto place = find_place(counter, table->rows, table->drops)) return place;
-    constexpr std::string_view kOther = "topic.";
-    std::string topic = counter.starts_with("gossip.") ? "mesh" : "";
+    constexpr std::string_view kOther = "swarm.";
+    std::string swarm = counter.starts_with("gossip.") ? "mesh" : "";
     if (const std::size_t end = counter.find('.', kOther.size());
         counter.starts_with(kOther) && end != std::string::npos) {
-        topic = counter.substr(kOther.size(), end - kOther.size());
+        swarm = counter.substr(kOther.size(), end - kOther.size());
         counter.replace(0, end, "gossip");
     }
     auto place = find_place(counter, kRows, kDropped);
-    if (place && !topic.empty()) place->attributes.push_back({"topic", std::move(topic)});
+    if (place && !swarm.empty()) place->attributes.push_back({"swarm", std::move(swarm)});
     return place;
 }
 

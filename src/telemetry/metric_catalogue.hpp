@@ -68,7 +68,7 @@ inline constexpr MetricSpec kPeerSilence{"mesh.peer.silence_ms", "ms", "Since a 
                                          Instrument::gauge};
 inline constexpr MetricSpec kHealthIssues{"mesh.health.issues", "{issue}",
                                           "What is wrong with the node now, by code and severity.", Instrument::gauge};
-inline constexpr MetricSpec kHops{"mesh.gossip.hops", "{hop}", "Hops of deliveries on the mesh's topic.",
+inline constexpr MetricSpec kHops{"mesh.gossip.hops", "{hop}", "Hops of deliveries on the mesh's swarm.",
                                   Instrument::histogram};
 inline constexpr MetricSpec kCpuUsed{"mesh.node.cpu_used_cores", "{core}", "Cores used of late.", Instrument::gauge};
 inline constexpr MetricSpec kCpuBudget{"mesh.node.cpu_budget_cores", "{core}", "Cores that it may use.",

@@ -36,14 +36,14 @@ TEST(MetricCatalogue, EveryDropIsOneMetricByLayerAndCause) {
     EXPECT_EQ(label(metrics[0].points[3], "cause"), "expired");
 }
 
-TEST(MetricCatalogue, TopicsAreALabel) {
-    const std::vector<NamedCounter> counters{{"gossip.payload_sent", 7}, {"topic.00ff00ff00.payload_sent", 8}};
+TEST(MetricCatalogue, SwarmsAreALabel) {
+    const std::vector<NamedCounter> counters{{"gossip.payload_sent", 7}, {"swarm.00ff00ff00.payload_sent", 8}};
     const auto metrics = metrics_of(counters);
     const Metric* sent = find(metrics, "mesh.gossip.sent");
     ASSERT_NE(sent, nullptr);
     ASSERT_EQ(sent->points.size(), 2U);
-    EXPECT_EQ(label(sent->points[0], "topic"), "mesh");
-    EXPECT_EQ(label(sent->points[1], "topic"), "00ff00ff00");
+    EXPECT_EQ(label(sent->points[0], "swarm"), "mesh");
+    EXPECT_EQ(label(sent->points[1], "swarm"), "00ff00ff00");
 }
 
 TEST(MetricCatalogue, RedundancyIsARatio) {
@@ -55,9 +55,9 @@ TEST(MetricCatalogue, RedundancyIsARatio) {
 
 TEST(MetricCatalogue, WhatHasNoRowIsNamed) {
     const std::vector<NamedCounter> counters{
-        {"quic.bytes_sent", 1}, {"quic.invented", 1},      {"gossip.invented", 1},     {"topic.ab", 1},
-        {"topic..x", 1},        {"directory.refused.", 1}, {"export.spans_missing", 1}};
-    EXPECT_EQ(unmapped(counters), (std::vector<std::string>{"quic.invented", "gossip.invented", "topic.ab", "topic..x",
+        {"quic.bytes_sent", 1}, {"quic.invented", 1},      {"gossip.invented", 1},     {"swarm.ab", 1},
+        {"swarm..x", 1},        {"directory.refused.", 1}, {"export.spans_missing", 1}};
+    EXPECT_EQ(unmapped(counters), (std::vector<std::string>{"quic.invented", "gossip.invented", "swarm.ab", "swarm..x",
                                                             "directory.refused.", "export.spans_missing"}));
     EXPECT_EQ(metrics_of(counters).size(), 1U);
 }

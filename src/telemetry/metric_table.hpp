@@ -16,7 +16,7 @@ constexpr DropRow kDropped[] = {
     {{"gossip.spoofed"}},
     {{"gossip.lazy_queue_dropped", "lazy_queue_full"}},
     {{"gossip.announcements_refused", "announcements_full"}},
-    {{"gossip.unknown_topic"}},
+    {{"gossip.unknown_swarm"}},
     {{"gossip.refused_*"}, "membership"},
     {{"udp.dropped_queue", "queue_full"}},
     {{"loop.exceptions", "exception"}},
@@ -78,7 +78,7 @@ constexpr MetricRow kRows[] = {
     {metrics::kQueueSize, "queue", {{"quic.stream_memory_bytes", "streams"}, {"telemetry.bytes_waiting", "telemetry"}}},
 
     // Peers.
-    {{"mesh.peers", "{peer}", "Peers in a topic's views.", kGauge},
+    {{"mesh.peers", "{peer}", "Peers in a swarm's views.", kGauge},
      "view",
      {{"gossip.active_view", "active"}, {"gossip.passive_view", "passive"}}},
     {{"mesh.dials", "{dial}", "Connections dialled, by protocol."},

@@ -27,15 +27,15 @@ public:
         : peer_(peer), link_(link), rng_(choices), edits_(edits), mesh_(peer.campaign.mesh) {}
 
     void on_gossip_link(unsigned kind) {
-        const base::TopicId backbone = fabric::backbone_topic("default");
-        const base::TopicId topic = rng_.chance(0.2) ? backbone : node::Node::topic_of_mesh(mesh_);
+        const base::SwarmId backbone = fabric::backbone_swarm("default");
+        const base::SwarmId swarm = rng_.chance(0.2) ? backbone : node::Node::swarm_of_mesh(mesh_);
         switch (kind % 16) {
             case 0: return peer_.say(link_, backbone, wire::encode(gossip_of(summary())));
             case 1:
             case 2:
             case 3:
             case 4: return peer_.say(link_, gossip_of(signed_message()));
-            default: return peer_.say(link_, topic, altered(wire::encode(topic_message(kind % 16 - 5))));
+            default: return peer_.say(link_, swarm, altered(wire::encode(swarm_message(kind % 16 - 5))));
         }
     }
 
@@ -128,7 +128,7 @@ private:
         return signed_again("grapevine summary 1", wire::sign(peer_.key, claim).envelope);
     }
 
-    wire::TopicMessage topic_message(unsigned kind) {
+    wire::SwarmMessage swarm_message(unsigned kind) {
         using Broadcast = wire::BroadcastMessage;
         using Membership = wire::MembershipMessage;
         const wire::Ttl ttl{static_cast<std::uint16_t>(rng_.below(8))};

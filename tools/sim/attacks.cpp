@@ -79,7 +79,7 @@ void forge(HostilePeer& peer, HostileLink& link) {
     peer.say(link, gossip_of(envelope));
 }
 
-// Says that it publishes and keeps all topics, and has restarted. It serves nothing.
+// Says that it publishes and keeps all swarms, and has restarted. It serves nothing.
 void announce(HostilePeer& peer, HostileLink& link) {
     wire::Digest digest = std::get<wire::Digest>(wire::open_signed_message(digest_of(peer))->claim);
     digest.started_unix_ms = peer.unix_ms();
@@ -100,8 +100,8 @@ void replay(HostilePeer& peer, HostileLink& link) {
 }
 
 void join_backbone(HostilePeer& peer, HostileLink& link) {
-    const wire::TopicMessage message = wire::MembershipMessage{wire::Join{peer.peer_data()}};
-    peer.say(link, fabric::backbone_topic("default"), wire::encode(message));
+    const wire::SwarmMessage message = wire::MembershipMessage{wire::Join{peer.peer_data()}};
+    peer.say(link, fabric::backbone_swarm("default"), wire::encode(message));
 }
 
 void speak_for(std::string mesh, HostilePeer& peer, HostileLink& link) {
@@ -111,7 +111,7 @@ void speak_for(std::string mesh, HostilePeer& peer, HostileLink& link) {
     lie.sequence = wire::Sequence{peer.unix_ms()};
     lie.gateways = {{peer.key.id(), {peer.address}}};
     lie.members = {{"broker", 1000}};
-    peer.say(link, fabric::backbone_topic(lie.fabric), wire::encode(gossip_of(wire::sign(peer.key, lie).envelope)));
+    peer.say(link, fabric::backbone_swarm(lie.fabric), wire::encode(gossip_of(wire::sign(peer.key, lie).envelope)));
 }
 
 void claim_mesh(HostilePeer& peer, HostileLink& link) {
@@ -214,7 +214,7 @@ const Attack* find_attack(std::string_view name) {
     return found == kAttacks.end() ? nullptr : &*found;
 }
 
-wire::TopicMessage gossip_of(const base::Bytes& content) {
+wire::SwarmMessage gossip_of(const base::Bytes& content) {
     return wire::BroadcastMessage{wire::Gossip{base::MessageId{base::blake3(content)}, content, {}}};
 }
 

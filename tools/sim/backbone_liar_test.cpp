@@ -1,4 +1,4 @@
-// Liars on the real topic of a fabric of open meshes: a gateway of one mesh, and nodes that are no gateways at all.
+// Liars on the real swarm of a fabric of open meshes: a gateway of one mesh, and nodes that are no gateways at all.
 // What docs/design/0002-fabric.md promises of the other meshes holds at each of their gateways, and whatever is refused
 // is counted.
 

@@ -131,7 +131,7 @@ void BackboneWorld::admit_stranger(std::size_t node) {
 }
 
 void BackboneWorld::broadcast(std::size_t node, base::Bytes content) {
-    if (network_.topic(node) != nullptr) (void)network_.broadcast(node, std::move(content));
+    if (network_.swarm(node) != nullptr) (void)network_.broadcast(node, std::move(content));
 }
 
 std::vector<fabric::Side> BackboneWorld::route(std::size_t node, std::size_t mesh) {
@@ -196,7 +196,7 @@ void BackboneWorld::flush(std::size_t node) {
 void BackboneWorld::say(std::size_t node, const base::Bytes& envelope) {
     if (without_gossip_)
         network_.at(network_.now() + kToldWithin, [this, node, envelope] { say_to_all(node, envelope); });
-    else if (network_.topic(node) != nullptr)
+    else if (network_.swarm(node) != nullptr)
         (void)network_.broadcast(node, envelope);
 }
 
@@ -218,8 +218,8 @@ void BackboneWorld::join(std::size_t node, const std::vector<wire::EndpointAddr>
 
 void BackboneWorld::rejoin_if_alone(std::size_t node) {
     network_.at(node, network_.now() + kAloneFor, [this, node] {
-        const node::Topic* topic = network_.topic(node);
-        if (topic == nullptr || !topic->membership().active().empty()) return;
+        const node::Swarm* swarm = network_.swarm(node);
+        if (swarm == nullptr || !swarm->membership().active().empty()) return;
         const auto& backbone = gateways_[node].backbone;
         join(node, backbone ? backbone->bootstrap() : seeds_);
         rejoin_if_alone(node);
@@ -245,8 +245,8 @@ void BackboneWorld::on_neighbor_up(std::size_t node, const base::EndpointId& pee
 }
 
 void BackboneWorld::on_neighbor_down(std::size_t node, const base::EndpointId& /*peer*/) {
-    const node::Topic* topic = network_.topic(node);
-    if (topic != nullptr && topic->membership().active().empty()) rejoin_if_alone(node);
+    const node::Swarm* swarm = network_.swarm(node);
+    if (swarm != nullptr && swarm->membership().active().empty()) rejoin_if_alone(node);
 }
 
 std::optional<base::TimePoint> BackboneWorld::deadline(std::size_t node) const {

@@ -1,16 +1,16 @@
 #pragma once
 
-// Simulates the backbone, the gossip topic on which the gateways of all meshes meet. It runs real fabric::Backbones on
-// a real topic (topic_network.hpp). Only gateways are simulated. Their directories are a model, which learns of a start
+// Simulates the backbone, the gossip swarm on which the gateways of all meshes meet. It runs real fabric::Backbones on
+// a real swarm (swarm_network.hpp). Only gateways are simulated. Their directories are a model, which learns of a start
 // after 300 ms and of a death after 3 s, with a small difference between gateways.
 //
 //  1. Meshes start at random moments within `boot_spread`, and the gateways of one mesh within a second. The seeds of
 //     the fabric are the first gateways of the first three meshes.
-//  2. A gateway joins the topic as JoinBackbone says: through seeds, the other gateways of its mesh, and gateways that
+//  2. A gateway joins the swarm as JoinBackbone says: through seeds, the other gateways of its mesh, and gateways that
 //     it has heard of. It tries again every two seconds while it has no neighbour there.
 //  3. Members other than gateways die after member_life on average, and return after member_gap. So the counts in
 //     summaries change as they do in a real mesh.
-//  4. Strangers are nodes on the topic that are not gateways. They receive everything, and send what a test tells them
+//  4. Strangers are nodes on the swarm that are not gateways. They receive everything, and send what a test tells them
 //     to.
 //  5. If gateway_life is set, each mesh stops one of its gateways in turn at that interval, for gateway_gap.
 
@@ -27,7 +27,7 @@
 #include "base/time.hpp"
 #include "base/verification_memo.hpp"
 #include "services/fabric/core/backbone.hpp"
-#include "tools/sim/topic_network.hpp"
+#include "tools/sim/swarm_network.hpp"
 
 namespace grapevine::sim {
 
@@ -43,12 +43,12 @@ struct FabricShape {
     base::Duration gateway_life{};  // Zero: gateways never restart.
     base::Duration gateway_gap = std::chrono::seconds(5);
     std::size_t strangers = 0;
-    TopicNetworkConfig network;
+    SwarmNetworkConfig network;
     fabric::BackboneConfig backbone;  // The node and mesh identity fields are overridden.
     std::uint64_t seed = 1;
 };
 
-class BackboneWorld final : private TopicOwner {
+class BackboneWorld final : private SwarmOwner {
 public:
     explicit BackboneWorld(FabricShape shape);
     ~BackboneWorld() override;
@@ -65,9 +65,9 @@ public:
     void set_gateway_life(base::Duration life);
     void stop(std::size_t node);
     void start(std::size_t node);
-    // Starts a stranger's process and joins it to the topic.
+    // Starts a stranger's process and joins it to the swarm.
     void admit_stranger(std::size_t node);
-    // Any bytes, by a stranger, or by a gateway that lies. Nothing happens while the node is not in the topic.
+    // Any bytes, by a stranger, or by a gateway that lies. Nothing happens while the node is not in the swarm.
     void broadcast(std::size_t node, base::Bytes content);
     // What a stranger heard; at most kHeardMax, the oldest.
     [[nodiscard]] const std::vector<base::Bytes>& heard(std::size_t node) const { return gateways_[node].heard; }
@@ -83,10 +83,10 @@ public:
     [[nodiscard]] static std::string name_of(std::size_t mesh) { return "mesh-" + std::to_string(mesh); }
     // Null while the process does not run.
     [[nodiscard]] const fabric::Backbone* backbone(std::size_t node) const { return gateways_[node].backbone.get(); }
-    [[nodiscard]] const TopicNetwork& network() const { return network_; }
+    [[nodiscard]] const SwarmNetwork& network() const { return network_; }
     // Totals over all backbones, including stopped ones.
     [[nodiscard]] fabric::Counters counters() const;
-    // Summaries, or what pretends to be one, that the topic delivered to backbones.
+    // Summaries, or what pretends to be one, that the swarm delivered to backbones.
     [[nodiscard]] std::uint64_t delivered() const { return delivered_; }
     // Counts (gateway, other mesh) pairs where the gateway does not know the mesh. A stopped gateway knows none.
     [[nodiscard]] std::size_t unknown() const;
@@ -137,7 +137,7 @@ private:
     std::uint64_t delivered_ = 0;
     bool without_gossip_ = false;
     std::uint64_t regime_ = 0;  // A generation number; changing it cancels scheduled restarts.
-    TopicNetwork network_;
+    SwarmNetwork network_;
 };
 
 }  // namespace grapevine::sim

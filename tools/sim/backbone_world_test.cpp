@@ -1,4 +1,4 @@
-// Backbones over the real topic: what a fabric costs.
+// Backbones over the real swarm: what a fabric costs.
 
 #include "tools/sim/backbone_world.hpp"
 
@@ -108,9 +108,9 @@ TEST(BackboneWorld, ABootWithoutGossipEndsAsOneWith) {
     world.boot_without_gossip();
     EXPECT_EQ(world.unknown(), 0U);
     world.run_for(300s);
-    EXPECT_EQ(world.unknown(), 0U) << "the topic carries the refreshes";
+    EXPECT_EQ(world.unknown(), 0U) << "the swarm carries the refreshes";
     for (std::size_t node = 0; node < world.gateways(); ++node)
-        EXPECT_FALSE(world.network().topic(node)->membership().active().empty()) << node;
+        EXPECT_FALSE(world.network().swarm(node)->membership().active().empty()) << node;
 }
 
 TEST(BackboneWorld, TheSameSeedIsTheSameRun) {

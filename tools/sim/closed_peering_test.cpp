@@ -116,7 +116,7 @@ TEST_F(Peerings, ASummaryThatDoesNotHoldIsNotPassedOn) {
                                 authority,
                                 authority ? base::Bytes{1} : base::Bytes()};
         if (HostileLink* link = peer.link_to(campaign.nodes[0], true, world.now()))
-            peer.say(*link, fabric::backbone_topic("default"),
+            peer.say(*link, fabric::backbone_swarm("default"),
                      wire::encode(gossip_of(wire::sign(peer.key, lie).envelope)));
         world.turn(liar);
         w.run_for(2s);

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/overloaded.hpp"
-#include "tools/sim/topic_network.hpp"
+#include "tools/sim/swarm_network.hpp"
 
 namespace grapevine::sim {
 
@@ -27,7 +27,7 @@ std::size_t node_of(const base::EndpointId& id) {
     return std::size_t{id.bytes[29]} << 16U | std::size_t{id.bytes[30]} << 8U | id.bytes[31];
 }
 
-class Eclipse final : public TopicOwner {
+class Eclipse final : public SwarmOwner {
 public:
     explicit Eclipse(const EclipseOptions& options) : options_(options), network_(config(), options.seed, *this) {}
 
@@ -52,9 +52,9 @@ public:
     }
 
 private:
-    TopicNetworkConfig config() const {
-        TopicNetworkConfig config;
-        config.topic.membership.source_of = [this](const base::EndpointId& id) {
+    SwarmNetworkConfig config() const {
+        SwarmNetworkConfig config;
+        config.swarm.membership.source_of = [this](const base::EndpointId& id) {
             const std::size_t node = node_of(id);
             const std::size_t network = is_hostile(id) ? options_.honest + node % options_.networks : node;
             const auto byte = [&](unsigned shift) { return static_cast<std::uint8_t>(network >> shift); };
@@ -69,7 +69,7 @@ private:
         network_.at(network_.now() + options_.join_every, [this, key] { keep_joining(key); });
     }
 
-    void on_message(std::size_t key, std::size_t from, const wire::TopicMessage& message) override {
+    void on_message(std::size_t key, std::size_t from, const wire::SwarmMessage& message) override {
         const auto* membership = std::get_if<wire::MembershipMessage>(&message);
         if (membership == nullptr) return;
         const auto offer = [&](const base::EndpointId& to) {
@@ -77,7 +77,7 @@ private:
         };
         std::visit(base::Overloaded{
                        [&](const wire::Neighbor&) {
-                           if (!network_.topic(from)->membership().is_active(network_.id(key)))
+                           if (!network_.swarm(from)->membership().is_active(network_.id(key)))
                                offer(network_.id(from));
                        },
                        [&](const wire::ForwardJoin& walk) { offer(walk.peer.id); },
@@ -110,7 +110,7 @@ private:
     [[nodiscard]] double hostile_places() const {
         std::size_t all = 0, hostile = 0;
         for (std::size_t node = 0; node < options_.honest; ++node) {
-            for (const base::EndpointId& neighbor : network_.topic(node)->membership().active()) {
+            for (const base::EndpointId& neighbor : network_.swarm(node)->membership().active()) {
                 ++all;
                 hostile += is_hostile(neighbor) ? 1 : 0;
             }
@@ -128,7 +128,7 @@ private:
     void on_deadline(std::size_t) override {}
 
     EclipseOptions options_;
-    TopicNetwork network_;
+    SwarmNetwork network_;
     std::size_t delivered_ = 0;
     std::uint16_t last_hop_ = 0;
 };

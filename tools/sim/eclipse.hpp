@@ -1,6 +1,6 @@
 #pragma once
 
-// Measures which share of hostile keys a gossip topic (topic_network.hpp) survives in an eclipse attack.
+// Measures which share of hostile keys a gossip swarm (swarm_network.hpp) survives in an eclipse attack.
 //
 // Each honest node is in its own network. A hostile key forwards no broadcast and accepts any number of neighbours. It
 // offers itself to every newcomer, names only hostile keys when asked for peers, and keeps joining random honest nodes.

@@ -56,25 +56,25 @@ void GossipNetwork::add_node() {
     Node node;
     node.id = make_id(nodes_.size(), rng_);
     node.rng = std::make_unique<base::Rng>(rng_.fork());
-    node.topic = std::make_unique<node::Topic>(node.id, scenario_.topic, *node.rng, ledger_);
+    node.swarm = std::make_unique<node::Swarm>(node.id, scenario_.swarm, *node.rng, ledger_);
     nodes_.push_back(std::move(node));
 }
 
 void GossipNetwork::enter(std::size_t index, std::optional<std::size_t> contact) {
     std::vector<base::EndpointId> peers;
     if (contact) peers.push_back(nodes_[*contact].id);
-    nodes_[index].topic->join(peers, now_, effects_);
+    nodes_[index].swarm->join(peers, now_, effects_);
     apply(index);
 }
 
 RoundFigures GossipNetwork::round(const std::vector<Sent>& messages) {
     for (Node& node : nodes_)
-        node.topic->reset_quality();
+        node.swarm->reset_quality();
     const base::TimePoint start = now_;
     const std::uint64_t expected = messages.size() * (nodes_.size() - 1);
     delivered_ = 0;
     for (const Sent& sent : messages) {
-        const auto receipt = nodes_[sent.sender].topic->broadcast(sent.content, wire::ScopeKind::swarm, now_, effects_);
+        const auto receipt = nodes_[sent.sender].swarm->broadcast(sent.content, wire::ScopeKind::swarm, now_, effects_);
         GRAPEVINE_ASSERT(receipt.has_value(), "the scenarios send small messages");
         apply(sent.sender);
     }
@@ -85,7 +85,7 @@ RoundFigures GossipNetwork::round(const std::vector<Sent>& messages) {
     RoundFigures figures;
     double payload = 0.0;
     for (const Node& node : nodes_) {
-        const broadcast::Quality& quality = node.topic->broadcast().quality();
+        const broadcast::Quality& quality = node.swarm->broadcast().quality();
         payload += static_cast<double>(quality.payload_received);
         figures.ldh = std::max(figures.ldh, static_cast<double>(quality.delivery_hop_max));
     }
@@ -119,18 +119,18 @@ void GossipNetwork::step() {
     if (auto* arrival = std::get_if<Arrival>(&payload)) {
         note(arrival->from << 8U | arrival->message.index());
         connected_[pair_index(event.node, arrival->from)] = true;
-        node.topic->on_message(nodes_[arrival->from].id, std::move(arrival->message), now_, effects_);
+        node.swarm->on_message(nodes_[arrival->from].id, std::move(arrival->message), now_, effects_);
     } else if (const auto* lost = std::get_if<Lost>(&payload)) {
-        node.topic->on_peer_disconnected(nodes_[lost->peer].id, now_, effects_);
+        node.swarm->on_peer_disconnected(nodes_[lost->peer].id, now_, effects_);
     } else {
-        node.topic->on_deadline(now_, effects_);
+        node.swarm->on_deadline(now_, effects_);
     }
     apply(event.node);
 }
 
 // Disconnections come after the sends of the same step, as in the original.
 void GossipNetwork::apply(std::size_t index) {
-    for (node::TopicEffect& effect : effects_) {
+    for (node::SwarmEffect& effect : effects_) {
         if (const auto* send = std::get_if<node::SendGossip>(&effect)) {
             for (const base::EndpointId& peer : send->to) {
                 const std::size_t to = index_of(peer);
@@ -140,11 +140,11 @@ void GossipNetwork::apply(std::size_t index) {
             ++delivered_;
         }
     }
-    for (const node::TopicEffect& effect : effects_)
+    for (const node::SwarmEffect& effect : effects_)
         if (const auto* gone = std::get_if<membership::DisconnectPeer>(&effect))
             disconnect(index, index_of(gone->peer));
     effects_.clear();
-    const auto deadline = nodes_[index].topic->next_deadline();
+    const auto deadline = nodes_[index].swarm->next_deadline();
     if (deadline && nodes_[index].wake_at != deadline) {
         nodes_[index].wake_at = deadline;
         schedule(std::max(*deadline, now_), index, Wake{});

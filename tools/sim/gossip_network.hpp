@@ -1,6 +1,6 @@
 #pragma once
 
-// The network of gossip_scenarios.hpp: nodes that hold one topic each, joined by latencies.
+// The network of gossip_scenarios.hpp: nodes that hold one swarm each, joined by latencies.
 
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +13,7 @@
 #include "base/ids.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
-#include "kernel/node/topic.hpp"
+#include "kernel/node/swarm.hpp"
 #include "telemetry/ledger.hpp"
 #include "tools/sim/gossip_scenarios.hpp"
 
@@ -34,7 +34,7 @@ public:
 
     [[nodiscard]] base::Rng& rng() { return rng_; }
     [[nodiscard]] std::size_t size() const { return nodes_.size(); }
-    [[nodiscard]] const node::Topic& topic(std::size_t index) const { return *nodes_[index].topic; }
+    [[nodiscard]] const node::Swarm& swarm(std::size_t index) const { return *nodes_[index].swarm; }
     [[nodiscard]] const base::EndpointId& id(std::size_t index) const { return nodes_[index].id; }
     [[nodiscard]] static std::size_t index_of(const base::EndpointId& id);
     [[nodiscard]] base::TimePoint now() const { return now_; }
@@ -45,7 +45,7 @@ private:
     struct Node {
         base::EndpointId id;
         std::unique_ptr<base::Rng> rng;
-        std::unique_ptr<node::Topic> topic;
+        std::unique_ptr<node::Swarm> swarm;
         std::optional<base::TimePoint> wake_at;  // The wake event that counts; others are stale.
     };
     struct Wake {};
@@ -54,7 +54,7 @@ private:
     };
     struct Arrival {
         std::size_t from;
-        wire::TopicMessage message;
+        wire::SwarmMessage message;
     };
     using Payload = std::variant<Wake, Lost, Arrival>;
     struct Event {
@@ -87,7 +87,7 @@ private:
     std::priority_queue<Event> queue_;
     std::vector<Payload> payloads_;
     std::vector<std::size_t> free_slots_;
-    node::TopicEffects effects_;
+    node::SwarmEffects effects_;
     std::uint64_t sequence_ = 0;
     std::uint64_t events_ = 0;
     std::uint64_t delivered_ = 0;  // In this round.

@@ -34,7 +34,7 @@ std::vector<GossipNetwork::Sent> messages_of_round(GossipTraffic traffic, std::s
 void inspect_overlay(const GossipNetwork& network, SeedFigures& figures) {
     std::size_t links = 0;
     for (std::size_t i = 0; i < network.size(); ++i) {
-        const std::size_t active = network.topic(i).membership().active().size();
+        const std::size_t active = network.swarm(i).membership().active().size();
         links += active;
         figures.without_neighbors += active == 0 ? 1 : 0;
     }
@@ -45,7 +45,7 @@ void add_round(const GossipNetwork& network, const RoundFigures& round, SeedFigu
     figures.rounds.push_back(round);
     figures.missed += round.missed;
     for (std::size_t i = 0; i < network.size(); ++i) {
-        const broadcast::Quality& quality = network.topic(i).broadcast().quality();
+        const broadcast::Quality& quality = network.swarm(i).broadcast().quality();
         figures.control_received += quality.control_received;
         figures.payload_received += quality.payload_received;
     }

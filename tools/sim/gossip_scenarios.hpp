@@ -1,6 +1,6 @@
 #pragma once
 
-// The scenarios of iroh-gossip's own simulator (crate iroh-gossip 0.101, feature `simulator`), over node::Topic, so
+// The scenarios of iroh-gossip's own simulator (crate iroh-gossip 0.101, feature `simulator`), over node::Swarm, so
 // that the two implementations can be compared cell by cell. Discrete events, deterministic in the seed.
 //
 // The model is that simulator's:
@@ -29,7 +29,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kernel/node/topic.hpp"
+#include "kernel/node/swarm.hpp"
 
 namespace grapevine::sim {
 
@@ -47,7 +47,7 @@ struct GossipScenario {
     base::Duration latency_min = std::chrono::milliseconds(10);
     base::Duration latency_max = std::chrono::milliseconds(50);
     base::Duration round_timeout = std::chrono::seconds(5);
-    node::TopicConfig topic;
+    node::SwarmConfig swarm;
 };
 
 // The eight scenarios of the original, in its order.

@@ -90,9 +90,9 @@ TEST(GossipNetwork, ViewsBecomeSymmetricAndConnected) {
             EXPECT_EQ(network.round({{round, base::Bytes{round}}}).missed, 0U);
         std::size_t one_sided = 0;
         for (std::size_t i = 0; i < network.size(); ++i) {
-            for (const base::EndpointId& neighbor : network.topic(i).membership().active()) {
+            for (const base::EndpointId& neighbor : network.swarm(i).membership().active()) {
                 const std::size_t j = network.index_of(neighbor);
-                one_sided += network.topic(j).membership().is_active(network.id(i)) ? 0 : 1;
+                one_sided += network.swarm(j).membership().is_active(network.id(i)) ? 0 : 1;
             }
         }
         EXPECT_LE(one_sided, 8U) << "seed " << seed;  // Of about 430: requests of the refill timers under way.

@@ -104,7 +104,7 @@ void HostilePeer::overhear(const quic::StreamData& data) {
     wire::FrameReader& reader = readers_[{data.connection, data.stream}];
     reader.feed(data.data);
     for (auto body = reader.next(); body && *body; body = reader.next()) {
-        auto message = wire::decode_topic_message(**body);
+        auto message = wire::decode_swarm_message(**body);
         auto* gossip = message ? std::get_if<wire::Gossip>(std::get_if<wire::BroadcastMessage>(&*message)) : nullptr;
         if (gossip == nullptr) continue;
         auto& kept = campaign.overheard;
@@ -113,20 +113,20 @@ void HostilePeer::overhear(const quic::StreamData& data) {
     }
 }
 
-void HostilePeer::say(HostileLink& link, const base::TopicId& topic, base::ByteView body) {
-    if (!link.topics.contains(topic)) {
+void HostilePeer::say(HostileLink& link, const base::SwarmId& swarm, base::ByteView body) {
+    if (!link.swarms.contains(swarm)) {
         const auto stream = endpoint.open_stream(link.connection, quic::Direction::unidirectional);
         if (!stream) return;
-        link.topics[topic] = *stream;
-        (void)endpoint.write(link.connection, *stream, wire::encode_stream_header(topic), false);
+        link.swarms[swarm] = *stream;
+        (void)endpoint.write(link.connection, *stream, wire::encode_stream_header(swarm), false);
     }
     const base::Bytes frame = wire::encode_frame(body);
-    if (endpoint.write(link.connection, link.topics[topic], frame, false).value_or(0) < frame.size())
-        link.topics.erase(topic);
+    if (endpoint.write(link.connection, link.swarms[swarm], frame, false).value_or(0) < frame.size())
+        link.swarms.erase(swarm);
 }
 
-void HostilePeer::say(HostileLink& link, const wire::TopicMessage& message) {
-    say(link, node::Node::topic_of_mesh(campaign.mesh), wire::encode(message));
+void HostilePeer::say(HostileLink& link, const wire::SwarmMessage& message) {
+    say(link, node::Node::swarm_of_mesh(campaign.mesh), wire::encode(message));
 }
 
 std::optional<quic::StreamRef> HostilePeer::ask(const HostileLink& link, base::ByteView bytes, bool fin) {

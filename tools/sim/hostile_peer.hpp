@@ -30,7 +30,7 @@ struct HostileLink {
     base::EndpointId node;
     bool is_gossip = false;  // Else it is a session of the mesh protocol.
     bool is_connected = false;
-    std::map<base::TopicId, quic::StreamRef> topics{};
+    std::map<base::SwarmId, quic::StreamRef> swarms{};
     std::optional<quic::StreamRef> deliveries{};
     std::uint64_t messages = 0;  // That were delivered.
 };
@@ -83,8 +83,8 @@ public:
     // --- Helpers for attacks. Data that a connection does not accept is dropped. link_to() returns null while
     // dialling.
     HostileLink* link_to(const wire::EndpointAddr& node, bool is_gossip, base::TimePoint now);
-    void say(HostileLink& link, const base::TopicId& topic, base::ByteView body);
-    void say(HostileLink& link, const wire::TopicMessage& message);  // On the topic of the mesh.
+    void say(HostileLink& link, const base::SwarmId& swarm, base::ByteView body);
+    void say(HostileLink& link, const wire::SwarmMessage& message);  // On the swarm of the mesh.
     // On a new stream of a session.
     std::optional<quic::StreamRef> ask(const HostileLink& link, base::ByteView bytes, bool fin = true);
     void deliver(HostileLink& link, base::ByteView frame);
@@ -110,7 +110,7 @@ private:
 };
 
 // --- Messages shared by attacks.cpp and altered_frames.cpp.
-wire::TopicMessage gossip_of(const base::Bytes& content);
+wire::SwarmMessage gossip_of(const base::Bytes& content);
 base::Bytes digest_of(const HostilePeer& peer);
 // A hello on a session; a Join and a digest on a gossip link.
 void introduce(HostilePeer& peer, HostileLink& link);

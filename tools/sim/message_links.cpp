@@ -76,7 +76,7 @@ void MessageWorld::send_gossip(std::size_t from, const node::SendMessage& send) 
         if (!to) return fault("node " + std::to_string(from) + " sends to nobody");
         Link* link = find_link(from, *to);
         if (link == nullptr) link = &dial(from, *to);
-        GossipMessage message{send.topic, send.message, 0};
+        GossipMessage message{send.swarm, send.message, 0};
         if (link->state == LinkState::up)
             send_now(from, *to, *link, std::move(message));
         else if (link->waiting.size() < kWaitingMax)
@@ -179,7 +179,7 @@ void MessageWorld::deliver_in_order(std::size_t node, std::size_t peer, LinkId i
         GossipMessage message = std::move(next->second);
         link->early.erase(next);
         ++link->next_in;
-        drive(node, [&](node::Node& n) { n.on_gossip(id(peer), message.topic, std::move(message.message), now()); });
+        drive(node, [&](node::Node& n) { n.on_gossip(id(peer), message.swarm, std::move(message.message), now()); });
     }
 }
 

@@ -16,10 +16,10 @@ void MessageWorld::boot(std::size_t node) {
     process.node = std::make_unique<node::Node>(node::Config{mesh_config(node), recorder(node)}, m.key, *m.rng,
                                                 *m.ledger, *process.out);
     drive(node, [&](node::Node& n) { n.start({m.addr}, now()); });
-    if (!m.spec.topic) return;
+    if (!m.spec.swarm) return;
     drive(node, [&](node::Node& n) {
-        const auto status = n.join_topic(*m.spec.topic, seed_addrs(node), now());
-        if (!status) fault("node " + std::to_string(node) + " cannot join its topic: " + status.error().message);
+        const auto status = n.join_swarm(*m.spec.swarm, seed_addrs(node), now());
+        if (!status) fault("node " + std::to_string(node) + " cannot join its swarm: " + status.error().message);
     });
 }
 
@@ -42,9 +42,9 @@ void MessageWorld::tell_address(std::size_t node) {
     drive(node, [&](node::Node& n) { n.set_addrs({machine(node).addr}, now()); });
 }
 
-base::Status MessageWorld::broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) {
+base::Status MessageWorld::broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) {
     base::Status status;
-    drive(node, [&](node::Node& n) { status = n.broadcast(topic, content, now()); });
+    drive(node, [&](node::Node& n) { status = n.broadcast(swarm, content, now()); });
     rearm(node);
     return status;
 }
@@ -80,7 +80,7 @@ void MessageWorld::take_deadline(std::size_t node) {
 void MessageWorld::execute(std::size_t index, node::Effect& effect) {
     std::visit(
         Overloaded{
-            [&](node::SendMessage& e) { send_gossip(index, e); }, [](node::FinishTopic&) {},
+            [&](node::SendMessage& e) { send_gossip(index, e); }, [](node::FinishSwarm&) {},
             [&](node::DropPeer& e) { close(index, e.peer); }, [&](node::AbandonPeer& e) { close(index, e.peer); },
             [&](node::ProbePeer& e) { probe(index, e.peer); },
             [&](node::BeginExchange& e) { begin_exchange(index, e); },

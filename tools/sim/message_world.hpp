@@ -29,7 +29,7 @@ public:
     MessageWorld(const NetworkConfig& network, std::uint64_t seed) : World(network, seed) {}
     ~MessageWorld() override = default;
 
-    base::Status broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) override;
+    base::Status broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) override;
     [[nodiscard]] std::vector<node::DirectoryRow> directory(std::size_t node) const override;
     [[nodiscard]] std::vector<node::NamedCounter> named_counters(std::size_t node) const override;
 

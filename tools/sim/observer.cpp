@@ -101,11 +101,11 @@ void Observer::on_report(std::size_t node, Report& report) {
                                    std::to_string(world_.find(e.seed).value_or(world_.size())) + " again in " +
                                    std::to_string(ms) + " ms: " + e.reason);
                    },
-                   [&](node::TopicNeighborChanged& e) {
+                   [&](node::SwarmNeighborChanged& e) {
                        if (!world_.spec(node).mesh) on_neighbor(node, e.change, e.peer);
                    },
                    [&](node::MeshNeighborChanged& e) { on_neighbor(node, e.change, e.peer); },
-                   [&](node::TopicReceived& e) { on_received(node, e); },
+                   [&](node::SwarmReceived& e) { on_received(node, e); },
                },
                report);
 }
@@ -206,24 +206,24 @@ std::string Observer::describe_pending() const {
     return out;
 }
 
-void Observer::broadcast(std::size_t sender, const base::TopicId& topic, const base::Bytes& content) {
+void Observer::broadcast(std::size_t sender, const base::SwarmId& swarm, const base::Bytes& content) {
     Round round;
-    round.topic = topic;
+    round.swarm = swarm;
     round.content = content;
     const auto& from = tracker_.member(sender);
     for (std::size_t node = 0; node < tracker_.size(); ++node) {
         const auto& member = tracker_.member(node);
         const bool stands = member.present && world_.power(node) == Power::running && member.group == from.group;
-        if (node != sender && stands && world_.spec(node).topic == topic) round.awaited.insert(node);
+        if (node != sender && stands && world_.spec(node).swarm == swarm) round.awaited.insert(node);
     }
     round.receivers = round.awaited.size();
-    round.payload_before = payload_received(topic);
+    round.payload_before = payload_received(swarm);
     open_rounds_.push_back(std::move(round));
 }
 
-void Observer::on_received(std::size_t node, const node::TopicReceived& received) {
+void Observer::on_received(std::size_t node, const node::SwarmReceived& received) {
     for (auto& round : open_rounds_) {
-        if (round.topic != received.topic || round.content != received.content) continue;
+        if (round.swarm != received.swarm || round.content != received.content) continue;
         round.awaited.erase(node);
         round.hops = std::max(round.hops, received.hops);
     }
@@ -237,15 +237,15 @@ void Observer::end_round() {
     result.missed = round.awaited.size();
     result.ldh = round.hops;
     const double delivered = static_cast<double>(round.receivers) - static_cast<double>(result.missed);
-    const auto after = payload_received(round.topic);
+    const auto after = payload_received(round.swarm);
     const auto payload = static_cast<double>(after - std::min(after, round.payload_before));
     if (delivered > 0.0) result.rmr = payload / delivered - 1.0;
     rounds_.push_back(result);
 }
 
-std::uint64_t Observer::payload_received(const base::TopicId& topic) const {
+std::uint64_t Observer::payload_received(const base::SwarmId& swarm) const {
     std::uint64_t sum = 0;
-    const std::string figure = "topic." + topic.short_hex() + ".payload_received";
+    const std::string figure = "swarm." + swarm.short_hex() + ".payload_received";
     for (std::size_t node = 0; node < world_.size(); ++node)
         if (world_.power(node) != Power::off) sum += world_.counter(node, figure);
     return sum;

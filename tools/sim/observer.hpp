@@ -44,7 +44,7 @@ public:
     void resumed(std::size_t node);
     void regrouped();
     void healed();
-    void broadcast(std::size_t sender, const base::TopicId& topic, const base::Bytes& content);
+    void broadcast(std::size_t sender, const base::SwarmId& swarm, const base::Bytes& content);
     // Ends the oldest round under way.
     void end_round();
 
@@ -67,7 +67,7 @@ private:
         base::TimePoint since;
     };
     struct Round {
-        base::TopicId topic;
+        base::SwarmId swarm;
         base::Bytes content;
         std::set<std::size_t> awaited;
         std::size_t receivers = 0;
@@ -78,12 +78,12 @@ private:
     void on_report(std::size_t node, Report& report);
     void on_directory(std::size_t node, const node::DirectoryChanged& change);
     void on_suspicion(std::size_t node, const node::SuspicionChanged& change);
-    void on_received(std::size_t node, const node::TopicReceived& received);
+    void on_received(std::size_t node, const node::SwarmReceived& received);
     void on_neighbor(std::size_t node, node::NeighborChange change, const base::EndpointId& peer);
     void judge_removal(std::size_t node, std::size_t subject, const node::DirectoryChanged& change);
     void settle_watches();
     [[nodiscard]] bool is_settled(const Watch& watch) const;
-    [[nodiscard]] std::uint64_t payload_received(const base::TopicId& topic) const;
+    [[nodiscard]] std::uint64_t payload_received(const base::SwarmId& swarm) const;
     void watch(Change change, std::optional<std::size_t> node);
     void note(std::string line);
 

@@ -26,8 +26,8 @@ using ExchangeId = std::uint64_t;
 struct Dial {};
 struct DialAccepted {};
 struct GossipMessage {
-    base::TopicId topic;
-    wire::TopicMessage message;
+    base::SwarmId swarm;
+    wire::SwarmMessage message;
     std::uint64_t sequence = 0;  // In its direction of the link.
 };
 struct ProbeMessage {};

@@ -42,7 +42,7 @@ Runner::Runner(const Scenario& scenario, std::uint64_t seed, const TraceSink& tr
     if (trace) world_->on_trace(trace);
     world_->record(scenario.recording);
     for (std::size_t mesh = 0; mesh < scenario_.meshes; ++mesh)
-        topics_.push_back({base::blake3(base::as_bytes("application of mesh" + std::to_string(mesh + 1)))});
+        swarms_.push_back({base::blake3(base::as_bytes("application of mesh" + std::to_string(mesh + 1)))});
 }
 
 RunFigures Runner::run() {
@@ -113,7 +113,7 @@ std::size_t Runner::add_node() {
     spec.type = kUsualTypes[node % std::size(kUsualTypes)];
     for (std::size_t seed = mesh * per_mesh; seed < mesh * per_mesh + scenario_.mesh_seeds; ++seed)
         if (seed != node && seed < scenario_.nodes) spec.seeds.push_back(seed);
-    if (scenario_.part == Part::topic || has_step<BroadcastStep>()) spec.topic = topics_[mesh];
+    if (scenario_.part == Part::swarm || has_step<BroadcastStep>()) spec.swarm = swarms_[mesh];
     spec.staleness = scenario_.staleness;
     spec.clock_skew = skew(scenario_, world_->rng());
     (void)world_->add(std::move(spec));
@@ -232,10 +232,10 @@ void Runner::act(const BroadcastStep& step, std::size_t) {
     const auto nodes = running();
     if (nodes.empty()) return;
     const std::size_t sender = nodes[world_->rng().index(nodes.size())];
-    const auto& topic = world_->spec(sender).topic;
+    const auto& swarm = world_->spec(sender).swarm;
     const base::Bytes content = base::to_bytes("message " + std::to_string(messages_++));
-    observer_.broadcast(sender, *topic, content);
-    if (const auto status = world_->broadcast(sender, *topic, content); !status)
+    observer_.broadcast(sender, *swarm, content);
+    if (const auto status = world_->broadcast(sender, *swarm, content); !status)
         fail("node " + std::to_string(sender) + " cannot broadcast: " + status.error().message);
     after(step.within, [this] { observer_.end_round(); });
 }

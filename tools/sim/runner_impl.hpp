@@ -93,7 +93,7 @@ private:
     StackWorld* stacks_ = nullptr;  // Points to world_ in Mode::stack.
     Observer observer_;
     std::multimap<base::TimePoint, Deed> timeline_;
-    std::vector<base::TopicId> topics_;  // By mesh.
+    std::vector<base::SwarmId> swarms_;  // By mesh.
     std::vector<Usage> usage_;
     std::vector<std::uint32_t> starts_;  // By node.
     base::TimePoint measured_since_{};

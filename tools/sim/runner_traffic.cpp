@@ -56,19 +56,19 @@ void Runner::end_request(const AskedKey& key) {
         fail("(request) node " + std::to_string(asked.to) + " did not answer node " + std::to_string(key.first));
 }
 
-// All other nodes of its mesh subscribe to the event's topic, until they have had their time.
+// All other nodes of its mesh subscribe to the event's swarm, until they have had their time.
 void Runner::act(const PublishStep& step, std::size_t) {
     const auto nodes = running();
     if (nodes.empty()) return;
     const std::size_t author = nodes[world_->rng().index(nodes.size())];
-    const std::string topic = "test/" + std::to_string(messages_++);
+    const std::string swarm = "test/" + std::to_string(messages_++);
     ++figures_.published;
-    if (!stacks_->stack(author).services()->topics.publish(topic, {}, base::Bytes(kEventBytes), {}, world_->now()))
+    if (!stacks_->stack(author).services()->topics.publish(swarm, {}, base::Bytes(kEventBytes), {}, world_->now()))
         return fail("node " + std::to_string(author) + " cannot publish");
     stacks_->turn(author);
     for (const std::size_t node : nodes) {
         if (node == author || world_->spec(node).mesh != world_->spec(author).mesh) continue;
-        const auto id = stacks_->stack(node).services()->topics.subscribe({topic, {}, {}}, wire::ReaderRole::subscriber,
+        const auto id = stacks_->stack(node).services()->topics.subscribe({swarm, {}, {}}, wire::ReaderRole::subscriber,
                                                                           world_->now());
         if (!id) return fail("node " + std::to_string(node) + " cannot subscribe");
         stacks_->turn(node);
@@ -79,11 +79,11 @@ void Runner::act(const PublishStep& step, std::size_t) {
 }
 
 void Runner::end_subscription(std::size_t node, services::topics::SubscriptionId id, std::size_t author) {
-    services::Topics& topics = stacks_->stack(node).services()->topics;
+    services::Topics& swarms = stacks_->stack(node).services()->topics;
     bool has_heard = false;
-    while (const auto item = topics.next(id))
+    while (const auto item = swarms.next(id))
         has_heard = has_heard || std::holds_alternative<services::topics::Event>(*item);
-    topics.unsubscribe(id, world_->now());
+    swarms.unsubscribe(id, world_->now());
     stacks_->turn(node);
     if (!has_heard && ++figures_.unheard <= kTrafficNotesMax && scenario_.expect.unheard_max)
         fail("(event) node " + std::to_string(node) + " did not hear what node " + std::to_string(author) +

@@ -253,7 +253,7 @@ void read_join(TomlReader reader, Scenario& scenario) {
 void read_head(TomlReader& reader, Scenario& scenario) {
     scenario.title = reader.text("title").value_or("");
     if (const auto mode = reader.word("mode", {"gossip", "message", "stack"})) scenario.mode = static_cast<Mode>(*mode);
-    if (const auto part = reader.word("part", {"mesh", "topic"})) scenario.part = static_cast<Part>(*part);
+    if (const auto part = reader.word("part", {"mesh", "swarm"})) scenario.part = static_cast<Part>(*part);
     scenario.nodes = reader.integer("nodes", 2, kScenarioNodesMax).value_or(scenario.nodes);
     scenario.meshes = reader.integer("meshes", 1, 100).value_or(scenario.meshes);
     scenario.mesh_seeds = reader.integer("mesh-seeds", 1, 16).value_or(scenario.mesh_seeds);

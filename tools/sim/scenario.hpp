@@ -37,8 +37,8 @@ std::string_view name(Mode mode);
 
 // What a node takes part in.
 enum class Part : std::uint8_t {
-    mesh,   // A mesh, with its directory; and a topic of the application if any step broadcasts.
-    topic,  // Only a topic of the application: no directory, so that thousands of nodes are cheap.
+    mesh,   // A mesh, with its directory; and a swarm of the application if any step broadcasts.
+    swarm,  // Only a swarm of the application: no directory, so that thousands of nodes are cheap.
 };
 
 enum class JoinPattern : std::uint8_t { at_once, one_by_one };

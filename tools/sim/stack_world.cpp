@@ -34,8 +34,8 @@ std::uint64_t StackWorld::reflected(std::size_t node) const {
     return found == reflected_.end() ? 0 : found->second;
 }
 
-base::Status StackWorld::broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) {
-    auto status = processes_[node]->stack.broadcast(topic, content, now());
+base::Status StackWorld::broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) {
+    auto status = processes_[node]->stack.broadcast(swarm, content, now());
     settle(node);
     rearm(node);
     return status;

@@ -42,7 +42,7 @@ public:
         : World(network, seed),
           middleboxes_(seed, [this](const base::SocketAddr& addr) { return listener_at(addr); }) {}
 
-    base::Status broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) override;
+    base::Status broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) override;
     [[nodiscard]] std::vector<node::DirectoryRow> directory(std::size_t node) const override;
     [[nodiscard]] std::vector<node::NamedCounter> named_counters(std::size_t node) const override;
     // With the first relay that its user has named, or the one that it serves.

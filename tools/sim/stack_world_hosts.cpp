@@ -76,9 +76,9 @@ void StackWorld::boot(std::size_t node) {
         process.state.emplace(
             stack::StateWriter::Parts{*own.disk, process.stack, process.health, [this, node] { return sockets(node); }},
             own.admission, *loaded, now());
-    if (m.spec.topic) {
-        const auto status = process.stack.join_topic(*m.spec.topic, seed_addrs(node), now());
-        if (!status) fault("node " + std::to_string(node) + " cannot join its topic: " + status.error().message);
+    if (m.spec.swarm) {
+        const auto status = process.stack.join_swarm(*m.spec.swarm, seed_addrs(node), now());
+        if (!status) fault("node " + std::to_string(node) + " cannot join its swarm: " + status.error().message);
     }
     settle(node);
 }

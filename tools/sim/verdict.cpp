@@ -18,7 +18,7 @@ std::string in_ms(base::Duration duration) {
     return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()) + " ms";
 }
 
-// Tables of one node that a peer feeds, and their bounds for each topic that the node is in.
+// Tables of one node that a peer feeds, and their bounds for each swarm that the node is in.
 struct Bound {
     telemetry::Kind kind;
     std::uint64_t max;
@@ -170,12 +170,12 @@ void Runner::judge_directory(std::size_t node) {
 
 void Runner::judge_ledger(std::size_t node) {
     const auto& ledger = world_->ledger(node);
-    const std::uint64_t topics = std::max<std::uint64_t>(ledger[telemetry::Kind::gossip_topic].alive(), 1);
+    const std::uint64_t swarms = std::max<std::uint64_t>(ledger[telemetry::Kind::gossip_swarm].alive(), 1);
     for (const Bound& bound : kBounds) {
         const auto& tally = ledger[bound.kind];
-        if (tally.peak > bound.max * topics)
+        if (tally.peak > bound.max * swarms)
             fail("node " + std::to_string(node) + " once had " + std::to_string(tally.peak) + " of " +
-                 std::string(telemetry::name(bound.kind)) + ", more than " + std::to_string(bound.max * topics));
+                 std::string(telemetry::name(bound.kind)) + ", more than " + std::to_string(bound.max * swarms));
     }
 }
 

@@ -49,8 +49,8 @@ inline constexpr std::uint64_t kWallClockStart = 1'767'225'600'000;  // Unix mil
 struct NodeSpec {
     std::optional<std::string> mesh;  // Absent: a plain endpoint.
     std::string type = "broker";
-    std::vector<std::size_t> seeds;  // Of the mesh, and of the application's topic.
-    std::optional<base::TopicId> topic;
+    std::vector<std::size_t> seeds;  // Of the mesh, and of the application's swarm.
+    std::optional<base::SwarmId> swarm;
     base::Duration clock_skew{};                       // Its wall clock is this far ahead.
     std::optional<base::Duration> staleness;           // Of the mesh; absent: the default.
     std::optional<base::SocketAddr> address{};         // Absent: one in 10.0.0.0/8, by its number.
@@ -62,8 +62,8 @@ enum class Power : std::uint8_t { off, running, paused };
 enum class Host : std::uint8_t { answers, silent };
 
 // What a node reported to its application.
-using Report = std::variant<node::DirectoryChanged, node::SuspicionChanged, node::SeedRetry, node::TopicNeighborChanged,
-                            node::MeshNeighborChanged, node::TopicReceived>;
+using Report = std::variant<node::DirectoryChanged, node::SuspicionChanged, node::SeedRetry, node::SwarmNeighborChanged,
+                            node::MeshNeighborChanged, node::SwarmReceived>;
 using OnReport = std::function<void(std::size_t node, Report& report)>;
 
 struct NodeCounters {
@@ -96,7 +96,7 @@ public:
     // Runs until `done` says so after an event, at most until `end`. True if it did.
     bool run_until(base::TimePoint end, const std::function<bool()>& done);
 
-    virtual base::Status broadcast(std::size_t node, const base::TopicId& topic, base::ByteView content) = 0;
+    virtual base::Status broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) = 0;
     // The node's machine gets a new address. With Notice::yes the node is told; otherwise only its NAT has moved.
     enum class Notice : std::uint8_t { no, yes };
     void change_address(std::size_t node, Notice notice);

@@ -62,7 +62,7 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
                    [&](const stack::DeliveryReport& e) { hear(node, e); },
                    [&](const stack::ByteStreamEvent& e) { hear(node, e); },
                    [&](const stack::EventReport& e) { hear(node, e); },
-                   [&](const node::TopicReceived& e) { hear(node, e); },
+                   [&](const node::SwarmReceived& e) { hear(node, e); },
                    [&](const stack::AppEvent& e) { hear(node, e); },
                    [](const auto&) {},
                },
@@ -186,12 +186,12 @@ void Workload::hear(std::size_t node, const stack::ByteStreamEvent& event) {
                event);
 }
 
-// --- Gossip topics.
+// --- Gossip swarms.
 
-void Workload::hear(std::size_t node, const node::TopicReceived& received) {
-    const auto joined = app(node).topics.find(received.topic);
+void Workload::hear(std::size_t node, const node::SwarmReceived& received) {
+    const auto joined = app(node).swarms.find(received.swarm);
     const std::string who = to_text(life(node)) + ": a broadcast";
-    if (joined == app(node).topics.end()) return judge_.find(who + " of a topic that it is not in");
+    if (joined == app(node).swarms.end()) return judge_.find(who + " of a swarm that it is not in");
     std::uint64_t number = 0;
     for (std::size_t i = 0; i < std::min(received.content.size(), sizeof number); ++i)
         number = number << 8U | received.content[i];

@@ -47,7 +47,7 @@ struct App {
     std::map<stack::ByteStreamRef, Pipe> streams;
     std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, Pipe> flows;
     std::map<quic::ConnectionRef, base::EndpointId> connections;
-    std::map<base::TopicId, std::set<std::uint64_t>> topics;  // With the messages received on each.
+    std::map<base::SwarmId, std::set<std::uint64_t>> swarms;  // With the messages received on each.
     std::optional<services::topics::SubscriptionId> subscription;
     std::map<std::uint64_t, EventId> unacknowledged;  // By token.
     std::vector<delivery::MessageSequence> messages;
@@ -162,7 +162,7 @@ public:
 
     // A random destination name, which may not exist.
     std::string random_name(std::size_t asker, base::Rng& rng);
-    base::TopicId random_topic(base::Rng& rng) const;
+    base::SwarmId random_swarm(base::Rng& rng) const;
     // A number that no other content has.
     std::uint64_t new_content() { return ++contents_ << 20U; }
     base::Result<wire::Position> publish(std::size_t node, std::size_t size, std::uint32_t copies);
@@ -227,7 +227,7 @@ private:
     void hear(std::size_t node, const stack::ByteStreamEvent& event);
     void take_events(std::size_t node);
     void store_cursor(std::size_t node);
-    void hear(std::size_t node, const node::TopicReceived& received);
+    void hear(std::size_t node, const node::SwarmReceived& received);
     void hear(std::size_t node, const quic::Event& event);
     void handle(std::size_t node, const delivery::Handle& handle);
     void answer(std::size_t node, const delivery::Handle& handle, delivery::Disposition verdict);

@@ -1,4 +1,4 @@
-// Operations of a workload: topics and connections of the application.
+// Operations of a workload: swarms and connections of the application.
 
 #include <algorithm>
 
@@ -6,37 +6,37 @@
 
 namespace grapevine::sim::operation {
 
-std::string join_topic(Workload& w, std::size_t node, base::Rng& rng) {
-    const base::TopicId topic = w.random_topic(rng);
+std::string join_swarm(Workload& w, std::size_t node, base::Rng& rng) {
+    const base::SwarmId swarm = w.random_swarm(rng);
     std::vector<wire::EndpointAddr> peers;
     for (std::size_t other = 0; other < w.size(); ++other)
         if (other != node && rng.chance(0.3)) peers.push_back(w.world().addr(other));
-    const auto status = w.stack(node).join_topic(topic, peers, w.now());
-    if (!status) w.judge().find(to_text(w.life(node)) + " cannot join a topic: " + status.error().message);
-    w.app(node).topics.try_emplace(topic);
+    const auto status = w.stack(node).join_swarm(swarm, peers, w.now());
+    if (!status) w.judge().find(to_text(w.life(node)) + " cannot join a swarm: " + status.error().message);
+    w.app(node).swarms.try_emplace(swarm);
     return "by " + std::to_string(peers.size());
 }
 
-std::string leave_topic(Workload& w, std::size_t node, base::Rng& rng) {
-    auto& topics = w.app(node).topics;
-    const auto topic = topics.find(w.random_topic(rng));
-    if (topic == topics.end()) return "";
-    w.stack(node).leave_topic(topic->first, w.now());
-    topics.erase(topic);
-    return "one of " + std::to_string(topics.size() + 1);
+std::string leave_swarm(Workload& w, std::size_t node, base::Rng& rng) {
+    auto& swarms = w.app(node).swarms;
+    const auto swarm = swarms.find(w.random_swarm(rng));
+    if (swarm == swarms.end()) return "";
+    w.stack(node).leave_swarm(swarm->first, w.now());
+    swarms.erase(swarm);
+    return "one of " + std::to_string(swarms.size() + 1);
 }
 
 std::string broadcast(Workload& w, std::size_t node, base::Rng& rng) {
-    auto& topics = w.app(node).topics;
-    const auto topic = topics.find(w.random_topic(rng));
-    if (topic == topics.end()) return "";
+    auto& swarms = w.app(node).swarms;
+    const auto swarm = swarms.find(w.random_swarm(rng));
+    if (swarm == swarms.end()) return "";
     const std::uint64_t number = w.new_content();
     base::Bytes content;
     for (unsigned shift = 64; shift > 0; shift -= 8)
         content.push_back(static_cast<std::uint8_t>(number >> (shift - 8U)));
     const base::Bytes rest = pattern_bytes(number, rng.index(4000));
     content.insert(content.end(), rest.begin(), rest.end());
-    const auto status = w.stack(node).broadcast(topic->first, content, w.now());
+    const auto status = w.stack(node).broadcast(swarm->first, content, w.now());
     if (!status && status.error().code == base::ErrorCode::exhausted) return "is refused: " + status.error().message;
     if (!status) w.judge().find(to_text(w.life(node)) + " cannot broadcast: " + status.error().message);
     return std::to_string(content.size()) + " bytes";

@@ -46,8 +46,8 @@ constexpr std::array kOperations{
               "Admission::set_admission Admission::take_ticket Node::admit"},
     Operation{"trust", 2, operation::trust, "Admission::trust Admission::distrust"},
     Operation{"revoke", 2, operation::revoke, ""},
-    Operation{"join_topic", 5, operation::join_topic, "Stack::join_topic Endpoint::join"},
-    Operation{"leave_topic", 2, operation::leave_topic, "Stack::leave_topic Endpoint::leave"},
+    Operation{"join_swarm", 5, operation::join_swarm, "Stack::join_swarm Endpoint::join"},
+    Operation{"leave_swarm", 2, operation::leave_swarm, "Stack::leave_swarm Endpoint::leave"},
     Operation{"broadcast", 6, operation::broadcast, "Stack::broadcast Endpoint::broadcast"},
     Operation{"connect", 4, operation::connect,
               "Stack::connect Stack::open_stream Stack::write Stack::consume "
@@ -133,10 +133,10 @@ std::string Workload::random_name(std::size_t asker, base::Rng& rng) {
     return roll < 98 ? base::EndpointId{}.hex() : "nonsense";
 }
 
-base::TopicId Workload::random_topic(base::Rng& rng) const {
-    base::TopicId topic;
-    topic.bytes.fill(static_cast<std::uint8_t>(1 + rng.below(2)));
-    return topic;
+base::SwarmId Workload::random_swarm(base::Rng& rng) const {
+    base::SwarmId swarm;
+    swarm.bytes.fill(static_cast<std::uint8_t>(1 + rng.below(2)));
+    return swarm;
 }
 
 }  // namespace grapevine::sim

@@ -56,8 +56,8 @@ std::string revoke(Workload& w, std::size_t node, base::Rng& rng);
 std::string trust(Workload& w, std::size_t node, base::Rng& rng);
 
 // workload_links.cpp
-std::string join_topic(Workload& w, std::size_t node, base::Rng& rng);
-std::string leave_topic(Workload& w, std::size_t node, base::Rng& rng);
+std::string join_swarm(Workload& w, std::size_t node, base::Rng& rng);
+std::string leave_swarm(Workload& w, std::size_t node, base::Rng& rng);
 std::string broadcast(Workload& w, std::size_t node, base::Rng& rng);
 std::string connect(Workload& w, std::size_t node, base::Rng& rng);
 std::string send_datagram(Workload& w, std::size_t node, base::Rng& rng);

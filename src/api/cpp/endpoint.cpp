@@ -34,12 +34,12 @@ void Protocol::on_streams_available(Connection) {}
 void Protocol::on_datagram(Connection, std::span<const std::uint8_t>) {}
 void Protocol::on_closed(Connection, const Closing&) {}
 
-void TopicListener::on_received(std::string_view, std::span<const std::uint8_t>, std::string_view) {}
-void TopicListener::on_neighbor_up(std::string_view, std::string_view) {}
-void TopicListener::on_neighbor_down(std::string_view, std::string_view) {}
-void TopicListener::on_room(std::string_view) {}
-void TopicListener::on_neighbor_behind(std::string_view, std::string_view) {}
-void TopicListener::on_neighbor_missed(std::string_view, std::string_view, std::uint64_t) {}
+void SwarmListener::on_received(std::string_view, std::span<const std::uint8_t>, std::string_view) {}
+void SwarmListener::on_neighbor_up(std::string_view, std::string_view) {}
+void SwarmListener::on_neighbor_down(std::string_view, std::string_view) {}
+void SwarmListener::on_room(std::string_view) {}
+void SwarmListener::on_neighbor_behind(std::string_view, std::string_view) {}
+void SwarmListener::on_neighbor_missed(std::string_view, std::string_view, std::uint64_t) {}
 
 Result<std::unique_ptr<Endpoint>> Endpoint::create(Loop& loop, const EndpointOptions& options) {
     io::HostConfig config;
@@ -134,16 +134,16 @@ void Endpoint::close(Connection connection, std::uint64_t code, std::string_view
     impl().host().touch();
 }
 
-Status Endpoint::join(std::string_view topic, const std::vector<std::string>& tickets, TopicListener& listener) {
-    return impl().join(topic, tickets, listener);
+Status Endpoint::join(std::string_view swarm, const std::vector<std::string>& tickets, SwarmListener& listener) {
+    return impl().join(swarm, tickets, listener);
 }
-Status Endpoint::broadcast(std::string_view topic, std::span<const std::uint8_t> content) {
-    const auto id = base::TopicId::parse(topic);
+Status Endpoint::broadcast(std::string_view swarm, std::span<const std::uint8_t> content) {
+    const auto id = base::SwarmId::parse(swarm);
     if (!id) return tl::unexpected(id.error());
     return impl().touched(impl().stack().broadcast(*id, content, impl().now()));
 }
-void Endpoint::leave(std::string_view topic) {
-    impl().leave(topic);
+void Endpoint::leave(std::string_view swarm) {
+    impl().leave(swarm);
 }
 void Endpoint::shutdown(std::function<void()> done) {
     impl().shutdown(std::move(done));

@@ -61,39 +61,39 @@ void Endpoint::Impl::on_event(stack::Event& event) {
     if (tap_) tap_->on_event(event);
     std::visit(base::Overloaded{
                    [&](const stack::AppEvent& app) { on_app_event(app); },
-                   [&](const stack::TopicReceived& e) {
-                       tell(listener_of(e.topic), "TopicListener::on_received",
-                            [&](TopicListener& l) { l.on_received(e.topic.hex(), e.content, e.from.hex()); });
+                   [&](const stack::SwarmReceived& e) {
+                       tell(listener_of(e.swarm), "SwarmListener::on_received",
+                            [&](SwarmListener& l) { l.on_received(e.swarm.hex(), e.content, e.from.hex()); });
                    },
-                   [&](const stack::TopicNeighborChanged& e) {
+                   [&](const stack::SwarmNeighborChanged& e) {
                        if (e.change == stack::NeighborChange::up) {
-                           tell(listener_of(e.topic), "TopicListener::on_neighbor_up",
-                                [&](TopicListener& l) { l.on_neighbor_up(e.topic.hex(), e.peer.hex()); });
+                           tell(listener_of(e.swarm), "SwarmListener::on_neighbor_up",
+                                [&](SwarmListener& l) { l.on_neighbor_up(e.swarm.hex(), e.peer.hex()); });
                        } else {
-                           tell(listener_of(e.topic), "TopicListener::on_neighbor_down",
-                                [&](TopicListener& l) { l.on_neighbor_down(e.topic.hex(), e.peer.hex()); });
+                           tell(listener_of(e.swarm), "SwarmListener::on_neighbor_down",
+                                [&](SwarmListener& l) { l.on_neighbor_down(e.swarm.hex(), e.peer.hex()); });
                        }
                    },
-                   [&](const stack::TopicFlow& e) { on_topic_flow(e); },
+                   [&](const stack::SwarmFlow& e) { on_swarm_flow(e); },
                    [&](const stack::Left&) { finish_leaving(); },
                    [](const auto&) {},
                },
                event);
 }
 
-void Endpoint::Impl::on_topic_flow(const stack::TopicFlow& flow) {
+void Endpoint::Impl::on_swarm_flow(const stack::SwarmFlow& flow) {
     std::visit(base::Overloaded{
-                   [&](const stack::TopicRoom& e) {
-                       tell(listener_of(e.topic), "TopicListener::on_room",
-                            [&](TopicListener& l) { l.on_room(e.topic.hex()); });
+                   [&](const stack::SwarmRoom& e) {
+                       tell(listener_of(e.swarm), "SwarmListener::on_room",
+                            [&](SwarmListener& l) { l.on_room(e.swarm.hex()); });
                    },
-                   [&](const stack::TopicPeerBehind& e) {
-                       tell(listener_of(e.topic), "TopicListener::on_neighbor_behind",
-                            [&](TopicListener& l) { l.on_neighbor_behind(e.topic.hex(), e.peer.hex()); });
+                   [&](const stack::SwarmPeerBehind& e) {
+                       tell(listener_of(e.swarm), "SwarmListener::on_neighbor_behind",
+                            [&](SwarmListener& l) { l.on_neighbor_behind(e.swarm.hex(), e.peer.hex()); });
                    },
-                   [&](const stack::TopicPeerMissed& e) {
-                       tell(listener_of(e.topic), "TopicListener::on_neighbor_missed",
-                            [&](TopicListener& l) { l.on_neighbor_missed(e.topic.hex(), e.peer.hex(), e.messages); });
+                   [&](const stack::SwarmPeerMissed& e) {
+                       tell(listener_of(e.swarm), "SwarmListener::on_neighbor_missed",
+                            [&](SwarmListener& l) { l.on_neighbor_missed(e.swarm.hex(), e.peer.hex(), e.messages); });
                    },
                },
                flow);
@@ -175,9 +175,9 @@ Protocol* Endpoint::Impl::protocol_of(quic::ConnectionRef connection) const {
     return it == connections_.end() ? nullptr : it->second;
 }
 
-TopicListener* Endpoint::Impl::listener_of(const base::TopicId& topic) const {
-    const auto it = topics_.find(topic);
-    return it == topics_.end() ? nullptr : it->second;
+SwarmListener* Endpoint::Impl::listener_of(const base::SwarmId& swarm) const {
+    const auto it = swarms_.find(swarm);
+    return it == swarms_.end() ? nullptr : it->second;
 }
 
 Status Endpoint::Impl::serve(std::string_view alpn, Protocol& protocol) {
@@ -211,23 +211,23 @@ void Endpoint::Impl::resume(quic::ConnectionRef connection, quic::StreamRef stre
     host_->touch();
 }
 
-Status Endpoint::Impl::join(std::string_view topic, const std::vector<std::string>& tickets, TopicListener& listener) {
-    const auto id = base::TopicId::parse(topic);
+Status Endpoint::Impl::join(std::string_view swarm, const std::vector<std::string>& tickets, SwarmListener& listener) {
+    const auto id = base::SwarmId::parse(swarm);
     if (!id) return tl::unexpected(id.error());
     const auto peers = parse_all(tickets, wire::parse_peer);
     if (!peers) return tl::unexpected(peers.error());
-    auto joined = stack().join_topic(*id, *peers, now());
+    auto joined = stack().join_swarm(*id, *peers, now());
     if (joined) {
-        topics_.insert_or_assign(*id, &listener);
+        swarms_.insert_or_assign(*id, &listener);
         host_->touch();
     }
     return joined;
 }
 
-void Endpoint::Impl::leave(std::string_view topic) {
-    if (const auto id = base::TopicId::parse(topic); id) {
-        topics_.erase(*id);
-        stack().leave_topic(*id, now());
+void Endpoint::Impl::leave(std::string_view swarm) {
+    if (const auto id = base::SwarmId::parse(swarm); id) {
+        swarms_.erase(*id);
+        stack().leave_swarm(*id, now());
         host_->touch();
     }
 }

@@ -1,6 +1,6 @@
 #pragma once
 
-// The internals of an Endpoint: a host, the application's protocols and topic listeners, and for a Node its MeshPart.
+// The internals of an Endpoint: a host, the application's protocols and swarm listeners, and for a Node its MeshPart.
 // Connections and streams are looked up by id, so a call that comes too late finds nothing instead of another
 // connection.
 
@@ -75,8 +75,8 @@ public:
     Result<Connection> connect(std::string_view ticket, std::string_view alpn, Protocol& protocol);
     void pause(quic::ConnectionRef connection, quic::StreamRef stream);
     void resume(quic::ConnectionRef connection, quic::StreamRef stream);
-    Status join(std::string_view topic, const std::vector<std::string>& tickets, TopicListener& listener);
-    void leave(std::string_view topic);
+    Status join(std::string_view swarm, const std::vector<std::string>& tickets, SwarmListener& listener);
+    void leave(std::string_view swarm);
     void shutdown(std::function<void()> done);
 
 private:
@@ -84,7 +84,7 @@ private:
 
     Impl(io::Runtime& runtime, std::vector<std::string> alpns) : runtime_(runtime), alpns_(std::move(alpns)) {}
 
-    void on_topic_flow(const stack::TopicFlow& flow);
+    void on_swarm_flow(const stack::SwarmFlow& flow);
     void on_app_event(const quic::Event& event);
     void on_connected(const quic::Connected& event);
     void on_data(const quic::StreamData& event);
@@ -95,7 +95,7 @@ private:
     Stream value_of(quic::ConnectionRef connection, quic::StreamRef stream) const {
         return {value_of(connection), stream.value};
     }
-    TopicListener* listener_of(const base::TopicId& topic) const;
+    SwarmListener* listener_of(const base::SwarmId& swarm) const;
     // Calls a listener or a protocol, if there is one.
     template <typename Listener, typename Call>
     void tell(Listener* listener, std::string_view callback, Call&& call) {
@@ -113,7 +113,7 @@ private:
     std::map<std::string, Protocol*, std::less<>> served_;
     std::map<quic::ConnectionRef, Protocol*> connections_;
     std::map<StreamKey, std::size_t> paused_;  // Bytes received but not yet credited to the peer.
-    std::map<base::TopicId, TopicListener*> topics_;
+    std::map<base::SwarmId, SwarmListener*> swarms_;
     telemetry::OpenSpan stopping_;
     bool left_ = false;
     std::vector<std::function<void()>> shutdown_done_;

@@ -125,9 +125,9 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
     auto advertise = parse_all(options.advertise, parse_advertised);
     if (!advertise) return tl::unexpected(advertise.error());
     for (const std::string& name : options.open) {
-        const auto topic = base::TopicId::parse(name);
-        if (std::ranges::count(options.alpns, name) == 0 && (!topic || topic->hex() != name))
-            return base::invalid("open '" + base::printable(name) + "': is neither one of the ALPNs nor a topic");
+        const auto swarm = base::SwarmId::parse(name);
+        if (std::ranges::count(options.alpns, name) == 0 && (!swarm || swarm->hex() != name))
+            return base::invalid("open '" + base::printable(name) + "': is neither one of the ALPNs nor a swarm");
     }
     io::HostConfig config;
     if (const auto set = set_relays(config, options.relays, options.relay_ca.string()); !set)

@@ -30,12 +30,12 @@ std::string neighbor_line(std::string_view event, std::string_view peer) {
     return cli::json_line({{"event", event}, {"peer", peer}});
 }
 
-// One topic on one endpoint, joined to standard input and output. Input waits while the topic has no neighbour, since
+// One swarm on one endpoint, joined to standard input and output. Input waits while the swarm has no neighbour, since
 // a message broadcast then reaches nobody.
-class Chat : public TopicListener {
+class Chat : public SwarmListener {
 public:
-    Chat(Loop& loop, std::string topic)
-        : loop_(loop), topic_(std::move(topic)), output_(loop.runtime(), io::kStdout), lines_(kContentMax) {
+    Chat(Loop& loop, std::string swarm)
+        : loop_(loop), swarm_(std::move(swarm)), output_(loop.runtime(), io::kStdout), lines_(kContentMax) {
         output_.on_progress([this] { on_output_progress(); });
     }
 
@@ -43,7 +43,7 @@ public:
         auto endpoint = Endpoint::create(loop_, options);
         if (!endpoint) return tl::unexpected(endpoint.error());
         endpoint_ = std::move(*endpoint);
-        if (auto joined = endpoint_->join(topic_, tickets, *this); !joined) return joined;
+        if (auto joined = endpoint_->join(swarm_, tickets, *this); !joined) return joined;
         emit(endpoint_ready_line(endpoint_->id(), endpoint_->ticket(), endpoint_->addresses()));
         input_.emplace(loop_.runtime(), io::kStdin, [this](std::string_view data) { on_input(data); });
         neighbors_ == 0 ? input_->pause() : input_->resume();
@@ -99,7 +99,7 @@ private:
             output_.write(cli::json_line({{"event", "lagged"}, {"missed", std::exchange(lagged_, 0)}}));
     }
 
-    // The end of the input ends nothing: the node goes on serving its topic.
+    // The end of the input ends nothing: the node goes on serving its swarm.
     void on_input(std::string_view data) {
         const auto line = [this](std::string_view content) { waiting_.emplace_back(content); };
         const auto too_long = [] {
@@ -114,7 +114,7 @@ private:
         if (leaving_) return;
         while (neighbors_ > 0 && !waiting_.empty()) {
             const std::string& content = waiting_.front();
-            const auto sent = endpoint_->broadcast(topic_, base::as_bytes(content));
+            const auto sent = endpoint_->broadcast(swarm_, base::as_bytes(content));
             if (!sent && sent.error().code == Error::Code::exhausted) break;  // on_room() follows.
             if (!sent) remark("'" + base::printable(content, 40) + "': " + sent.error().message);
             waiting_.pop_front();
@@ -131,12 +131,12 @@ private:
                    (has_more ? ", and more was not read" : ""));
             code_ = cli::exit_code(cli::Exit::failed);
         }
-        endpoint_->leave(topic_);
+        endpoint_->leave(swarm_);
         endpoint_->shutdown([this] { loop_.stop(); });
     }
 
     Loop& loop_;
-    std::string topic_;
+    std::string swarm_;
     Output output_;
     LineSplitter lines_;
     std::optional<Input> input_;
@@ -173,11 +173,11 @@ int fail_public(const Error& error) {
 }
 
 int run_gossip(const cli::Parsed& parsed) {
-    const std::string topic = parsed.text("--topic");
-    if (topic.empty()) return cli::fail_usage("--topic: is required");
-    const auto id = base::TopicId::parse(topic);
-    if (!id || topic.size() != 2 * base::kIdBytes)
-        return cli::fail_usage("--topic: '" + base::printable(topic) + "' is not 64 hex characters");
+    const std::string swarm = parsed.text("--topic");
+    if (swarm.empty()) return cli::fail_usage("--topic: is required");
+    const auto id = base::SwarmId::parse(swarm);
+    if (!id || swarm.size() != 2 * base::kIdBytes)
+        return cli::fail_usage("--topic: '" + base::printable(swarm) + "' is not 64 hex characters");
     const auto options = endpoint_options(parsed);
     if (!options) return cli::fail_with(options.error());
     for (const std::string& ticket : parsed.list("--join"))
@@ -195,17 +195,18 @@ int run_gossip(const cli::Parsed& parsed) {
 Command gossip_command() {
     return {.name = "iroh gossip",
             .arguments = {"--topic HEX64", 0, 0},
-            .summary = "broadcast each line of stdin on a topic and print its events",
+            .summary = "broadcast each line of stdin on a swarm and print its events",
             .details =
                 "Prints JSON lines: ready (with ticket), neighbor_up, neighbor_down, received (with content and from), "
                 "lagged (so many events were lost because nobody read them here), neighbor_behind and neighbor_missed "
-                "(a neighbour takes too little, and has lost so many messages). Input waits until the topic has a "
+                "(a neighbour takes too little, and has lost so many messages). Input waits until the swarm has a "
                 "neighbour, and while the neighbours have not taken what was sent before. The end of input ends "
                 "nothing; SIGTERM or SIGINT leaves.",
             .codes = "0 left as asked, 1 failed, 2 usage",
-            .flags = joined_flags({{"--topic", cli::Arity::one, "HEX64", "the topic; required"},
-                                   {"--join", cli::Arity::many, "TICKET", "a member to join through"}},
-                                  endpoint_flags()),
+            .flags = joined_flags(
+                {{"--topic", cli::Arity::one, "HEX64", "the id of the swarm, which iroh calls a topic; required"},
+                 {"--join", cli::Arity::many, "TICKET", "a member to join through"}},
+                endpoint_flags()),
             .run = run_gossip};
 }
 

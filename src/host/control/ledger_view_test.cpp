@@ -53,7 +53,7 @@ TEST_F(LedgerViewTest, EveryKindHasARowAndTheKernelAgrees) {
     EXPECT_TRUE(kinds["control_client"].at("oldest_ms").is_int64());
     EXPECT_TRUE(kinds["connection"].at("oldest_ms").is_null());
     EXPECT_EQ(base::unsigned_member(kinds["directory_entry"], "alive"), 1U);
-    EXPECT_EQ(base::unsigned_member(kinds["gossip_topic"], "alive"), 1U);
+    EXPECT_EQ(base::unsigned_member(kinds["gossip_swarm"], "alive"), 1U);
     EXPECT_EQ(base::string_member(kinds["app_timer"], "state"), "none");
     const object answer = ask(client, R"({"op":"ledger"})");
     const object& kernel = answer.at("kernel").as_object();

@@ -258,12 +258,12 @@ std::optional<std::string> encode_event(Host& host, const stack::Event& event) {
     out["unix_ms"] = host.runtime().wall_now().unix_ms;
     const bool known = std::visit(
         base::Overloaded{
-            [](const stack::PingDone&) { return false; }, [](const stack::TopicNeighborChanged&) { return false; },
-            [](const stack::TopicReceived&) { return false; }, [](const stack::DeliveryReport&) { return false; },
+            [](const stack::PingDone&) { return false; }, [](const stack::SwarmNeighborChanged&) { return false; },
+            [](const stack::SwarmReceived&) { return false; }, [](const stack::DeliveryReport&) { return false; },
             [&](const stack::FabricReport& report) { return fill_fabric(out, report); },
             [](const stack::ByteStreamEvent&) { return false; }, [](const stack::TicketReplaced&) { return false; },
             [](const stack::AuthoritiesChanged&) { return false; }, [](const stack::EventReport&) { return false; },
-            [](const stack::TopicFlow&) { return false; },
+            [](const stack::SwarmFlow&) { return false; },
             [&](const stack::WatchReport& report) {
                 std::visit([&](const auto& seen) { fill(out, seen); }, report);
                 return true;

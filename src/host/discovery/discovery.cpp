@@ -51,7 +51,7 @@ void Discovery::take(base::Result<std::unique_ptr<Kind>> finder) {
 
 void Discovery::open_mdns(const std::string& mesh) {
     auto finder =
-        MdnsFinder::open(host_.runtime(), host_.stack().id(), node::Node::topic_of_mesh(mesh), mesh_view(), found());
+        MdnsFinder::open(host_.runtime(), host_.stack().id(), node::Node::swarm_of_mesh(mesh), mesh_view(), found());
     take(std::move(finder));
 }
 

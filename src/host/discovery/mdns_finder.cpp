@@ -7,9 +7,9 @@
 namespace grapevine::io {
 
 base::Result<std::unique_ptr<MdnsFinder>> MdnsFinder::open(Runtime& runtime, const base::EndpointId& self,
-                                                           const base::TopicId& topic, paths::MeshView mesh,
+                                                           const base::SwarmId& swarm, paths::MeshView mesh,
                                                            Found found) {
-    std::unique_ptr<MdnsFinder> finder(new MdnsFinder(runtime, self, topic, std::move(mesh), std::move(found)));
+    std::unique_ptr<MdnsFinder> finder(new MdnsFinder(runtime, self, swarm, std::move(mesh), std::move(found)));
     auto socket = MulticastSocket::open(runtime, [raw = finder.get()](base::ByteView message, const auto& from) {
         paths::MdnsEffects effects;
         raw->core_.on_message(message, from, raw->runtime_.now(), effects);
@@ -21,12 +21,12 @@ base::Result<std::unique_ptr<MdnsFinder>> MdnsFinder::open(Runtime& runtime, con
     return finder;
 }
 
-MdnsFinder::MdnsFinder(Runtime& runtime, const base::EndpointId& self, const base::TopicId& topic, paths::MeshView mesh,
+MdnsFinder::MdnsFinder(Runtime& runtime, const base::EndpointId& self, const base::SwarmId& swarm, paths::MeshView mesh,
                        Found found)
     : runtime_(runtime),
       found_(std::move(found)),
       rng_(seeded_rng()),
-      core_(self, topic, paths::MdnsConfig{}, std::move(mesh), rng_) {}
+      core_(self, swarm, paths::MdnsConfig{}, std::move(mesh), rng_) {}
 
 MdnsFinder::~MdnsFinder() {
     if (timer_) runtime_.cancel(*timer_);

@@ -19,7 +19,7 @@ class MdnsFinder final : public Finder {
 public:
     // `runtime` outlives it.
     static base::Result<std::unique_ptr<MdnsFinder>> open(Runtime& runtime, const base::EndpointId& self,
-                                                          const base::TopicId& topic, paths::MeshView mesh,
+                                                          const base::SwarmId& swarm, paths::MeshView mesh,
                                                           Found found);
     ~MdnsFinder() override;
     MdnsFinder(const MdnsFinder&) = delete;
@@ -32,7 +32,7 @@ public:
     [[nodiscard]] const paths::MdnsCounters& counters() const { return core_.counters(); }
 
 private:
-    MdnsFinder(Runtime& runtime, const base::EndpointId& self, const base::TopicId& topic, paths::MeshView mesh,
+    MdnsFinder(Runtime& runtime, const base::EndpointId& self, const base::SwarmId& swarm, paths::MeshView mesh,
                Found found);
     void carry_out(const paths::MdnsEffects& effects);
     void arm();

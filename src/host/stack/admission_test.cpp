@@ -219,15 +219,15 @@ TEST(ClosedMesh, ARevokedNodeIsOutWithAllItsTicketsUntilItIsAdmittedAnew) {
     EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, 60s));
 }
 
-// The link between them stays, since another topic needs it.
+// The link between them stays, since another swarm needs it.
 TEST(ClosedMesh, ANodeThatIsAdmittedAnewComesBackOverALinkThatWasKept) {
     ClosedCluster cluster(12);
     const auto all = cluster.add_members(2);
     ASSERT_TRUE(cluster.run_until([&] { return cluster.converged(all); }, kLong));
-    base::TopicId topic;
-    topic.bytes[0] = 7;
+    base::SwarmId swarm;
+    swarm.bytes[0] = 7;
     for (const std::size_t i : all) {
-        ASSERT_TRUE(cluster.stack(i).join_topic(topic, {cluster.stack(1 - i).addr()}, cluster.now()));
+        ASSERT_TRUE(cluster.stack(i).join_swarm(swarm, {cluster.stack(1 - i).addr()}, cluster.now()));
         cluster.settle(i);
     }
     cluster.run_for(3s);

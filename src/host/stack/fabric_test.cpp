@@ -1,4 +1,4 @@
-// Names of other meshes between whole stacks: the backbone's topic, queries to gateways, deliveries to who was found.
+// Names of other meshes between whole stacks: the backbone's swarm, queries to gateways, deliveries to who was found.
 
 #include <algorithm>
 #include <set>
@@ -161,7 +161,7 @@ TEST_F(Fabric, NoMeshHearsTheOthersGossip) {
     cluster_.run_for(90s);
     EXPECT_TRUE(converged()) << "each directory holds exactly its own mesh";
     for (std::size_t i : {2U, 3U, 6U, 7U, 8U})
-        EXPECT_EQ(counter(i, "gossip.unknown_topic"), 0U) << i;
+        EXPECT_EQ(counter(i, "gossip.unknown_swarm"), 0U) << i;
     EXPECT_TRUE(knows(0, "mesh2") && knows(1, "mesh2") && knows(4, "mesh1") && knows(5, "mesh1"));
 }
 

@@ -23,7 +23,7 @@ TEST(GossipLinks, ADialThatNobodyNeedsAnyMoreEndsAtOnce) {
     std::size_t sent = 0;
     const auto flush = [&] { endpoint.flush(now, [&](const quic::Transmit&) { ++sent; }); };
 
-    links.send(peer, base::TopicId{}, *links.frame_of(wire::MembershipMessage{wire::Disconnect{false, false}}), now,
+    links.send(peer, base::SwarmId{}, *links.frame_of(wire::MembershipMessage{wire::Disconnect{false, false}}), now,
                out);
     flush();
     ASSERT_GT(sent, 0U);

@@ -41,9 +41,9 @@ TEST_F(Hostile, ABidirectionalGossipStreamIsRefused) {
     expect_still_serving();
 }
 
-TEST_F(Hostile, MoreTopicStreamsThanAllowedAreRefused) {
+TEST_F(Hostile, MoreSwarmStreamsThanAllowedAreRefused) {
     const auto connection = connect(wire::kGossipAlpn);
-    for (std::size_t i = 0; i < transport::kTopicStreamsMax + 5; ++i)
+    for (std::size_t i = 0; i < transport::kSwarmStreamsMax + 5; ++i)
         send(connection, kUni, base::Bytes{0}, false);
     EXPECT_EQ(counter("links.bad_headers"), 5U);
 }

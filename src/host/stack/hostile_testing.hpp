@@ -133,14 +133,14 @@ protected:
         EXPECT_EQ(counter("mesh.pings_answered"), before + 1);
     }
 
-    // A gossip stream of the mesh's topic with these frames behind its header.
+    // A gossip stream of the mesh's swarm with these frames behind its header.
     base::Bytes stream_of(std::initializer_list<base::Bytes> frames) const {
-        base::Bytes bytes = wire::encode_stream_header(node::Node::topic_of_mesh(kHostileMesh));
+        base::Bytes bytes = wire::encode_stream_header(node::Node::swarm_of_mesh(kHostileMesh));
         for (const auto& frame : frames)
             bytes.insert(bytes.end(), frame.begin(), frame.end());
         return bytes;
     }
-    static base::Bytes frame_of(const wire::TopicMessage& message) { return wire::encode_frame(wire::encode(message)); }
+    static base::Bytes frame_of(const wire::SwarmMessage& message) { return wire::encode_frame(wire::encode(message)); }
     static base::Bytes gossip_of(const base::Bytes& content) {
         return frame_of(wire::BroadcastMessage{
             wire::Gossip{base::MessageId{base::blake3(content)}, content, {wire::ScopeKind::swarm, {}}}});

@@ -33,8 +33,8 @@ protected:
 };
 
 TEST_F(Metrics, EveryCounterHasItsPlaceAndNoOther) {
-    const auto topic = *base::TopicId::parse(std::string(64, 'a'));
-    ASSERT_TRUE(traced.cluster.stack(0).join_topic(topic, {}, traced.cluster.now()));
+    const auto swarm = *base::SwarmId::parse(std::string(64, 'a'));
+    ASSERT_TRUE(traced.cluster.stack(0).join_swarm(swarm, {}, traced.cluster.now()));
     const auto counters = traced.cluster.stack(0).named_counters();
     ASSERT_GT(counters.size(), 100U);
     EXPECT_EQ(telemetry::unmapped(counters, metric_tables()), std::vector<std::string>{});
@@ -104,7 +104,7 @@ TEST_F(Metrics, NeighboursAndHopsAreShown) {
     const auto of_mesh = std::find_if(deliveries->points.begin(), deliveries->points.end(), [](const auto& point) {
         const auto& labels = point.attributes;
         return std::any_of(labels.begin(), labels.end(), [](const auto& label) {
-            return label.key == "topic" && std::get<std::string>(label.value) == "mesh";
+            return label.key == "swarm" && std::get<std::string>(label.value) == "mesh";
         });
     });
     ASSERT_NE(of_mesh, deliveries->points.end());

@@ -188,14 +188,14 @@ Format admission_messages() {
     });
 }
 
-Format topic_messages() {
+Format swarm_messages() {
     return {2,
             [](base::Rng& rng) {
-                const TopicMessage message = testing::any_topic_message(rng);
+                const SwarmMessage message = testing::any_swarm_message(rng);
                 return std::pair(message.index(), encode(message));
             },
             [](base::ByteView bytes) -> Again {
-                const auto message = decode_topic_message(bytes);
+                const auto message = decode_swarm_message(bytes);
                 if (!message) return refused(message.error());
                 return encode(*message);
             }};
@@ -224,7 +224,7 @@ const std::map<std::string, Format>& formats() {
         {"admission-ticket", tickets()},
         {"issued", signed_by_issuers()},
         {"admission-message", admission_messages()},
-        {"topic-message", topic_messages()},
+        {"swarm-message", swarm_messages()},
         {"endpoint-ticket", endpoint_tickets()},
     };
     return kFormats;

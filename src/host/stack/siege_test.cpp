@@ -88,8 +88,8 @@ protected:
                 wire::encode(wire::Hello{1, "mesh1", "gateway", 7, {}})};
     }
 
-    // Every message of a topic.
-    std::vector<wire::TopicMessage> topic_messages() const {
+    // Every message of a swarm.
+    std::vector<wire::SwarmMessage> swarm_messages() const {
         using M = wire::MembershipMessage;
         using B = wire::BroadcastMessage;
         const base::Bytes digest = digest_of(outsider_, 12, {});
@@ -158,16 +158,16 @@ TEST_F(Outsider, LearnsNothingInThousandsOfTries) {
     base::Rng rng(7);
     const auto shown = tickets();
     const auto frames = session_frames();
-    const auto messages = topic_messages();
+    const auto messages = swarm_messages();
     std::size_t sent = 0;
     for (int round = 0; round < 400; ++round) {
         const bool gossip = rng.chance(0.4);
         const auto connection = connect(outsider_, gossip ? wire::kGossipAlpn : wire::kMeshAlpn);
         if (gossip) {
-            std::vector<wire::TopicMessage> chosen;
+            std::vector<wire::SwarmMessage> chosen;
             for (std::size_t i = 0; i < 4; ++i)
                 chosen.push_back(messages[rng.index(messages.size())]);
-            send(outsider_, connection, kUni, topic_stream(chosen), false);
+            send(outsider_, connection, kUni, swarm_stream(chosen), false);
             sent += chosen.size();
         } else {
             if (rng.chance(0.8)) {
@@ -213,9 +213,9 @@ TEST_F(Outsider, IsAnIssueOfHealthWhileItComesInCrowds) {
     EXPECT_FALSE(is_told_after(0, 61s));
 }
 
-TEST_F(Outsider, IsCutOffOnTheTopicBeforeAnythingIsSaid) {
+TEST_F(Outsider, IsCutOffOnTheSwarmBeforeAnythingIsSaid) {
     const auto connection = connect(outsider_, wire::kGossipAlpn);
-    send(outsider_, connection, kUni, topic_stream({wire::MembershipMessage{wire::Join{}}}), false);
+    send(outsider_, connection, kUni, swarm_stream({wire::MembershipMessage{wire::Join{}}}), false);
     EXPECT_EQ(counter("admission.strangers"), 1U);
     EXPECT_EQ(outsider_.closed, 1U);
     EXPECT_TRUE(outsider_.heard.empty());
@@ -237,8 +237,8 @@ TEST_F(Outsider, AVisitorMayAskAndDeliverAndNothingElse) {
     EXPECT_EQ(counter("mesh.refused_visitor"), 1U);
     EXPECT_FALSE(outsider_.heard_of(insider_.key.id().view()));
     const auto link = connect(outsider_, wire::kGossipAlpn);
-    send(outsider_, link, kUni, topic_stream({wire::MembershipMessage{wire::Join{}}}), false);
-    EXPECT_EQ(counter("admission.strangers"), 1U) << "a visitor has no place in the topic";
+    send(outsider_, link, kUni, swarm_stream({wire::MembershipMessage{wire::Join{}}}), false);
+    EXPECT_EQ(counter("admission.strangers"), 1U) << "a visitor has no place in the swarm";
     // It is put out like a member.
     EXPECT_TRUE(victim_.services()->records.publish(removal_of(outsider_.key.id(), 3), now_));
     settle();
@@ -267,14 +267,14 @@ TEST_F(Outsider, AMemberThatLiesAboutOthersIsRefusedAndCounted) {
     const auto link = connect(insider_, wire::kGossipAlpn);
     base::Bytes forged = digest_of(outsider_, 50, signed_by(authority(), own()));
     forged.back() ^= 1U;
-    const std::vector<wire::TopicMessage> lies{
+    const std::vector<wire::SwarmMessage> lies{
         wire::MembershipMessage{wire::Join{}},
         gossip_of(forged),                                                // Missigned.
         gossip_of(digest_of(outsider_, 51, {})),                          // Of somebody without a ticket,
         gossip_of(digest_of(outsider_, 52, insider_ticket_)),             // with the liar's own,
         gossip_of(digest_of(insider_, 10, insider_ticket_, "registry")),  // an old sequence,
         gossip_of(removal_of(victim_key_.id(), 1, "mesh1", foreign_authority()))};
-    send(insider_, link, kUni, topic_stream(lies), false);
+    send(insider_, link, kUni, swarm_stream(lies), false);
     EXPECT_EQ(counter("directory.refused.bad_signature"), 1U);
     EXPECT_EQ(counter("directory.refused.not_admitted"), 2U);
     EXPECT_EQ(counter("admission.denied.no_ticket"), 1U);
@@ -291,9 +291,9 @@ TEST_F(Outsider, AMemberThatFloodsIsHeldToItsLimits) {
     EXPECT_GT(counter("rates.refused.probe"), 50U);
     EXPECT_EQ(counter("mesh.pings_answered") + counter("rates.refused.probe"), 200U);
     const auto link = connect(insider_, wire::kGossipAlpn);
-    const std::vector<wire::TopicMessage> flood(2000, wire::BroadcastMessage{wire::Prune{}});
+    const std::vector<wire::SwarmMessage> flood(2000, wire::BroadcastMessage{wire::Prune{}});
     for (int i = 0; i < 4; ++i)
-        send(insider_, link, kUni, topic_stream(flood), false);
+        send(insider_, link, kUni, swarm_stream(flood), false);
     EXPECT_GT(counter("rates.refused.signed_message"), 1000U);
     const auto hellos = counter("rates.refused.hello");
     for (int i = 0; i < 40; ++i)

@@ -171,12 +171,12 @@ protected:
         digest.ticket = ticket;
         return wire::sign(peer.key, digest).envelope;
     }
-    static base::Bytes frame_of(const wire::TopicMessage& message) { return wire::encode_frame(wire::encode(message)); }
+    static base::Bytes frame_of(const wire::SwarmMessage& message) { return wire::encode_frame(wire::encode(message)); }
     static wire::BroadcastMessage gossip_of(const base::Bytes& content) {
         return wire::Gossip{base::MessageId{base::blake3(content)}, content, {wire::ScopeKind::swarm, {}}};
     }
-    static base::Bytes topic_stream(const std::vector<wire::TopicMessage>& messages) {
-        base::Bytes bytes = wire::encode_stream_header(node::Node::topic_of_mesh("mesh1"));
+    static base::Bytes swarm_stream(const std::vector<wire::SwarmMessage>& messages) {
+        base::Bytes bytes = wire::encode_stream_header(node::Node::swarm_of_mesh("mesh1"));
         for (const auto& message : messages)
             for (const std::uint8_t byte : frame_of(message))
                 bytes.push_back(byte);

@@ -382,20 +382,20 @@ TEST(SpansAtDebug, AnApplicationsBroadcastIsToldOnBothSides) {
     traced.add("gateway", {});
     traced.add("broker", {0});
     ASSERT_TRUE(traced.cluster.run_until([&] { return traced.cluster.converged({0, 1}); }, 30s));
-    const auto topic = *base::TopicId::parse(std::string(64, 'a'));
-    ASSERT_TRUE(traced.cluster.stack(0).join_topic(topic, {}, traced.cluster.now()));
-    ASSERT_TRUE(traced.cluster.stack(1).join_topic(topic, {traced.cluster.stack(0).addr()}, traced.cluster.now()));
+    const auto swarm = *base::SwarmId::parse(std::string(64, 'a'));
+    ASSERT_TRUE(traced.cluster.stack(0).join_swarm(swarm, {}, traced.cluster.now()));
+    ASSERT_TRUE(traced.cluster.stack(1).join_swarm(swarm, {traced.cluster.stack(0).addr()}, traced.cluster.now()));
     traced.cluster.settle(0);
     traced.cluster.settle(1);
     traced.cluster.run_for(1s);
-    ASSERT_TRUE(traced.cluster.stack(0).broadcast(topic, base::to_bytes("hello"), traced.cluster.now()));
+    ASSERT_TRUE(traced.cluster.stack(0).broadcast(swarm, base::to_bytes("hello"), traced.cluster.now()));
     traced.cluster.settle(0);
     traced.cluster.run_for(1s);
     const auto all = traced.take();
-    const auto is_of_topic = [&](const Told& told) { return told.text("topic_id") == topic.hex(); };
+    const auto is_of_swarm = [&](const Told& told) { return told.text("topic_id") == swarm.hex(); };
     for (const std::string_view name : {"mesh.gossip.broadcast", "mesh.gossip.accept"}) {
         const auto told = named(all, name);
-        const auto found = std::find_if(told.begin(), told.end(), is_of_topic);
+        const auto found = std::find_if(told.begin(), told.end(), is_of_swarm);
         ASSERT_NE(found, told.end()) << name;
         EXPECT_EQ(found->node, name == "mesh.gossip.broadcast" ? 0U : 1U);
         EXPECT_EQ(std::get<std::int64_t>(*found->value("size_bytes")), 5);

@@ -164,20 +164,20 @@ std::vector<NeighborRow> Stack::neighbors(base::TimePoint now) const {
     return impl_->neighbors(now);
 }
 
-base::Status Stack::join_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& bootstrap,
+base::Status Stack::join_swarm(const base::SwarmId& swarm, const std::vector<wire::EndpointAddr>& bootstrap,
                                base::TimePoint now) {
-    return impl_->drive(now, [&] { return impl_->node_.join_topic(topic, bootstrap, now); });
+    return impl_->drive(now, [&] { return impl_->node_.join_swarm(swarm, bootstrap, now); });
 }
 
-void Stack::leave_topic(const base::TopicId& topic, base::TimePoint now) {
-    impl_->drive(now, [&] { impl_->node_.leave_topic(topic, now); });
+void Stack::leave_swarm(const base::SwarmId& swarm, base::TimePoint now) {
+    impl_->drive(now, [&] { impl_->node_.leave_swarm(swarm, now); });
 }
 
-base::Status Stack::broadcast(const base::TopicId& topic, base::ByteView content, base::TimePoint now) {
-    if (!impl_->links_.take_room(topic, content.size(), now))
+base::Status Stack::broadcast(const base::SwarmId& swarm, base::ByteView content, base::TimePoint now) {
+    if (!impl_->links_.take_room(swarm, content.size(), now))
         return base::fail(base::ErrorCode::exhausted,
-                          "topic '" + topic.short_hex() + "': a neighbour has not taken what was broadcast before");
-    return impl_->drive(now, [&] { return impl_->node_.broadcast(topic, content, now); });
+                          "swarm '" + swarm.short_hex() + "': a neighbour has not taken what was broadcast before");
+    return impl_->drive(now, [&] { return impl_->node_.broadcast(swarm, content, now); });
 }
 
 base::Result<quic::ConnectionRef> Stack::connect(const wire::EndpointAddr& peer, std::string_view alpn,

@@ -91,7 +91,7 @@ public:
     void flush_data(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
     [[nodiscard]] std::optional<Event> poll_event();
 
-    // Graceful leave: says so to the mesh and to every topic, closes everything, then reports Left. That takes 1.5 s at
+    // Graceful leave: says so to the mesh and to every swarm, closes everything, then reports Left. That takes 1.5 s at
     // most, after its own events are handed over (services/topics/hand_over.hpp).
     void leave(base::TimePoint now);
 
@@ -135,13 +135,13 @@ public:
     // Returns the members that this node recently failed to reach because both are behind NATs and no relay is known.
     [[nodiscard]] std::vector<base::EndpointId> cut_off(base::TimePoint now) const;
 
-    // Gossip topics of the application. Joining twice adds peers. Bootstrap peers are retried for ever, with backoff.
-    base::Status join_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& bootstrap,
+    // Gossip swarms of the application. Joining twice adds peers. Bootstrap peers are retried for ever, with backoff.
+    base::Status join_swarm(const base::SwarmId& swarm, const std::vector<wire::EndpointAddr>& bootstrap,
                             base::TimePoint now);
-    void leave_topic(const base::TopicId& topic, base::TimePoint now);
-    // Errors: unknown topic, content over 4057 bytes, or the same content seen within 90 s. Fails with `exhausted`
-    // while a neighbour is behind on earlier broadcasts; TopicRoom then follows.
-    base::Status broadcast(const base::TopicId& topic, base::ByteView content, base::TimePoint now);
+    void leave_swarm(const base::SwarmId& swarm, base::TimePoint now);
+    // Errors: unknown swarm, content over 4057 bytes, or the same content seen within 90 s. Fails with `exhausted`
+    // while a neighbour is behind on earlier broadcasts; SwarmRoom then follows.
+    base::Status broadcast(const base::SwarmId& swarm, base::ByteView content, base::TimePoint now);
 
     // Application connections; semantics as quic::Endpoint's.
     base::Result<quic::ConnectionRef> connect(const wire::EndpointAddr& peer, std::string_view alpn,

@@ -124,8 +124,8 @@ void Stack::Impl::send(node::SendMessage& message) {
     if (!frame) return;
     for (const base::EndpointId& peer : message.to) {
         auto span = transport::frame_sent(config_.recorder, peer, message.message);
-        links_.send(peer, message.topic, *frame, now_, wants_.links);
-        note_gossip(peer, message.topic, message.message);
+        links_.send(peer, message.swarm, *frame, now_, wants_.links);
+        note_gossip(peer, message.swarm, message.message);
         if (span) config_.recorder->end(std::move(span));
     }
 }
@@ -143,7 +143,7 @@ void Stack::Impl::carry_out(node::Effects& effects) {
         std::visit(Overloaded{
                        [&](node::Event& e) { report(e); },
                        [&](node::SendMessage& e) { send(e); },
-                       [&](node::FinishTopic& e) { links_.finish_topic(e.peer, e.topic, now_); },
+                       [&](node::FinishSwarm& e) { links_.finish_swarm(e.peer, e.swarm, now_); },
                        [&](node::DropPeer& e) { links_.drop(e.peer, now_); },
                        [&](node::AbandonPeer& e) {
                            links_.abandon(e.peer, e.why, now_);
@@ -182,9 +182,9 @@ void Stack::Impl::carry_out(transport::LinkEffects& effects) {
     for (auto& effect : effects)
         std::visit(Overloaded{
                        [&](transport::GossipReceived& e) {
-                           note_gossip(e.from, e.topic, e.message);
+                           note_gossip(e.from, e.swarm, e.message);
                            within(transport::frame_received(config_.recorder, e.from, e.message),
-                                  [&] { node_.on_gossip(e.from, e.topic, std::move(e.message), now_); });
+                                  [&] { node_.on_gossip(e.from, e.swarm, std::move(e.message), now_); });
                            links_.review(e.from);
                            note_link(e.from);
                        },

@@ -74,7 +74,7 @@ public:
                    quic::TrafficClass use, base::TimePoint now);
     // These attribute the traffic of a peer's gossip link, and tell the paths what the link is used for.
     void note_link(const base::EndpointId& peer);
-    void note_gossip(const base::EndpointId& peer, const base::TopicId& topic, const wire::TopicMessage& message);
+    void note_gossip(const base::EndpointId& peer, const base::SwarmId& swarm, const wire::SwarmMessage& message);
     [[nodiscard]] quic::Traffic traffic() const;
     // stack_leaving.cpp
     void leave(base::TimePoint now);

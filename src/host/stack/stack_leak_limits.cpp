@@ -25,12 +25,12 @@ std::uint64_t alive(const telemetry::Ledger& ledger, Kind kind) {
     return ledger[kind].alive();
 }
 
-void allow_gossip(telemetry::Allowances& out, std::uint64_t topics) {
+void allow_gossip(telemetry::Allowances& out, std::uint64_t swarms) {
     const membership::Config views;
-    out.set(Kind::gossip_topic, node::kTopicsMax);
-    out.set(Kind::active_peer, topics * views.active_view_max);
-    out.set(Kind::passive_peer, topics * views.passive_view_capacity);
-    out.set(Kind::gossip_message, topics * broadcast::kCachedMessagesMax, kMessageAge);
+    out.set(Kind::gossip_swarm, node::kSwarmsMax);
+    out.set(Kind::active_peer, swarms * views.active_view_max);
+    out.set(Kind::passive_peer, swarms * views.passive_view_capacity);
+    out.set(Kind::gossip_message, swarms * broadcast::kCachedMessagesMax, kMessageAge);
 }
 
 struct Watched {
@@ -78,7 +78,7 @@ telemetry::Allowances Stack::Impl::allowances() const {
     out.set(Kind::app_connection, app_.size());
     out.set(Kind::mesh_exchange, sessions * config_.quic.limits.streams_bidi_max * 2, transport::kMeshTurnsMax + kLate);
     out.set(Kind::byte_stream, services_ ? services_->streams.own_streams() : 0);
-    allow_gossip(out, alive(ledger_, Kind::gossip_topic));
+    allow_gossip(out, alive(ledger_, Kind::gossip_swarm));
     if (config_.mesh)
         allow_mesh(out, node_.directory_size(),
                    {services_->watch.watches().size(), services_->watch.watches().entries()});

@@ -245,9 +245,9 @@ void Stack::Impl::note_link(const base::EndpointId& peer) {
     peer_paths_.on_linked(peer, now_);
 }
 
-void Stack::Impl::note_gossip(const base::EndpointId& peer, const base::TopicId& topic,
-                              const wire::TopicMessage& message) {
-    if (!std::holds_alternative<wire::BroadcastMessage>(message) || !node_.is_application_topic(topic) ||
+void Stack::Impl::note_gossip(const base::EndpointId& peer, const base::SwarmId& swarm,
+                              const wire::SwarmMessage& message) {
+    if (!std::holds_alternative<wire::BroadcastMessage>(message) || !node_.is_application_swarm(swarm) ||
         !node_.is_neighbor(peer))
         return;
     if (const auto connection = links_.current(peer)) endpoint_.note_use(*connection, quic::TrafficClass::data);

@@ -243,35 +243,35 @@ TEST(Stack, PingOfASilentNodeFailsByItsDeadline) {
     EXPECT_FALSE(events_of<PingDone>(cluster.member(0)).front().rtt);
 }
 
-TEST(Stack, TopicsOfPlainEndpointsDeliverToAll) {
+TEST(Stack, SwarmsOfPlainEndpointsDeliverToAll) {
     TestCluster cluster(10);
-    const base::TopicId topic{base::blake3(base::as_bytes("a topic"))};
+    const base::SwarmId swarm{base::blake3(base::as_bytes("a swarm"))};
     for (int i = 0; i < 10; ++i)
         cluster.add(std::nullopt, "", {});
     for (std::size_t i = 0; i < 10; ++i) {
         std::vector<wire::EndpointAddr> via;
         if (i > 0) via.push_back(cluster.stack(0).addr());
-        ASSERT_TRUE(cluster.stack(i).join_topic(topic, via, cluster.now()));
+        ASSERT_TRUE(cluster.stack(i).join_swarm(swarm, via, cluster.now()));
         cluster.settle(i);
     }
     cluster.run_for(2s);
     for (std::size_t i = 0; i < 10; ++i) {
-        ASSERT_TRUE(cluster.stack(i).broadcast(topic, base::as_bytes("from " + std::to_string(i)), cluster.now()));
+        ASSERT_TRUE(cluster.stack(i).broadcast(swarm, base::as_bytes("from " + std::to_string(i)), cluster.now()));
         cluster.settle(i);
     }
     cluster.run_for(2s);
     for (std::size_t i = 0; i < 10; ++i)
-        EXPECT_EQ(events_of<TopicReceived>(cluster.member(i)).size(), 9U) << i;
+        EXPECT_EQ(events_of<SwarmReceived>(cluster.member(i)).size(), 9U) << i;
 }
 
 TEST(Stack, AnOversizeBroadcastIsAnErrorToTheCaller) {
     TestCluster cluster(11);
-    const base::TopicId topic{base::blake3(base::as_bytes("a topic"))};
+    const base::SwarmId swarm{base::blake3(base::as_bytes("a swarm"))};
     cluster.add(std::nullopt, "", {});
-    EXPECT_FALSE(cluster.stack(0).broadcast(topic, base::as_bytes("x"), cluster.now()));
-    ASSERT_TRUE(cluster.stack(0).join_topic(topic, {}, cluster.now()));
-    EXPECT_TRUE(cluster.stack(0).broadcast(topic, base::Bytes(4057), cluster.now()));
-    EXPECT_FALSE(cluster.stack(0).broadcast(topic, base::Bytes(4058), cluster.now()));
+    EXPECT_FALSE(cluster.stack(0).broadcast(swarm, base::as_bytes("x"), cluster.now()));
+    ASSERT_TRUE(cluster.stack(0).join_swarm(swarm, {}, cluster.now()));
+    EXPECT_TRUE(cluster.stack(0).broadcast(swarm, base::Bytes(4057), cluster.now()));
+    EXPECT_FALSE(cluster.stack(0).broadcast(swarm, base::Bytes(4058), cluster.now()));
 }
 
 TEST(Stack, ANodeOfAnotherMeshIsAVisitorAndNoMember) {

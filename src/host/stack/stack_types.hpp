@@ -12,7 +12,7 @@
 #include "base/ids.hpp"
 #include "base/time.hpp"
 #include "kernel/node/node_types.hpp"
-#include "kernel/transport/topic_pacing.hpp"
+#include "kernel/transport/swarm_pacing.hpp"
 #include "kernel/wire/digest.hpp"
 #include "net/quic/quic_types.hpp"
 #include "net/wire/addr.hpp"
@@ -41,8 +41,8 @@ using node::RequestId;
 using node::SeedRetry;
 using node::SuspicionChanged;
 using node::SuspicionStep;
-using node::TopicNeighborChanged;
-using node::TopicReceived;
+using node::SwarmNeighborChanged;
+using node::SwarmReceived;
 using services::AdmissionEvent;
 using services::AdmissionNews;
 using services::AuthoritiesChanged;
@@ -61,10 +61,10 @@ using services::WatchLied;
 using services::WatchReport;
 using services::WatchSource;
 using services::WatchSourceChanged;
-using transport::TopicFlow;
-using transport::TopicPeerBehind;
-using transport::TopicPeerMissed;
-using transport::TopicRoom;
+using transport::SwarmFlow;
+using transport::SwarmPeerBehind;
+using transport::SwarmPeerMissed;
+using transport::SwarmRoom;
 // LimitExceeded: objects of some kind exceed their leak limit in number or age. LimitKept: they are within it again.
 using telemetry::LimitExceeded;
 using telemetry::LimitKept;
@@ -73,7 +73,7 @@ using EventReport = services::topics::Report;
 
 struct Config {
     quic::Config quic;                        // `alpns` holds the application's own; the stack adds gossip and mesh.
-    std::optional<MeshConfig> mesh;           // Absent: a plain endpoint (gossip on topics of its own, streams).
+    std::optional<MeshConfig> mesh;           // Absent: a plain endpoint (gossip on swarms of its own, streams).
     bool gossip = true;                       // Serve /iroh-gossip/1.
     telemetry::Recorder* recorder = nullptr;  // Outlives the stack; null: nothing is recorded.
     services::topics::Config topics{};        // For a mesh node. Must have passed topics::check().
@@ -85,9 +85,9 @@ struct Left {};  // The graceful leave is complete.
 // Connections and streams of the application's own ALPNs, as the QUIC endpoint reports them.
 using AppEvent = quic::Event;
 
-using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDone, Left, TopicNeighborChanged,
-                           MeshNeighborChanged, TopicReceived, AdmissionNews, TicketReplaced, AuthoritiesChanged,
-                           LimitExceeded, LimitKept, TopicFlow, DeliveryReport, FabricReport, EventReport, WatchReport,
+using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDone, Left, SwarmNeighborChanged,
+                           MeshNeighborChanged, SwarmReceived, AdmissionNews, TicketReplaced, AuthoritiesChanged,
+                           LimitExceeded, LimitKept, SwarmFlow, DeliveryReport, FabricReport, EventReport, WatchReport,
                            ByteStreamEvent, AppEvent>;
 
 // The report of this kind in an event, or null; const if the event is.

@@ -19,14 +19,14 @@ protected:
         const auto admitted = [](Config& config, const base::EndpointId& id) {
             testing::close_mesh(config, testing::signed_by(testing::authority(), testing::ticket_for(id, id.bytes[0])));
             config.quic.alpns = {"private", "public"};
-            config.mesh->admission.open = {"public", kOpenTopic.hex()};
+            config.mesh->admission.open = {"public", kOpenSwarm.hex()};
         };
         cluster_.add("mesh1", "broker", {}, TestCluster::Configure(admitted));
         cluster_.add("mesh1", "broker", {kHost}, TestCluster::Configure(admitted));
         cluster_.add("mesh1", "broker", {kHost});
         ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({kHost, kMember}); }, 5s));
-        for (const auto& topic : {kClosedTopic, kOpenTopic})
-            ASSERT_TRUE(cluster_.stack(kHost).join_topic(topic, {}, cluster_.now()));
+        for (const auto& swarm : {kClosedSwarm, kOpenSwarm})
+            ASSERT_TRUE(cluster_.stack(kHost).join_swarm(swarm, {}, cluster_.now()));
     }
     void pass(std::size_t after_calls_of) {
         cluster_.settle(after_calls_of);
@@ -35,21 +35,21 @@ protected:
     template <typename T>
     bool has_heard(std::size_t node) {
         return std::ranges::any_of(std::exchange(cluster_.member(node).events, {}), [](const Event& event) {
-            if constexpr (std::is_same_v<T, TopicReceived>)
+            if constexpr (std::is_same_v<T, SwarmReceived>)
                 return std::holds_alternative<T>(event);
             else
                 return report_in<T, AppEvent>(event) != nullptr;
         });
     }
-    // Whether it is heard in the topic, and whether it hears.
-    std::pair<bool, bool> uses_topic(std::size_t node, const base::TopicId& topic) {
-        EXPECT_TRUE(cluster_.stack(node).join_topic(topic, {cluster_.stack(kHost).addr()}, cluster_.now()));
+    // Whether it is heard in the swarm, and whether it hears.
+    std::pair<bool, bool> uses_swarm(std::size_t node, const base::SwarmId& swarm) {
+        EXPECT_TRUE(cluster_.stack(node).join_swarm(swarm, {cluster_.stack(kHost).addr()}, cluster_.now()));
         pass(node);
         for (const std::size_t speaker : {node, kHost}) {
-            (void)cluster_.stack(speaker).broadcast(topic, base::Bytes{++said_}, cluster_.now());
+            (void)cluster_.stack(speaker).broadcast(swarm, base::Bytes{++said_}, cluster_.now());
             pass(speaker);
         }
-        return {has_heard<TopicReceived>(kHost), has_heard<TopicReceived>(node)};
+        return {has_heard<SwarmReceived>(kHost), has_heard<SwarmReceived>(node)};
     }
     bool uses_protocol(std::size_t node, std::string_view alpn) {
         connection_ = *cluster_.stack(node).connect(cluster_.stack(kHost).addr(), alpn, cluster_.now());
@@ -62,16 +62,16 @@ protected:
     }
 
     static constexpr std::size_t kHost = 0, kMember = 1, kStranger = 2;
-    static constexpr base::TopicId kClosedTopic{{1}}, kOpenTopic{{2}};
+    static constexpr base::SwarmId kClosedSwarm{{1}}, kOpenSwarm{{2}};
     testing::ClosedCluster cluster_{1};
     quic::ConnectionRef connection_;
     std::uint8_t said_ = 0;
 };
 
 TEST_F(WaysIn, AStrangerGetsOnlyWhatIsOpenByName) {
-    EXPECT_EQ(uses_topic(kStranger, kClosedTopic), std::pair(false, false));
+    EXPECT_EQ(uses_swarm(kStranger, kClosedSwarm), std::pair(false, false));
     EXPECT_FALSE(uses_protocol(kStranger, "private"));
-    EXPECT_EQ(cluster_.stack(kStranger).node().directory_size(), 1U) << "the mesh's topic, and its sessions";
+    EXPECT_EQ(cluster_.stack(kStranger).node().directory_size(), 1U) << "the mesh's swarm, and its sessions";
     EXPECT_FALSE(cluster_.knows(kHost, cluster_.stack(kStranger).id()));
     const base::EndpointId stranger = cluster_.stack(kStranger).id();
     EXPECT_FALSE(uses_relay(stranger, {}));
@@ -80,12 +80,12 @@ TEST_F(WaysIn, AStrangerGetsOnlyWhatIsOpenByName) {
         uses_relay(stranger, testing::signed_by(testing::foreign_authority(), testing::ticket_for(stranger, 7))));
     EXPECT_TRUE(uses_relay(stranger, testing::signed_by(testing::authority(), testing::ticket_for(stranger, 7))));
     EXPECT_TRUE(uses_protocol(kStranger, "public"));
-    cluster_.stack(kStranger).leave_topic(kClosedTopic, cluster_.now());
-    EXPECT_EQ(uses_topic(kStranger, kOpenTopic), std::pair(true, true));
+    cluster_.stack(kStranger).leave_swarm(kClosedSwarm, cluster_.now());
+    EXPECT_EQ(uses_swarm(kStranger, kOpenSwarm), std::pair(true, true));
 }
 
 TEST_F(WaysIn, AMemberGetsEverythingUntilItIsRevoked) {
-    EXPECT_EQ(uses_topic(kMember, kClosedTopic), std::pair(true, true));
+    EXPECT_EQ(uses_swarm(kMember, kClosedSwarm), std::pair(true, true));
     EXPECT_TRUE(uses_protocol(kMember, "private"));
     const base::EndpointId member = cluster_.stack(kMember).id();
     const base::Bytes ticket = cluster_.stack(kMember).services()->admission.view().ticket;
@@ -94,7 +94,7 @@ TEST_F(WaysIn, AMemberGetsEverythingUntilItIsRevoked) {
                                                                   cluster_.now()));
     pass(kHost);
     EXPECT_FALSE(cluster_.stack(kMember).connection_stats(connection_));
-    EXPECT_EQ(uses_topic(kMember, kClosedTopic), std::pair(false, false));
+    EXPECT_EQ(uses_swarm(kMember, kClosedSwarm), std::pair(false, false));
     EXPECT_FALSE(uses_protocol(kMember, "private"));
     EXPECT_FALSE(uses_relay(member, ticket));
 }

@@ -1,6 +1,6 @@
 #pragma once
 
-// The messages that a topic has received. Ids are kept for a long time, to detect duplicates. Whole messages are kept
+// The messages that a swarm has received. Ids are kept for a long time, to detect duplicates. Whole messages are kept
 // for a shorter time, to answer grafts. Both are limited by age and count, and messages also by bytes. The oldest is
 // dropped first.
 //

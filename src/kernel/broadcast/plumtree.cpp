@@ -12,10 +12,10 @@ namespace grapevine::broadcast {
 
 namespace {
 
-// Of a body: the tags of topic message and kind, the id, and the tag of the scope.
+// Of a body: the tags of swarm message and kind, the id, and the tag of the scope.
 constexpr std::size_t kGossipFixedBytes = 2 + base::kIdBytes + 1;
 constexpr std::size_t kAnnouncementBytesMax = base::kIdBytes + 3;
-constexpr std::size_t kIHaveFixedBytes = base::kIdBytes + 1 + 3;  // iroh also sets aside room for a topic id.
+constexpr std::size_t kIHaveFixedBytes = base::kIdBytes + 1 + 3;  // iroh also sets aside room for a swarm id.
 constexpr Duration kCatchUpWithin = 1s;  // The announcements are sent together with the answer to the Join.
 constexpr double kHopWeight = 1.0 / 16.0;
 

@@ -28,7 +28,7 @@
 // - The answer to our request is confirmed with another Neighbor. Until then iroh counts us as pending, and it refills
 //   nothing while neighbours and pending peers reach its capacity.
 // - A ShuffleReply triggers a request only if there is no neighbour, because every refusal brings one.
-// - A node that has been in the topic for walk_end_after, and has room up to active_view_max, ends a newcomer's random
+// - A node that has been in the swarm for walk_end_after, and has room up to active_view_max, ends a newcomer's random
 //   walk, so that nobody is evicted. Where deaths are detected late, longer walks could evict the last live link. The
 //   mass join of a new swarm spreads as in the paper.
 // - A walk that cannot continue ends here instead of vanishing. Walks are cut to our own length. A message that names
@@ -110,7 +110,7 @@ struct Config {
     Duration take_back_after = 100ms;    // First invitation; allows a round trip to find another neighbour.
     Duration take_back_interval = 5s;    // Between invitations, and before the first if it dropped us.
     std::size_t take_back_tries = 20;    // Enough to outlast iroh's detection of dead neighbours.
-    Duration walk_end_after = 30s;       // Ours: after this long in the topic, a node with room ends join walks.
+    Duration walk_end_after = 30s;       // Ours: after this long in the swarm, a node with room ends join walks.
     Duration parting_hold = 1s;          // Ours: how long a Disconnect is remembered, a few round trips.
     // Returns a connected peer's source address. Peers without one are not rate-limited, and count as one network.
     std::function<std::optional<base::SocketAddr>(const EndpointId&)> source_of{};
@@ -129,7 +129,7 @@ struct SendMembership {
     wire::MembershipMessage message;
     friend bool operator==(const SendMembership&, const SendMembership&) = default;
 };
-// This topic no longer needs the connection.
+// This swarm no longer needs the connection.
 struct DisconnectPeer {
     EndpointId peer;
     friend bool operator==(const DisconnectPeer&, const DisconnectPeer&) = default;
@@ -205,9 +205,9 @@ public:
     [[nodiscard]] const std::vector<EndpointId>& active() const { return views_.active().items(); }
     [[nodiscard]] const std::vector<EndpointId>& passive() const { return views_.passive().items(); }
     [[nodiscard]] bool is_active(const EndpointId& peer) const { return views_.is_active(peer); }
-    // True while this topic has a use for a connection to the peer: it is active or asked to be.
+    // True while this swarm has a use for a connection to the peer: it is active or asked to be.
     [[nodiscard]] bool wants(const EndpointId& peer) const;
-    // Whether this node has been in the topic for walk_end_after, so that any initial mass join is over.
+    // Whether this node has been in the swarm for walk_end_after, so that any initial mass join is over.
     [[nodiscard]] bool of_standing(TimePoint now) const;
     // The network that floods this node with newcomers, if fewer than half of the places are held by others.
     [[nodiscard]] std::optional<base::SocketAddr> crowded_by(TimePoint now) const;

@@ -84,19 +84,19 @@ public:
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
     [[nodiscard]] virtual Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, Caller caller) = 0;
     // False: the gossip message is dropped.
-    [[nodiscard]] virtual bool may_receive(const base::EndpointId& from, const base::TopicId& topic,
-                                           const wire::TopicMessage& message) = 0;
+    [[nodiscard]] virtual bool may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
+                                           const wire::SwarmMessage& message) = 0;
     // Removes from `to` those who may not get the message yet.
-    virtual void hold_back(std::vector<base::EndpointId>& to, const base::TopicId& topic,
-                           const wire::TopicMessage& message) = 0;
+    virtual void hold_back(std::vector<base::EndpointId>& to, const base::SwarmId& swarm,
+                           const wire::SwarmMessage& message) = 0;
     // Called when Overlay::introduce() completes. `error` is empty if hellos were exchanged.
     virtual void on_introduced(const base::EndpointId& peer, const std::string& error) = 0;
     // The gossip link to the peer is gone, or about to be.
     virtual void on_link_gone(const base::EndpointId& peer) = 0;
 };
 
-struct ReservedTopic {
-    base::TopicId id;
+struct ReservedSwarm {
+    base::SwarmId id;
     std::string name;               // In counters.
     base::Duration dispatch_max{};  // As broadcast::Config::dispatch_timeout_max.
 };
@@ -104,19 +104,19 @@ struct ReservedTopic {
 class Overlay {
 public:
     [[nodiscard]] virtual const Gossip& gossip() const = 0;
-    [[nodiscard]] virtual const base::TopicId& mesh_topic() const = 0;
+    [[nodiscard]] virtual const base::SwarmId& mesh_swarm() const = 0;
     // Its messages and neighbours go to the service, and applications cannot use it.
-    virtual void reserve_topic(const ReservedTopic& topic, Service& owner) = 0;
-    [[nodiscard]] virtual bool is_reserved(const base::TopicId& topic) const = 0;
+    virtual void reserve_swarm(const ReservedSwarm& swarm, Service& owner) = 0;
+    [[nodiscard]] virtual bool is_reserved(const base::SwarmId& swarm) const = 0;
 
     // The seeds are tried for ever; the peer of join_via() once.
-    virtual base::Status enter_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& seeds) = 0;
-    virtual void join_via(const base::TopicId& topic, const wire::EndpointAddr& peer, paths::AddressSource source) = 0;
-    virtual void exit_topic(const base::TopicId& topic) = 0;
-    [[nodiscard]] virtual std::vector<paths::SeedProgress> seeds_of(const base::TopicId& topic) const = 0;
-    virtual void broadcast_on(const base::TopicId& topic, base::Bytes content) = 0;
+    virtual base::Status enter_swarm(const base::SwarmId& swarm, const std::vector<wire::EndpointAddr>& seeds) = 0;
+    virtual void join_via(const base::SwarmId& swarm, const wire::EndpointAddr& peer, paths::AddressSource source) = 0;
+    virtual void exit_swarm(const base::SwarmId& swarm) = 0;
+    [[nodiscard]] virtual std::vector<paths::SeedProgress> seeds_of(const base::SwarmId& swarm) const = 0;
+    virtual void broadcast_on(const base::SwarmId& swarm, base::Bytes content) = 0;
     // One whole message to one peer, outside of the broadcast tree.
-    virtual void send_whole(const base::EndpointId& peer, const base::TopicId& topic, const base::Bytes& content,
+    virtual void send_whole(const base::EndpointId& peer, const base::SwarmId& swarm, const base::Bytes& content,
                             wire::ScopeKind scope) = 0;
 
     // For a Gate.
@@ -124,11 +124,11 @@ public:
     virtual void set_ticket(base::Bytes ticket) = 0;
     // Exchanges hellos with the peer. Gate::on_introduced() follows.
     virtual void introduce(const base::EndpointId& peer) = 0;
-    // Reports the peer as lost in these topics. If it is a seed, it is retried later.
-    virtual void fail_joins(const std::vector<base::TopicId>& topics, const base::EndpointId& peer,
+    // Reports the peer as lost in these swarms. If it is a seed, it is retried later.
+    virtual void fail_joins(const std::vector<base::SwarmId>& swarms, const base::EndpointId& peer,
                             const std::string& reason) = 0;
-    // Removes the peer from the directory and from all views of these topics.
-    virtual void expel(const std::vector<base::TopicId>& topics, const base::EndpointId& peer) = 0;
+    // Removes the peer from the directory and from all views of these swarms.
+    virtual void expel(const std::vector<base::SwarmId>& swarms, const base::EndpointId& peer) = 0;
     // Keeps trying to contact an expelled peer that may return, as for any lost member.
     virtual void remember(const wire::EndpointAddr& peer) = 0;
 

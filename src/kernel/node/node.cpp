@@ -18,10 +18,10 @@ constexpr double kHopBounds[] = {0, 1, 2, 3, 4, 5, 6, 8, 10, 15};
 
 GossipConfig gossip_config(const Config& config) {
     GossipConfig gossip;
-    gossip.topic.membership.source_of = config.source_of;
+    gossip.swarm.membership.source_of = config.source_of;
     if (!config.mesh) return gossip;
-    gossip.mesh_topic = Node::topic_of_mesh(config.mesh->mesh);
-    gossip.topic.membership.shuffle_interval = kProbesPerRandomProbe * config.mesh->probe_interval;
+    gossip.mesh_swarm = Node::swarm_of_mesh(config.mesh->mesh);
+    gossip.swarm.membership.shuffle_interval = kProbesPerRandomProbe * config.mesh->probe_interval;
     return gossip;
 }
 
@@ -85,14 +85,14 @@ void Node::on_new_address(base::TimePoint now) {
     if (left_) return;
     const Input input(*this, now);
     paths::SeedEffects effects;
-    for (auto& [topic, seeds] : topic_seeds_) {
+    for (auto& [swarm, seeds] : swarm_seeds_) {
         seeds.on_new_address(now_, effects);
-        post_seeds(topic, effects);
+        post_seeds(swarm, effects);
     }
     if (!mesh_) return;
     mesh_->remembered.on_new_address(now_);
     mesh_->seeds.on_new_address(now_, effects);
-    post_seeds(mesh_->topic, effects);
+    post_seeds(mesh_->swarm, effects);
 }
 
 void Node::on_link_lost(const base::EndpointId& peer, LinkEnd end, std::string_view reason, base::TimePoint now) {
@@ -103,8 +103,8 @@ void Node::on_link_lost(const base::EndpointId& peer, LinkEnd end, std::string_v
     let_go(peer);
     gossip_.on_peer_disconnected(peer, now_, work_.gossip);
     work_.post(tracer_.cause());  // Queue the gossip effects before the seed retries, which depend on them.
-    for (const base::TopicId& topic : gossip_.topics())
-        retry_seed(topic, peer, std::string(reason));
+    for (const base::SwarmId& swarm : gossip_.swarms())
+        retry_seed(swarm, peer, std::string(reason));
 }
 
 void Node::let_go(const base::EndpointId& peer) {
@@ -132,7 +132,7 @@ void Node::on_silent(const paths::Silent& silent) {
     if (mesh_ && of_mesh) replace_neighbor(silent.peer);
 }
 
-// The peer is given up: its link is closed, and every topic learns it.
+// The peer is given up: its link is closed, and every swarm learns it.
 void Node::abandon(const base::EndpointId& peer) {
     monitor_.link_down(peer);
     silent_until_.erase(peer);
@@ -151,10 +151,10 @@ void Node::on_deadline(base::TimePoint now) {
         if (until <= now_) given_up.push_back(peer);
     for (const auto& peer : given_up)
         abandon(peer);
-    for (auto& [topic, seeds] : topic_seeds_) {
+    for (auto& [swarm, seeds] : swarm_seeds_) {
         paths::SeedEffects effects;
         seeds.on_deadline(now_, effects);
-        post_seeds(topic, effects);
+        post_seeds(swarm, effects);
     }
     if (mesh_) mesh_deadline();
 }
@@ -165,7 +165,7 @@ std::optional<base::TimePoint> Node::find_deadline() const {
     deadline = base::earliest(deadline, work_at_);
     for (const auto& [peer, until] : silent_until_)
         deadline = base::earliest(deadline, until);
-    for (const auto& [topic, seeds] : topic_seeds_)
+    for (const auto& [swarm, seeds] : swarm_seeds_)
         deadline = base::earliest(deadline, seeds.next_deadline());
     if (!mesh_) return deadline;
     deadline = base::earliest(deadline, mesh_->refill.next_deadline());
@@ -207,7 +207,7 @@ bool Node::is_handing_over() const {
     return mesh_ && std::ranges::any_of(mesh_->services, &Service::is_handing_over);
 }
 
-// The last digest goes out while the topics are still there.
+// The last digest goes out while the swarms are still there.
 void Node::leave(base::TimePoint now) {
     if (left_) return;
     const Input input(*this, now);
@@ -222,8 +222,8 @@ void Node::leave(base::TimePoint now) {
         work_.post(DirectoryWork{std::move(last), {}}, tracer_.cause());
         run_queued();
     }
-    for (const auto& topic : gossip_.topics())
-        gossip_.leave(topic, now_, work_.gossip);
+    for (const auto& swarm : gossip_.swarms())
+        gossip_.leave(swarm, now_, work_.gossip);
     run_queued();
     left_ = true;
     tracer_.end_all("the node left");

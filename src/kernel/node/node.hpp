@@ -1,13 +1,13 @@
 #pragma once
 
-// The kernel of a node at the level of messages: gossip topics, the directory of its mesh, seeds, addresses and the
+// The kernel of a node at the level of messages: gossip swarms, the directory of its mesh, seeds, addresses and the
 // failure detector, with one queue of work (work.hpp). Everything else is a service (service.hpp).
 //
 // It does no input or output. Inputs take `now` and append effects to the vector that the constructor was given; one
-// deadline is pulled. A node without a mesh is a plain endpoint that only takes part in the application's topics.
+// deadline is pulled. A node without a mesh is a plain endpoint that only takes part in the application's swarms.
 //
 // Rules
-//  1. The mesh's topic is BLAKE3(mesh name). It carries signed digests and accusations (kernel/wire/digest.hpp). A
+//  1. The mesh's swarm is BLAKE3(mesh name). It carries signed digests and accusations (kernel/wire/digest.hpp). A
 //     message is passed on only if it passes validation, so junk cannot use up the rate limits between honest
 //     neighbours.
 //  2. A neighbour that the link monitor reports, or whose link ends without a goodbye, is accused. Its link is closed
@@ -118,9 +118,9 @@ public:
     void dial_back(const OpenNats& waiting, base::TimePoint now);
     // Peers that persistently exceed their budget for hole-punching requests (assistance.hpp).
     [[nodiscard]] std::vector<base::EndpointId> excessive_askers(base::TimePoint now) const;
-    // Whether the topic belongs to the application rather than to the mesh or a service.
-    [[nodiscard]] bool is_application_topic(const base::TopicId& topic) const {
-        return !is_mesh_topic(topic) && !is_reserved(topic);
+    // Whether the swarm belongs to the application rather than to the mesh or a service.
+    [[nodiscard]] bool is_application_swarm(const base::SwarmId& swarm) const {
+        return !is_mesh_swarm(swarm) && !is_reserved(swarm);
     }
     // Agrees with a connected peer on a better path. SuggestPaths follows.
     void seek_paths(const base::EndpointId& peer, SessionChoice session, base::TimePoint now,
@@ -137,7 +137,7 @@ public:
     void set_seed(const wire::EndpointAddr& seed, base::TimePoint now);
 
     // Gossip links.
-    void on_gossip(const base::EndpointId& from, const base::TopicId& topic, wire::TopicMessage message,
+    void on_gossip(const base::EndpointId& from, const base::SwarmId& swarm, wire::SwarmMessage message,
                    base::TimePoint now);
     // `remote` is present if we dialled the peer. It is remembered as an address that works.
     void on_link_up(const base::EndpointId& peer, std::optional<base::SocketAddr> remote, base::TimePoint now);
@@ -164,11 +164,11 @@ public:
     // PingDone follows, within kPingMax.
     RequestId ping(const base::EndpointId& peer, base::TimePoint now);
 
-    // The application's topics.
-    base::Status join_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& bootstrap,
+    // The application's swarms.
+    base::Status join_swarm(const base::SwarmId& swarm, const std::vector<wire::EndpointAddr>& bootstrap,
                             base::TimePoint now);
-    void leave_topic(const base::TopicId& topic, base::TimePoint now);
-    base::Status broadcast(const base::TopicId& topic, base::ByteView content, base::TimePoint now);
+    void leave_swarm(const base::SwarmId& swarm, base::TimePoint now);
+    base::Status broadcast(const base::SwarmId& swarm, base::ByteView content, base::TimePoint now);
 
     // Kernel.
     [[nodiscard]] base::Now now() const override { return now_; }
@@ -228,20 +228,20 @@ public:
     // Another running node with this node's key.
     [[nodiscard]] std::optional<directory::DuplicateKey> duplicate_key() const;
 
-    // True while any topic has a use for a connection to the peer.
+    // True while any swarm has a use for a connection to the peer.
     [[nodiscard]] bool wants(const base::EndpointId& peer) const { return gossip_.wants(peer); }
-    [[nodiscard]] bool is_neighbor(const base::EndpointId& peer) const;  // In any topic.
+    [[nodiscard]] bool is_neighbor(const base::EndpointId& peer) const;  // In any swarm.
     [[nodiscard]] bool is_eager(const base::EndpointId& peer) const;
     [[nodiscard]] const LocalHealth& health() const { return health_; }
     [[nodiscard]] LocalHealth& health() { return health_; }
-    [[nodiscard]] static base::TopicId topic_of_mesh(std::string_view mesh);
+    [[nodiscard]] static base::SwarmId swarm_of_mesh(std::string_view mesh);
 
     // Telemetry.
     [[nodiscard]] std::vector<NamedCounter> named_counters() const;
     [[nodiscard]] Tracer& tracer() { return tracer_; }
     [[nodiscard]] const Tracer& tracer() const { return tracer_; }
     [[nodiscard]] const Pings* pings() const { return mesh_ ? &mesh_->pings : nullptr; }
-    // Hops of the deliveries on the mesh's topic (the papers' last delivery hop is their largest).
+    // Hops of the deliveries on the mesh's swarm (the papers' last delivery hop is their largest).
     [[nodiscard]] const telemetry::Histogram& delivery_hops() const { return delivery_hops_; }
 
 private:
@@ -250,7 +250,7 @@ private:
         MeshPart(const MeshConfig& config, const base::SecretKey& key, Node& node);
         MeshConfig config;
         base::SecretKey key;
-        base::TopicId topic;
+        base::SwarmId swarm;
         directory::Directory directory;
         paths::SeedDialer seeds;
         paths::RememberedPeers remembered;
@@ -295,41 +295,41 @@ private:
     void abandon(const base::EndpointId& peer);
     void let_go(const base::EndpointId& peer);
 
-    // node_topics.cpp
+    // node_swarms.cpp
     [[nodiscard]] const Gossip& gossip() const override { return gossip_; }
-    [[nodiscard]] const base::TopicId& mesh_topic() const override { return mesh_->topic; }
-    void reserve_topic(const ReservedTopic& topic, Service& owner) override;
-    [[nodiscard]] bool is_reserved(const base::TopicId& topic) const override { return reserved_.contains(topic); }
-    base::Status enter_topic(const base::TopicId& topic, const std::vector<wire::EndpointAddr>& bootstrap) override;
-    void join_via(const base::TopicId& topic, const wire::EndpointAddr& peer, paths::AddressSource source) override;
-    void exit_topic(const base::TopicId& topic) override;
-    [[nodiscard]] std::vector<paths::SeedProgress> seeds_of(const base::TopicId& topic) const override;
-    void broadcast_on(const base::TopicId& topic, base::Bytes content) override;
-    void send_whole(const base::EndpointId& peer, const base::TopicId& topic, const base::Bytes& content,
+    [[nodiscard]] const base::SwarmId& mesh_swarm() const override { return mesh_->swarm; }
+    void reserve_swarm(const ReservedSwarm& swarm, Service& owner) override;
+    [[nodiscard]] bool is_reserved(const base::SwarmId& swarm) const override { return reserved_.contains(swarm); }
+    base::Status enter_swarm(const base::SwarmId& swarm, const std::vector<wire::EndpointAddr>& bootstrap) override;
+    void join_via(const base::SwarmId& swarm, const wire::EndpointAddr& peer, paths::AddressSource source) override;
+    void exit_swarm(const base::SwarmId& swarm) override;
+    [[nodiscard]] std::vector<paths::SeedProgress> seeds_of(const base::SwarmId& swarm) const override;
+    void broadcast_on(const base::SwarmId& swarm, base::Bytes content) override;
+    void send_whole(const base::EndpointId& peer, const base::SwarmId& swarm, const base::Bytes& content,
                     wire::ScopeKind scope) override;
-    void fail_joins(const std::vector<base::TopicId>& topics, const base::EndpointId& peer,
+    void fail_joins(const std::vector<base::SwarmId>& swarms, const base::EndpointId& peer,
                     const std::string& reason) override;
-    void expel(const std::vector<base::TopicId>& topics, const base::EndpointId& peer) override;
-    [[nodiscard]] bool is_mesh_topic(const base::TopicId& topic) const { return mesh_ && mesh_->topic == topic; }
-    [[nodiscard]] bool is_own_topic(const base::TopicId& topic) const {
-        return is_mesh_topic(topic) || is_reserved(topic);
+    void expel(const std::vector<base::SwarmId>& swarms, const base::EndpointId& peer) override;
+    [[nodiscard]] bool is_mesh_swarm(const base::SwarmId& swarm) const { return mesh_ && mesh_->swarm == swarm; }
+    [[nodiscard]] bool is_own_swarm(const base::SwarmId& swarm) const {
+        return is_mesh_swarm(swarm) || is_reserved(swarm);
     }
-    void send_gossip(std::vector<base::EndpointId> to, const base::TopicId& topic, wire::TopicMessage message);
+    void send_gossip(std::vector<base::EndpointId> to, const base::SwarmId& swarm, wire::SwarmMessage message);
     void carry_out(GossipEffects& effects);
     void carry_out(SeedWork& work);
-    void post_seeds(const base::TopicId& topic, paths::SeedEffects& effects);
-    void retry_seed(const base::TopicId& topic, const base::EndpointId& peer, const std::string& reason);
-    void on_effect(const base::TopicId& topic, TopicEffect& effect);
-    void on_neighbor_up(const base::TopicId& topic, const base::EndpointId& peer);
-    void on_neighbor_down(const base::TopicId& topic, const base::EndpointId& peer, membership::DownReason reason);
+    void post_seeds(const base::SwarmId& swarm, paths::SeedEffects& effects);
+    void retry_seed(const base::SwarmId& swarm, const base::EndpointId& peer, const std::string& reason);
+    void on_effect(const base::SwarmId& swarm, SwarmEffect& effect);
+    void on_neighbor_up(const base::SwarmId& swarm, const base::EndpointId& peer);
+    void on_neighbor_down(const base::SwarmId& swarm, const base::EndpointId& peer, membership::DownReason reason);
     void on_peer_data(const base::EndpointId& peer, const wire::PeerData& data);
-    void set_connectivity(const base::TopicId& topic, paths::Connectivity connectivity);
+    void set_connectivity(const base::SwarmId& swarm, paths::Connectivity connectivity);
 
     // node_strangers.cpp
-    [[nodiscard]] bool takes_gossip(const base::EndpointId& from, const base::TopicId& topic,
-                                    const wire::TopicMessage& message);
-    [[nodiscard]] bool is_valid_gossip(const base::EndpointId& from, const base::TopicId& topic,
-                                       const wire::TopicMessage& message);
+    [[nodiscard]] bool takes_gossip(const base::EndpointId& from, const base::SwarmId& swarm,
+                                    const wire::SwarmMessage& message);
+    [[nodiscard]] bool is_valid_gossip(const base::EndpointId& from, const base::SwarmId& swarm,
+                                       const wire::SwarmMessage& message);
     void resist_eclipse();
 
     // node_exchanges.cpp
@@ -344,7 +344,7 @@ private:
     void set_ticket(base::Bytes ticket) override;
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override;
     void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) override;
-    [[nodiscard]] Service* service_for(base::ByteView content) const;  // Of the mesh's topic. Null: the directory.
+    [[nodiscard]] Service* service_for(base::ByteView content) const;  // Of the mesh's swarm. Null: the directory.
     [[nodiscard]] Tracer::Label label_of(const base::EndpointId& id) const;
     [[nodiscard]] bool is_mesh_neighbor(const base::EndpointId& peer) const;
     void carry_out(DirectoryWork& work);
@@ -399,8 +399,8 @@ private:
     std::function<wire::OuterPorts(const base::EndpointId&)> ports_for_;
     std::optional<std::vector<wire::TransportAddr>> announced_;
     std::unique_ptr<MeshPart> mesh_;
-    std::map<base::TopicId, Reservation> reserved_;
-    std::map<base::TopicId, paths::SeedDialer> topic_seeds_;    // Of all topics but the mesh's.
+    std::map<base::SwarmId, Reservation> reserved_;
+    std::map<base::SwarmId, paths::SeedDialer> swarm_seeds_;    // Of all swarms but the mesh's.
     std::map<base::EndpointId, base::TimePoint> silent_until_;  // When to close each silent link.
     bool left_ = false;
     // Cached until the directory changes, because even an idle node asks for the relays regularly.

@@ -47,14 +47,14 @@ EntryChange entry_change(directory::RemovalCause cause) {
 
 }  // namespace
 
-base::TopicId Node::topic_of_mesh(std::string_view mesh) {
-    return base::TopicId{base::blake3(base::as_bytes(mesh))};
+base::SwarmId Node::swarm_of_mesh(std::string_view mesh) {
+    return base::SwarmId{base::blake3(base::as_bytes(mesh))};
 }
 
 Node::MeshPart::MeshPart(const MeshConfig& mesh, const base::SecretKey& secret, Node& node)
     : config(mesh),
       key(secret),
-      topic(topic_of_mesh(mesh.mesh)),
+      swarm(swarm_of_mesh(mesh.mesh)),
       directory(directory_config(mesh, node.recorder_ == nullptr ? nullptr : &node.tracer_, &node, &node), key,
                 node.rng_, node.ledger_),
       seeds(secret.id(), paths::SeedConfig{}, node.rng_),
@@ -74,8 +74,8 @@ Context Node::context() {
 
 void Node::start_mesh() {
     {
-        const Within step(*this, tracer_.subscribing(mesh_->topic, mesh_->config.mesh));
-        (void)gossip_.subscribe(mesh_->topic, {}, now_, work_.gossip);
+        const Within step(*this, tracer_.subscribing(mesh_->swarm, mesh_->config.mesh));
+        (void)gossip_.subscribe(mesh_->swarm, {}, now_, work_.gossip);
     }
     if (gate_ != nullptr) set_ticket(gate_->own_ticket());
     mesh_->directory.start(now_, work_.directory);
@@ -209,7 +209,7 @@ void Node::on_directory_effect(const directory::Effect& effect, const std::optio
 
 void Node::echo_digest(const base::EndpointId& member) {
     if (const directory::Entry* known = mesh_->directory.find(member))
-        send_whole(member, mesh_->topic, known->envelope(), wire::ScopeKind::swarm);
+        send_whole(member, mesh_->swarm, known->envelope(), wire::ScopeKind::swarm);
 }
 
 void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message) {
@@ -219,7 +219,7 @@ void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& sig
         signed_message.cause >= directory::Cause::first && signed_message.cause <= directory::Cause::urgent;
     if (is_digest && mesh_neighbors().empty()) return tracer_.broadcast_done(signed_message);
     const auto receipt =
-        gossip_.broadcast(mesh_->topic, signed_message.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
+        gossip_.broadcast(mesh_->swarm, signed_message.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
     if (receipt && receipt->novelty == broadcast::Novelty::duplicate) mesh_->exchanges.spread(mesh_neighbors(), now_);
     tracer_.broadcast_done(signed_message);
 }
@@ -228,9 +228,9 @@ void Node::carry_out(MemberFound& found) {
     if (left_ || now_ < mesh_->ask_found_at) return;
     mesh_->ask_found_at = now_ + std::chrono::seconds(1);
     if (mesh_neighbors().empty())
-        (void)gossip_.subscribe(mesh_->topic, {found.id}, now_, work_.gossip);
+        (void)gossip_.subscribe(mesh_->swarm, {found.id}, now_, work_.gossip);
     else
-        gossip_.ask_for_room(mesh_->topic, found.id, membership::Asking::insisting, now_, work_.gossip);
+        gossip_.ask_for_room(mesh_->swarm, found.id, membership::Asking::insisting, now_, work_.gossip);
 }
 
 // Handles a new or updated member: refreshes its addresses, and marks it live if it is a seed. A node without
@@ -268,13 +268,13 @@ void Node::on_removed(const directory::EntryRemoved& removed) {
     if (died) abandon(removed.id);
     paths::SeedEffects effects;
     mesh_->seeds.on_seed_lost(removed.id, std::string(directory::name(removed.cause)), now_, effects);
-    post_seeds(mesh_->topic, effects);
+    post_seeds(mesh_->swarm, effects);
 }
 
 void Node::try_found(const wire::EndpointAddr& peer, base::TimePoint now) {
     if (!mesh_ || left_) return;
     const Input input(*this, now);
-    join_via(mesh_->topic, peer, paths::AddressSource::found);
+    join_via(mesh_->swarm, peer, paths::AddressSource::found);
 }
 
 // The address was unverified, and is not dialled again for any other reason.
@@ -290,7 +290,7 @@ void Node::set_seed(const wire::EndpointAddr& seed, base::TimePoint now) {
     const Input input(*this, now);
     paths::SeedEffects joins;
     (void)mesh_->seeds.add_seed(seed, now_, joins);
-    post_seeds(mesh_->topic, joins);
+    post_seeds(mesh_->swarm, joins);
 }
 
 void Node::replace_neighbor(const base::EndpointId& lost) {
@@ -298,7 +298,7 @@ void Node::replace_neighbor(const base::EndpointId& lost) {
     std::erase(neighbors, lost);
     if (left_ || neighbors.size() >= kNeighborsWanted) return;
     const auto via = pick_member([&](const base::EndpointId& id, const wire::Digest&) { return id != lost; });
-    if (via) join_via(mesh_->topic, *via, paths::AddressSource::directory);
+    if (via) join_via(mesh_->swarm, *via, paths::AddressSource::directory);
 }
 
 void Node::refill_neighbors() {
@@ -316,7 +316,7 @@ void Node::refill_neighbors() {
         book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
         const auto asking =
             most <= kNeighborsWanted && *in_vain < 3 ? membership::Asking::polite : membership::Asking::insisting;
-        return gossip_.ask_for_room(mesh_->topic, member->id, asking, now_, work_.gossip);
+        return gossip_.ask_for_room(mesh_->swarm, member->id, asking, now_, work_.gossip);
     }
 }
 
@@ -344,7 +344,7 @@ void Node::note_live_seeds() {
 void Node::on_seed_doubted(const base::EndpointId& id) {
     paths::SeedEffects effects;
     mesh_->seeds.on_seed_lost(id, "suspected", now_, effects);
-    post_seeds(mesh_->topic, effects);
+    post_seeds(mesh_->swarm, effects);
 }
 
 void Node::accuse(const base::EndpointId& peer, wire::AccusationReason reason) {
@@ -355,8 +355,8 @@ void Node::accuse(const base::EndpointId& peer, wire::AccusationReason reason) {
 
 const std::vector<base::EndpointId>& Node::mesh_neighbors() const {
     static const std::vector<base::EndpointId> kNone;
-    const Topic* topic = mesh_ ? gossip_.find(mesh_->topic) : nullptr;
-    return topic == nullptr ? kNone : topic->membership().active();
+    const Swarm* swarm = mesh_ ? gossip_.find(mesh_->swarm) : nullptr;
+    return swarm == nullptr ? kNone : swarm->membership().active();
 }
 
 bool Node::is_joining() const {
@@ -379,34 +379,34 @@ void Node::update_neighbors() {
 
 // The goodbye is pushed to every neighbour, because this node will not be there to answer a graft.
 void Node::say_to_lazy(const directory::Effects& effects) {
-    const Topic* topic = gossip_.find(mesh_->topic);
-    if (topic == nullptr) return;
+    const Swarm* swarm = gossip_.find(mesh_->swarm);
+    if (swarm == nullptr) return;
     for (const auto& effect : effects) {
         const auto* signed_message = std::get_if<directory::BroadcastSignedMessage>(&effect);
         if (signed_message == nullptr) continue;
-        for (const auto& peer : topic->broadcast().peers(broadcast::LinkState::lazy))
-            send_whole(peer, mesh_->topic, signed_message->envelope, wire::ScopeKind::swarm);
+        for (const auto& peer : swarm->broadcast().peers(broadcast::LinkState::lazy))
+            send_whole(peer, mesh_->swarm, signed_message->envelope, wire::ScopeKind::swarm);
     }
 }
 
 void Node::mesh_deadline() {
     for (Service* service : mesh_->services)
         service->on_deadline(now_, work_);
-    if (const Topic* topic = gossip_.find(mesh_->topic)) {
-        const auto& quality = topic->broadcast().quality();
-        mesh_->directory.set_counters(topic->broadcast().counters().payload_sent, quality.payload_received);
+    if (const Swarm* swarm = gossip_.find(mesh_->swarm)) {
+        const auto& quality = swarm->broadcast().quality();
+        mesh_->directory.set_counters(swarm->broadcast().counters().payload_sent, quality.payload_received);
     }
     const bool is_observed = std::ranges::any_of(mesh_->services, &Service::observes_mesh);
     mesh_->directory.set_observers(is_observed ? directory::Observers::some : directory::Observers::none, now_);
     mesh_->directory.on_deadline(now_, work_.directory);
     paths::SeedEffects joins;
     mesh_->seeds.on_deadline(now_, joins);
-    post_seeds(mesh_->topic, joins);
+    post_seeds(mesh_->swarm, joins);
     std::vector<paths::TryRemembered> tries;
     mesh_->remembered.set_members(mesh_->directory.size());
     mesh_->remembered.on_deadline(now_, tries);
     for (const auto& attempt : tries)
-        join_via(mesh_->topic, attempt.peer, paths::AddressSource::remembered);
+        join_via(mesh_->swarm, attempt.peer, paths::AddressSource::remembered);
     refill_neighbors();
     resist_eclipse();
 }

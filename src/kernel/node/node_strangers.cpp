@@ -1,4 +1,4 @@
-// Defences against peers that flood the mesh's topic or a service's.
+// Defences against peers that flood the mesh's swarm or a service's.
 
 #include <algorithm>
 
@@ -11,17 +11,17 @@ namespace {
 
 constexpr base::Duration kResistEvery = std::chrono::milliseconds(500);
 
-const wire::Gossip* content_of(const wire::TopicMessage& message) {
+const wire::Gossip* content_of(const wire::SwarmMessage& message) {
     return std::get_if<wire::Gossip>(std::get_if<wire::BroadcastMessage>(&message));
 }
 
 }  // namespace
 
-bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic, const wire::TopicMessage& message) {
-    const Topic* joined = gossip_.find(topic);
+bool Node::takes_gossip(const base::EndpointId& from, const base::SwarmId& swarm, const wire::SwarmMessage& message) {
+    const Swarm* joined = gossip_.find(swarm);
     const bool is_neighbor = joined != nullptr && joined->membership().is_active(from);
     if (!is_within_rate(from, FrameClass::signed_message)) {
-        const wire::Gossip* gossip = is_neighbor && is_mesh_topic(topic) ? content_of(message) : nullptr;
+        const wire::Gossip* gossip = is_neighbor && is_mesh_swarm(swarm) ? content_of(message) : nullptr;
         return gossip != nullptr && mesh_->directory.may_refute(gossip->content);
     }
     // Non-neighbours share one rate limit, because an attacker can use many keys.
@@ -32,30 +32,30 @@ bool Node::takes_gossip(const base::EndpointId& from, const base::TopicId& topic
     return false;
 }
 
-bool Node::is_valid_gossip(const base::EndpointId& from, const base::TopicId& topic,
-                           const wire::TopicMessage& message) {
+bool Node::is_valid_gossip(const base::EndpointId& from, const base::SwarmId& swarm,
+                           const wire::SwarmMessage& message) {
     const wire::Gossip* gossip = content_of(message);
-    const Topic* joined = gossip_.find(topic);
+    const Swarm* joined = gossip_.find(swarm);
     if (gossip == nullptr || joined == nullptr || joined->broadcast().store().seen(gossip->id, now_)) return true;
     // Require swarm scope. An accusation sent only to neighbours might never reach the accused.
-    if (is_mesh_topic(topic) && gossip->scope.kind != wire::ScopeKind::swarm) {
+    if (is_mesh_swarm(swarm) && gossip->scope.kind != wire::ScopeKind::swarm) {
         ++refusals_.stray;
         return false;
     }
     const base::Bytes& content = gossip->content;
-    Service* owner = is_mesh_topic(topic) ? service_for(content) : reserved_[topic].owner;
+    Service* owner = is_mesh_swarm(swarm) ? service_for(content) : reserved_[swarm].owner;
     const directory::ValidationResult validity =
         owner != nullptr ? owner->validate_gossip(content) : mesh_->directory.validate(content, now_);
     if (validity == directory::ValidationResult::doubtful) return is_within_rate(from, FrameClass::doubtful);
     if (validity == directory::ValidationResult::superseded && is_within_rate(from, FrameClass::doubtful))
-        gossip_.ignore(topic, *gossip, now_);
+        gossip_.ignore(swarm, *gossip, now_);
     return validity == directory::ValidationResult::good;
 }
 
 // An attacker's digests can claim any address, so half of the attempts use only addresses that we have reached before.
 void Node::resist_eclipse() {
-    const Topic* topic = now_ < mesh_->resist_at ? nullptr : gossip_.find(mesh_->topic);
-    const auto crowd = topic == nullptr ? std::nullopt : topic->membership().crowded_by(now_);
+    const Swarm* swarm = now_ < mesh_->resist_at ? nullptr : gossip_.find(mesh_->swarm);
+    const auto crowd = swarm == nullptr ? std::nullopt : swarm->membership().crowded_by(now_);
     if (!crowd) return;
     mesh_->resist_at = now_ + kResistEvery;
     const bool takes_claims = rng_.chance(0.5);
@@ -71,7 +71,7 @@ void Node::resist_eclipse() {
     });
     if (!member) return;
     book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
-    gossip_.ask_for_room(mesh_->topic, member->id, membership::Asking::insisting, now_, work_.gossip);
+    gossip_.ask_for_room(mesh_->swarm, member->id, membership::Asking::insisting, now_, work_.gossip);
 }
 
 }  // namespace grapevine::node

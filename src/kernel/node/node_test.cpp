@@ -31,7 +31,7 @@ protected:
     }
     Effects receive(const base::EndpointId& from, wire::MembershipMessage message, base::Duration when) {
         out_.clear();
-        node_.on_gossip(from, Node::topic_of_mesh("mesh1"), wire::TopicMessage(std::move(message)), at(when));
+        node_.on_gossip(from, Node::swarm_of_mesh("mesh1"), wire::SwarmMessage(std::move(message)), at(when));
         return out_;
     }
     // How many Neighbor messages went to `to`.

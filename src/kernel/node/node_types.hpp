@@ -52,7 +52,7 @@ struct AdmissionConfig {
     base::Bytes ticket{};                         // This node's signed ticket; closed meshes only.
     std::map<std::string, base::Bytes> visits{};  // Tickets for other closed meshes, by their names.
     WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
-    // The application's ALPNs, and its topics in hex, that everybody may use although the mesh is closed.
+    // The application's ALPNs, and its swarms in hex, that everybody may use although the mesh is closed.
     std::vector<std::string> open{};
     // Presented instead of a ticket, to request the first one (services/admission/wire/join_token.hpp).
     base::Bytes application{};
@@ -101,14 +101,14 @@ enum class Caller : std::uint8_t { us, them };  // Who dialled.
 // To the layer below.
 struct SendMessage {
     std::vector<base::EndpointId> to;
-    base::TopicId topic;
-    wire::TopicMessage message;
+    base::SwarmId swarm;
+    wire::SwarmMessage message;
 };
-struct FinishTopic {  // After our Disconnect of this topic.
+struct FinishSwarm {  // After our Disconnect of this swarm.
     base::EndpointId peer;
-    base::TopicId topic;
+    base::SwarmId swarm;
 };
-struct DropPeer {  // No topic needs the link any more.
+struct DropPeer {  // No swarm needs the link any more.
     base::EndpointId peer;
 };
 enum class Abandonment : std::uint8_t { gone, not_admitted };
@@ -187,17 +187,17 @@ struct SeedRetry {
     std::string reason;
 };
 enum class NeighborChange : std::uint8_t { up, down };
-struct TopicNeighborChanged {  // The application's topics.
-    base::TopicId topic;
+struct SwarmNeighborChanged {  // The application's swarms.
+    base::SwarmId swarm;
     NeighborChange change = NeighborChange::up;
     base::EndpointId peer;
 };
-struct MeshNeighborChanged {  // The mesh's own topic.
+struct MeshNeighborChanged {  // The mesh's own swarm.
     NeighborChange change = NeighborChange::up;
     base::EndpointId peer;
 };
-struct TopicReceived {
-    base::TopicId topic;
+struct SwarmReceived {
+    base::SwarmId swarm;
     base::EndpointId from;  // The previous hop, not the author: iroh-gossip signs nothing.
     base::Bytes content;
     std::uint16_t hops = 0;
@@ -216,10 +216,10 @@ struct PingDone {
     std::optional<base::Duration> clock_ahead{};  // The peer's clock minus ours; absent unless both record traces.
 };
 
-using Event = std::variant<PingDone, DirectoryChanged, SuspicionChanged, SeedRetry, TopicNeighborChanged,
-                           MeshNeighborChanged, TopicReceived>;
+using Event = std::variant<PingDone, DirectoryChanged, SuspicionChanged, SeedRetry, SwarmNeighborChanged,
+                           MeshNeighborChanged, SwarmReceived>;
 
-using Effect = std::variant<Event, SendMessage, FinishTopic, DropPeer, AbandonPeer, ProbePeer, ProbeSession,
+using Effect = std::variant<Event, SendMessage, FinishSwarm, DropPeer, AbandonPeer, ProbePeer, ProbeSession,
                             CloseSessions, HoldSession, FreeSession, BeginExchange, SendFrame, EndExchange,
                             SuggestPaths, OpenNats, TellWhere, WasLocated>;
 using Effects = std::vector<Effect>;

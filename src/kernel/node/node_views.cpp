@@ -102,9 +102,9 @@ namespace {
 
 using node::append;
 
-void append(std::vector<NamedCounter>& counters, const std::string& prefix, const Topic& topic) {
-    const auto& quality = topic.broadcast().quality();
-    const auto& c = topic.broadcast().counters();
+void append(std::vector<NamedCounter>& counters, const std::string& prefix, const Swarm& swarm) {
+    const auto& quality = swarm.broadcast().quality();
+    const auto& c = swarm.broadcast().counters();
     append(counters, prefix,
            {{"payload_received", quality.payload_received},
             {"payload_sent", c.payload_sent},
@@ -122,10 +122,10 @@ void append(std::vector<NamedCounter>& counters, const std::string& prefix, cons
             {"strangers", c.strangers},
             {"lazy_queue_dropped", c.lazy_queue_dropped},
             {"announcements_refused", c.announcements_refused}});
-    const auto& m = topic.membership().counters();
+    const auto& m = swarm.membership().counters();
     append(counters, prefix,
-           {{"active_view", topic.membership().active().size()},
-            {"passive_view", topic.membership().passive().size()},
+           {{"active_view", swarm.membership().active().size()},
+            {"passive_view", swarm.membership().passive().size()},
             {"evictions", m.evictions},
             {"isolations", m.isolations},
             {"request_timeouts", m.request_timeouts},
@@ -175,13 +175,13 @@ void append_rates(std::vector<NamedCounter>& counters, const RateCounters& c) {
 
 std::vector<NamedCounter> Node::named_counters() const {
     std::vector<NamedCounter> counters;
-    for (const auto& topic : gossip_.topics())
+    for (const auto& swarm : gossip_.swarms())
         append(counters,
-               is_mesh_topic(topic)
+               is_mesh_swarm(swarm)
                    ? "gossip."
-                   : "topic." + (is_reserved(topic) ? reserved_.at(topic).name : topic.short_hex()) + ".",
-               *gossip_.find(topic));
-    append(counters, "gossip.", {{"unknown_topic", gossip_.counters().unknown_topic}});
+                   : "swarm." + (is_reserved(swarm) ? reserved_.at(swarm).name : swarm.short_hex()) + ".",
+               *gossip_.find(swarm));
+    append(counters, "gossip.", {{"unknown_swarm", gossip_.counters().unknown_swarm}});
     append(counters, "node.", {{"late_timers", health_.late_timers()}});
     append(counters, "paths.",
            {{"probes", monitor_.counters().probes},
@@ -230,8 +230,8 @@ std::vector<NamedCounter> Node::named_counters() const {
 }
 
 bool Node::is_eager(const base::EndpointId& peer) const {
-    const Topic* topic = mesh_ ? gossip_.find(mesh_->topic) : nullptr;
-    return topic != nullptr && topic->broadcast().link(peer) == broadcast::LinkState::eager;
+    const Swarm* swarm = mesh_ ? gossip_.find(mesh_->swarm) : nullptr;
+    return swarm != nullptr && swarm->broadcast().link(peer) == broadcast::LinkState::eager;
 }
 
 }  // namespace grapevine::node

@@ -73,15 +73,15 @@ public:
     // Whether somebody follows the mesh through this service. Members of a small mesh then report their load regularly.
     [[nodiscard]] virtual bool observes_mesh() const { return false; }
 
-    // Gossip. On the mesh's topic, the first byte of a message says which service it is for.
+    // Gossip. On the mesh's swarm, the first byte of a message says which service it is for.
     [[nodiscard]] virtual bool takes_gossip(std::uint8_t /*kind*/) const { return false; }
-    // Such a message, or one on a topic that this service has reserved (Overlay::reserve_topic).
+    // Such a message, or one on a swarm that this service has reserved (Overlay::reserve_swarm).
     virtual void on_gossip(const broadcast::Deliver& /*message*/) {}
     // Called before on_gossip() and before forwarding. Doubtful messages are forwarded at a limited rate.
     [[nodiscard]] virtual directory::ValidationResult validate_gossip(base::ByteView /*content*/) {
         return directory::ValidationResult::doubtful;
     }
-    virtual void on_topic_neighbor(const base::EndpointId& /*peer*/, NeighborChange /*change*/) {}
+    virtual void on_swarm_neighbor(const base::EndpointId& /*peer*/, NeighborChange /*change*/) {}
 };
 
 }  // namespace grapevine::node

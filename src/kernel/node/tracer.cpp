@@ -89,39 +89,39 @@ void Tracer::describe(OpenSpan& span, const base::EndpointId& peer) const {
     if (!label.type.empty()) span.set("peer_node_type", label.type);
 }
 
-Tracer::Step Tracer::subscribing(const base::TopicId& topic, std::string_view mesh) {
+Tracer::Step Tracer::subscribing(const base::SwarmId& swarm, std::string_view mesh) {
     if (!wants(spans::kSubscribed)) return Step();
     OpenSpan span = begin(spans::kSubscribed);
-    if (span) span.set("topic_id", topic.hex());
+    if (span) span.set("topic_id", swarm.hex());
     if (!mesh.empty()) span.set("mesh_id", mesh);
     return push(std::move(span));
 }
 
-void Tracer::join_asked(const base::TopicId& topic, const base::EndpointId& via, base::TimePoint) {
+void Tracer::join_asked(const base::SwarmId& swarm, const base::EndpointId& via, base::TimePoint) {
     if (!wants(spans::kJoined)) return;
-    auto it = joins_.find(topic);
+    auto it = joins_.find(swarm);
     if (it == joins_.end()) {
         if (joins_.size() >= kOpenMax) return;
-        it = joins_.try_emplace(topic).first;
+        it = joins_.try_emplace(swarm).first;
         it->second.span = begin_root(spans::kJoined);
-        if (it->second.span) it->second.span.set("topic_id", topic.hex());
+        if (it->second.span) it->second.span.set("topic_id", swarm.hex());
     }
     ++it->second.attempts;
     it->second.via = via;
 }
 
 const OpenSpan* Tracer::joining(const base::EndpointId& peer) const {
-    for (const auto& [topic, join] : joins_)
+    for (const auto& [swarm, join] : joins_)
         if (join.via == peer) return &join.span;
     return nullptr;
 }
 
-void Tracer::join_over(const base::TopicId& topic, std::string_view error) {
-    if (!joins_.empty()) end_join(topic, error);
+void Tracer::join_over(const base::SwarmId& swarm, std::string_view error) {
+    if (!joins_.empty()) end_join(swarm, error);
 }
 
-void Tracer::end_join(const base::TopicId& topic, std::string_view error) {
-    const auto it = joins_.find(topic);
+void Tracer::end_join(const base::SwarmId& swarm, std::string_view error) {
+    const auto it = joins_.find(swarm);
     if (it == joins_.end()) return;
     it->second.span.set("attempts", it->second.attempts);
     if (!error.empty()) it->second.span.fail(error);
@@ -129,27 +129,27 @@ void Tracer::end_join(const base::TopicId& topic, std::string_view error) {
     joins_.erase(it);
 }
 
-Tracer::Step Tracer::neighbor_up(const base::TopicId& topic, const base::EndpointId& peer) {
+Tracer::Step Tracer::neighbor_up(const base::SwarmId& swarm, const base::EndpointId& peer) {
     if (!wants(spans::kNeighborUp)) {
-        join_over(topic, {});
+        join_over(swarm, {});
         return Step();
     }
-    const auto join = joins_.find(topic);
+    const auto join = joins_.find(swarm);
     const bool joins = join != joins_.end();
     OpenSpan span = joins ? recorder_->begin(spans::kNeighborUp, join->second.span) : begin(spans::kNeighborUp);
     if (joins) describe(join->second.span, peer);
     describe(span, peer);
-    if (span) span.set("topic_id", topic.hex());
+    if (span) span.set("topic_id", swarm.hex());
     Cause up = begin(std::move(span), !joins && is_remote(), current_);
-    if (joins) frame(up).joined = topic;
+    if (joins) frame(up).joined = swarm;
     return Step(*this, std::move(up));
 }
 
-Tracer::Step Tracer::neighbor_down(const base::TopicId& topic, const base::EndpointId& peer,
+Tracer::Step Tracer::neighbor_down(const base::SwarmId& swarm, const base::EndpointId& peer,
                                    membership::DownReason reason) {
     if (!wants(spans::kNeighborDown)) return Step();
     OpenSpan span = event(spans::kNeighborDown, peer);
-    if (span) span.set("topic_id", topic.hex()).set("reason", name(reason));
+    if (span) span.set("topic_id", swarm.hex()).set("reason", name(reason));
     return push(std::move(span));
 }
 
@@ -239,7 +239,7 @@ std::optional<telemetry::ClockOffset> Tracer::offset_of(const base::EndpointId& 
 void Tracer::end_all(std::string_view why) {
     if (recorder_ == nullptr) return;
     while (!joins_.empty())
-        end_join(base::TopicId(joins_.begin()->first), why);
+        end_join(base::SwarmId(joins_.begin()->first), why);
     for (auto& [id, seed] : seeds_)
         end_seed(seed, why);
     seeds_.clear();

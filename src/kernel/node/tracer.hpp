@@ -116,14 +116,14 @@ public:
     telemetry::ClockOffsets& clocks() { return clocks_; }
     [[nodiscard]] const telemetry::ClockOffsets& clocks() const { return clocks_; }
 
-    // Topics.
-    Step subscribing(const base::TopicId& topic, std::string_view mesh);
-    void join_asked(const base::TopicId& topic, const base::EndpointId& via, base::TimePoint now);
-    void join_over(const base::TopicId& topic, std::string_view error);
+    // Swarms.
+    Step subscribing(const base::SwarmId& swarm, std::string_view mesh);
+    void join_asked(const base::SwarmId& swarm, const base::EndpointId& via, base::TimePoint now);
+    void join_over(const base::SwarmId& swarm, std::string_view error);
     // The open span of a join that waits for this peer; null: none.
     [[nodiscard]] const telemetry::OpenSpan* joining(const base::EndpointId& peer) const;
-    Step neighbor_up(const base::TopicId& topic, const base::EndpointId& peer);
-    Step neighbor_down(const base::TopicId& topic, const base::EndpointId& peer, membership::DownReason reason);
+    Step neighbor_up(const base::SwarmId& swarm, const base::EndpointId& peer);
+    Step neighbor_down(const base::SwarmId& swarm, const base::EndpointId& peer, membership::DownReason reason);
 
     // Signed messages. Call signed_message_came() before the directory sees a gossiped message, and
     // signed_message_accepted() or signed_message_refused() afterwards.
@@ -137,9 +137,9 @@ public:
     std::optional<telemetry::ClockOffset> offset_of(const base::EndpointId& peer, const base::TraceContext& context,
                                                     base::TimePoint now, std::optional<base::Duration> rtt = {});
 
-    // The application's topics, at DEBUG. Their messages carry no context, because the application owns the payload.
-    Step said(const base::TopicId& topic, std::size_t size_bytes);
-    Step heard(const base::TopicId& topic, const base::EndpointId& from, std::uint16_t hops, std::size_t size_bytes);
+    // The application's swarms, at DEBUG. Their messages carry no context, because the application owns the payload.
+    Step said(const base::SwarmId& swarm, std::size_t size_bytes);
+    Step heard(const base::SwarmId& swarm, const base::EndpointId& from, std::uint16_t hops, std::size_t size_bytes);
 
     // Members.
     Step discovered(const base::EndpointId& id, directory::Source source);
@@ -174,7 +174,7 @@ private:
         Cause parent;  // Ends after this one.
         telemetry::OpenSpan span;
         bool remote = false;
-        std::optional<base::TopicId> joined;  // The join that ends with this.
+        std::optional<base::SwarmId> joined;  // The join that ends with this.
     };
     struct Saying {  // An own message that is signed but not yet broadcast.
         directory::Cause cause;
@@ -215,7 +215,7 @@ private:
     Step push(telemetry::OpenSpan span, bool remote) { return {*this, begin(std::move(span), remote, current_)}; }
     void blame(telemetry::OpenSpan& span, const directory::Accuser& accuser) const;
     telemetry::OpenSpan produce(const telemetry::SpanSpec& spec, const telemetry::OpenSpan& verdict);
-    void end_join(const base::TopicId& topic, std::string_view error);
+    void end_join(const base::SwarmId& swarm, std::string_view error);
     void remember(const base::EndpointId& accused, const base::TraceContext& context);
     void link_accusations(telemetry::OpenSpan& span, const base::EndpointId& accused);
     telemetry::OpenSpan take_verdict(directory::Cause cause, const base::EndpointId& about);
@@ -233,7 +233,7 @@ private:
     std::uint64_t moment_ = 0;
     std::optional<Arrival> arrival_;
     std::vector<Saying> sayings_;
-    std::map<base::TopicId, Join> joins_;
+    std::map<base::SwarmId, Join> joins_;
     std::map<base::EndpointId, Seed> seeds_;
     std::map<ExchangeId, Cause> exchanges_;
     std::map<base::EndpointId, std::vector<base::TraceContext>> suspicions_;

@@ -130,18 +130,18 @@ void Tracer::signed_message_refused() {
     arrival_.reset();
 }
 
-Tracer::Step Tracer::said(const base::TopicId& topic, std::size_t size_bytes) {
+Tracer::Step Tracer::said(const base::SwarmId& swarm, std::size_t size_bytes) {
     if (!wants(spans::kBroadcastRefresh)) return Step();
     OpenSpan span = begin(spans::kBroadcastRefresh);
-    if (span) span.set("topic_id", topic.hex()).set("size_bytes", static_cast<std::int64_t>(size_bytes));
+    if (span) span.set("topic_id", swarm.hex()).set("size_bytes", static_cast<std::int64_t>(size_bytes));
     return push(std::move(span));
 }
 
-Tracer::Step Tracer::heard(const base::TopicId& topic, const base::EndpointId& from, std::uint16_t hops,
+Tracer::Step Tracer::heard(const base::SwarmId& swarm, const base::EndpointId& from, std::uint16_t hops,
                            std::size_t size_bytes) {
     if (!wants(spans::kAcceptRefresh)) return Step();
     OpenSpan span = begin(spans::kAcceptRefresh);
-    if (span) span.set("topic_id", topic.hex()).set("from_peer", from.hex());
+    if (span) span.set("topic_id", swarm.hex()).set("from_peer", from.hex());
     span.set("hops", static_cast<std::int64_t>(hops)).set("size_bytes", static_cast<std::int64_t>(size_bytes));
     return push(std::move(span));
 }

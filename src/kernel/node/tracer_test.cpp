@@ -52,7 +52,7 @@ protected:
     base::EndpointId self_ = key(1).id();
     base::EndpointId peer_ = key(2).id();
     base::EndpointId other_ = key(3).id();
-    base::TopicId topic_{};
+    base::SwarmId swarm_{};
     FakeClock clock_;
     telemetry::Recorder recorder_;
     Tracer tracer_;
@@ -60,7 +60,7 @@ protected:
 
 TEST_F(TracerTest, AStepWrapsWhatHappensWithin) {
     {
-        const auto outer = tracer_.neighbor_up(topic_, peer_);
+        const auto outer = tracer_.neighbor_up(swarm_, peer_);
         clock_.now += 1000;
         {
             const auto inner = tracer_.discovered(other_, directory::Source::gossip);
@@ -84,10 +84,10 @@ TEST_F(TracerTest, AnEventBeginsWithItsInput) {
         clock_.now += 60'000;  // The check of a signature, say.
         {
             const Tracer::Moment nested(tracer_);
-            const auto step = tracer_.neighbor_down(topic_, peer_, membership::DownReason::evicted);
+            const auto step = tracer_.neighbor_down(swarm_, peer_, membership::DownReason::evicted);
         }
     }
-    const auto step = tracer_.neighbor_down(topic_, peer_, membership::DownReason::left);
+    const auto step = tracer_.neighbor_down(swarm_, peer_, membership::DownReason::left);
     const auto spans = take();
     ASSERT_EQ(spans.size(), 1U);
     EXPECT_EQ(spans[0].end_unix_ns - spans[0].start_unix_ns, 60'000U);
@@ -95,13 +95,13 @@ TEST_F(TracerTest, AnEventBeginsWithItsInput) {
 }
 
 TEST_F(TracerTest, AJoinEndsAfterItsFirstNeighbourWasTakenIn) {
-    tracer_.join_asked(topic_, peer_, at(0s));
+    tracer_.join_asked(swarm_, peer_, at(0s));
     EXPECT_NE(tracer_.joining(peer_), nullptr);
     EXPECT_EQ(tracer_.joining(other_), nullptr);
     clock_.now += 5'000'000;
-    tracer_.join_asked(topic_, peer_, at(1s));
+    tracer_.join_asked(swarm_, peer_, at(1s));
     {
-        const auto step = tracer_.neighbor_up(topic_, peer_);
+        const auto step = tracer_.neighbor_up(swarm_, peer_);
         clock_.now += 1000;
     }
     EXPECT_EQ(tracer_.joining(peer_), nullptr);
@@ -240,7 +240,7 @@ TEST_F(TracerTest, TablesAreBoundedAndEverythingEnds) {
         tracer_.seed_tried(id);
         (void)tracer_.sync_opened(ExchangeId{i}, id, 1);
         (void)tracer_.signed_message(directory::Cause::urgent, self_);
-        tracer_.join_asked(base::TopicId{id.bytes}, id, at(0s));
+        tracer_.join_asked(base::SwarmId{id.bytes}, id, at(0s));
         {
             const auto step = tracer_.suspected(id, {peer_, {}, {}});
         }

@@ -23,9 +23,9 @@
 
 namespace grapevine::node {
 
-// The effects of one topic's seed dialler.
+// The effects of one swarm's seed dialler.
 struct SeedWork {
-    base::TopicId topic;
+    base::SwarmId swarm;
     paths::SeedEffects effects;
 };
 // `told_by`: the peer whose message caused it, by gossip or in an exchange.

@@ -21,12 +21,12 @@ struct KindOf {
 
 }  // namespace
 
-std::string_view frame_kind(const wire::TopicMessage& message) {
+std::string_view frame_kind(const wire::SwarmMessage& message) {
     return std::visit([](const auto& part) { return std::visit(KindOf{}, part); }, message);
 }
 
 telemetry::OpenSpan frame_span(telemetry::Recorder& recorder, const telemetry::SpanSpec& spec,
-                               const base::EndpointId& peer, const wire::TopicMessage& message) {
+                               const base::EndpointId& peer, const wire::SwarmMessage& message) {
     telemetry::OpenSpan span = recorder.begin(spec);
     if (span) span.set("peer_id", peer.hex()).set("frame_kind", frame_kind(message));
     return span;

@@ -12,19 +12,19 @@
 namespace grapevine::transport {
 
 // "join", "shuffle", "gossip", "i_have" and so on.
-std::string_view frame_kind(const wire::TopicMessage& message);
+std::string_view frame_kind(const wire::SwarmMessage& message);
 
 telemetry::OpenSpan frame_span(telemetry::Recorder& recorder, const telemetry::SpanSpec& spec,
-                               const base::EndpointId& peer, const wire::TopicMessage& message);
+                               const base::EndpointId& peer, const wire::SwarmMessage& message);
 
 inline telemetry::OpenSpan frame_sent(telemetry::Recorder* recorder, const base::EndpointId& peer,
-                                      const wire::TopicMessage& message) {
+                                      const wire::SwarmMessage& message) {
     if (recorder == nullptr || !recorder->wants(telemetry::spans::kFrameSent)) return {};
     return frame_span(*recorder, telemetry::spans::kFrameSent, peer, message);
 }
 
 inline telemetry::OpenSpan frame_received(telemetry::Recorder* recorder, const base::EndpointId& peer,
-                                          const wire::TopicMessage& message) {
+                                          const wire::SwarmMessage& message) {
     if (recorder == nullptr || !recorder->wants(telemetry::spans::kFrameReceived)) return {};
     return frame_span(*recorder, telemetry::spans::kFrameReceived, peer, message);
 }

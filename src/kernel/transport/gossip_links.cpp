@@ -32,7 +32,7 @@ void GossipLinks::erase_link(quic::ConnectionRef connection) {
     close_by_.erase(connection);
 }
 
-std::optional<base::Bytes> GossipLinks::frame_of(const wire::TopicMessage& message) {
+std::optional<base::Bytes> GossipLinks::frame_of(const wire::SwarmMessage& message) {
     const base::Bytes body = wire::encode(message);
     // iroh's send limit is one byte below its receive limit, so we never send a body of the full size either.
     if (body.size() < wire::kGossipMessageMax) return wire::encode_frame(body);
@@ -40,12 +40,12 @@ std::optional<base::Bytes> GossipLinks::frame_of(const wire::TopicMessage& messa
     return std::nullopt;
 }
 
-void GossipLinks::send(const base::EndpointId& peer, const base::TopicId& topic, const base::Bytes& frame,
+void GossipLinks::send(const base::EndpointId& peer, const base::SwarmId& swarm, const base::Bytes& frame,
                        base::TimePoint now, LinkEffects& out) {
     Peer* found = find_or_dial(peer, now, out);
     if (found == nullptr) return;
-    if (found->queue.empty() && try_send(*found, topic, frame, now)) return;
-    if (found->queue.push({topic, frame}) == base::Admitted::no) ++counters_.dropped_queue_full;
+    if (found->queue.empty() && try_send(*found, swarm, frame, now)) return;
+    if (found->queue.push({swarm, frame}) == base::Admitted::no) ++counters_.dropped_queue_full;
 }
 
 GossipLinks::Peer* GossipLinks::find_or_dial(const base::EndpointId& id, base::TimePoint now, LinkEffects& out) {
@@ -80,10 +80,10 @@ bool GossipLinks::dial(const base::EndpointId& id, Peer& peer, base::TimePoint n
     return true;
 }
 
-bool GossipLinks::try_send(Peer& peer, const base::TopicId& topic, const base::Bytes& frame, base::TimePoint now) {
-    Outgoing* outgoing = outgoing_for(peer, topic);
+bool GossipLinks::try_send(Peer& peer, const base::SwarmId& swarm, const base::Bytes& frame, base::TimePoint now) {
+    Outgoing* outgoing = outgoing_for(peer, swarm);
     if (outgoing == nullptr) return false;
-    const TopicStream stream{topic, *peer.current, find_link(*peer.current)->peer};
+    const SwarmStream stream{swarm, *peer.current, find_link(*peer.current)->peer};
     ++counters_.messages_sent;
     counters_.bytes_sent += frame.size();
     if (outgoing->waiting().size() + frame.size() > kPendingBytesMax) {
@@ -96,20 +96,20 @@ bool GossipLinks::try_send(Peer& peer, const base::TopicId& topic, const base::B
     return true;
 }
 
-// Our stream for the topic on the current connection, opened with its header; null while there is none to be had.
-GossipLinks::Outgoing* GossipLinks::outgoing_for(Peer& peer, const base::TopicId& topic) {
+// Our stream for the swarm on the current connection, opened with its header; null while there is none to be had.
+GossipLinks::Outgoing* GossipLinks::outgoing_for(Peer& peer, const base::SwarmId& swarm) {
     Link* link = peer.current ? find_link(*peer.current) : nullptr;
     if (link == nullptr || !link->connected) return nullptr;
-    const auto it = link->outgoing.find(topic);
+    const auto it = link->outgoing.find(swarm);
     if (it != link->outgoing.end() && !it->second.fin) return &it->second;
     const auto stream = endpoint_.open_stream(*peer.current, quic::Direction::unidirectional);
     if (!stream) return nullptr;
-    Outgoing& outgoing = link->outgoing[topic];
-    outgoing = Outgoing{*stream, wire::encode_stream_header(topic), 0, false, false};
+    Outgoing& outgoing = link->outgoing[swarm];
+    outgoing = Outgoing{*stream, wire::encode_stream_header(swarm), 0, false, false};
     return &outgoing;
 }
 
-void GossipLinks::push(const TopicStream& stream, Outgoing& outgoing, base::TimePoint now) {
+void GossipLinks::push(const SwarmStream& stream, Outgoing& outgoing, base::TimePoint now) {
     if (outgoing.fin_sent) return;
     const auto taken = endpoint_.write(stream.connection, outgoing.stream, outgoing.waiting(), outgoing.fin);
     if (!taken) return;
@@ -119,12 +119,12 @@ void GossipLinks::push(const TopicStream& stream, Outgoing& outgoing, base::Time
         const auto first = outgoing.pending.begin();
         outgoing.pending.erase(first, first + static_cast<std::ptrdiff_t>(std::exchange(outgoing.taken, 0)));
     }
-    // A finishing stream does not apply back-pressure to the topic.
+    // A finishing stream does not apply back-pressure to the swarm.
     outgoing.fin ? pacing_.forget(stream) : pacing_.on_written(stream, *taken, outgoing.waiting().size(), now);
 }
 
-bool GossipLinks::has_room(const base::TopicId& topic, base::TimePoint now) const {
-    return pacing_.has_room(topic) && pacing_.may_broadcast(topic, now) && !is_crowded();
+bool GossipLinks::has_room(const base::SwarmId& swarm, base::TimePoint now) const {
+    return pacing_.has_room(swarm) && pacing_.may_broadcast(swarm, now) && !is_crowded();
 }
 
 bool GossipLinks::is_crowded() const {
@@ -132,42 +132,42 @@ bool GossipLinks::is_crowded() const {
                        [](const auto& entry) { return entry.second.queue.size() >= kQueueWhileDialingMax / 2; });
 }
 
-bool GossipLinks::take_room(const base::TopicId& topic, std::size_t bytes, base::TimePoint now) {
-    if (!has_room(topic, now)) {
-        refused_.insert(topic);
+bool GossipLinks::take_room(const base::SwarmId& swarm, std::size_t bytes, base::TimePoint now) {
+    if (!has_room(swarm, now)) {
+        refused_.insert(swarm);
         return false;
     }
-    pacing_.on_broadcast(topic, bytes, now);
+    pacing_.on_broadcast(swarm, bytes, now);
     return true;
 }
 
 void GossipLinks::release() {
-    for (const TopicPacing::Held& held : pacing_.release())
+    for (const SwarmPacing::Held& held : pacing_.release())
         endpoint_.consume(held.connection, held.stream, held.bytes);
 }
 
-std::optional<TopicFlow> GossipLinks::poll_flow(base::TimePoint now) {
-    for (const base::TopicId& topic : refused_)
-        if (has_room(topic, now)) return TopicRoom{refused_.extract(topic).value()};
+std::optional<SwarmFlow> GossipLinks::poll_flow(base::TimePoint now) {
+    for (const base::SwarmId& swarm : refused_)
+        if (has_room(swarm, now)) return SwarmRoom{refused_.extract(swarm).value()};
     return pacing_.poll();
 }
 
 void GossipLinks::drain_queue(Peer& peer, base::TimePoint now) {
     while (!peer.queue.empty()) {
-        if (!try_send(peer, peer.queue.front().topic, peer.queue.front().frame, now)) return;
+        if (!try_send(peer, peer.queue.front().swarm, peer.queue.front().frame, now)) return;
         (void)peer.queue.pop();
     }
 }
 
-void GossipLinks::finish_topic(const base::EndpointId& peer, const base::TopicId& topic, base::TimePoint now) {
+void GossipLinks::finish_swarm(const base::EndpointId& peer, const base::SwarmId& swarm, base::TimePoint now) {
     const auto it = peers_.find(peer);
     if (it == peers_.end() || !it->second.current) return;
     Link* link = find_link(*it->second.current);
     if (link == nullptr) return;
-    const auto stream = link->outgoing.find(topic);
+    const auto stream = link->outgoing.find(swarm);
     if (stream == link->outgoing.end()) return;
     stream->second.fin = true;
-    push({topic, *it->second.current, peer}, stream->second, now);
+    push({swarm, *it->second.current, peer}, stream->second, now);
 }
 
 void GossipLinks::drop(const base::EndpointId& peer, base::TimePoint now) {
@@ -248,7 +248,7 @@ void GossipLinks::on_connected(const quic::Connected& event, base::TimePoint now
 void GossipLinks::on_stream_opened(const quic::StreamOpened& event, base::TimePoint now) {
     Link* link = find_link(event.connection);
     if (link == nullptr) return;
-    if (event.stream.is_bidirectional() || link->incoming.size() >= kTopicStreamsMax) {
+    if (event.stream.is_bidirectional() || link->incoming.size() >= kSwarmStreamsMax) {
         endpoint_.stop_sending(event.connection, event.stream, 0);
         if (event.stream.is_bidirectional()) endpoint_.reset_stream(event.connection, event.stream, 0);
         ++counters_.bad_headers;
@@ -286,10 +286,10 @@ bool GossipLinks::is_forsaken(const Link& link) const {
     return peer != peers_.end() && peer->second.connections.size() == 1;
 }
 
-// Withholds flow-control credit from the sender while our other neighbours cannot keep up with the topic.
+// Withholds flow-control credit from the sender while our other neighbours cannot keep up with the swarm.
 void GossipLinks::credit(const quic::StreamData& event, const base::EndpointId& from, const Incoming* incoming) {
-    if (incoming != nullptr && incoming->topic && !pacing_.has_room_for(*incoming->topic, from))
-        pacing_.hold(*incoming->topic, from, {event.connection, event.stream, event.data.size()});
+    if (incoming != nullptr && incoming->swarm && !pacing_.has_room_for(*incoming->swarm, from))
+        pacing_.hold(*incoming->swarm, from, {event.connection, event.stream, event.data.size()});
     else
         endpoint_.consume(event.connection, event.stream, event.data.size());
 }
@@ -300,27 +300,27 @@ void GossipLinks::take_frames(quic::ConnectionRef connection, quic::StreamRef st
         auto body = incoming.reader.next();
         if (body && !*body) return;
         if (body && take_frame(connection, link, incoming, **body, now, out)) continue;
-        const bool had_topic = incoming.topic.has_value();
-        ++(had_topic ? counters_.bad_frames : counters_.bad_headers);
+        const bool had_swarm = incoming.swarm.has_value();
+        ++(had_swarm ? counters_.bad_frames : counters_.bad_headers);
         link.incoming.erase(stream);
         endpoint_.stop_sending(connection, stream, 1);
-        if (!had_topic) endpoint_.close(connection, 1, "bad gossip stream header", now);
+        if (!had_swarm) endpoint_.close(connection, 1, "bad gossip stream header", now);
         return;
     }
 }
 
 bool GossipLinks::take_frame(quic::ConnectionRef, Link& link, Incoming& incoming, const base::Bytes& body,
                              base::TimePoint, LinkEffects& out) {
-    if (!incoming.topic) {
-        auto topic = base::TopicId::from_bytes(body);
-        if (!topic) return false;
-        incoming.topic = *topic;
+    if (!incoming.swarm) {
+        auto swarm = base::SwarmId::from_bytes(body);
+        if (!swarm) return false;
+        incoming.swarm = *swarm;
         return true;
     }
-    auto message = wire::decode_topic_message(body);
+    auto message = wire::decode_swarm_message(body);
     if (!message) return false;
     ++counters_.messages_received;
-    out.push_back(GossipReceived{link.peer, *incoming.topic, std::move(*message)});
+    out.push_back(GossipReceived{link.peer, *incoming.swarm, std::move(*message)});
     return true;
 }
 
@@ -328,8 +328,8 @@ void GossipLinks::on_stream_ended(quic::ConnectionRef connection, quic::StreamRe
     Link* link = find_link(connection);
     if (link == nullptr) return;
     link->incoming.erase(stream);
-    for (const auto& [topic, outgoing] : link->outgoing)
-        if (outgoing.stream == stream) pacing_.forget({topic, connection, link->peer});
+    for (const auto& [swarm, outgoing] : link->outgoing)
+        if (outgoing.stream == stream) pacing_.forget({swarm, connection, link->peer});
     std::erase_if(link->outgoing, [&](const auto& entry) { return entry.second.stream == stream; });
     close_if_drained(connection, now);
 }
@@ -337,8 +337,8 @@ void GossipLinks::on_stream_ended(quic::ConnectionRef connection, quic::StreamRe
 void GossipLinks::on_writable(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now) {
     Link* link = find_link(connection);
     if (link == nullptr) return;
-    for (auto& [topic, outgoing] : link->outgoing)
-        if (outgoing.stream == stream) push({topic, connection, link->peer}, outgoing, now);
+    for (auto& [swarm, outgoing] : link->outgoing)
+        if (outgoing.stream == stream) push({swarm, connection, link->peer}, outgoing, now);
 }
 
 void GossipLinks::on_streams_available(quic::ConnectionRef connection, base::TimePoint now, LinkEffects&) {
@@ -397,8 +397,8 @@ std::optional<base::TimePoint> GossipLinks::next_deadline() const {
     for (const auto& [peer, prove_by] : prove_by_)
         deadline = base::earliest(deadline, std::optional(prove_by));
     if (refused_.empty() || is_crowded()) return deadline;  // A dial's result will wake us.
-    for (const base::TopicId& topic : refused_)
-        if (pacing_.has_room(topic)) deadline = base::earliest(deadline, pacing_.burst_end(topic));
+    for (const base::SwarmId& swarm : refused_)
+        if (pacing_.has_room(swarm)) deadline = base::earliest(deadline, pacing_.burst_end(swarm));
     return deadline;
 }
 
@@ -414,7 +414,7 @@ std::optional<quic::ConnectionRef> GossipLinks::current(const base::EndpointId& 
 // Buffered gossip counts at half its size (base/strangers.hpp).
 void GossipLinks::count_held(HeldBytes& out) const {
     for (const auto& [connection, link] : by_connection_)
-        for (const auto& [topic, outgoing] : link.outgoing)
+        for (const auto& [swarm, outgoing] : link.outgoing)
             out[connection] +=
                 (outgoing.waiting().size() + endpoint_.send_state(connection, outgoing.stream).unacknowledged) / 2;
 }
@@ -482,7 +482,7 @@ std::size_t GossipLinks::queued() const {
 
 bool GossipLinks::is_draining() const {
     for (const auto& [connection, link] : by_connection_)
-        for (const auto& [topic, outgoing] : link.outgoing)
+        for (const auto& [swarm, outgoing] : link.outgoing)
             if (!outgoing.waiting().empty() || (outgoing.fin && !outgoing.fin_sent)) return true;
     return false;
 }

@@ -1,7 +1,7 @@
 #pragma once
 
 // The connections of the protocol /iroh-gossip/1. A *link* is one peer with its connections, and has one unidirectional
-// stream per topic and direction.
+// stream per swarm and direction.
 //
 // Rules
 //  1. The first message to a peer without a connection starts a dial. Messages wait in a bounded queue.
@@ -14,9 +14,9 @@
 //     have finished, or after kDrainMax. Its pending dial is then cancelled at once, because the peer's next
 //     incarnation would take it for our newest connection.
 //  4. Up to kPendingBytesMax per stream wait for a slow peer. Beyond that, whole messages are dropped and counted.
-//     Before that happens, the senders of the topic get back-pressure for a while (topic_pacing.hpp).
+//     Before that happens, the senders of the swarm get back-pressure for a while (swarm_pacing.hpp).
 //  5. A bad frame ends its stream (STOP_SENDING), and a bad header ends the connection. Both are counted.
-//  6. A link is *proven* when its peer is a neighbour in some topic. An unproven link is dropped after kProofWithin
+//  6. A link is *proven* when its peer is a neighbour in some swarm. An unproven link is dropped after kProofWithin
 //     (for incoming ones, by net/quic/unproven.hpp), or when it has sent more than kWindowBytes. If the table is full,
 //     the oldest peer that is not a neighbour is evicted.
 //
@@ -37,7 +37,7 @@
 #include "base/time.hpp"
 #include "kernel/node/node_types.hpp"
 #include "kernel/transport/held_bytes.hpp"
-#include "kernel/transport/topic_pacing.hpp"
+#include "kernel/transport/swarm_pacing.hpp"
 #include "kernel/wire/gossip.hpp"
 #include "net/quic/endpoint.hpp"
 #include "telemetry/ledger.hpp"
@@ -49,7 +49,7 @@ inline constexpr std::size_t kQueueWhileDialingMax = 256;  // Messages that wait
 // Per-stream limit on bytes waiting for QUIC. It covers the 1.25 MB that each of four other neighbours may still send
 // after back-pressure starts, plus a burst of our own and a margin.
 inline constexpr std::size_t kPendingBytesMax = 8 * 1024 * 1024;
-inline constexpr std::size_t kTopicStreamsMax = 64;  // Receive streams per connection.
+inline constexpr std::size_t kSwarmStreamsMax = 64;  // Receive streams per connection.
 inline constexpr base::Duration kSimultaneousDial = std::chrono::seconds(2);
 inline constexpr base::Duration kDrainMax = std::chrono::seconds(5);
 // Connections per peer: enough for two simultaneous dials from both sides. Beyond it the oldest draining one is closed,
@@ -59,8 +59,8 @@ inline constexpr std::size_t kLinkConnectionsMax = 4;
 // Gossip that a peer sent.
 struct GossipReceived {
     base::EndpointId from;
-    base::TopicId topic;
-    wire::TopicMessage message;
+    base::SwarmId swarm;
+    wire::SwarmMessage message;
 };
 struct LinkUp {
     base::EndpointId peer;
@@ -103,12 +103,12 @@ public:
     GossipLinks(quic::Endpoint& endpoint, telemetry::Ledger& ledger, Candidates candidates, IsNeighbor is_neighbor);
 
     // Encodes a message for send(). If it is too large for peers to accept, counts it and returns nothing.
-    std::optional<base::Bytes> frame_of(const wire::TopicMessage& message);
-    void send(const base::EndpointId& peer, const base::TopicId& topic, const base::Bytes& frame, base::TimePoint now,
+    std::optional<base::Bytes> frame_of(const wire::SwarmMessage& message);
+    void send(const base::EndpointId& peer, const base::SwarmId& swarm, const base::Bytes& frame, base::TimePoint now,
               LinkEffects& out);
-    // Ends our stream of one topic to the peer (after a Disconnect).
-    void finish_topic(const base::EndpointId& peer, const base::TopicId& topic, base::TimePoint now);
-    // No topic needs the peer: finish the streams, then close.
+    // Ends our stream of one swarm to the peer (after a Disconnect).
+    void finish_swarm(const base::EndpointId& peer, const base::SwarmId& swarm, base::TimePoint now);
+    // No swarm needs the peer: finish the streams, then close.
     void drop(const base::EndpointId& peer, base::TimePoint now);
     // Dials a new connection and switches to it at once, queueing messages until it is up. Used when the path may be
     // gone, for example because this machine lost an address.
@@ -135,11 +135,11 @@ public:
     void on_deadline(base::TimePoint now, LinkEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Whether the topic takes another message of so many bytes now. If not, TopicRoom is reported when it does.
-    [[nodiscard]] bool take_room(const base::TopicId& topic, std::size_t bytes, base::TimePoint now);
+    // Whether the swarm takes another message of so many bytes now. If not, SwarmRoom is reported when it does.
+    [[nodiscard]] bool take_room(const base::SwarmId& swarm, std::size_t bytes, base::TimePoint now);
     // After a batch of inputs, call release() to return held flow-control credit, then poll_flow() until it is empty.
     void release();
-    std::optional<TopicFlow> poll_flow(base::TimePoint now);
+    std::optional<SwarmFlow> poll_flow(base::TimePoint now);
 
     [[nodiscard]] bool owns(quic::ConnectionRef connection) const { return by_connection_.contains(connection); }
     [[nodiscard]] bool is_linked(const base::EndpointId& peer) const;
@@ -166,7 +166,7 @@ public:
     [[nodiscard]] std::size_t queued() const;
 
 private:
-    struct Outgoing {  // Our stream for a topic.
+    struct Outgoing {  // Our stream for a swarm.
         quic::StreamRef stream;
         base::Bytes pending;    // Accepted from the core; QUIC has taken the first `taken` bytes of it.
         std::size_t taken = 0;  // Kept below half of pending.size() by compaction.
@@ -175,7 +175,7 @@ private:
         [[nodiscard]] base::ByteView waiting() const { return base::ByteView(pending).subspan(taken); }
     };
     struct Incoming {  // The peer's stream.
-        std::optional<base::TopicId> topic;
+        std::optional<base::SwarmId> swarm;
         wire::FrameReader reader;
     };
     enum class Retirement { none, superseded, dropped };
@@ -187,12 +187,12 @@ private:
         std::size_t unproven_bytes = 0;  // Received while the peer was no neighbour yet.
         bool connected = false;
         Retirement retirement = Retirement::none;
-        std::map<base::TopicId, Outgoing> outgoing;
+        std::map<base::SwarmId, Outgoing> outgoing;
         std::map<quic::StreamRef, Incoming> incoming;
         telemetry::LedgerEntry ledger_entry;
     };
     struct Queued {
-        base::TopicId topic;
+        base::SwarmId swarm;
         base::Bytes frame;
     };
     struct Peer {
@@ -208,11 +208,11 @@ private:
     void drop_unproven(base::TimePoint now);
     bool make_room(base::TimePoint now, LinkEffects& out);
     bool dial(const base::EndpointId& id, Peer& peer, base::TimePoint now, LinkEffects& out);
-    bool try_send(Peer& peer, const base::TopicId& topic, const base::Bytes& frame, base::TimePoint now);
-    Outgoing* outgoing_for(Peer& peer, const base::TopicId& topic);
-    void push(const TopicStream& stream, Outgoing& outgoing, base::TimePoint now);
+    bool try_send(Peer& peer, const base::SwarmId& swarm, const base::Bytes& frame, base::TimePoint now);
+    Outgoing* outgoing_for(Peer& peer, const base::SwarmId& swarm);
+    void push(const SwarmStream& stream, Outgoing& outgoing, base::TimePoint now);
     void drain_queue(Peer& peer, base::TimePoint now);
-    [[nodiscard]] bool has_room(const base::TopicId& topic, base::TimePoint now) const;
+    [[nodiscard]] bool has_room(const base::SwarmId& swarm, base::TimePoint now) const;
     // Whether any peer's queue is at least half full.
     [[nodiscard]] bool is_crowded() const;
     [[nodiscard]] static bool are_crossed(const Link& one, const Link& other);
@@ -243,8 +243,8 @@ private:
     std::map<quic::ConnectionRef, Link> by_connection_;
     std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Deadlines of retiring connections; usually empty.
     std::map<base::EndpointId, Peer> peers_;
-    TopicPacing pacing_;
-    std::set<base::TopicId> refused_;  // Topics whose application waits for room; as many as it has joined.
+    SwarmPacing pacing_;
+    std::set<base::SwarmId> refused_;  // Swarms whose application waits for room; as many as it has joined.
     LinkCounters counters_;
 };
 

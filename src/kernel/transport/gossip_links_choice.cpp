@@ -50,9 +50,9 @@ void GossipLinks::retire(quic::ConnectionRef connection, Retirement retirement, 
     if (link == nullptr) return;
     close_by_.try_emplace(connection, now + kDrainMax);
     link->retirement = std::max(link->retirement, retirement);
-    for (auto& [topic, outgoing] : link->outgoing) {
+    for (auto& [swarm, outgoing] : link->outgoing) {
         outgoing.fin = true;
-        push({topic, connection, link->peer}, outgoing, now);
+        push({swarm, connection, link->peer}, outgoing, now);
     }
     close_if_drained(connection, now);
 }

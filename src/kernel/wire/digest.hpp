@@ -1,6 +1,6 @@
 #pragma once
 
-// The signed messages on a mesh's topic. A *digest* is a signed node record with a sequence number. An *accusation*
+// The signed messages on a mesh's swarm. A *digest* is a signed node record with a sequence number. An *accusation*
 // says that another node does not answer.
 //
 // The envelope is kind u8, the signer's id (32 bytes), the body (length and bytes), and a signature (64 bytes) over
@@ -50,7 +50,7 @@ inline constexpr std::size_t kDigestNeighborsMax = 16;
 inline constexpr std::size_t kDigestServiceBytesMax = 256;  // Total length of all names, plus one byte for each.
 // Bytes of one envelope. Target for a digest: 512 with seven neighbours.
 inline constexpr std::size_t kSignedMessageMax = 2048;
-inline constexpr std::size_t kAdmissionTicketMax = 726;  // Bytes: enough for the longest names, and eight types.
+inline constexpr std::size_t kAdmissionTicketMax = 726;      // Bytes: enough for the longest names, and eight types.
 inline constexpr std::string_view kGatewayType = "gateway";  // The node type that represents a mesh to other meshes.
 
 // [a-z0-9][a-z0-9-]{0,62}; the error names `what` ("mesh", "type") and the rule.

@@ -140,7 +140,7 @@ std::optional<AnswerTimes> any_times(base::Rng& rng) {
     return AnswerTimes{any_integer<std::uint64_t>(rng), any_integer<std::uint64_t>(rng)};
 }
 
-TopicMessage any_topic_message(base::Rng& rng) {
+SwarmMessage any_swarm_message(base::Rng& rng) {
     if (rng.chance(0.5)) return any_membership(rng);
     return any_broadcast(rng);
 }

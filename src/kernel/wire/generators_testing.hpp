@@ -16,7 +16,7 @@ namespace grapevine::wire::testing {
 
 base::TraceContext any_context(base::Rng& rng);
 std::optional<AnswerTimes> any_times(base::Rng& rng);
-TopicMessage any_topic_message(base::Rng& rng);
+SwarmMessage any_swarm_message(base::Rng& rng);
 std::string any_name(base::Rng& rng);
 Claim any_claim(base::Rng& rng);
 MeshFrame any_mesh_frame(base::Rng& rng);

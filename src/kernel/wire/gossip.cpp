@@ -184,7 +184,7 @@ BroadcastMessage read_broadcast(Reader& in) {
     }
 }
 
-TopicMessage read_topic_message(Reader& in) {
+SwarmMessage read_swarm_message(Reader& in) {
     if (in.discriminant("layer", 2) == 0) return read_membership(in);
     return read_broadcast(in);
 }
@@ -198,19 +198,19 @@ std::size_t read_length(base::ByteView prefix) {
 
 }  // namespace
 
-base::Bytes encode(const TopicMessage& message) {
+base::Bytes encode(const SwarmMessage& message) {
     Writer out(128);
     out.varint(message.index());
     std::visit([&](const auto& layer) { write(out, layer); }, message);
     return out.take();
 }
 
-base::Result<TopicMessage> decode_topic_message(base::ByteView body) {
+base::Result<SwarmMessage> decode_swarm_message(base::ByteView body) {
     if (body.size() > kGossipMessageMax)
         return base::invalid("gossip message: " + std::to_string(body.size()) + " bytes where " +
                              std::to_string(kGossipMessageMax) + " are allowed");
     Reader in("gossip message", body);
-    auto message = read_topic_message(in);
+    auto message = read_swarm_message(in);
     return in.finish(std::move(message));
 }
 
@@ -223,8 +223,8 @@ base::Bytes encode_frame(base::ByteView body) {
     return frame;
 }
 
-base::Bytes encode_stream_header(const base::TopicId& topic) {
-    return encode_frame(topic.view());
+base::Bytes encode_stream_header(const base::SwarmId& swarm) {
+    return encode_frame(swarm.view());
 }
 
 void FrameReader::feed(base::ByteView data) {

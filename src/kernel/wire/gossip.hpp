@@ -3,7 +3,7 @@
 // The messages of iroh-gossip 0.101 (ALPN /iroh-gossip/1) and their codec, byte for byte: HyParView (Leitão, Pereira,
 // Rodrigues, DSN 2007) and Plumtree (same authors, SRDS 2007) as iroh writes them in postcard.
 //
-// A stream carries one topic: a header frame with the 32 bytes of the topic, then one message a frame. A frame is a
+// A stream carries one swarm: a header frame with the 32 bytes of the swarm, then one message a frame. A frame is a
 // big-endian u32 length and that many bytes.
 
 #include <cstddef>
@@ -113,17 +113,17 @@ struct IHave {
 using BroadcastMessage = std::variant<Gossip, Prune, Graft, IHave>;
 
 // A body without its length: `00` + membership or `01` + broadcast.
-using TopicMessage = std::variant<MembershipMessage, BroadcastMessage>;
+using SwarmMessage = std::variant<MembershipMessage, BroadcastMessage>;
 
-base::Bytes encode(const TopicMessage& message);
+base::Bytes encode(const SwarmMessage& message);
 // Refuses bodies over kGossipMessageMax, unknown discriminants, lists over their limit and truncation; ignores trailing
 // bytes.
-base::Result<TopicMessage> decode_topic_message(base::ByteView body);
+base::Result<SwarmMessage> decode_swarm_message(base::ByteView body);
 
 // Length-prefixed frames (u32 big-endian).
 inline constexpr std::size_t kFramePrefixBytes = 4;
 base::Bytes encode_frame(base::ByteView body);
-base::Bytes encode_stream_header(const base::TopicId& topic);
+base::Bytes encode_stream_header(const base::SwarmId& swarm);
 
 // Splits a stream into frames. A caller that drains next() after each feed() makes it hold less than one frame and its
 // length; a length over the limit is refused before any byte of its body is waited for. After an error the stream is

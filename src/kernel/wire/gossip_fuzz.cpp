@@ -14,7 +14,7 @@ using namespace grapevine;
 using wire::testing::frames_of;
 using wire::testing::require;
 
-void check_peer_data(const wire::TopicMessage& message) {
+void check_peer_data(const wire::SwarmMessage& message) {
     const auto* membership = std::get_if<wire::MembershipMessage>(&message);
     const auto* join = membership == nullptr ? nullptr : std::get_if<wire::Join>(membership);
     if (join == nullptr || !join->data) return;
@@ -23,11 +23,11 @@ void check_peer_data(const wire::TopicMessage& message) {
 }
 
 void check_body(base::ByteView body) {
-    const auto message = wire::decode_topic_message(body);
+    const auto message = wire::decode_swarm_message(body);
     if (!message) return;
     const base::Bytes encoded = wire::encode(*message);
     require(encoded.size() <= body.size());
-    require(wire::decode_topic_message(encoded) == *message);
+    require(wire::decode_swarm_message(encoded) == *message);
     check_peer_data(*message);
 }
 

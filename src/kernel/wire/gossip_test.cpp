@@ -27,14 +27,14 @@ using testing::kRelayHex;
 
 struct Vector {
     std::string name;
-    TopicMessage message;
+    SwarmMessage message;
     std::string frame;
 };
 
-TopicMessage membership(MembershipMessage message) {
+SwarmMessage membership(MembershipMessage message) {
     return message;
 }
-TopicMessage broadcast(BroadcastMessage message) {
+SwarmMessage broadcast(BroadcastMessage message) {
     return message;
 }
 
@@ -89,12 +89,12 @@ TEST(Gossip, GoldenFrames) {
     for (const auto& vector : all_vectors()) {
         const base::Bytes frame = hex(vector.frame);
         EXPECT_EQ(encode_frame(encode(vector.message)), frame) << vector.name;
-        EXPECT_EQ(decode_topic_message(base::ByteView(frame).subspan(4)), vector.message) << vector.name;
+        EXPECT_EQ(decode_swarm_message(base::ByteView(frame).subspan(4)), vector.message) << vector.name;
     }
 }
 
 TEST(Gossip, StreamHeader) {
-    EXPECT_EQ(encode_stream_header(filled<base::TopicId>(0x17)),
+    EXPECT_EQ(encode_stream_header(filled<base::SwarmId>(0x17)),
               hex("00000020 1717171717171717171717171717171717171717171717171717171717171717"));
 }
 
@@ -107,7 +107,7 @@ TEST(Gossip, EveryCutIsAnError) {
     for (const auto& vector : all_vectors()) {
         const base::Bytes body = encode(vector.message);
         for (std::size_t size = 0; size < body.size(); ++size)
-            EXPECT_FALSE(decode_topic_message(base::ByteView(body).first(size))) << vector.name << " cut at " << size;
+            EXPECT_FALSE(decode_swarm_message(base::ByteView(body).first(size))) << vector.name << " cut at " << size;
     }
 }
 
@@ -115,31 +115,31 @@ TEST(Gossip, BytesAfterTheLastFieldAreIgnored) {
     for (const auto& vector : all_vectors()) {
         base::Bytes body = encode(vector.message);
         body.push_back(0x55);
-        EXPECT_EQ(decode_topic_message(body), vector.message) << vector.name;
+        EXPECT_EQ(decode_swarm_message(body), vector.message) << vector.name;
     }
 }
 
 TEST(Gossip, UnknownDiscriminantsAreRefused) {
-    EXPECT_EQ(decode_topic_message(hex("02")).error().message, "gossip message: layer: unknown variant 2");
-    EXPECT_EQ(decode_topic_message(hex("0006")).error().message,
+    EXPECT_EQ(decode_swarm_message(hex("02")).error().message, "gossip message: layer: unknown variant 2");
+    EXPECT_EQ(decode_swarm_message(hex("0006")).error().message,
               "gossip message: membership message: unknown variant 6");
-    EXPECT_EQ(decode_topic_message(hex("0104")).error().message,
+    EXPECT_EQ(decode_swarm_message(hex("0104")).error().message,
               "gossip message: broadcast message: unknown variant 4");
-    EXPECT_EQ(decode_topic_message(hex("000402")).error().message, "gossip message: priority: unknown variant 2");
-    EXPECT_EQ(decode_topic_message(hex("00050200")).error().message, "gossip message: alive: must be 0 or 1, is 2");
-    EXPECT_EQ(decode_topic_message(hex(concat({"0100", kHiId, "00 02"}))).error().message,
+    EXPECT_EQ(decode_swarm_message(hex("000402")).error().message, "gossip message: priority: unknown variant 2");
+    EXPECT_EQ(decode_swarm_message(hex("00050200")).error().message, "gossip message: alive: must be 0 or 1, is 2");
+    EXPECT_EQ(decode_swarm_message(hex(concat({"0100", kHiId, "00 02"}))).error().message,
               "gossip message: scope: unknown variant 2");
-    EXPECT_EQ(decode_topic_message(hex("")).error().message, "gossip message: layer: truncated at byte 0");
+    EXPECT_EQ(decode_swarm_message(hex("")).error().message, "gossip message: layer: truncated at byte 0");
 }
 
 TEST(Gossip, ListsStopAtTheirLimits) {
     ShuffleReply peers;
     peers.nodes.resize(kPeerListMax);
-    EXPECT_TRUE(decode_topic_message(encode(membership(peers))));
+    EXPECT_TRUE(decode_swarm_message(encode(membership(peers))));
     peers.nodes.emplace_back();
-    EXPECT_EQ(decode_topic_message(encode(membership(peers))).error().message,
+    EXPECT_EQ(decode_swarm_message(encode(membership(peers))).error().message,
               "gossip message: peers: 65 items where 64 are allowed");
-    EXPECT_EQ(decode_topic_message(hex("0103 8101")).error().message,
+    EXPECT_EQ(decode_swarm_message(hex("0103 8101")).error().message,
               "gossip message: announcements: 129 items where 128 are allowed");
 }
 
@@ -151,9 +151,9 @@ TEST(Gossip, LargestContentFitsTheSendersLimit) {
     gossip.content.push_back(0x61);
     const base::Bytes largest = encode(broadcast(gossip));
     EXPECT_EQ(largest.size(), kGossipMessageMax);
-    EXPECT_EQ(decode_topic_message(largest), broadcast(gossip)) << "a receiver takes the limit itself";
+    EXPECT_EQ(decode_swarm_message(largest), broadcast(gossip)) << "a receiver takes the limit itself";
     gossip.content.push_back(0x61);
-    EXPECT_EQ(decode_topic_message(encode(broadcast(gossip))).error().message,
+    EXPECT_EQ(decode_swarm_message(encode(broadcast(gossip))).error().message,
               "gossip message: 4097 bytes where 4096 are allowed");
 }
 
@@ -168,8 +168,8 @@ TEST(Gossip, HowManyAnnouncementsFitAFrame) {
 TEST(Gossip, RoundTrips) {
     EXPECT_TRUE(rc::check([](std::uint64_t seed) {
         base::Rng rng(seed);
-        const TopicMessage message = testing::any_topic_message(rng);
-        RC_ASSERT(decode_topic_message(encode(message)) == message);
+        const SwarmMessage message = testing::any_swarm_message(rng);
+        RC_ASSERT(decode_swarm_message(encode(message)) == message);
     }));
 }
 

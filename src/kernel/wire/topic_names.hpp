@@ -1,7 +1,7 @@
 #pragma once
 
 // The names of topics, and patterns of them. These are the topics of event streams (docs/concepts/topics.md); a topic
-// of iroh-gossip is a base::TopicId.
+// of iroh-gossip is a base::SwarmId.
 //
 // A topic has 1 to kTopicPartsMax parts, separated by '/': "acme/orders/eu". The first part is the *tenant*, and
 // follows the rule for the names of meshes. The others consist of letters, digits and "-_.:@=+". In a pattern, the part

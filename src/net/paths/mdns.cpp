@@ -63,7 +63,7 @@ bool names_sender(const wire::DnsMessage& answer, const wire::DnsName& target, c
 
 }  // namespace
 
-Mdns::Mdns(const base::EndpointId& self, const base::TopicId& topic, const MdnsConfig& config, MeshView mesh,
+Mdns::Mdns(const base::EndpointId& self, const base::SwarmId& swarm, const MdnsConfig& config, MeshView mesh,
            base::Rng& rng)
     : self_(self),
       config_(config),
@@ -71,7 +71,7 @@ Mdns::Mdns(const base::EndpointId& self, const base::TopicId& topic, const MdnsC
       rng_(rng),
       iroh_{dns_name("_irohv1._udp.local"), config.enough_iroh},
       grapevine_{dns_name("_grapevine._udp.local"), config.enough_mesh},
-      subtype_(wire::DnsName::under("_" + base::base32_encode(topic.view()),
+      subtype_(wire::DnsName::under("_" + base::base32_encode(swarm.view()),
                                     wire::DnsName::under("_sub", grapevine_.name))) {}
 
 void Mdns::search(Search search, base::TimePoint now) {

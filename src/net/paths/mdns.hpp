@@ -6,9 +6,9 @@
 // Two services are published and understood:
 //
 //   <id>._irohv1._udp.local.      iroh's own (swarm-discovery). It names ids only.
-//   <id>._grapevine._udp.local.   the members of a mesh, found by the subtype _<topic>._sub._grapevine._udp.local.
+//   <id>._grapevine._udp.local.   the members of a mesh, found by the subtype _<swarm>._sub._grapevine._udp.local.
 //
-// <id> and <topic> are base32. The topic is BLAKE3(mesh name), so the network reads no names of meshes.
+// <id> and <swarm> are base32. The swarm is BLAKE3(mesh name), so the network reads no names of meshes.
 //
 // Rules
 //  1. A node without neighbours queries for its mesh after 20 to 120 ms (RFC 6762, section 5.2), then after 1 s, and
@@ -68,8 +68,8 @@ struct MdnsCounters {
 
 class Mdns {
 public:
-    // `topic` is the mesh's.
-    Mdns(const base::EndpointId& self, const base::TopicId& topic, const MdnsConfig& config, MeshView mesh,
+    // `swarm` is the mesh's.
+    Mdns(const base::EndpointId& self, const base::SwarmId& swarm, const MdnsConfig& config, MeshView mesh,
          base::Rng& rng);
 
     // Sets the addresses to publish. With none, no query is answered.

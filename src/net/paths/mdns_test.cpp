@@ -19,8 +19,8 @@ base::SocketAddr host(std::uint8_t n, std::uint16_t port_number = 0) {
     return base::SocketAddr::v4(10, 0, 0, n, port_number);
 }
 
-base::TopicId mesh(std::uint8_t n) {
-    return base::TopicId{{n}};
+base::SwarmId mesh(std::uint8_t n) {
+    return base::SwarmId{{n}};
 }
 
 // Nodes with their address lookups on one network, on which each datagram reaches everybody after 1 ms.

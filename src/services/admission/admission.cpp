@@ -19,7 +19,7 @@ constexpr base::RateLimit kDenialsTold{1, 16};  // Keeps repeated denials from f
 constexpr std::size_t kDenialsKept = 64;
 constexpr base::Duration kDenialToldAgain = std::chrono::minutes(10);
 
-bool is_goodbye(const wire::TopicMessage& message) {
+bool is_goodbye(const wire::SwarmMessage& message) {
     const auto* membership = std::get_if<wire::MembershipMessage>(&message);
     return membership != nullptr && std::holds_alternative<wire::Disconnect>(*membership);
 }
@@ -47,53 +47,53 @@ MeshAdmission::Entry Admission::entry_of(const base::EndpointId& peer) const {
     return directory_.find(peer) != nullptr ? MeshAdmission::Entry::present : MeshAdmission::Entry::absent;
 }
 
-// Services validate the messages on their own topics, such as the backbone.
-bool Admission::is_closed_topic(const base::TopicId& topic) const {
-    if (!state_.closed() || overlay_.is_reserved(topic)) return false;
-    return topic == overlay_.mesh_topic() || !state_.is_open(topic.hex());
+// Services validate the messages on their own swarms, such as the backbone.
+bool Admission::is_closed_swarm(const base::SwarmId& swarm) const {
+    if (!state_.closed() || overlay_.is_reserved(swarm)) return false;
+    return swarm == overlay_.mesh_swarm() || !state_.is_open(swarm.hex());
 }
 
-std::vector<base::TopicId> Admission::closed_topics() const {
-    std::vector<base::TopicId> topics = overlay_.gossip().topics();
-    std::erase_if(topics, [&](const base::TopicId& topic) { return !is_closed_topic(topic); });
-    return topics;
+std::vector<base::SwarmId> Admission::closed_swarms() const {
+    std::vector<base::SwarmId> swarms = overlay_.gossip().swarms();
+    std::erase_if(swarms, [&](const base::SwarmId& swarm) { return !is_closed_swarm(swarm); });
+    return swarms;
 }
 
-bool Admission::may_receive(const base::EndpointId& from, const base::TopicId& topic,
-                            const wire::TopicMessage& message) {
-    if (!is_closed_topic(topic)) return true;
+bool Admission::may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
+                            const wire::SwarmMessage& message) {
+    if (!is_closed_swarm(swarm)) return true;
     if (state_.is_member(from)) {
         acquaint(from);  // The peer would not send gossip unless it had admitted us.
         return true;
     }
     state_.count_stranger();
-    const std::string where = topic == overlay_.mesh_topic() ? "the mesh's topic" : "topic " + topic.short_hex();
+    const std::string where = swarm == overlay_.mesh_swarm() ? "the mesh's swarm" : "swarm " + swarm.short_hex();
     on_denied(from, from.short_hex() + " speaks on " + where + " and is not admitted", kernel_.now());
     // A message that overtakes its sender's hello is dropped, but the sender is not disconnected.
     if (state_.is_introducing(from)) return false;
     if (!overlay_.gossip().wants(from))
         work_.tell(node::AbandonPeer{from, node::Abandonment::not_admitted});
-    else if (!is_goodbye(message))  // Another topic still needs the link. The peer must send a new hello.
-        work_.tell(node::SendMessage{{from}, topic, wire::MembershipMessage{wire::Disconnect{false, false}}});
+    else if (!is_goodbye(message))  // Another swarm still needs the link. The peer must send a new hello.
+        work_.tell(node::SendMessage{{from}, swarm, wire::MembershipMessage{wire::Disconnect{false, false}}});
     return false;
 }
 
-void Admission::hold_back(std::vector<base::EndpointId>& to, const base::TopicId& topic,
-                          const wire::TopicMessage& message) {
-    if (!is_closed_topic(topic)) return;
+void Admission::hold_back(std::vector<base::EndpointId>& to, const base::SwarmId& swarm,
+                          const wire::SwarmMessage& message) {
+    if (!is_closed_swarm(swarm)) return;
     const auto strangers =
         std::stable_partition(to.begin(), to.end(), [&](const auto& peer) { return state_.is_acquainted(peer); });
     for (auto peer = strangers; peer != to.end(); ++peer)
-        say_to_stranger(*peer, topic, message);
+        say_to_stranger(*peer, swarm, message);
     to.erase(strangers, to.end());
 }
 
-void Admission::say_to_stranger(const base::EndpointId& to, const base::TopicId& topic,
-                                const wire::TopicMessage& message) {
-    // With several closed topics, keep their held messages, and queue the goodbye behind them.
-    if (is_goodbye(message) && closed_topics().size() <= 1) return state_.give_up(to);
+void Admission::say_to_stranger(const base::EndpointId& to, const base::SwarmId& swarm,
+                                const wire::SwarmMessage& message) {
+    // With several closed swarms, keep their held messages, and queue the goodbye behind them.
+    if (is_goodbye(message) && closed_swarms().size() <= 1) return state_.give_up(to);
     if (is_goodbye(message) && !state_.is_introducing(to)) return;
-    if (state_.hold(to, {topic, message}) == MeshAdmission::Hold::begins) overlay_.introduce(to);
+    if (state_.hold(to, {swarm, message}) == MeshAdmission::Hold::begins) overlay_.introduce(to);
 }
 
 void Admission::on_link_gone(const base::EndpointId& peer) {
@@ -136,7 +136,7 @@ void Admission::on_denied(const base::EndpointId& peer, std::string_view why, ba
 void Admission::acquaint(const base::EndpointId& peer) {
     if (!state_.is_member(peer)) return;
     for (auto& held : state_.acquaint(peer))
-        work_.tell(node::SendMessage{{peer}, held.topic, std::move(held.message)});
+        work_.tell(node::SendMessage{{peer}, held.swarm, std::move(held.message)});
 }
 
 void Admission::on_introduced(const base::EndpointId& peer, const std::string& error) {
@@ -144,7 +144,7 @@ void Admission::on_introduced(const base::EndpointId& peer, const std::string& e
     if (!state_.is_introducing(peer)) return;
     state_.count_failed();
     state_.give_up(peer);
-    overlay_.fail_joins(closed_topics(), peer, error);
+    overlay_.fail_joins(closed_swarms(), peer, error);
 }
 
 base::Result<bool> Admission::take_record(base::ByteView envelope, std::optional<base::WallTime> learned) {
@@ -187,7 +187,7 @@ void Admission::tell_revoked(const admission::Effects& effects, const base::Byte
         if (revoked == nullptr) continue;
         for (const admission::Holder& holder : revoked->holders)
             if (std::ranges::count(kernel_.mesh_neighbors(), holder.id) > 0)
-                overlay_.send_whole(holder.id, overlay_.mesh_topic(), message, wire::ScopeKind::swarm);
+                overlay_.send_whole(holder.id, overlay_.mesh_swarm(), message, wire::ScopeKind::swarm);
     }
 }
 
@@ -237,16 +237,16 @@ void Admission::put_out_expired(const admission::Holder& holder) {
     if (may_renew) overlay_.remember(addr);
 }
 
-// Removes the peer from the directory and all closed topics, and drops its link unless another topic needs it.
+// Removes the peer from the directory and all closed swarms, and drops its link unless another swarm needs it.
 void Admission::cut_off(const base::EndpointId& peer) {
     state_.give_up(peer);
-    overlay_.expel(closed_topics(), peer);
+    overlay_.expel(closed_swarms(), peer);
     on_link_gone(peer);
     if (!overlay_.gossip().wants(peer)) return work_.tell(node::AbandonPeer{peer, node::Abandonment::not_admitted});
-    // The link stays open for another topic, so tell the peer explicitly that this topic has ended.
+    // The link stays open for another swarm, so tell the peer explicitly that this swarm has ended.
     work_.tell(
-        node::SendMessage{{peer}, overlay_.mesh_topic(), wire::MembershipMessage{wire::Disconnect{false, false}}});
-    work_.tell(node::FinishTopic{peer, overlay_.mesh_topic()});
+        node::SendMessage{{peer}, overlay_.mesh_swarm(), wire::MembershipMessage{wire::Disconnect{false, false}}});
+    work_.tell(node::FinishSwarm{peer, overlay_.mesh_swarm()});
 }
 
 // Replaces the policy of this node's mesh.
@@ -312,7 +312,7 @@ void Admission::on_refused(const base::EndpointId& peer, const wire::Refused& re
     const auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr;
     if (answer != nullptr && answer->verdict == wire::Verdict::granted) return;
     const auto& seeds = config_.seeds;
-    const bool of_mesh = state_.holds_for(peer, overlay_.mesh_topic()) || directory_.find(peer) != nullptr ||
+    const bool of_mesh = state_.holds_for(peer, overlay_.mesh_swarm()) || directory_.find(peer) != nullptr ||
                          std::any_of(seeds.begin(), seeds.end(), [&](const auto& seed) { return seed.id == peer; });
     if (of_mesh && refusals_told_.take(kDenialsTold, kernel_.now()))
         report_(AdmissionNews{
@@ -325,8 +325,8 @@ void Admission::put_out_unadmitted() {
     std::vector<base::EndpointId> denied;
     for (const auto& [id, entry] : directory_.entries())
         if (id != directory_.self() && !state_.admits(id, entry.digest(), kernel_.now())) denied.push_back(id);
-    for (const base::TopicId& topic : closed_topics())
-        for (const auto& peer : overlay_.gossip().find(topic)->membership().active())
+    for (const base::SwarmId& swarm : closed_swarms())
+        for (const auto& peer : overlay_.gossip().find(swarm)->membership().active())
             if (state_.is_member(peer))
                 (void)state_.acquaint(peer);
             else if (std::find(denied.begin(), denied.end(), peer) == denied.end())

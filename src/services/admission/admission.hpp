@@ -125,18 +125,18 @@ private:
     }
     [[nodiscard]] bool is_closed() const override { return state_.closed(); }
     node::Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, node::Caller caller) override;
-    bool may_receive(const base::EndpointId& from, const base::TopicId& topic,
-                     const wire::TopicMessage& message) override;
-    void hold_back(std::vector<base::EndpointId>& to, const base::TopicId& topic,
-                   const wire::TopicMessage& message) override;
+    bool may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
+                     const wire::SwarmMessage& message) override;
+    void hold_back(std::vector<base::EndpointId>& to, const base::SwarmId& swarm,
+                   const wire::SwarmMessage& message) override;
     void on_introduced(const base::EndpointId& peer, const std::string& error) override;
     void on_link_gone(const base::EndpointId& peer) override;
 
     [[nodiscard]] MeshAdmission& present();
     [[nodiscard]] MeshAdmission::Entry entry_of(const base::EndpointId& peer) const;
-    [[nodiscard]] bool is_closed_topic(const base::TopicId& topic) const;
-    [[nodiscard]] std::vector<base::TopicId> closed_topics() const;  // Only those that this node has joined.
-    void say_to_stranger(const base::EndpointId& to, const base::TopicId& topic, const wire::TopicMessage& message);
+    [[nodiscard]] bool is_closed_swarm(const base::SwarmId& swarm) const;
+    [[nodiscard]] std::vector<base::SwarmId> closed_swarms() const;  // Only those that this node has joined.
+    void say_to_stranger(const base::EndpointId& to, const base::SwarmId& swarm, const wire::SwarmMessage& message);
     void acquaint(const base::EndpointId& peer);
     void carry_out(admission::Effects& effects);
     base::Status set_policy(admission::Policy policy);

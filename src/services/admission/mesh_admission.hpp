@@ -8,7 +8,7 @@
 //     is a visitor.
 //  2. In a closed mesh, a peer needs a ticket for its role, member or visitor. A node of another mesh that we dialled
 //     is a *host*: it answers us, but may not send requests.
-//  3. Anybody can compute a mesh's topic from its name, and HyParView answers a Join with ids. So a closed mesh gossips
+//  3. Anybody can compute a mesh's swarm from its name, and HyParView answers a Join with ids. So a closed mesh gossips
 //     only with *acquaintances*, peers with which it has exchanged hellos and tickets. Up to kHeldMessagesMax messages
 //     for each of kIntroductionsMax peers wait for that. Gossip from a peer without a grant is dropped unread, and the
 //     peer is disconnected.
@@ -25,7 +25,7 @@
 //     found until its digest is stale, although its mesh no longer returns it in lookups.
 // 10. A mesh changes its authority in three steps, with no time limit. Every node trusts the new authority too; then
 //     every node gets a new ticket; then every node distrusts the old authority. Nobody is expelled in between.
-// 11. The application's topics are for admitted peers only. Its protocols are for members, and for visitors that have a
+// 11. The application's swarms are for admitted peers only. Its protocols are for members, and for visitors that have a
 //     session. A served relay is for clients that show a ticket. Strangers can use only what AdmissionConfig::open
 //     names, and a gateway's backbone.
 // 12. A relay also takes those who need it to reach an issuer: a node whose ticket can still be renewed, and one that
@@ -64,7 +64,7 @@ inline constexpr std::size_t kHostsMax = 1024;
 inline constexpr std::size_t kVisitsMax = 256;  // Meshes with a visitor ticket; adding more fails.
 
 struct AdmissionCounters {
-    std::uint64_t strangers = 0;      // Messages of the topic from peers without a grant: dropped.
+    std::uint64_t strangers = 0;      // Messages of the swarm from peers without a grant: dropped.
     std::uint64_t introductions = 0;  // Begun.
     std::uint64_t introductions_failed = 0;
     std::uint64_t held_dropped = 0;  // Outgoing messages dropped because they could not be held.
@@ -111,21 +111,21 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const;
     void at(base::TimePoint now) { now_ = now; }
 
-    // `name`: an ALPN, or a topic in hex.
+    // `name`: an ALPN, or a swarm in hex.
     [[nodiscard]] bool is_open(std::string_view name) const;
     [[nodiscard]] base::Status examine_guest(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
                                              base::TimePoint now);
 
     struct Held {
-        base::TopicId topic;
-        wire::TopicMessage message;
+        base::SwarmId swarm;
+        wire::SwarmMessage message;
     };
     enum class Hold : std::uint8_t { waits, begins, full };
     [[nodiscard]] Hold hold(const base::EndpointId& peer, Held message);
     [[nodiscard]] bool is_acquainted(const base::EndpointId& peer) const { return acquaintances_.contains(peer); }
     [[nodiscard]] bool is_introducing(const base::EndpointId& peer) const { return held_.contains(peer); }
-    [[nodiscard]] bool holds_for(const base::EndpointId& peer, const base::TopicId& topic) const {
-        return is_introducing(peer) && std::ranges::count(held_.at(peer), topic, &Held::topic) > 0;
+    [[nodiscard]] bool holds_for(const base::EndpointId& peer, const base::SwarmId& swarm) const {
+        return is_introducing(peer) && std::ranges::count(held_.at(peer), swarm, &Held::swarm) > 0;
     }
     // Marks the peer as an acquaintance and returns the messages held for it.
     std::vector<Held> acquaint(const base::EndpointId& peer);

@@ -48,7 +48,7 @@ node::MeshConfig open_config() {
 wire::Hello hello(const std::string& mesh, base::Bytes shown = {}) {
     return {1, mesh, "broker", 7, std::move(shown)};
 }
-wire::TopicMessage message() {
+wire::SwarmMessage message() {
     return wire::BroadcastMessage{wire::Prune{}};
 }
 

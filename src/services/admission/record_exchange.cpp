@@ -68,7 +68,7 @@ base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint no
     const auto taken = admission_.take_record(envelope);
     if (!taken) return tl::unexpected(taken.error());
     if (!*taken) return {};
-    overlay_.broadcast_on(overlay_.mesh_topic(), {envelope.begin(), envelope.end()});
+    overlay_.broadcast_on(overlay_.mesh_swarm(), {envelope.begin(), envelope.end()});
     const base::Status saved = save();
     return saved ? saved : base::fail(saved.error().code, "the mesh was told, but: " + saved.error().message);
 }

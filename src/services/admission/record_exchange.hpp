@@ -3,7 +3,7 @@
 // Spreads the records of a closed mesh (services/admission/core/records.hpp), and keeps them over a restart.
 //
 // Rules
-//  1. A record that begins at this node is broadcast on the mesh's topic.
+//  1. A record that begins at this node is broadcast on the mesh's swarm.
 //  2. On each new session, members compare fingerprints and send what the other lacks
 //     (services/admission/wire/admission_messages.hpp). That repairs what gossip has missed. A node that learns
 //     something this way offers it to its neighbours.

@@ -125,9 +125,9 @@ void Renewal::knock() {
     if (hints_.empty() && known.empty()) return;
     const std::size_t turn = knocks_++ % (hints_.size() + known.size());
     if (turn < hints_.size())
-        overlay_.join_via(overlay_.mesh_topic(), hints_[turn], paths::AddressSource::peer_data);
+        overlay_.join_via(overlay_.mesh_swarm(), hints_[turn], paths::AddressSource::peer_data);
     else
-        overlay_.join_via(overlay_.mesh_topic(), known[turn - hints_.size()], paths::AddressSource::remembered);
+        overlay_.join_via(overlay_.mesh_swarm(), known[turn - hints_.size()], paths::AddressSource::remembered);
 }
 
 // The sender need not be trusted: tickets and records are verified, and a hint is only an address to try.

@@ -26,7 +26,7 @@ TEST(Announcer, WhoComesOnDutyJoinsAndSpeaksAtOnce) {
     c.seeds = addrs({50});
     Gateway gateway(1, c);
     gateway.own({1, 2}, at(0s), 7);
-    EXPECT_EQ(pick<JoinBackbone>(gateway.out), (std::vector{JoinBackbone{backbone_topic("default"), addrs({50, 2})}}));
+    EXPECT_EQ(pick<JoinBackbone>(gateway.out), (std::vector{JoinBackbone{backbone_swarm("default"), addrs({50, 2})}}));
     ASSERT_EQ(occasions(gateway), std::vector{Occasion::first});
     wire::Summary expected = summary("mesh1", 5000, {1, 2});
     expected.members = {{"broker", 7}};
@@ -51,7 +51,7 @@ TEST(Announcer, GoingOffDutyLeavesAndComingBackSpeaksAgain) {
     Gateway gateway(1);
     gateway.own({1}, at(0s));
     gateway.own({2, 3, 4}, at(10s));
-    EXPECT_EQ(gateway.out, (Effects{LeaveBackbone{backbone_topic("default")}}));
+    EXPECT_EQ(gateway.out, (Effects{LeaveBackbone{backbone_swarm("default")}}));
     gateway.own({2, 3, 4}, at(11s));
     EXPECT_TRUE(gateway.out.empty());
     gateway.run_until(at(200s));
@@ -61,7 +61,7 @@ TEST(Announcer, GoingOffDutyLeavesAndComingBackSpeaksAgain) {
     EXPECT_EQ(occasions(gateway), std::vector{Occasion::first});
 }
 
-TEST(Announcer, FellowsThatChangeAreToldToTheTopic) {
+TEST(Announcer, FellowsThatChangeAreToldToTheSwarm) {
     Gateway gateway(1);
     gateway.own({1}, at(0s));
     gateway.own({1}, at(5s), 2);

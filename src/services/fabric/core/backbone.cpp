@@ -28,13 +28,13 @@ Backbone::Backbone(BackboneConfig config, const base::SecretKey& key, base::Rng&
       self_(key.id()),
       announcer_(config_, key, rng),
       table_(config_, counters_),
-      topic_(backbone_topic(config_.fabric)) {}
+      swarm_(backbone_swarm(config_.fabric)) {}
 
 void Backbone::set_own(const OwnFacts& facts, base::TimePoint now, Effects& out) {
     const bool was_on_duty = on_duty();
     announcer_.set_facts(facts, now);
     if (was_on_duty && !on_duty()) {
-        out.emplace_back(LeaveBackbone{topic_});
+        out.emplace_back(LeaveBackbone{swarm_});
         seeds_at_.reset();
     }
     if (!on_duty()) return;
@@ -48,7 +48,7 @@ void Backbone::set_own(const OwnFacts& facts, base::TimePoint now, Effects& out)
     for (const auto& fellow : others)
         ids.push_back(fellow.id);
     std::sort(ids.begin(), ids.end());
-    if (!was_on_duty || ids != joined_with_) out.emplace_back(JoinBackbone{topic_, bootstrap()});
+    if (!was_on_duty || ids != joined_with_) out.emplace_back(JoinBackbone{swarm_, bootstrap()});
     joined_with_ = std::move(ids);
     emit_due(now, out);
 }
@@ -143,7 +143,7 @@ void Backbone::retry_seeds(base::TimePoint now, Effects& out) {
     }
     seeds_wait_ = missing.empty() ? config_.seed_retry_max : std::min(2 * seeds_wait_, config_.seed_retry_max);
     seeds_at_ = now + seeds_wait_;
-    if (!missing.empty()) out.emplace_back(JoinBackbone{topic_, std::move(missing)});
+    if (!missing.empty()) out.emplace_back(JoinBackbone{swarm_, std::move(missing)});
 }
 
 std::optional<base::TimePoint> Backbone::next_deadline() const {

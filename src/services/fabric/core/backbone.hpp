@@ -1,11 +1,11 @@
 #pragma once
 
-// The *backbone* is a gossip topic on which gateways broadcast signed summaries of their meshes. This class sends the
+// The *backbone* is a gossip swarm on which gateways broadcast signed summaries of their meshes. This class sends the
 // summary of the own mesh while this node is on duty, and collects those of the other meshes in the fabric. A *fellow*
 // is another gateway of the own mesh.
 //
 // Rules
-//  1. Only gateways on duty (duty.hpp) join the topic. announcer.hpp decides when they send.
+//  1. Only gateways on duty (duty.hpp) join the swarm. announcer.hpp decides when they send.
 //  2. A summary is accepted only if it is for this fabric, is newer than its signer's last one, names its signer among
 //     the gateways, and has a valid signature. The cheap checks come first. Refusals are counted by cause.
 //  3. The higher sequence number wins. The first one is the wall time at the start. A node that sees its own signature
@@ -22,7 +22,7 @@
 //     summary. So a gateway that has heard of no mesh when the greetings are over sends one, as a new incarnation.
 //  7. Summaries of the own mesh are processed too. They suppress our own, and one from an unknown gateway shows that
 //     the mesh is partitioned (OwnMeshElsewhere).
-//  8. A seed that is neither a fellow nor named in a summary is tried for ever. Otherwise the topic could stay
+//  8. A seed that is neither a fellow nor named in a summary is tried for ever. Otherwise the swarm could stay
 //     partitioned, since every gateway has neighbours in its own part.
 //  9. A summary is passed on only if its signature and its ticket hold, and it contradicts no pin. One that only
 //     contradicts what was heard first is passed on, because a gateway further on may know better.
@@ -59,7 +59,7 @@ public:
     // Checks whether a summary may be forwarded. An invalid one is counted as refused.
     [[nodiscard]] Validity validate(base::ByteView envelope);
     void on_summary(const base::EndpointId& from, base::ByteView envelope, base::TimePoint now, Effects& out);
-    // The topic has a new neighbour.
+    // The swarm has a new neighbour.
     void on_neighbor_up(const base::EndpointId& peer, base::TimePoint now, Effects& out);
     void on_deadline(base::TimePoint now, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -69,7 +69,7 @@ public:
     std::vector<Side> route(std::string_view mesh, base::TimePoint now) override;
     [[nodiscard]] Authorities authorities(std::string_view mesh) const override;
 
-    // Returns up to kBootstrapMax peers for joining the topic: seeds, fellows and other known gateways.
+    // Returns up to kBootstrapMax peers for joining the swarm: seeds, fellows and other known gateways.
     [[nodiscard]] std::vector<wire::EndpointAddr> bootstrap() const;
     // Other meshes, sorted by name.
     [[nodiscard]] std::vector<MeshRow> snapshot(base::TimePoint now) const;
@@ -102,13 +102,13 @@ private:
     Counters counters_;
     Announcer announcer_;
     MeshTable table_;
-    base::TopicId topic_;
+    base::SwarmId swarm_;
     base::VerificationMemo memo_{16};            // Saves on_summary() from repeating the signature check of validate().
     base::Bytes said_;                           // This node's last envelope.
     std::vector<base::EndpointId> joined_with_;  // The fellows of the last JoinBackbone.
     std::optional<base::TimePoint> seeds_at_;    // When to retry the seeds; absent if off duty or there are none.
     base::Duration seeds_wait_{};
-    bool has_met_ = false;  // Had a neighbour on the topic.
+    bool has_met_ = false;  // Had a neighbour on the swarm.
     std::optional<base::TimePoint> greeted_by_;
 };
 

@@ -10,7 +10,7 @@ namespace grapevine::fabric {
 
 namespace {
 
-constexpr std::string_view kTopicDomain = "grapevine backbone 1 ";
+constexpr std::string_view kSwarmDomain = "grapevine backbone 1 ";
 constexpr std::string_view kDutyDomain = "grapevine duty 1 ";
 
 // An id has a fixed length, so that no two pairs of fabric and id give the same bytes.
@@ -23,10 +23,10 @@ base::Blake3Hash place_of(std::string_view fabric, const base::EndpointId& id) {
 
 }  // namespace
 
-base::TopicId backbone_topic(std::string_view fabric) {
-    base::Bytes text = base::to_bytes(kTopicDomain);
+base::SwarmId backbone_swarm(std::string_view fabric) {
+    base::Bytes text = base::to_bytes(kSwarmDomain);
     text.insert(text.end(), fabric.begin(), fabric.end());
-    return base::TopicId{base::blake3(text)};
+    return base::SwarmId{base::blake3(text)};
 }
 
 std::vector<base::EndpointId> on_duty(std::string_view fabric, const std::vector<base::EndpointId>& gateways) {

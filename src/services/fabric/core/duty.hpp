@@ -1,6 +1,6 @@
 #pragma once
 
-// Computes which gateways of a mesh are *on duty*, that is, represent it on the backbone, and the backbone's topic. The
+// Computes which gateways of a mesh are *on duty*, that is, represent it on the backbone, and the backbone's swarm. The
 // first follows from the directory and the second from the fabric's name, so neither needs a message.
 
 #include <cstddef>
@@ -14,8 +14,8 @@ namespace grapevine::fabric {
 // Three gateways tolerate two simultaneous failures, and fit in one summary (wire::kSummaryGatewaysMax).
 inline constexpr std::size_t kGatewaysOnDuty = 3;
 
-// The topic of a fabric's backbone: BLAKE3 of "grapevine backbone 1 " and the fabric's name.
-base::TopicId backbone_topic(std::string_view fabric);
+// The swarm of a fabric's backbone: BLAKE3 of "grapevine backbone 1 " and the fabric's name.
+base::SwarmId backbone_swarm(std::string_view fabric);
 
 // The first kGatewaysOnDuty by BLAKE3 of "grapevine duty 1 ", the fabric's name and the id, in that order. The fabric
 // counts so that a node that is a gateway of two fabrics is not first in both or in neither.

@@ -19,9 +19,9 @@ std::vector<EndpointId> ids(std::uint32_t count) {
     return result;
 }
 
-TEST(Duty, TheTopicIsPinned) {
-    EXPECT_EQ(backbone_topic("default").hex(), "25796a72fb96b6aac63f79aa445d98ffc305cfb474a546bf8599e12e472a805e");
-    EXPECT_NE(backbone_topic("default"), backbone_topic("other"));
+TEST(Duty, TheSwarmIsPinned) {
+    EXPECT_EQ(backbone_swarm("default").hex(), "25796a72fb96b6aac63f79aa445d98ffc305cfb474a546bf8599e12e472a805e");
+    EXPECT_NE(backbone_swarm("default"), backbone_swarm("other"));
 }
 
 TEST(Duty, FewGatewaysAreAllOnDuty) {

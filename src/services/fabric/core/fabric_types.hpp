@@ -150,28 +150,28 @@ std::string_view name(Refusal refusal);
 enum class GoneCause : std::uint8_t { stale, displaced, moved };
 std::string_view name(GoneCause cause);
 
-// Broadcast these bytes on the backbone's topic, exactly as they are.
+// Broadcast these bytes on the backbone's swarm, exactly as they are.
 struct Broadcast {
     base::Bytes envelope;
     Occasion occasion = Occasion::first;
     base::TraceContext context{};  // As Contexts gave it.
     friend bool operator==(const Broadcast&, const Broadcast&) = default;
 };
-// Send these bytes to that neighbour on the topic, and no further.
+// Send these bytes to that neighbour on the swarm, and no further.
 struct Remind {
     base::EndpointId neighbor;
     base::Bytes envelope;
     friend bool operator==(const Remind&, const Remind&) = default;
 };
-// Subscribe to the topic through these peers. Emitted again with all peers when the fellows change, and periodically
+// Subscribe to the swarm through these peers. Emitted again with all peers when the fellows change, and periodically
 // with any seeds that no summary lists.
 struct JoinBackbone {
-    base::TopicId topic;
+    base::SwarmId swarm;
     std::vector<wire::EndpointAddr> peers;  // At most kBootstrapMax.
     friend bool operator==(const JoinBackbone&, const JoinBackbone&) = default;
 };
 struct LeaveBackbone {
-    base::TopicId topic;
+    base::SwarmId swarm;
     friend bool operator==(const LeaveBackbone&, const LeaveBackbone&) = default;
 };
 struct MeshAppeared {

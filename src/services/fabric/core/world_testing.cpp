@@ -22,7 +22,7 @@ struct World::Node : Members {
     bool is_gateway = false;
     bool alive = false;
     bool noticed = false;  // By the directory of its mesh.
-    bool joined = false;   // To the topic.
+    bool joined = false;   // To the swarm.
     std::uint64_t life = 0;
     const World* world = nullptr;
     std::optional<base::Rng> rng;

@@ -1,6 +1,6 @@
 #pragma once
 
-// Simulates a fabric with real backbones and resolvers, in virtual time. They are connected by a flooding topic with
+// Simulates a fabric with real backbones and resolvers, in virtual time. They are connected by a flooding swarm with
 // delay and loss, and by streams for queries. The directories are a model, which learns of a start after 300 ms and of
 // a death after 3 s. A seed determines the run.
 
@@ -21,7 +21,7 @@ struct Shape {
     std::uint32_t meshes = 3;
     std::uint32_t gateways = 3;  // Of each mesh.
     std::uint32_t members = 10;  // Of each mesh, as its directory counts them.
-    std::uint32_t fabrics = 1;   // Meshes are dealt to them in turn; the topic does not keep them apart.
+    std::uint32_t fabrics = 1;   // Meshes are dealt to them in turn; the swarm does not keep them apart.
     double loss = 0;             // Of each copy of a broadcast, of each query and of each answer.
     base::Duration delay_max = 80ms;
     std::uint64_t seed = 1;

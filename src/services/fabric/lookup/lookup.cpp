@@ -49,7 +49,7 @@ Lookup::Lookup(const node::Context& context, node::Overlay& overlay, Credentials
       fabric_(config_, directory_, credentials, context.key, context.rng, context.ledger),
       backbone_wants_(work_, [this](auto& effects) { carry_out(effects); }),
       resolver_wants_(work_, [this](auto& effects) { carry_out(effects); }) {
-    overlay.reserve_topic({fabric_.topic(), "backbone", kBackboneDispatchMax}, *this);
+    overlay.reserve_swarm({fabric_.swarm(), "backbone", kBackboneDispatchMax}, *this);
     credentials.on_change([this] {
         if (fabric_.backbone().set_pins(credentials_.pins(), kernel_.now(), backbone_wants_))
             fabric_.resolver().forget_all();
@@ -79,35 +79,35 @@ void Lookup::on_deadline(base::Now now, node::Work&) {
     std::vector<paths::TryRemembered> tries;
     fabric_.try_remembered(now, tries);
     for (const auto& attempt : tries)
-        overlay_.join_via(fabric_.topic(), attempt.peer, paths::AddressSource::remembered);
+        overlay_.join_via(fabric_.swarm(), attempt.peer, paths::AddressSource::remembered);
 }
 
 // Fabric seeds are retried indefinitely. Other peers are tried once; gateways of other meshes are retried when no
 // neighbour is left.
 void Lookup::join_backbone(const std::vector<wire::EndpointAddr>& peers) {
-    const base::TopicId& topic = fabric_.topic();
-    const bool enters = overlay_.gossip().find(topic) == nullptr;
-    if (enters) (void)overlay_.enter_topic(topic, config_.fabric_seeds);
+    const base::SwarmId& swarm = fabric_.swarm();
+    const bool enters = overlay_.gossip().find(swarm) == nullptr;
+    if (enters) (void)overlay_.enter_swarm(swarm, config_.fabric_seeds);
     const auto& seeds = config_.fabric_seeds;
     for (const auto& peer : peers) {
         const auto same = [&](const wire::EndpointAddr& seed) { return seed.id == peer.id; };
         // A seed is passed again only if no summary lists it. Join through it even if we have other neighbours.
         if (!enters || std::none_of(seeds.begin(), seeds.end(), same))
-            overlay_.join_via(topic, peer, paths::AddressSource::ticket);
+            overlay_.join_via(swarm, peer, paths::AddressSource::ticket);
     }
 }
 
 void Lookup::carry_out(fabric::Effects& effects) {
     for (const auto& effect : effects)
         std::visit(Overloaded{
-                       [&](const fabric::Broadcast& e) { overlay_.broadcast_on(fabric_.topic(), e.envelope); },
+                       [&](const fabric::Broadcast& e) { overlay_.broadcast_on(fabric_.swarm(), e.envelope); },
                        [&](const fabric::Remind& e) {
-                           overlay_.send_whole(e.neighbor, fabric_.topic(), e.envelope, wire::ScopeKind::neighbors);
+                           overlay_.send_whole(e.neighbor, fabric_.swarm(), e.envelope, wire::ScopeKind::neighbors);
                        },
                        [&](const fabric::JoinBackbone& e) { join_backbone(e.peers); },
                        [&](const fabric::LeaveBackbone& e) {
                            fabric_.set_connectivity(paths::Connectivity::isolated, kernel_.now());
-                           overlay_.exit_topic(e.topic);
+                           overlay_.exit_swarm(e.swarm);
                        },
                        [&](const fabric::MeshAppeared& e) {
                            fabric_.remember_gateways(e.mesh, kernel_.now());
@@ -118,7 +118,7 @@ void Lookup::carry_out(fabric::Effects& effects) {
                        [&](const fabric::OwnMeshElsewhere& e) {
                            for (const auto& gateway : e.gateways)
                                if (directory_.find(gateway.id) == nullptr)
-                                   overlay_.join_via(overlay_.mesh_topic(), gateway, paths::AddressSource::ticket);
+                                   overlay_.join_via(overlay_.mesh_swarm(), gateway, paths::AddressSource::ticket);
                        },
                        [](const fabric::Refused&) {},  // Counted by the backbone.
                    },
@@ -137,9 +137,9 @@ void Lookup::on_gossip(const broadcast::Deliver& message) {
     fabric_.backbone().on_summary(message.from, message.content, kernel_.now(), backbone_wants_);
 }
 
-void Lookup::on_topic_neighbor(const base::EndpointId& peer, node::NeighborChange change) {
-    const node::Topic* topic = overlay_.gossip().find(fabric_.topic());
-    const bool alone = topic == nullptr || topic->membership().active().empty();
+void Lookup::on_swarm_neighbor(const base::EndpointId& peer, node::NeighborChange change) {
+    const node::Swarm* swarm = overlay_.gossip().find(fabric_.swarm());
+    const bool alone = swarm == nullptr || swarm->membership().active().empty();
     fabric_.set_connectivity(alone ? paths::Connectivity::isolated : paths::Connectivity::connected, kernel_.now());
     if (change == node::NeighborChange::up) fabric_.backbone().on_neighbor_up(peer, kernel_.now(), backbone_wants_);
 }
@@ -282,9 +282,9 @@ std::vector<node::KnownRelay> Lookup::relays_of_others() const {
 
 std::vector<paths::SeedProgress> Lookup::missed_seeds() const {
     const auto is_member = [&](const base::EndpointId& id) { return directory_.find(id) != nullptr; };
-    const node::Topic* topic = overlay_.gossip().find(fabric_.topic());
-    if (topic == nullptr || !std::ranges::all_of(topic->membership().active(), is_member)) return {};
-    std::vector<paths::SeedProgress> missed = overlay_.seeds_of(fabric_.topic());
+    const node::Swarm* swarm = overlay_.gossip().find(fabric_.swarm());
+    if (swarm == nullptr || !std::ranges::all_of(swarm->membership().active(), is_member)) return {};
+    std::vector<paths::SeedProgress> missed = overlay_.seeds_of(fabric_.swarm());
     std::erase_if(missed, [&](const auto& seed) { return !seed.missed_since || is_member(seed.addr.id); });
     return missed;
 }

@@ -2,7 +2,7 @@
 
 // The lookup service: finds the nodes of other meshes by name. On gateways it also takes part in the fabric's backbone,
 // and answers the lookups of others. It connects the two cores of mesh_fabric.hpp to the kernel: the backbone to its
-// gossip topic, and the resolver to the frames Resolve and Resolved.
+// gossip swarm, and the resolver to the frames Resolve and Resolved.
 
 #include <functional>
 #include <map>
@@ -68,7 +68,7 @@ private:
                           base::TimePoint now, node::Work& work) override;
     void on_directory_changed(const directory::Effects& changes) override;
     void on_gossip(const broadcast::Deliver& message) override;
-    void on_topic_neighbor(const base::EndpointId& peer, node::NeighborChange change) override;
+    void on_swarm_neighbor(const base::EndpointId& peer, node::NeighborChange change) override;
 
     [[nodiscard]] fabric::QueryId next_query() { return fabric::QueryId{++last_query_}; }
     void refresh();

@@ -53,7 +53,7 @@ MeshFabric::MeshFabric(const node::MeshConfig& config, const directory::Director
                        const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger)
     : directory_(directory),
       admission_(admission),
-      topic_(fabric::backbone_topic(config.fabric)),
+      swarm_(fabric::backbone_swarm(config.fabric)),
       backbone_(backbone_config(config, admission), key, rng),
       resolver_(resolver_config(config, admission), key.id(), *this, backbone_, rng),
       remembered_(paths::RememberedConfig{}, rng, ledger) {}

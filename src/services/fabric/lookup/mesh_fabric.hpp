@@ -42,14 +42,14 @@ public:
     // Looks up an id in this node's mesh.
     [[nodiscard]] fabric::Outcome find(const base::EndpointId& id, base::TimePoint now) const;
 
-    [[nodiscard]] const base::TopicId& topic() const { return topic_; }
+    [[nodiscard]] const base::SwarmId& swarm() const { return swarm_; }
     [[nodiscard]] fabric::Backbone& backbone() { return backbone_; }
     [[nodiscard]] const fabric::Backbone& backbone() const { return backbone_; }
     [[nodiscard]] fabric::Resolver& resolver() { return resolver_; }
     [[nodiscard]] const fabric::Resolver& resolver() const { return resolver_; }
-    // Sets whether the backbone topic has any neighbours.
+    // Sets whether the backbone swarm has any neighbours.
     void set_connectivity(paths::Connectivity connectivity, base::TimePoint now);
-    // Gateways of other meshes to join the topic through.
+    // Gateways of other meshes to join the swarm through.
     void try_remembered(base::TimePoint now, std::vector<paths::TryRemembered>& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // Load and save the gateways that are remembered across restarts.
@@ -63,7 +63,7 @@ private:
 
     const directory::Directory& directory_;
     const Credentials& admission_;
-    base::TopicId topic_;
+    base::SwarmId swarm_;
     fabric::Backbone backbone_;
     fabric::Resolver resolver_;
     paths::RememberedPeers remembered_;

@@ -1,19 +1,19 @@
 #pragma once
 
-// Back-pressure for a gossip topic when a neighbour reads more slowly than messages arrive.
+// Back-pressure for a gossip swarm when a neighbour reads more slowly than messages arrive.
 //
 // Rules
-//  1. A stream is *full* when QUIC has 1 MiB buffered for it and accepts no more. A topic has room while none of its
+//  1. A stream is *full* when QUIC has 1 MiB buffered for it and accepts no more. A swarm has room while none of its
 //     streams is full.
-//  2. Without room, this node's broadcasts are refused until the topic is ready again, and neighbours get no
+//  2. Without room, this node's broadcasts are refused until the swarm is ready again, and neighbours get no
 //     flow-control credit. So back-pressure reaches the author over any number of hops, and accepted messages are not
 //     lost.
 //  3. An author may broadcast kBurstMessages and kBurstBytes in kBurstTime. A lazy peer asks for a message only after a
 //     while, and it must then still be in the stores (kernel/broadcast/message_store.hpp).
-//  4. A stream that accepts less than kProgressBytes in kStallMax no longer holds up the topic. It misses the messages
+//  4. A stream that accepts less than kProgressBytes in kStallMax no longer holds up the swarm. It misses the messages
 //     that do not fit, until it has caught up. Both changes are reported.
 //
-// The state is bounded by the numbers of links, topics and incoming streams.
+// The state is bounded by the numbers of links, swarms and incoming streams.
 
 #include <cstddef>
 #include <cstdint>
@@ -32,24 +32,24 @@
 
 namespace grapevine::transport {
 
-// Flow-control events for the application's topics. TopicRoom: a topic that refused a broadcast as `exhausted` accepts
-// messages again. TopicPeerBehind: a neighbour is too slow, and the topic no longer waits for it. TopicPeerMissed: that
+// Flow-control events for the application's swarms. SwarmRoom: a swarm that refused a broadcast as `exhausted` accepts
+// messages again. SwarmPeerBehind: a neighbour is too slow, and the swarm no longer waits for it. SwarmPeerMissed: that
 // neighbour has caught up or is gone, having missed `messages` messages.
-struct TopicRoom {
-    base::TopicId topic;
+struct SwarmRoom {
+    base::SwarmId swarm;
 };
-struct TopicPeerBehind {
-    base::TopicId topic;
+struct SwarmPeerBehind {
+    base::SwarmId swarm;
     base::EndpointId peer;
 };
-struct TopicPeerMissed {
-    base::TopicId topic;
+struct SwarmPeerMissed {
+    base::SwarmId swarm;
     base::EndpointId peer;
     std::uint64_t messages = 0;
 };
-using TopicFlow = std::variant<TopicRoom, TopicPeerBehind, TopicPeerMissed>;
+using SwarmFlow = std::variant<SwarmRoom, SwarmPeerBehind, SwarmPeerMissed>;
 
-// Together these require about 50 KiB/s. A slower link is of no use to a topic that saturates it. A guess.
+// Together these require about 50 KiB/s. A slower link is of no use to a swarm that saturates it. A guess.
 inline constexpr base::Duration kStallMax = std::chrono::seconds(5);
 inline constexpr std::size_t kProgressBytes = 256 * 1024;
 
@@ -59,30 +59,30 @@ inline constexpr std::size_t kBurstBytes = 2 * 1024 * 1024;
 inline constexpr std::size_t kBurstMessages = 1024;
 inline constexpr base::Duration kBurstTime = std::chrono::milliseconds(250);
 
-// Our stream of a topic on a connection.
-struct TopicStream {
-    base::TopicId topic;
+// Our stream of a swarm on a connection.
+struct SwarmStream {
+    base::SwarmId swarm;
     quic::ConnectionRef connection;
     base::EndpointId peer;
-    friend auto operator<=>(const TopicStream&, const TopicStream&) = default;
+    friend auto operator<=>(const SwarmStream&, const SwarmStream&) = default;
 };
 
-class TopicPacing {
+class SwarmPacing {
 public:
     // QUIC accepted `taken` bytes, and `waiting` bytes remain queued.
-    void on_written(const TopicStream& stream, std::size_t taken, std::size_t waiting, base::TimePoint now);
+    void on_written(const SwarmStream& stream, std::size_t taken, std::size_t waiting, base::TimePoint now);
     // A message did not fit.
-    void on_missed(const TopicStream& stream);
-    void forget(const TopicStream& stream);
+    void on_missed(const SwarmStream& stream);
+    void forget(const SwarmStream& stream);
     void forget(quic::ConnectionRef connection);
 
-    [[nodiscard]] bool has_room(const base::TopicId& topic) const;
+    [[nodiscard]] bool has_room(const base::SwarmId& swarm) const;
     // Like has_room(), but ignores the stream back to `sender`. Otherwise two neighbours could deadlock.
-    [[nodiscard]] bool has_room_for(const base::TopicId& topic, const base::EndpointId& sender) const;
+    [[nodiscard]] bool has_room_for(const base::SwarmId& swarm, const base::EndpointId& sender) const;
 
-    [[nodiscard]] bool may_broadcast(const base::TopicId& topic, base::TimePoint now) const;
-    void on_broadcast(const base::TopicId& topic, std::size_t bytes, base::TimePoint now);
-    [[nodiscard]] std::optional<base::TimePoint> burst_end(const base::TopicId& topic) const;
+    [[nodiscard]] bool may_broadcast(const base::SwarmId& swarm, base::TimePoint now) const;
+    void on_broadcast(const base::SwarmId& swarm, std::size_t bytes, base::TimePoint now);
+    [[nodiscard]] std::optional<base::TimePoint> burst_end(const base::SwarmId& swarm) const;
 
     // Received bytes whose flow-control credit is withheld. release() returns those that can now be credited.
     struct Held {
@@ -90,22 +90,22 @@ public:
         quic::StreamRef stream;
         std::size_t bytes = 0;
     };
-    void hold(const base::TopicId& topic, const base::EndpointId& sender, const Held& held);
+    void hold(const base::SwarmId& swarm, const base::EndpointId& sender, const Held& held);
     std::vector<Held> release();
 
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
     // Neighbours that fell behind, and what they missed.
-    std::optional<TopicFlow> poll();
+    std::optional<SwarmFlow> poll();
 
 private:
     struct Full {
         base::TimePoint since;
         std::size_t taken = 0;
     };
-    using Behind = std::map<TopicStream, std::uint64_t>;  // Messages missed.
+    using Behind = std::map<SwarmStream, std::uint64_t>;  // Messages missed.
 
-    void fall_behind(const TopicStream& stream);
+    void fall_behind(const SwarmStream& stream);
     Behind::iterator end(Behind::iterator stream);
 
     struct Burst {
@@ -113,12 +113,12 @@ private:
         std::size_t bytes = 0;
         std::size_t messages = 0;
     };
-    std::map<base::TopicId, Burst> bursts_;  // Of topics on which we broadcast lately.
-    std::map<TopicStream, Full> full_;       // As a rule none.
+    std::map<base::SwarmId, Burst> bursts_;  // Of swarms on which we broadcast lately.
+    std::map<SwarmStream, Full> full_;       // As a rule none.
     Behind behind_;                          // Likewise; none of them in full_.
     using HeldStreams = std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, std::size_t>;
-    std::map<std::pair<base::TopicId, base::EndpointId>, HeldStreams> held_;  // By sender.
-    std::deque<TopicFlow> reports_;
+    std::map<std::pair<base::SwarmId, base::EndpointId>, HeldStreams> held_;  // By sender.
+    std::deque<SwarmFlow> reports_;
 };
 
 }  // namespace grapevine::transport

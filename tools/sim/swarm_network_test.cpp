@@ -1,4 +1,4 @@
-#include "tools/sim/topic_network.hpp"
+#include "tools/sim/swarm_network.hpp"
 
 #include <vector>
 
@@ -12,7 +12,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // Nodes that only listen.
-struct Listeners final : TopicOwner {
+struct Listeners final : SwarmOwner {
     explicit Listeners(std::size_t count) : network({}, 7, *this), heard(count), up(count), down(count) {
         for (std::size_t node = 0; node < count; ++node) {
             network.add(key_of(node, network.rng()).id(), {});
@@ -33,13 +33,13 @@ struct Listeners final : TopicOwner {
     [[nodiscard]] std::optional<base::TimePoint> deadline(std::size_t /*node*/) const override { return {}; }
     void on_deadline(std::size_t /*node*/) override {}
 
-    TopicNetwork network;
+    SwarmNetwork network;
     std::vector<std::vector<base::Bytes>> heard;
     std::vector<std::vector<base::TimePoint>> up;
     std::vector<std::vector<base::TimePoint>> down;
 };
 
-TEST(TopicNetwork, CarriesAMessageToAllAndOnce) {
+TEST(SwarmNetwork, CarriesAMessageToAllAndOnce) {
     Listeners nodes(40);
     const base::Bytes content = base::to_bytes("hello");
     ASSERT_TRUE(nodes.network.broadcast(3, content));
@@ -48,7 +48,7 @@ TEST(TopicNetwork, CarriesAMessageToAllAndOnce) {
         EXPECT_EQ(nodes.heard[node], std::vector<base::Bytes>(node == 3 ? 0 : 1, content)) << node;
 }
 
-TEST(TopicNetwork, CountsTheBytesOfTheStream) {
+TEST(SwarmNetwork, CountsTheBytesOfTheStream) {
     Listeners nodes(2);
     const WireCost before = nodes.network.cost();
     const base::Bytes content(300, 'x');
@@ -56,7 +56,7 @@ TEST(TopicNetwork, CountsTheBytesOfTheStream) {
     ASSERT_TRUE(receipt);
     nodes.network.run_for(1s);
     const WireCost cost = nodes.network.cost() - before;
-    const wire::TopicMessage sent = wire::BroadcastMessage{wire::Gossip{receipt->id, content, {}}};
+    const wire::SwarmMessage sent = wire::BroadcastMessage{wire::Gossip{receipt->id, content, {}}};
     EXPECT_EQ(cost.payloads, 1U);
     EXPECT_EQ(cost.messages, 1U);
     EXPECT_EQ(cost.bytes, wire::kFramePrefixBytes + wire::encode(sent).size());
@@ -68,31 +68,31 @@ TEST(TopicNetwork, CountsTheBytesOfTheStream) {
     EXPECT_EQ(nodes.network.bytes_received(0) + nodes.network.bytes_received(1), before.bytes + cost.bytes);
 }
 
-TEST(TopicNetwork, ADeathIsNoticedLate) {
+TEST(SwarmNetwork, ADeathIsNoticedLate) {
     Listeners nodes(2);
     const base::TimePoint died = nodes.network.now();
     nodes.network.stop(0);
     EXPECT_TRUE(nodes.down[1].empty());
     nodes.network.run_for(5s);
-    EXPECT_EQ(nodes.down[1], std::vector{died + TopicNetworkConfig{}.death_noticed});
+    EXPECT_EQ(nodes.down[1], std::vector{died + SwarmNetworkConfig{}.death_noticed});
 }
 
-TEST(TopicNetwork, WhoRunsAgainIsANeighbourAgain) {
+TEST(SwarmNetwork, WhoRunsAgainIsANeighbourAgain) {
     Listeners nodes(2);
     nodes.network.stop(1);
     nodes.network.run_for(100ms);
     nodes.network.start(1);
     nodes.network.join(1, {nodes.network.id(0)});
     nodes.network.run_for(10s);
-    EXPECT_EQ(nodes.network.topic(1)->membership().active(), std::vector{nodes.network.id(0)});
-    EXPECT_EQ(nodes.network.topic(0)->membership().active(), std::vector{nodes.network.id(1)});
+    EXPECT_EQ(nodes.network.swarm(1)->membership().active(), std::vector{nodes.network.id(0)});
+    EXPECT_EQ(nodes.network.swarm(0)->membership().active(), std::vector{nodes.network.id(1)});
     EXPECT_EQ(nodes.network.cost().connections, 2U);
     ASSERT_TRUE(nodes.network.broadcast(0, base::to_bytes("again")));
     nodes.network.run_for(1s);
     EXPECT_EQ(nodes.heard[1].size(), 1U);
 }
 
-TEST(TopicNetwork, ANodeThatNobodyHasCannotBeDialled) {
+TEST(SwarmNetwork, ANodeThatNobodyHasCannotBeDialled) {
     Listeners nodes(1);
     nodes.network.join(0, {key_of(99, nodes.network.rng()).id()});
     nodes.network.run_for(30s);

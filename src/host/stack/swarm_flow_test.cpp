@@ -1,4 +1,4 @@
-// Topics that are filled faster than links carry: nothing is lost, and one slow peer holds nobody up for ever.
+// Swarms that are filled faster than links carry: nothing is lost, and one slow peer holds nobody up for ever.
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 
 #include "base/blake3.hpp"
 #include "host/stack/cluster_testing.hpp"
-#include "kernel/transport/topic_pacing.hpp"
+#include "kernel/transport/swarm_pacing.hpp"
 #include "kernel/wire/gossip.hpp"
 #include "net/quic/endpoint.hpp"
 
@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kLineBytes = 4000;
 
-class TopicFlowTest : public ::testing::Test {
+class SwarmFlowTest : public ::testing::Test {
 protected:
     void join(std::size_t count) {
         for (std::size_t i = 0; i < count; ++i)
@@ -27,7 +27,7 @@ protected:
         for (std::size_t i = 0; i < count; ++i) {
             std::vector<wire::EndpointAddr> via;
             if (i > 0) via.push_back(cluster_.stack(0).addr());
-            ASSERT_TRUE(cluster_.stack(i).join_topic(topic_, via, cluster_.now()));
+            ASSERT_TRUE(cluster_.stack(i).join_swarm(swarm_, via, cluster_.now()));
             cluster_.settle(i);
         }
         cluster_.run_for(2s);
@@ -39,7 +39,7 @@ protected:
             base::Bytes line(kLineBytes, 'x');
             const std::string number = std::to_string(sent_);
             std::copy(number.begin(), number.end(), line.begin());
-            const auto sent = cluster_.stack(0).broadcast(topic_, line, cluster_.now());
+            const auto sent = cluster_.stack(0).broadcast(swarm_, line, cluster_.now());
             if (!sent) {
                 ASSERT_EQ(sent.error().code, base::ErrorCode::exhausted) << sent.error().message;
                 ++refusals_;
@@ -54,14 +54,14 @@ protected:
     std::size_t reports(std::size_t index = 0) {
         std::size_t count = 0;
         for (const auto& event : cluster_.member(index).events)
-            count += report_in<E, TopicFlow>(event) != nullptr ? 1 : 0;
+            count += report_in<E, SwarmFlow>(event) != nullptr ? 1 : 0;
         return count;
     }
 
     std::size_t received(std::size_t index) {
         std::size_t count = 0;
         for (const auto& event : cluster_.member(index).events)
-            count += std::holds_alternative<TopicReceived>(event) ? 1 : 0;
+            count += std::holds_alternative<SwarmReceived>(event) ? 1 : 0;
         return count;
     }
 
@@ -71,8 +71,8 @@ protected:
         fill();
         return cluster_.run_until(
             [&] {
-                if (reports<TopicRoom>() == rooms) return sent_ == lines_;
-                rooms = reports<TopicRoom>();
+                if (reports<SwarmRoom>() == rooms) return sent_ == lines_;
+                rooms = reports<SwarmRoom>();
                 fill();
                 return sent_ == lines_;
             },
@@ -80,13 +80,13 @@ protected:
     }
 
     TestCluster cluster_{1};
-    const base::TopicId topic_{base::blake3(base::as_bytes("a full topic"))};
+    const base::SwarmId swarm_{base::blake3(base::as_bytes("a full swarm"))};
     std::size_t lines_ = 1000;
     std::size_t sent_ = 0;
     std::size_t refusals_ = 0;
 };
 
-TEST_F(TopicFlowTest, AThousandLinesArriveWholeOverSeveralHops) {
+TEST_F(SwarmFlowTest, AThousandLinesArriveWholeOverSeveralHops) {
     cluster_.latency = 5ms;
     join(12);
     ASSERT_TRUE(send_all(60s));
@@ -101,7 +101,7 @@ TEST_F(TopicFlowTest, AThousandLinesArriveWholeOverSeveralHops) {
         EXPECT_EQ(received(i), lines_) << i;
 }
 
-TEST_F(TopicFlowTest, ADeadPeerStallsNobody) {
+TEST_F(SwarmFlowTest, ADeadPeerStallsNobody) {
     lines_ = 2500;
     join(3);
     cluster_.silence(2);
@@ -112,17 +112,17 @@ TEST_F(TopicFlowTest, ADeadPeerStallsNobody) {
 }
 
 // A stack, and a neighbour that is alive and reads nothing until it is told to.
-class UnreadTopic : public ::testing::Test {
+class UnreadSwarm : public ::testing::Test {
 protected:
-    UnreadTopic() : stack_({}, key_of(1), rng_, ledger_), reader_(reader_config(), key_of(2), rng_, ledger_) {
+    UnreadSwarm() : stack_({}, key_of(1), rng_, ledger_), reader_(reader_config(), key_of(2), rng_, ledger_) {
         stack_.start({kStackAddr}, now_);
-        EXPECT_TRUE(stack_.join_topic(topic_, {}, now_));
+        EXPECT_TRUE(stack_.join_swarm(swarm_, {}, now_));
         const auto connection = reader_.connect(stack_.id(), {kStackAddr}, wire::kGossipAlpn, now_);
         EXPECT_TRUE(run_until([&] { return connected_; }, 1s));
         const auto stream = reader_.open_stream(*connection, quic::Direction::unidirectional);
-        base::Bytes join = wire::encode_stream_header(topic_);
+        base::Bytes join = wire::encode_stream_header(swarm_);
         const base::Bytes frame =
-            wire::encode_frame(wire::encode(wire::TopicMessage{wire::MembershipMessage{wire::Join{}}}));
+            wire::encode_frame(wire::encode(wire::SwarmMessage{wire::MembershipMessage{wire::Join{}}}));
         join.insert(join.end(), frame.begin(), frame.end());
         EXPECT_TRUE(reader_.write(*connection, *stream, join, false));
         EXPECT_TRUE(run_until([&] { return neighbors_ == 1; }, 1s));
@@ -162,10 +162,10 @@ protected:
     }
     void take_events() {
         while (auto event = stack_.poll_event()) {
-            neighbors_ += std::holds_alternative<TopicNeighborChanged>(*event) ? 1 : 0;
-            rooms_ += report_in<TopicRoom, TopicFlow>(*event) != nullptr ? 1 : 0;
-            behind_ += report_in<TopicPeerBehind, TopicFlow>(*event) != nullptr ? 1 : 0;
-            if (const auto* missed = report_in<TopicPeerMissed, TopicFlow>(*event)) missed_ = missed->messages;
+            neighbors_ += std::holds_alternative<SwarmNeighborChanged>(*event) ? 1 : 0;
+            rooms_ += report_in<SwarmRoom, SwarmFlow>(*event) != nullptr ? 1 : 0;
+            behind_ += report_in<SwarmPeerBehind, SwarmFlow>(*event) != nullptr ? 1 : 0;
+            if (const auto* missed = report_in<SwarmPeerMissed, SwarmFlow>(*event)) missed_ = missed->messages;
         }
         while (auto event = reader_.poll_event()) {
             connected_ = connected_ || std::holds_alternative<quic::Connected>(*event);
@@ -181,12 +181,12 @@ protected:
         base::Bytes line(kLineBytes, 'x');
         const std::string number = std::to_string(++sent_);
         std::copy(number.begin(), number.end(), line.begin());
-        return stack_.broadcast(topic_, line, now_).has_value();
+        return stack_.broadcast(swarm_, line, now_).has_value();
     }
 
     const base::SocketAddr kStackAddr = base::SocketAddr::v4(10, 0, 0, 1, 1);
     const base::SocketAddr kReaderAddr = base::SocketAddr::v4(10, 0, 0, 2, 2);
-    const base::TopicId topic_{base::blake3(base::as_bytes("an unread topic"))};
+    const base::SwarmId swarm_{base::blake3(base::as_bytes("an unread swarm"))};
     base::TimePoint now_{1000s};
     base::Rng rng_{1};
     telemetry::Ledger ledger_;
@@ -199,7 +199,7 @@ protected:
     std::optional<std::uint64_t> missed_;
 };
 
-TEST_F(UnreadTopic, TheAuthorWaitsForAWhileAndIsToldWhatWasMissed) {
+TEST_F(UnreadSwarm, TheAuthorWaitsForAWhileAndIsToldWhatWasMissed) {
     // There is room again within kBurstTime, until the queue of the one who reads nothing is full.
     const auto is_full = [&] {
         if (broadcast()) return false;

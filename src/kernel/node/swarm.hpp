@@ -1,6 +1,6 @@
 #pragma once
 
-// One gossip topic: HyParView chooses the neighbours, and Plumtree broadcasts over the links to them. All other effects
+// One gossip swarm: HyParView chooses the neighbours, and Plumtree broadcasts over the links to them. All other effects
 // are passed on in order.
 //
 // A broadcast from a peer that is not a neighbour is still delivered. The peer is occasionally told of its mistake, so
@@ -21,48 +21,48 @@
 
 namespace grapevine::node {
 
-struct TopicConfig {
+struct SwarmConfig {
     membership::Config membership;
     broadcast::Config broadcast;
 };
 
 struct SendGossip {
     std::vector<base::EndpointId> to;
-    wire::TopicMessage message;
+    wire::SwarmMessage message;
     friend bool operator==(const SendGossip&, const SendGossip&) = default;
 };
-using TopicEffect = std::variant<SendGossip, membership::DisconnectPeer, membership::NeighborUp,
+using SwarmEffect = std::variant<SendGossip, membership::DisconnectPeer, membership::NeighborUp,
                                  membership::NeighborDown, membership::PeerDataLearned, membership::Isolated,
                                  membership::Rejoined, broadcast::Deliver, broadcast::LinkStateChanged>;
-using TopicEffects = std::vector<TopicEffect>;
+using SwarmEffects = std::vector<SwarmEffect>;
 
-class Topic {
+class Swarm {
 public:
-    Topic(const base::EndpointId& self, const TopicConfig& config, base::Rng& rng, telemetry::Ledger& ledger);
+    Swarm(const base::EndpointId& self, const SwarmConfig& config, base::Rng& rng, telemetry::Ledger& ledger);
 
     void set_own_data(wire::PeerData data) { membership_.set_own_data(std::move(data)); }
-    void join(const std::vector<base::EndpointId>& peers, base::TimePoint now, TopicEffects& out);
-    void ask_for_room(const base::EndpointId& peer, membership::Asking asking, base::TimePoint now, TopicEffects& out);
+    void join(const std::vector<base::EndpointId>& peers, base::TimePoint now, SwarmEffects& out);
+    void ask_for_room(const base::EndpointId& peer, membership::Asking asking, base::TimePoint now, SwarmEffects& out);
     // See broadcast::Plumtree::broadcast.
     base::Result<broadcast::Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
-                                               TopicEffects& out);
-    void on_message(const base::EndpointId& from, wire::TopicMessage message, base::Now now, TopicEffects& out);
+                                               SwarmEffects& out);
+    void on_message(const base::EndpointId& from, wire::SwarmMessage message, base::Now now, SwarmEffects& out);
     void ignore(const wire::Gossip& message, base::TimePoint now) { broadcast_.ignore(message, now); }
-    void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out);
-    void quit(base::TimePoint now, TopicEffects& out);
+    void on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, SwarmEffects& out);
+    void quit(base::TimePoint now, SwarmEffects& out);
 
-    void on_deadline(base::Now now, TopicEffects& out);
+    void on_deadline(base::Now now, SwarmEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // True while this topic has a use for a connection to the peer.
+    // True while this swarm has a use for a connection to the peer.
     [[nodiscard]] bool wants(const base::EndpointId& peer) const { return membership_.wants(peer); }
     [[nodiscard]] const membership::HyParView& membership() const { return membership_; }
     [[nodiscard]] const broadcast::Plumtree& broadcast() const { return broadcast_; }
     void reset_quality() { broadcast_.reset_quality(); }
 
 private:
-    void route_membership(base::TimePoint now, TopicEffects& out);
-    void route_broadcast(TopicEffects& out);
+    void route_membership(base::TimePoint now, SwarmEffects& out);
+    void route_broadcast(SwarmEffects& out);
 
     membership::HyParView membership_;
     broadcast::Plumtree broadcast_;

@@ -1,4 +1,4 @@
-#include "kernel/node/topic.hpp"
+#include "kernel/node/swarm.hpp"
 
 #include <utility>
 
@@ -12,30 +12,30 @@ broadcast::NeighborRole role_of(wire::Priority priority) {
 
 }  // namespace
 
-Topic::Topic(const base::EndpointId& self, const TopicConfig& config, base::Rng& rng, telemetry::Ledger& ledger)
+Swarm::Swarm(const base::EndpointId& self, const SwarmConfig& config, base::Rng& rng, telemetry::Ledger& ledger)
     : membership_(self, config.membership, rng, ledger),
       broadcast_(self, config.broadcast, ledger),
-      ledger_entry_(ledger, telemetry::Kind::gossip_topic) {}
+      ledger_entry_(ledger, telemetry::Kind::gossip_swarm) {}
 
-void Topic::join(const std::vector<base::EndpointId>& peers, base::TimePoint now, TopicEffects& out) {
+void Swarm::join(const std::vector<base::EndpointId>& peers, base::TimePoint now, SwarmEffects& out) {
     membership_.join(peers, now, membership_effects_);
     route_membership(now, out);
 }
 
-void Topic::ask_for_room(const base::EndpointId& peer, membership::Asking asking, base::TimePoint now,
-                         TopicEffects& out) {
+void Swarm::ask_for_room(const base::EndpointId& peer, membership::Asking asking, base::TimePoint now,
+                         SwarmEffects& out) {
     membership_.ask_for_room(peer, asking, now, membership_effects_);
     route_membership(now, out);
 }
 
-base::Result<broadcast::Receipt> Topic::broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
-                                                  TopicEffects& out) {
+base::Result<broadcast::Receipt> Swarm::broadcast(base::Bytes content, wire::ScopeKind scope, base::TimePoint now,
+                                                  SwarmEffects& out) {
     auto receipt = broadcast_.broadcast(std::move(content), scope, now, broadcast_effects_);
     route_broadcast(out);
     return receipt;
 }
 
-void Topic::on_message(const base::EndpointId& from, wire::TopicMessage message, base::Now now, TopicEffects& out) {
+void Swarm::on_message(const base::EndpointId& from, wire::SwarmMessage message, base::Now now, SwarmEffects& out) {
     if (const auto* membership = std::get_if<wire::MembershipMessage>(&message)) {
         membership_.on_message(from, *membership, now, membership_effects_);
         route_membership(now, out);
@@ -49,28 +49,28 @@ void Topic::on_message(const base::EndpointId& from, wire::TopicMessage message,
     }
 }
 
-void Topic::on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, TopicEffects& out) {
+void Swarm::on_peer_disconnected(const base::EndpointId& peer, base::TimePoint now, SwarmEffects& out) {
     membership_.on_peer_disconnected(peer, now, membership_effects_);
     route_membership(now, out);
 }
 
-void Topic::quit(base::TimePoint now, TopicEffects& out) {
+void Swarm::quit(base::TimePoint now, SwarmEffects& out) {
     membership_.quit(now, membership_effects_);
     route_membership(now, out);
 }
 
-void Topic::on_deadline(base::Now now, TopicEffects& out) {
+void Swarm::on_deadline(base::Now now, SwarmEffects& out) {
     membership_.on_deadline(now, membership_effects_);
     route_membership(now, out);
     broadcast_.on_deadline(now, broadcast_effects_);
     route_broadcast(out);
 }
 
-std::optional<base::TimePoint> Topic::next_deadline() const {
+std::optional<base::TimePoint> Swarm::next_deadline() const {
     return base::earliest(membership_.next_deadline(), broadcast_.next_deadline());
 }
 
-void Topic::route_membership(base::TimePoint now, TopicEffects& out) {
+void Swarm::route_membership(base::TimePoint now, SwarmEffects& out) {
     for (membership::Effect& effect : membership_effects_) {
         if (auto* send = std::get_if<membership::SendMembership>(&effect)) {
             out.emplace_back(SendGossip{{send->to}, std::move(send->message)});
@@ -91,7 +91,7 @@ void Topic::route_membership(base::TimePoint now, TopicEffects& out) {
     membership_effects_.clear();
 }
 
-void Topic::route_broadcast(TopicEffects& out) {
+void Swarm::route_broadcast(SwarmEffects& out) {
     for (broadcast::Effect& effect : broadcast_effects_)
         if (auto* send = std::get_if<broadcast::SendBroadcast>(&effect))
             out.emplace_back(SendGossip{std::move(send->to), std::move(send->message)});

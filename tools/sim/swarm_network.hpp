@@ -1,6 +1,6 @@
 #pragma once
 
-// Simulates one gossip topic. Each node runs a real node::Topic, driven by a TopicOwner, and the bytes on the wire are
+// Simulates one gossip swarm. Each node runs a real node::Swarm, driven by a SwarmOwner, and the bytes on the wire are
 // counted. It is a discrete-event simulation, determined by its seed.
 //
 // The model:
@@ -11,7 +11,7 @@
 //  3. A stopped process sends no goodbye. Its peers notice after `death_noticed`, or by a reset at their next message
 //     if it has restarted. A dial to a stopped node fails after a round trip, and one to an unknown id after
 //     `dial_fails`.
-//  4. If a node has not joined the topic, its messages go to its owner, which usually ignores them.
+//  4. If a node has not joined the swarm, its messages go to its owner, which usually ignores them.
 //
 // The byte counts are those of kernel/wire/gossip.hpp: each encoded message with its length prefix, and each stream's
 // header. They exclude QUIC, UDP and IP. `datagrams` assumes that simultaneous messages to one peer share datagrams of
@@ -32,7 +32,7 @@
 #include "base/ids.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
-#include "kernel/node/topic.hpp"
+#include "kernel/node/swarm.hpp"
 #include "telemetry/ledger.hpp"
 #include "tools/sim/event_queue.hpp"
 #include "tools/sim/network.hpp"
@@ -41,9 +41,9 @@ namespace grapevine::sim {
 
 inline constexpr std::size_t kDatagramPayload = 1200;  // Bytes of stream data; RFC 9000 has every path carry them.
 
-struct TopicNetworkConfig {
+struct SwarmNetworkConfig {
     NetworkConfig network;  // Its latencies.
-    node::TopicConfig topic;
+    node::SwarmConfig swarm;
     base::Duration death_noticed = std::chrono::seconds(2);  // Between the 1.7 and 2.7 s of net/paths/link_monitor.hpp.
     base::Duration dial_fails = std::chrono::seconds(10);    // As MessageWorld's kDialTimeout.
 };
@@ -62,36 +62,36 @@ struct WireCost {
     friend bool operator==(const WireCost&, const WireCost&) = default;
 };
 
-class TopicOwner {
+class SwarmOwner {
 public:
-    virtual ~TopicOwner() = default;
+    virtual ~SwarmOwner() = default;
     virtual void on_delivered(std::size_t node, const broadcast::Deliver& message) = 0;
     virtual void on_neighbor_up(std::size_t node, const base::EndpointId& peer) = 0;
     virtual void on_neighbor_down(std::size_t node, const base::EndpointId& peer) = 0;
-    virtual void on_message(std::size_t /*node*/, std::size_t /*from*/, const wire::TopicMessage& /*message*/) {}
+    virtual void on_message(std::size_t /*node*/, std::size_t /*from*/, const wire::SwarmMessage& /*message*/) {}
     // The owner's own deadline for this node; after on_deadline it lies in the future.
     [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t node) const = 0;
     virtual void on_deadline(std::size_t node) = 0;
 };
 
-class TopicNetwork {
+class SwarmNetwork {
 public:
     // The owner outlives the network.
-    TopicNetwork(const TopicNetworkConfig& config, std::uint64_t seed, TopicOwner& owner);
+    SwarmNetwork(const SwarmNetworkConfig& config, std::uint64_t seed, SwarmOwner& owner);
 
     // A node that does not run yet. Nodes are numbered from 0.
     std::size_t add(const base::EndpointId& id, wire::PeerData own);
     void start(std::size_t node);
-    // The process is gone at once, and its topic with it.
+    // The process is gone at once, and its swarm with it.
     void stop(std::size_t node);
 
-    // Enters the topic if need be, and joins through the peers.
+    // Enters the swarm if need be, and joins through the peers.
     void join(std::size_t node, const std::vector<base::EndpointId>& peers);
     void leave(std::size_t node);
-    // The node must be in the topic.
+    // The node must be in the swarm.
     base::Result<broadcast::Receipt> broadcast(std::size_t node, base::Bytes content);
-    // For the owner of a node that runs and is not in the topic.
-    void send(std::size_t from, const base::EndpointId& peer, const wire::TopicMessage& message);
+    // For the owner of a node that runs and is not in the swarm.
+    void send(std::size_t from, const base::EndpointId& peer, const wire::SwarmMessage& message);
     // Call when the owner's deadline may have changed.
     void reschedule(std::size_t node);
 
@@ -106,8 +106,8 @@ public:
     [[nodiscard]] std::size_t size() const { return nodes_.size(); }
     [[nodiscard]] const base::EndpointId& id(std::size_t node) const { return nodes_[node].id; }
     [[nodiscard]] bool runs(std::size_t node) const { return nodes_[node].runs; }
-    // Null when the node is not in the topic.
-    [[nodiscard]] const node::Topic* topic(std::size_t node) const { return nodes_[node].topic.get(); }
+    // Null when the node is not in the swarm.
+    [[nodiscard]] const node::Swarm* swarm(std::size_t node) const { return nodes_[node].swarm.get(); }
     [[nodiscard]] const WireCost& cost() const { return cost_; }
     [[nodiscard]] std::uint64_t bytes_sent(std::size_t node) const { return nodes_[node].bytes_sent; }
     // What was sent to it.
@@ -123,7 +123,7 @@ private:
         std::uint64_t life = 0;
         base::TimePoint started;
         std::unique_ptr<base::Rng> rng;
-        std::unique_ptr<node::Topic> topic;
+        std::unique_ptr<node::Swarm> swarm;
         std::optional<base::TimePoint> wake_at;  // The wake that counts; others are stale.
         std::set<std::size_t> connected;
         std::uint64_t bytes_sent = 0;
@@ -151,7 +151,7 @@ private:
     struct Arrival {
         std::size_t from = 0;
         std::uint64_t life = 0;  // The receiver's incarnation.
-        wire::TopicMessage message;
+        wire::SwarmMessage message;
     };
     using Action = std::function<void()>;
     struct Event {
@@ -163,20 +163,20 @@ private:
     void take(std::size_t node, Lost& lost);
     void take(std::size_t node, Arrival& arrival);
     void wake(std::size_t node, base::TimePoint when);
-    // Executes the topic's effects and queues its events for notify().
-    void apply(std::size_t node, node::TopicEffects& effects);
+    // Executes the swarm's effects and queues its events for notify().
+    void apply(std::size_t node, node::SwarmEffects& effects);
     void notify();
-    void charge(std::size_t from, std::size_t to, Link& link, const wire::TopicMessage& message);
+    void charge(std::size_t from, std::size_t to, Link& link, const wire::SwarmMessage& message);
     void disconnect(std::size_t from, const base::EndpointId& peer);
     void fail(std::size_t from, const base::EndpointId& peer, std::uint64_t generation, base::Duration after);
     void note(std::uint64_t word);
     [[nodiscard]] Link& link(std::size_t a, std::size_t b);
     [[nodiscard]] std::optional<std::size_t> find(const base::EndpointId& id) const;
 
-    TopicNetworkConfig config_;
+    SwarmNetworkConfig config_;
     Network network_;
     base::Rng rng_;
-    TopicOwner& owner_;
+    SwarmOwner& owner_;
     telemetry::Ledger ledger_;
     base::TimePoint now_{};
     EventQueue<Event> queue_;
@@ -185,7 +185,7 @@ private:
     struct Notice {
         std::size_t node;
         std::uint64_t life;
-        node::TopicEffect effect;
+        node::SwarmEffect effect;
     };
     std::deque<Notice> notices_;
     std::vector<Node> nodes_;

@@ -1,4 +1,4 @@
-#include "tools/sim/topic_network.hpp"
+#include "tools/sim/swarm_network.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kStreamHeaderBytes = wire::kFramePrefixBytes + base::kIdBytes;
 
-bool is_payload(const wire::TopicMessage& message) {
+bool is_payload(const wire::SwarmMessage& message) {
     const auto* broadcast = std::get_if<wire::BroadcastMessage>(&message);
     return broadcast != nullptr && std::holds_alternative<wire::Gossip>(*broadcast);
 }
@@ -35,10 +35,10 @@ WireCost& WireCost::operator+=(const WireCost& other) {
     return *this;
 }
 
-TopicNetwork::TopicNetwork(const TopicNetworkConfig& config, std::uint64_t seed, TopicOwner& owner)
+SwarmNetwork::SwarmNetwork(const SwarmNetworkConfig& config, std::uint64_t seed, SwarmOwner& owner)
     : config_(config), network_(config.network, seed), rng_(seed), owner_(owner) {}
 
-std::size_t TopicNetwork::add(const base::EndpointId& id, wire::PeerData own) {
+std::size_t SwarmNetwork::add(const base::EndpointId& id, wire::PeerData own) {
     GRAPEVINE_ASSERT(index_.emplace(id, nodes_.size()).second, "an id is of one node");
     Node node;
     node.id = id;
@@ -47,7 +47,7 @@ std::size_t TopicNetwork::add(const base::EndpointId& id, wire::PeerData own) {
     return nodes_.size() - 1;
 }
 
-void TopicNetwork::start(std::size_t index) {
+void SwarmNetwork::start(std::size_t index) {
     Node& node = nodes_[index];
     GRAPEVINE_ASSERT(!node.runs, "a node is started once");
     node.runs = true;
@@ -56,10 +56,10 @@ void TopicNetwork::start(std::size_t index) {
     node.rng = std::make_unique<base::Rng>(rng_.fork());
 }
 
-void TopicNetwork::stop(std::size_t index) {
+void SwarmNetwork::stop(std::size_t index) {
     Node& node = nodes_[index];
     node.runs = false;
-    node.topic.reset();
+    node.swarm.reset();
     node.wake_at.reset();
     for (const std::size_t peer : std::exchange(node.connected, {})) {
         Link& broken = link(index, peer);
@@ -71,53 +71,53 @@ void TopicNetwork::stop(std::size_t index) {
     }
 }
 
-void TopicNetwork::join(std::size_t index, const std::vector<base::EndpointId>& peers) {
+void SwarmNetwork::join(std::size_t index, const std::vector<base::EndpointId>& peers) {
     Node& node = nodes_[index];
     GRAPEVINE_ASSERT(node.runs, "a node that runs joins");
-    if (!node.topic) {
-        node.topic = std::make_unique<node::Topic>(node.id, config_.topic, *node.rng, ledger_);
-        node.topic->set_own_data(node.own);
+    if (!node.swarm) {
+        node.swarm = std::make_unique<node::Swarm>(node.id, config_.swarm, *node.rng, ledger_);
+        node.swarm->set_own_data(node.own);
     }
-    node::TopicEffects effects;
-    node.topic->join(peers, now_, effects);
+    node::SwarmEffects effects;
+    node.swarm->join(peers, now_, effects);
     apply(index, effects);
 }
 
-void TopicNetwork::leave(std::size_t index) {
+void SwarmNetwork::leave(std::size_t index) {
     Node& node = nodes_[index];
-    if (!node.topic) return;
-    node::TopicEffects effects;
-    node.topic->quit(now_, effects);
+    if (!node.swarm) return;
+    node::SwarmEffects effects;
+    node.swarm->quit(now_, effects);
     apply(index, effects);
-    node.topic.reset();
+    node.swarm.reset();
 }
 
-base::Result<broadcast::Receipt> TopicNetwork::broadcast(std::size_t index, base::Bytes content) {
-    GRAPEVINE_ASSERT(nodes_[index].topic, "a node in the topic broadcasts");
-    node::TopicEffects effects;
-    auto receipt = nodes_[index].topic->broadcast(std::move(content), wire::ScopeKind::swarm, now_, effects);
+base::Result<broadcast::Receipt> SwarmNetwork::broadcast(std::size_t index, base::Bytes content) {
+    GRAPEVINE_ASSERT(nodes_[index].swarm, "a node in the swarm broadcasts");
+    node::SwarmEffects effects;
+    auto receipt = nodes_[index].swarm->broadcast(std::move(content), wire::ScopeKind::swarm, now_, effects);
     apply(index, effects);
     return receipt;
 }
 
-void TopicNetwork::at(base::TimePoint when, std::function<void()> action) {
+void SwarmNetwork::at(base::TimePoint when, std::function<void()> action) {
     queue_.push(std::max(when, now_), {0, std::move(action)});
 }
 
-void TopicNetwork::at(std::size_t node, base::TimePoint when, std::function<void()> action) {
+void SwarmNetwork::at(std::size_t node, base::TimePoint when, std::function<void()> action) {
     at(when, [this, node, life = nodes_[node].life, action = std::move(action)] {
         if (nodes_[node].runs && nodes_[node].life == life) action();
     });
 }
 
-void TopicNetwork::run_until(base::TimePoint end) {
+void SwarmNetwork::run_until(base::TimePoint end) {
     notify();
     while (!queue_.empty() && queue_.next_at() <= end)
         step();
     now_ = end;
 }
 
-void TopicNetwork::step() {
+void SwarmNetwork::step() {
     auto [when, event] = queue_.pop();
     now_ = when;
     ++events_;
@@ -129,7 +129,7 @@ void TopicNetwork::step() {
     notify();
 }
 
-void TopicNetwork::take(std::size_t index, Lost& lost) {
+void SwarmNetwork::take(std::size_t index, Lost& lost) {
     Node& node = nodes_[index];
     if (!node.runs || node.life != lost.life) return;
     if (const auto peer = find(lost.peer)) {
@@ -137,30 +137,30 @@ void TopicNetwork::take(std::size_t index, Lost& lost) {
         if (gone.open || gone.generation != lost.generation) return;  // There is a newer one.
         gone.believed_to = base::TimePoint::min();
     }
-    if (!node.topic) return;
-    node::TopicEffects effects;
-    node.topic->on_peer_disconnected(lost.peer, now_, effects);
+    if (!node.swarm) return;
+    node::SwarmEffects effects;
+    node.swarm->on_peer_disconnected(lost.peer, now_, effects);
     apply(index, effects);
 }
 
-void TopicNetwork::take(std::size_t index, Arrival& arrival) {
+void SwarmNetwork::take(std::size_t index, Arrival& arrival) {
     Node& node = nodes_[index];
     if (!node.runs || node.life != arrival.life) return;
-    if (!node.topic) return owner_.on_message(index, arrival.from, arrival.message);
+    if (!node.swarm) return owner_.on_message(index, arrival.from, arrival.message);
     note(arrival.from << 8U | arrival.message.index());
-    node::TopicEffects effects;
-    node.topic->on_message(nodes_[arrival.from].id, std::move(arrival.message), now_, effects);
+    node::SwarmEffects effects;
+    node.swarm->on_message(nodes_[arrival.from].id, std::move(arrival.message), now_, effects);
     apply(index, effects);
 }
 
-void TopicNetwork::wake(std::size_t index, base::TimePoint when) {
+void SwarmNetwork::wake(std::size_t index, base::TimePoint when) {
     Node& node = nodes_[index];
     if (!node.runs || node.wake_at != when) return;
     node.wake_at.reset();
     const auto is_due = [&](const auto& deadline) { return deadline && *deadline <= now_; };
-    if (node.topic && is_due(node.topic->next_deadline())) {
-        node::TopicEffects effects;
-        node.topic->on_deadline(now_, effects);
+    if (node.swarm && is_due(node.swarm->next_deadline())) {
+        node::SwarmEffects effects;
+        node.swarm->on_deadline(now_, effects);
         apply(index, effects);
     }
     if (is_due(owner_.deadline(index))) {
@@ -171,22 +171,22 @@ void TopicNetwork::wake(std::size_t index, base::TimePoint when) {
 }
 
 // Never postpones a wake-up: a spurious one is cheaper than rescheduling whenever a deadline moves.
-void TopicNetwork::reschedule(std::size_t index) {
+void SwarmNetwork::reschedule(std::size_t index) {
     Node& node = nodes_[index];
     if (!node.runs) return;
-    const auto topic = node.topic ? node.topic->next_deadline() : std::nullopt;
-    const auto deadline = base::earliest(topic, owner_.deadline(index));
+    const auto swarm = node.swarm ? node.swarm->next_deadline() : std::nullopt;
+    const auto deadline = base::earliest(swarm, owner_.deadline(index));
     if (!deadline || (node.wake_at && *node.wake_at <= *deadline)) return;
     node.wake_at = std::max(*deadline, now_);
     queue_.push(*node.wake_at, {index, Wake{}});
 }
 
-void TopicNetwork::apply(std::size_t index, node::TopicEffects& effects) {
-    for (node::TopicEffect& effect : effects)
+void SwarmNetwork::apply(std::size_t index, node::SwarmEffects& effects) {
+    for (node::SwarmEffect& effect : effects)
         if (const auto* sent = std::get_if<node::SendGossip>(&effect))
             for (const base::EndpointId& to : sent->to)
                 send(index, to, sent->message);
-    for (node::TopicEffect& effect : effects)
+    for (node::SwarmEffect& effect : effects)
         if (const auto* gone = std::get_if<membership::DisconnectPeer>(&effect))
             disconnect(index, gone->peer);
         else if (!std::holds_alternative<node::SendGossip>(effect))
@@ -195,7 +195,7 @@ void TopicNetwork::apply(std::size_t index, node::TopicEffects& effects) {
 }
 
 // The owner's callbacks may act on the network and queue further notices.
-void TopicNetwork::notify() {
+void SwarmNetwork::notify() {
     while (!notices_.empty()) {
         const Notice notice = std::move(notices_.front());
         notices_.pop_front();
@@ -210,7 +210,7 @@ void TopicNetwork::notify() {
     }
 }
 
-void TopicNetwork::send(std::size_t from, const base::EndpointId& peer, const wire::TopicMessage& message) {
+void SwarmNetwork::send(std::size_t from, const base::EndpointId& peer, const wire::SwarmMessage& message) {
     const auto to = find(peer);
     if (!to) return fail(from, peer, 0, config_.dial_fails);
     Link& edge = link(from, *to);
@@ -233,7 +233,7 @@ void TopicNetwork::send(std::size_t from, const base::EndpointId& peer, const wi
     queue_.push(std::max(now_, edge.ready_at) + latency, {*to, Arrival{from, receiver.life, message}});
 }
 
-void TopicNetwork::charge(std::size_t from, std::size_t to, Link& link, const wire::TopicMessage& message) {
+void SwarmNetwork::charge(std::size_t from, std::size_t to, Link& link, const wire::SwarmMessage& message) {
     std::size_t bytes = wire::kFramePrefixBytes + wire::encode(message).size();
     ++cost_.messages;
     if (is_payload(message)) {
@@ -252,7 +252,7 @@ void TopicNetwork::charge(std::size_t from, std::size_t to, Link& link, const wi
     direction.room -= bytes;
 }
 
-void TopicNetwork::disconnect(std::size_t from, const base::EndpointId& peer) {
+void SwarmNetwork::disconnect(std::size_t from, const base::EndpointId& peer) {
     const auto to = find(peer);
     if (!to) return;
     Link& closed = link(from, *to);
@@ -264,21 +264,21 @@ void TopicNetwork::disconnect(std::size_t from, const base::EndpointId& peer) {
          until_ready + network_.latency(from, *to) + std::chrono::microseconds(1));
 }
 
-void TopicNetwork::fail(std::size_t from, const base::EndpointId& peer, std::uint64_t generation,
+void SwarmNetwork::fail(std::size_t from, const base::EndpointId& peer, std::uint64_t generation,
                         base::Duration after) {
     queue_.push(now_ + after, {from, Lost{peer, generation, nodes_[from].life}});
 }
 
-void TopicNetwork::note(std::uint64_t word) {
+void SwarmNetwork::note(std::uint64_t word) {
     hash_ = std::rotl((hash_ ^ word) * 0x9e3779b97f4a7c15ULL, 29);
 }
 
-TopicNetwork::Link& TopicNetwork::link(std::size_t a, std::size_t b) {
+SwarmNetwork::Link& SwarmNetwork::link(std::size_t a, std::size_t b) {
     const auto [low, high] = std::minmax(a, b);
     return links_[static_cast<std::uint64_t>(low) << 32U | high];
 }
 
-std::optional<std::size_t> TopicNetwork::find(const base::EndpointId& id) const {
+std::optional<std::size_t> SwarmNetwork::find(const base::EndpointId& id) const {
     const auto found = index_.find(id);
     return found == index_.end() ? std::nullopt : std::optional(found->second);
 }
