@@ -44,7 +44,7 @@ nav:
           - reference/commands.md
           - reference/settings.md
           - reference/cli.md
-          - reference/operations.md
+          - reference/operating.md
           - Addresses: reference/addresses.md
           - reference/finding.md
           - reference/relay.md
@@ -60,6 +60,7 @@ nav:
           - Python: reference/python.md
           - C++: reference/library.md
           - C: reference/c.md
+          - reference/operations.md
           - reference/control-socket.md
           - reference/supervisor.md
           - reference/wire.md

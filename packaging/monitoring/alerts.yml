@@ -1,4 +1,4 @@
-# Prometheus alerting rules for the /metrics of `grapevine console`. docs/reference/operations.md says how to use them.
+# Prometheus alerting rules for the /metrics of `grapevine console`. docs/reference/operating.md says how to use them.
 groups:
   - name: grapevine
     rules:
