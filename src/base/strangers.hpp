@@ -48,7 +48,7 @@ inline constexpr RateLimit kStrayBroadcasts{200, 1000};
 // neighbours on a swarm at full speed stay below the limit.
 inline constexpr std::size_t kHeldBytesMax = 16U * 1024U * 1024U;
 // Limits the total out-of-order data of the connections that each hold more than kGapBytesUsual of it. It exceeds one
-// connection's window. For this limit and kHeldBytesMax, holdings.hpp chooses what to drop.
+// connection's window. For this limit and kHeldBytesMax, FairShare chooses what to drop.
 inline constexpr std::size_t kGapBytesMax = 24U * 1024U * 1024U;
 inline constexpr std::size_t kGapBytesUsual = 128U * 1024U;
 
@@ -88,9 +88,9 @@ private:
     Buckets hosts_, networks_;
 };
 
-// Tracks who holds the slots of a table, and chooses which to evict: the oldest slot of the largest host in the largest
-// network, by number of slots. So a source that fills the table evicts only its own entries. The caller enforces the
-// table's limit. Operations take linear time.
+// Tracks who holds the slots of a table, or memory, and chooses what to evict: in the network with the most weight, of
+// its heaviest host, the heaviest entry, and of those the oldest. So a source that fills the table evicts only its own
+// entries. The caller enforces the limit. Operations take linear time.
 template <typename Key>
 class FairShare {
 public:
@@ -98,27 +98,37 @@ public:
         Key key;
         SocketAddr source;
         TimePoint since;
+        std::size_t weight = 1;
     };
 
-    void add(const Key& key, const SocketAddr& source, TimePoint now) {
-        places_.push_back({key, source, now});
-        ++hosts_[host_of(source)];
-        ++networks_[network_of(source)];
+    void add(const Key& key, const SocketAddr& source, TimePoint now, std::size_t weight = 1) {
+        places_.push_back({key, source, now, weight});
+        hosts_[host_of(source)] += weight;
+        networks_[network_of(source)] += weight;
+        weight_ += weight;
     }
     void erase(const Key& key) {
         const auto it = std::ranges::find(places_, key, &Place::key);
         if (it == places_.end()) return;
-        count_down(hosts_, host_of(it->source));
-        count_down(networks_, network_of(it->source));
+        count_down(hosts_, host_of(it->source), it->weight);
+        count_down(networks_, network_of(it->source), it->weight);
+        weight_ -= it->weight;
         places_.erase(it);
     }
     // Oldest first.
     [[nodiscard]] const std::vector<Place>& places() const { return places_; }
     [[nodiscard]] std::size_t size() const { return places_.size(); }
+    [[nodiscard]] std::size_t weight() const { return weight_; }
 
     // Returns the slot to evict next. The table must not be empty.
-    [[nodiscard]] Place next_to_go() const {
-        return *std::ranges::max_element(places_, {}, [this](const Place& place) { return share_of(place.source); });
+    [[nodiscard]] Place next_victim() const {
+        return *std::ranges::max_element(
+            places_, {}, [this](const Place& place) { return std::pair(share_of(place.source), place.weight); });
+    }
+    Key evict() {
+        const Key key = next_victim().key;
+        erase(key);
+        return key;
     }
     // Whether moving a slot from `holder` to `newcomer` makes their shares more even.
     [[nodiscard]] bool owes_room(const SocketAddr& holder, const SocketAddr& newcomer) const {
@@ -128,8 +138,8 @@ public:
 
 private:
     using Counts = std::map<SocketAddr, std::size_t>;
-    static void count_down(Counts& counts, const SocketAddr& prefix) {
-        if (--counts.at(prefix) == 0) counts.erase(prefix);
+    static void count_down(Counts& counts, const SocketAddr& prefix, std::size_t weight) {
+        if ((counts.at(prefix) -= weight) == 0) counts.erase(prefix);
     }
     static std::size_t count_of(const Counts& counts, const SocketAddr& prefix) {
         const auto it = counts.find(prefix);
@@ -141,6 +151,7 @@ private:
 
     std::vector<Place> places_;
     Counts hosts_, networks_;
+    std::size_t weight_ = 0;
 };
 
 }  // namespace grapevine::base

@@ -64,14 +64,24 @@ TEST(FairShare, TheOldestOfWhoHoldsTheMostMakesRoom) {
     table.add(2, host_in(2, 1), kArrival);
     table.add(3, host_in(2, 2), kArrival);
     table.add(4, host_in(2, 2), kArrival);
-    EXPECT_EQ(table.next_to_go().key, 3);
+    EXPECT_EQ(table.next_victim().key, 3);
     EXPECT_TRUE(table.owes_room(host_in(2, 2), host_in(1, 1)));
     EXPECT_TRUE(table.owes_room(host_in(2, 2), host_in(2, 3)));
     EXPECT_FALSE(table.owes_room(host_in(2, 2), host_in(2, 1)));
     EXPECT_FALSE(table.owes_room(host_in(2, 2), host_in(2, 2)));
     table.erase(3);
     table.erase(4);
-    EXPECT_EQ(table.next_to_go().key, 1);
+    EXPECT_EQ(table.next_victim().key, 1);
+}
+
+TEST(FairShare, ManySmallOnesOfOneNetworkGoBeforeALargeOneOfAnother) {
+    FairShare<int> held;
+    held.add(0, SocketAddr::v4(10, 0, 0, 1, 1), {}, 250);
+    for (std::uint8_t key = 1; key <= 3; ++key)
+        held.add(key, SocketAddr::v4(10, 0, 1, key, 1), {}, 100U + key);
+    EXPECT_EQ(held.evict(), 3);
+    EXPECT_EQ(held.evict(), 0);
+    EXPECT_EQ(held.weight(), 203U);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // Stack-wide checks: the limits of base/strangers.hpp, and access to the application's protocols.
 
 #include "base/encoding.hpp"
-#include "base/holdings.hpp"
+#include "base/strangers.hpp"
 #include "host/stack/stack_impl.hpp"
 #include "net/paths/relay_addrs.hpp"
 #include "services/admission/core/admission_types.hpp"
@@ -34,14 +34,14 @@ void Stack::Impl::limit_held_bytes() {
     links_.count_held(held);
     if (sessions_) sessions_->count_held(held);
     if (streams_) streams_->count_held(held);
-    base::Holdings<quic::ConnectionRef> holdings;
+    base::FairShare<quic::ConnectionRef> holdings;
     for (const auto& [connection, bytes] : held) {
         const auto stats = bytes == 0 ? std::nullopt : endpoint_.stats(connection);
         if (!stats) continue;  // It may be closed already.
-        holdings.add(connection, source_of(stats->remote), bytes);
+        holdings.add(connection, source_of(stats->remote), now_, bytes);
     }
-    while (holdings.bytes() > base::strangers::kHeldBytesMax + (services_ ? services_->delivery.reply_bytes() : 0)) {
-        const quic::ConnectionRef connection = holdings.take_next_to_go();
+    while (holdings.weight() > base::strangers::kHeldBytesMax + (services_ ? services_->delivery.reply_bytes() : 0)) {
+        const quic::ConnectionRef connection = holdings.evict();
         ++dropped_unread_;
         endpoint_.fine(connection, now_);
         endpoint_.close(connection, transport::kCloseViolation, "too much is unread", now_);

@@ -12,7 +12,7 @@
 
 #include <ngtcp2/ngtcp2_crypto.h>
 
-#include "base/holdings.hpp"
+#include "base/strangers.hpp"
 #include "net/quic/endpoint_impl.hpp"
 
 namespace grapevine::quic {
@@ -101,7 +101,7 @@ void Endpoint::Impl::close_unproven(base::TimePoint now) {
 void Endpoint::Impl::limit_gaps(const Connection& grown, base::TimePoint now) {
     if (grown.peer_heap_bytes() <= base::strangers::kGapBytesUsual) return;
     if (shared_.peer_heap_bytes <= base::strangers::kGapBytesMax) return;
-    base::Holdings<ConnectionRef> holdings;
+    base::FairShare<ConnectionRef> holdings;
     // After one lost packet, a fast stream legitimately has a whole window of out-of-order data.
     std::uint64_t excusable = shared_.config.limits.stream_memory_bytes / 2;
     for (const auto& [ref, connection] : connections_) {
@@ -110,13 +110,13 @@ void Endpoint::Impl::limit_gaps(const Connection& grown, base::TimePoint now) {
         const std::uint64_t excused = std::min<std::uint64_t>({connection->peer_heap_bytes(), usual, excusable});
         excusable -= excused;
         if (const std::size_t bytes = connection->peer_heap_bytes() - excused; bytes > base::strangers::kGapBytesUsual)
-            holdings.add(ref, shared_.source_of(connection->remote()), bytes);
+            holdings.add(ref, shared_.source_of(connection->remote()), now, bytes);
     }
-    if (holdings.bytes() <= base::strangers::kGapBytesMax) return;
-    const ConnectionRef most = holdings.take_next_to_go();
+    if (holdings.weight() <= base::strangers::kGapBytesMax) return;
+    const ConnectionRef most = holdings.evict();
     ++shared_.counters.dropped_gaps;
     fine(most, now);
-    close(most, CloseCause::application_local, 0, "too much came out of order", now);
+    close(most, CloseCause::application_local, 0, "too much out-of-order data", now);
 }
 
 void Endpoint::Impl::prove(ConnectionRef ref, Proof proof) {

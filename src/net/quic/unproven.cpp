@@ -13,13 +13,13 @@ bool Unproven::takes_unvalidated(base::TimePoint now) const {
 }
 
 std::optional<ConnectionRef> Unproven::handshake_to_go(const base::SocketAddr& newcomer, base::TimePoint now) const {
-    const auto next = handshakes_.next_to_go();
+    const auto next = handshakes_.next_victim();
     if (handshakes_.owes_room(next.source, newcomer) || now - next.since >= kHandshakeStalled) return next.key;
     return std::nullopt;
 }
 
 std::optional<ConnectionRef> Unproven::connection_to_go(base::TimePoint now) const {
-    if (established_.size() > strangers::kConnectionsMax) return established_.next_to_go().key;
+    if (established_.size() > strangers::kConnectionsMax) return established_.next_victim().key;
     const auto due = next_deadline();
     return due && *due <= now ? std::optional(established_.places().front().key) : std::nullopt;
 }
