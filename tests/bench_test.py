@@ -105,13 +105,13 @@ def wrong_usage_is_explained(meshes):
             (("mesh1.broker", "--rate", "0"), "--rate"),
             (("mesh1.broker", "--rate", "1000001"), "--rate"),
             (("mesh1.broker", "--max", "--rate", "5"), "--max, --rate: one of them"),
-            (("mesh1.broker", "--for", "soon"), "'soon' is no time"),
+            (("mesh1.broker", "--for", "soon"), "'soon' is not a time"),
             (("mesh1.broker", "--size", "61441"), "--size"),
             (("mesh1.broker", "--unanswered", "0"), "--unanswered")):
         code, out, err = meshes.bench(*words)
         assert (code, out) == (2, "") and text in err and err.count("\n") == 1, (words, code, out, err)
     code, _, err = meshes.bench("mesh 1", "--for", "1s")
-    assert code == 2 and "is no name" in err, (code, err)
+    assert code == 2 and "is not a name" in err, (code, err)
     code, _, err = meshes.bench("mesh1.broker", "--for", "1s", "--outcomes", meshes.home / "none" / "file")
     assert code == 1 and "cannot be opened" in err, (code, err)
     assert cli.run(meshes.home, "debug", "bench", "mesh1.broker", "--node", "mesh9")[0] == 4

@@ -123,14 +123,14 @@ def a_revocation_is_signed_offline(home):
 def bad_words_are_named(home):
     file, _ = create(home)
     for words, begins in [
-            (("create", "Mesh"), "NAME: 'Mesh' is no name"),
+            (("create", "Mesh"), "NAME: 'Mesh' is not a name"),
             (("admit", "--id", NODE, "--for", "1d"), "--authority: is required"),
             (("admit", "--authority", file, "--for", "1d"), "--id: is required"),
             (("admit", "--authority", file, "--id", "xy", "--for", "1d"), "--id: "),
             (("admit", "--authority", file, "--id", NODE), "--for, --until: one of them is required"),
             (("admit", "--authority", file, "--id", NODE, "--for", "1d", "--until", "2199-01-01"), "--for, --until: "),
-            (("admit", "--authority", file, "--id", NODE, "--for", "1y"), "--for: '1y' is no time"),
-            (("admit", "--authority", file, "--id", NODE, "--until", "tomorrow"), "--until: 'tomorrow' is no time"),
+            (("admit", "--authority", file, "--id", NODE, "--for", "1y"), "--for: '1y' is not a time"),
+            (("admit", "--authority", file, "--id", NODE, "--until", "tomorrow"), "--until: 'tomorrow' is not a time"),
             (("admit", "--authority", file, "--id", NODE, "--until", "2001-01-01"), "ticket for node abababab"),
             (("admit", "--authority", file, "--id", NODE, "--use", "guest", "--for", "1d"), "--use: 'guest' is none of"),
             (("admit", "--authority", file, "--id", NODE, "--types", "a,B", "--for", "1d"), "ticket for node abababab"),

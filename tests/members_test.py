@@ -53,7 +53,7 @@ def no_connection_notices_a_renewal(home):
                     outlive_tickets(db, laptop, app)
         assert "secret" not in app.run("sub", "private/**", "--from", "start", "--until-caught-up")[1]
         for host in (hub, office, db, laptop, app):
-            assert "put out" not in host.program.errors(), host.program.errors()
+            assert "expelled" not in host.program.errors(), host.program.errors()
 
         office.say("remove", "office.app")
         ends[1][0].settimeout(10 * cli.SLOW)

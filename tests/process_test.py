@@ -136,7 +136,7 @@ def a_service_reads_its_settings_again(home):
             config.write_text('log = "info"\nstaleness_ms = 40000\n')
             proc.send_signal(signal.SIGHUP)
             cli.wait_until(said("settings read again"), 20, "the log's new filter counts")
-            cli.wait_until(said("--staleness: changed; this counts from the next start"), 20, "the rest is named")
+            cli.wait_until(said("--staleness: changed; this takes effect at the next start"), 20, "the rest is named")
             config.write_text("log = [")
             proc.send_signal(signal.SIGHUP)
             cli.wait_until(said("nothing changed"), 20, "nonsense is refused")

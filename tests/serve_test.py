@@ -147,8 +147,8 @@ def wrong_usage_is_explained(home):
             (("--echo", "--exec", "true"), 2, "--echo, --exec: one of them"),
             (("--echo", "--record", "a", "--count", "b"), 2, "--record, --count: one of them"),
             (("--echo", "--exec-timeout", "1s"), 2, "--exec-timeout: needs --exec"),
-            (("--exec", "true", "--exec-timeout", "61s"), 2, "'61s' is no time"),
-            (("--echo", "--delay", "soon"), 2, "'soon' is no time"),
+            (("--exec", "true", "--exec-timeout", "61s"), 2, "'61s' is not a time"),
+            (("--echo", "--delay", "soon"), 2, "'soon' is not a time"),
             (("--echo", "--at-once", "0"), 2, "--at-once"),
             (("--record", home / "none" / "file"), 4, "No such file or directory"),
             (("--record", home), 1, "Is a directory")):

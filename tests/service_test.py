@@ -88,7 +88,7 @@ def a_watchdog_hears_of_the_loop(home):
 def nonsense_is_a_warning(home):
     for env, words in (({"WATCHDOG_USEC": "1000000"}, "no usable NOTIFY_SOCKET"),
                        ({"NOTIFY_SOCKET": "nowhere"}, "neither an absolute path nor an abstract socket"),
-                       ({"NOTIFY_SOCKET": str(home / "none"), "WATCHDOG_USEC": "often"}, "no number of microseconds")):
+                       ({"NOTIFY_SOCKET": str(home / "none"), "WATCHDOG_USEC": "often"}, "not a number of microseconds")):
         with node(home, "a", env=env) as broker:
             broker.event("ready")
             assert broker.end() == 0

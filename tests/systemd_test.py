@@ -98,7 +98,7 @@ def a_wrong_setting_is_not_tried_for_ever(home):
         assert system.ctl("start", "grapevine@a")[0] != 0
         shown = system.show("grapevine@a", "ActiveState", "ExecMainStatus", "NRestarts")
         assert shown == {"ActiveState": "failed", "ExecMainStatus": "2", "NRestarts": "0"}, shown
-        assert "'soon' is no time" in (home / "log").read_text()
+        assert "'soon' is not a time" in (home / "log").read_text()
 
 
 if __name__ == "__main__":

@@ -43,7 +43,7 @@ def of_a_pair(home, gateway, broker):
                                                           (broker["name"], gateway["name"])], told
     assert why(home, gateway["name"], broker["name"]).count(" tells it\n") == 2
     code, _, err = cli.run(home, "why", "--node", "x", "a", "b")
-    assert code == 2 and "go with one name" in err, (code, err)
+    assert code == 2 and "cannot be used with two names" in err, (code, err)
 
 
 def of_nobody(home, gateway):

@@ -107,7 +107,7 @@ async def test_a_node_that_leaves_hands_over_or_says_that_it_could_not(tmp_path)
             await job.publish("t/a", b"kept", copies=1)
     for job in jobs:
         await job.publish("t/a", b"too late")
-    with pytest.raises(grapevine.Error, match="no keeper has confirmed 1 events .* they go with it"):
+    with pytest.raises(grapevine.Error, match="no keeper has confirmed 1 events .* they are lost"):
         await jobs[0].__aexit__(SystemExit, SystemExit(0), None)
     assert await jobs[1].close() is False
 

@@ -26,7 +26,7 @@ TEST(Durations, ABareNumberOfAMillisecondSettingStaysInMilliseconds) {
     EXPECT_EQ(parse_duration("--staleness", "30000", range), Duration(30s));
     EXPECT_EQ(parse_duration("--staleness", "30s", range), Duration(30s));
     EXPECT_EQ(parse_duration("--staleness", "40", range).error().message,
-              "--staleness: '40' is no time: a number with us, ms, s, m, h, d or w (without: milliseconds), from "
+              "--staleness: '40' is not a time: a number with us, ms, s, m, h, d or w (without: milliseconds), from "
               "50ms to 1h");
 }
 
@@ -38,7 +38,7 @@ TEST(Durations, OthersAreRefusedWithTheRule) {
         EXPECT_EQ(refused.error().code, ErrorCode::invalid);
         EXPECT_EQ(refused.error().message,
                   "--for: '" + std::string(bad) +
-                      "' is no time: a number with us, ms, s, m, h, d or w (without: seconds), from 1ms to 1d");
+                      "' is not a time: a number with us, ms, s, m, h, d or w (without: seconds), from 1ms to 1d");
     }
 }
 

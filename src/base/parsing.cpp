@@ -52,7 +52,7 @@ Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text) {
             parse_number("", text.substr(0, text.size() - std::min(unit.size(), text.size())), 1, (1ULL << 50U) / size);
         if (text.ends_with(unit) && number) return *number * size;
     }
-    return invalid(std::string(flag) + ": '" + printable(text) + "' is no size, as in 64MiB, 500MB or 1GiB");
+    return invalid(std::string(flag) + ": '" + printable(text) + "' is not a size, as in 64MiB, 500MB or 1GiB");
 }
 
 std::string_view closest(std::string_view word, std::span<const std::string_view> candidates) {

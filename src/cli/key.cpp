@@ -42,8 +42,8 @@ Command key_new_command() {
             .arguments = {"FILE", 1, 1},
             .summary = "create a key file and print its id",
             .details =
-                "The file holds the secret as 64 hex characters, mode 0600. A folder that is missing is made, so that "
-                "the file may be the key of a data directory to be. An existing file is never overwritten.",
+                "The file holds the secret as 64 hex characters, mode 0600. Missing folders are created, so the file "
+                "can be the key of a new data directory. An existing file is never overwritten.",
             .codes = "0 written, 1 failed, 2 usage, 5 denied",
             .flags = {kJsonFlag},
             .run = run_new};

@@ -41,7 +41,7 @@ void note_flow(Host& host, const stack::Event& event) {
     if (flow == nullptr) return;
     if (const auto* behind = std::get_if<stack::SwarmPeerBehind>(flow)) {
         const std::string text = host.stack().node().name_of(behind->peer) +
-                                 " takes gossip so slowly that the others no longer wait for it: it misses messages";
+                                 " reads gossip so slowly that the others no longer wait for it: it misses messages";
         host.health().raise(telemetry::kPeerBehind, flow_subject(behind->peer, behind->swarm), text, host.now());
     } else if (const auto* missed = std::get_if<stack::SwarmPeerMissed>(flow)) {
         host.health().clear(telemetry::kPeerBehind, flow_subject(missed->peer, missed->swarm));
@@ -324,7 +324,7 @@ void Host::judge_lag() {
     if (lateness && !is_overloaded_) {
         health_.raise(telemetry::kOverloaded, "",
                       "its timers ran " + std::to_string(base::in_ms(*lateness)) +
-                          " ms late; it waits longer before it takes a peer for dead",
+                          " ms late; it waits longer before it declares a peer dead",
                       now());
     } else if (!lateness && is_overloaded_) {
         health_.clear(telemetry::kOverloaded);

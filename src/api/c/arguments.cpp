@@ -96,7 +96,7 @@ ReadOptions options_of(const grapevine_subscribe_options* given) {
     const auto [size, from_ms, cursor, flags] = copy_of(given);
     if ((flags & ~std::uint64_t{GRAPEVINE_PACKED}) != 0) refuse("options.flags", "has an unknown flag");
     if (from_ms < 0 || from_ms > std::chrono::nanoseconds::max() / std::chrono::milliseconds(1))
-        refuse("options.from_ms", "is no Unix time in milliseconds");
+        refuse("options.from_ms", "is not a Unix time in milliseconds");
     ReadOptions options;
     options.is_packed = flags != 0;
     if (from_ms > 0) options.from = from_ms == 1 ? SubscribeOptions::From::start : SubscribeOptions::From::time;

@@ -68,7 +68,7 @@ void StreamBuffer::complete_read() {
 }
 
 void StreamBuffer::write(OperationPtr operation, std::string data) {
-    if (is_finishing_) return operation->fail({GRAPEVINE_INVALID, "stream: was finished, and takes no more"});
+    if (is_finishing_) return operation->fail({GRAPEVINE_INVALID, "stream: was finished, so it cannot be written"});
     if (end_) return operation->fail(*end_);
     write_ = std::move(operation);
     unwritten_ = std::move(data);

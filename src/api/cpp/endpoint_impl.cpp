@@ -242,7 +242,7 @@ void Endpoint::Impl::shutdown(std::function<void()> done) {
     if (tap_) tap_->on_leaving();
     shutdown_task_ = runtime_.at(now() + services::topics::kHandOverMax + kLeaveLimit, base::Duration(0), [this] {
         shutdown_task_.reset();
-        stopping_.fail("the goodbye took too long and was cut off");
+        stopping_.fail("leaving the mesh timed out");
         finish_leaving();
     });
     host_->leave();

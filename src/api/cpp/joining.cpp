@@ -47,7 +47,7 @@ tl::unexpected<JoinError> token_is_refused(const wire::TicketAnswer& answer, con
     };
     switch (answer.verdict) {
         case wire::Verdict::used_up:
-            return refuse("is used up: it has admitted all the nodes that it was good for", JoinFault::used_up);
+            return refuse("is used up: it has admitted as many nodes as it allows", JoinFault::used_up);
         case wire::Verdict::expired:
             return refuse("has expired, at " + admission::utc_text(invitation.expires_unix_s), JoinFault::expired);
         case wire::Verdict::withdrawn: return refuse("was withdrawn", JoinFault::withdrawn);

@@ -92,7 +92,7 @@ void log_admission(io::Log& log, const stack::AdmissionNews& news) {
             log.write(io::LogLevel::warn, "node.admission", "denied: %s", text.c_str());
             break;
         case stack::AdmissionEvent::put_out:
-            log.write(io::LogLevel::info, "node.admission", "%s is put out: %s", news.peer.short_hex().c_str(),
+            log.write(io::LogLevel::info, "node.admission", "%s is expelled: %s", news.peer.short_hex().c_str(),
                       text.c_str());
             break;
         case stack::AdmissionEvent::decided:
@@ -124,8 +124,7 @@ void log_fabric(io::Log& log, const stack::FabricReport& report) {
                                               std::string(fabric::name(e.cause)).c_str());
                                 },
                                 [&](const fabric::Lied& e) {
-                                    log.write(io::LogLevel::warn, kEventSite,
-                                              "gateway %s gave an answer that is not true: %s",
+                                    log.write(io::LogLevel::warn, kEventSite, "gateway %s gave an invalid answer: %s",
                                               e.gateway.short_hex().c_str(), std::string(fabric::name(e.lie)).c_str());
                                 }},
                report);

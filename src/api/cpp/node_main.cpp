@@ -290,7 +290,7 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
         return cli::fail_with(lives_there(*data_dir));
     if (joined->when != Joined::When::now && is_kept) {
         if (other_token == OtherToken::refuse)
-            cli::complain("this node has joined before, so options count only for this run; to keep one, edit '" +
+            cli::complain("this node has joined before, so options apply only to this run; to keep one, edit '" +
                           (*data_dir / cli::kKeptSettingsFile).string() + "'");
         return run_plain(preset, parsed);
     }
@@ -323,9 +323,8 @@ cli::CommandLine cli::node_command_line(const NodePreset& preset, std::string na
     line.arguments = preset.type.empty() ? "--mesh NAME --type NAME" : "--mesh NAME";
     line.summary = preset.type.empty() ? "run one node of a mesh" : "run one " + preset.type + " of a mesh";
     line.details =
-        "Prints one JSON line on stdout when it listens, and behind a router another one with the ticket that leads "
-        "there "
-        "from outside. SIGTERM or SIGINT leaves the mesh within 2 s; a "
+        "Prints one JSON line on stdout when it listens, and behind a router another one with a ticket that works from "
+        "other networks. SIGTERM or SIGINT leaves the mesh within 2 s; a "
         "second one ends at once. SIGHUP leaves when the terminal is closed; without a terminal it reads the settings "
         "again. After `grapevine init` or `join` it needs no option.";
     line.closing =

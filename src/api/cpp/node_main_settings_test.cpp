@@ -159,9 +159,9 @@ TEST_P(BadSettings, NameTheOffenderAndTheRule) {
 INSTANTIATE_TEST_SUITE_P(
     Table, BadSettings,
     testing::Values(
-        BadValue{{"--mesh", "Mesh"}, {}, "--mesh: 'Mesh' is no name: at most 63 of a-z, 0-9 and '-'"},
-        BadValue{{"--mesh", ""}, {}, "--mesh: '' is no name"},
-        BadValue{{"--mesh", "-a"}, {}, "--mesh: '-a' is no name"},
+        BadValue{{"--mesh", "Mesh"}, {}, "--mesh: 'Mesh' is not a name: at most 63 of a-z, 0-9 and '-'"},
+        BadValue{{"--mesh", ""}, {}, "--mesh: '' is not a name"},
+        BadValue{{"--mesh", "-a"}, {}, "--mesh: '-a' is not a name"},
         BadValue{{"--mesh", std::string(64, 'a')}, {}, "--mesh: 'aaa"},
         BadValue{{"--bind", "127.0.0.1"}, {}, "--bind: "}, BadValue{{"--bind", "localhost:1"}, {}, "--bind: "},
         BadValue{{"--bind", "239.1.2.3:4000"}, {}, "--bind: address '239.1.2.3:4000': is a multicast"},
@@ -177,11 +177,12 @@ INSTANTIATE_TEST_SUITE_P(
         BadValue{{"--log-format", "xml"}, {}, "--log-format: 'xml' is none of human|json"},
         BadValue{{"--mdns", "yes"}, {}, "--mdns: 'yes' is none of true|false"},
         BadValue{{}, {{"MESH_MDNS_ENABLE", "on"}}, "--mdns: 'on' is none of true|false"},
-        BadValue{{},
-                 {{"MESH_STALENESS_MS", "soon"}},
-                 "--staleness: 'soon' is no time: a number with us, ms, s, m, h, d or w (without: milliseconds), from "
-                 "50ms to 1d (from "
-                 "environment MESH_STALENESS_MS)"},
+        BadValue{
+            {},
+            {{"MESH_STALENESS_MS", "soon"}},
+            "--staleness: 'soon' is not a time: a number with us, ms, s, m, h, d or w (without: milliseconds), from "
+            "50ms to 1d (from "
+            "environment MESH_STALENESS_MS)"},
         BadValue{{"--config", "/nonexistent/c.toml"}, {}, "/nonexistent/c.toml: No such file"}));
 
 TEST(Settings, FilesThatSettingsNameAreReadAndBlamed) {

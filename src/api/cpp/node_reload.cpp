@@ -31,7 +31,8 @@ bool log_outcome(io::Log& log, const char* what, const Status& done) {
     if (done)
         log.write(io::LogLevel::info, kSite, "%s: read again", what);
     else
-        log.write(io::LogLevel::warn, kSite, "%s: %s; the one before still counts", what, done.error().message.c_str());
+        log.write(io::LogLevel::warn, kSite, "%s: %s; the previous one still applies", what,
+                  done.error().message.c_str());
     return done.has_value();
 }
 
@@ -44,7 +45,8 @@ void configure_log(io::Log& log, const cli::Settings& settings) {
 
 void NodeReload::run(Node& node, io::Log& log) {
     if (!settings_.file().empty() && !is_file(settings_.file())) {
-        log.write(io::LogLevel::warn, kSite, "configuration '%s': is no file that can be read again; nothing changed",
+        log.write(io::LogLevel::warn, kSite,
+                  "configuration '%s': is not a file that can be read again; nothing changed",
                   base::printable(settings_.file().string()).c_str());
         return;
     }
@@ -62,7 +64,8 @@ void NodeReload::run(Node& node, io::Log& log) {
     log.write(io::LogLevel::info, kSite, "settings read again");
     name_the_rest(*fresh, log);
     if (!unreadable.empty()) {
-        log.write(io::LogLevel::warn, kSite, "'%s': is no file that can be read again; the tickets before still count",
+        log.write(io::LogLevel::warn, kSite,
+                  "'%s': is not a file that can be read again; the previous tickets still apply",
                   base::printable(unreadable).c_str());
         return;
     }
@@ -73,7 +76,7 @@ void NodeReload::name_the_rest(const cli::Settings& fresh, io::Log& log) const {
     for (const cli::Setting& setting : cli::settings_table()) {
         const bool at_once = std::find(std::begin(kAtOnce), std::end(kAtOnce), setting.key) != std::end(kAtOnce);
         if (!at_once && fresh.at(setting.key).items != settings_.at(setting.key).items) {
-            log.write(io::LogLevel::warn, kSite, "%s: changed; this counts from the next start",
+            log.write(io::LogLevel::warn, kSite, "%s: changed; this takes effect at the next start",
                       std::string(setting.flag).c_str());
         }
     }

@@ -60,17 +60,17 @@ std::vector<Setting> network_settings() {
 
 std::vector<Setting> discovery_settings() {
     using enum Setting::Arity;
-    return {{"mdns", "--mdns", "MESH_MDNS_ENABLE", one, "true|false",
-             "find nodes of the mesh on the local network, without a seed", services::check_switch, "false"},
-            {"dns_origin", "--dns-origin", "MESH_DNS_ORIGIN", one, "NAME",
-             "find seeds that are only an id in the DNS below this name, as in dns.iroh.link",
-             services::check_by<wire::DnsName::parse>},
-            {"pkarr", "--pkarr", "MESH_PKARR", one, "URL",
-             "publish this node at this pkarr server, and find seeds there that are only an id",
-             services::check_by<io::parse_http_url>},
-            {"dht_bootstrap", "--dht-bootstrap", "MESH_DHT_BOOTSTRAP", many, "HOST:PORT",
-             "publish this node in the BitTorrent DHT, entered here, and find seeds there that are only an id",
-             services::check_by<parse_host_port>}};
+    return {
+        {"mdns", "--mdns", "MESH_MDNS_ENABLE", one, "true|false",
+         "find nodes of the mesh on the local network, without a seed", services::check_switch, "false"},
+        {"dns_origin", "--dns-origin", "MESH_DNS_ORIGIN", one, "NAME",
+         "look up seeds given by id in this DNS zone, as in dns.iroh.link", services::check_by<wire::DnsName::parse>},
+        {"pkarr", "--pkarr", "MESH_PKARR", one, "URL",
+         "publish this node at this pkarr server, and look up seeds given by id",
+         services::check_by<io::parse_http_url>},
+        {"dht_bootstrap", "--dht-bootstrap", "MESH_DHT_BOOTSTRAP", many, "HOST:PORT",
+         "publish this node in the BitTorrent DHT, through this bootstrap node, and look up seeds given by id",
+         services::check_by<parse_host_port>}};
 }
 
 std::vector<Setting> tuning_settings() {
@@ -90,7 +90,7 @@ std::vector<Setting> tuning_settings() {
             {"memory_budget", "--memory-budget", "MESH_MEMORY_BUDGET", one, "SIZE",
              "the memory budget that this node announces", services::check_size<1024, kMemoryBudgetMax>},
             {"clock_offset_ms", "--clock-offset", "MESH_CLOCK_OFFSET_MS", one, "TIME",
-             "for tests: show a wall clock that is so far ahead, or behind: -5s", check_offset, "0"},
+             "for tests: shift the wall clock by this much: -5s", check_offset, "0"},
             {"allow_faults", "--allow-faults", "MESH_ALLOW_FAULTS", none, "",
              "for tests: let local programs inject faults into this node, as lost packets or a full disk",
              services::check_switch, "false"}};

@@ -263,27 +263,28 @@ int run_sub(const cli::Parsed& parsed) {
 }  // namespace
 
 Command sub_command() {
-    return {.name = "sub",
-            .arguments = {"PATTERN", 1, 1},
-            .summary = "print the events of all topics that match",
-            .details =
-                "In a pattern, * stands for one part and a last ** for the rest: 'acme/**'. Each event is printed as a "
-                "line, once, and in its publisher's order. What is gone is said on stderr. With --cursor the command "
-                "goes on where it ended before; only after kill -9 or a power cut may the last events come again. On a "
-                "terminal, control codes are escaped.",
-            .codes =
-                "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was "
-                "interrupted, or a "
-                "keeper is away or a holder does not answer, 4 no such node runs, 5 not granted",
-            .flags = joined_flags(
-                {{"--from", cli::Arity::one, "WHEN",
-                  "start, now, how long ago (10m), or a UTC time (2027-01-15T08:00:00Z)", "now"},
-                 {"--cursor", cli::Arity::one, "FILE", "go on from this file if it exists, and keep it up to date"},
-                 {"--count", cli::Arity::one, "N", "end after N events"},
-                 {"--until-caught-up", cli::Arity::none, "", "end when there is nothing more at present"},
-                 {"--json", cli::Arity::none, "", "one JSON object a line; its `event` is message, gap or caught_up"}},
-                query_flags()),
-            .run = run_sub};
+    return {
+        .name = "sub",
+        .arguments = {"PATTERN", 1, 1},
+        .summary = "print the events of all topics that match",
+        .details =
+            "In a pattern, * stands for one part and a last ** for the rest: 'acme/**'. Each event is printed as a "
+            "line, once, and in its publisher's order. Missing events are reported on stderr. With --cursor the "
+            "command resumes where it stopped; only after kill -9 or a power cut may the last events come again. On a "
+            "terminal, control codes are escaped.",
+        .codes =
+            "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was "
+            "interrupted, or a "
+            "keeper is away or a holder does not answer, 4 no such node runs, 5 not granted",
+        .flags = joined_flags(
+            {{"--from", cli::Arity::one, "WHEN", "start, now, how long ago (10m), or a UTC time (2027-01-15T08:00:00Z)",
+              "now"},
+             {"--cursor", cli::Arity::one, "FILE", "resume from this file if it exists, and keep it up to date"},
+             {"--count", cli::Arity::one, "N", "end after N events"},
+             {"--until-caught-up", cli::Arity::none, "", "end when there is nothing more at present"},
+             {"--json", cli::Arity::none, "", "one JSON object a line; its `event` is message, gap or caught_up"}},
+            query_flags()),
+        .run = run_sub};
 }
 
 }  // namespace grapevine::apps

@@ -84,7 +84,7 @@ std::string topics_text(const boost::json::object& answer) {
                                  count_cell(*row, "lag"),
                                  {awaited.empty() ? "-" : joined(awaited, "; ")}});
     }
-    std::string out = holders.empty() ? "no node that is here holds events\n" : "";
+    std::string out = holders.empty() ? "no reachable node holds events\n" : "";
     add_table(out, {{"TOPIC"}, {"PUBLISHERS", right}, {"EVENTS", right}, {"SIZE", right}, {"PER SECOND", right}},
               std::move(topics));
     add_table(out,

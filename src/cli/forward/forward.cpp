@@ -119,8 +119,8 @@ Command expose_command() {
         .summary = "offer a local server as a service",
         .details =
             "As in `grapevine expose pg 127.0.0.1:5432 --allow home.laptop`. ADDR is PORT, HOST:PORT or the path of "
-            "a Unix socket. The rule replaces an earlier one for SERVICE, and holds until the node ends; --expose "
-            "of the node lasts. Without arguments, the rules are listed.",
+            "a Unix socket. The rule replaces an earlier one for SERVICE, and lasts until the node stops; for a "
+            "permanent one, start the node with --expose. Without arguments, the rules are listed.",
         .codes = kForwardCodes,
         .flags = joined_flags(
             {{"--allow", cli::Arity::many, "WHO", "an id, MESH.TYPE or MESH that may use it; nobody else may"},
@@ -137,7 +137,8 @@ Command forward_command() {
             .summary = "connect a local port to a service",
             .details =
                 "As in `grapevine forward 15432 home.db/pg`. ADDR is PORT (at 127.0.0.1), IP:PORT or the path of a "
-                "Unix socket. The rule holds until the node ends; --forward of the node lasts. Without arguments, the "
+                "Unix socket. The rule lasts until the node stops; for a permanent one, start the node with --forward. "
+                "Without arguments, the "
                 "rules are listed.",
             .codes = kForwardCodes,
             .flags = joined_flags({kRemoveFlag, kJsonFlag}, query_flags()),

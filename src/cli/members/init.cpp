@@ -122,7 +122,7 @@ Command init_command() {
                 "Makes the mesh's authority, and a node that may admit others. Unless --relay names another relay, the "
                 "node serves one, so "
                 "choose a host that the others can reach. Unless --keep or --no-keep says otherwise, it keeps the "
-                "events of all." +
+                "events of all nodes." +
                 std::string(kKeptDetails),
             .codes = "0 left as asked, 1 failed or a node lives there already, 2 usage, 5 denied",
             .flags = joined_flags(std::move(flags), node_flags_without({"--mesh", "--authority", "--token",
@@ -135,8 +135,8 @@ Command join_command() {
             .arguments = {"[TOKEN|FILE]", 0, 1},
             .summary = "join a closed mesh with a token, and run the node",
             .details =
-                "The token is from `grapevine invite`: its text, a file with it, '-' for stdin, or MESH_TOKEN. It says "
-                "mesh and type. "
+                "The token is from `grapevine invite`: its text, a file with it, '-' for stdin, or MESH_TOKEN. It "
+                "determines the mesh and the type. "
                 "The same command again starts the same node." +
                 std::string(kKeptDetails),
             .codes = "0 left as asked, 1 failed or another node lives there, 2 usage, 4 no such file, " +

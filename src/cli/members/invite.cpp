@@ -47,7 +47,7 @@ int run_invite(const cli::Parsed& parsed) {
 
 std::string invites_text(const boost::json::object& answer) {
     if (!flag_in(answer, "is_issuer"))
-        return text_in(answer, "node") + " is no issuer; each issuer lists its own tokens\n";
+        return text_in(answer, "node") + " is not an issuer; each issuer lists its own tokens\n";
     std::vector<std::vector<Cell>> rows;
     for (const boost::json::object* row : objects_in(answer, "invites"))
         rows.push_back({{text_in(*row, "id")},

@@ -46,15 +46,16 @@ std::string roster_text(const boost::json::object& answer) {
 }  // namespace
 
 Command members_command() {
-    return {.name = "members",
-            .summary = "list the admitted nodes, present or away",
-            .details =
-                "Any member can tell. It lists those that it has seen, until their tickets can no longer be renewed.",
-            .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",
-            .flags = joined_flags({kJsonFlag}, query_flags()),
-            .run = [](const cli::Parsed& parsed) {
-                return show_reply(parsed, ask_for_list(parsed, "members"), roster_text);
-            }};
+    return {
+        .name = "members",
+        .summary = "list the admitted nodes, present or away",
+        .details =
+            "Works on any member. It lists the nodes that it has seen, until their tickets can no longer be renewed.",
+        .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",
+        .flags = joined_flags({kJsonFlag}, query_flags()),
+        .run = [](const cli::Parsed& parsed) {
+            return show_reply(parsed, ask_for_list(parsed, "members"), roster_text);
+        }};
 }
 
 }  // namespace grapevine::apps

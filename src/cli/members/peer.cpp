@@ -12,9 +12,10 @@ namespace {
 
 void warn_without_gateway(const boost::json::object& answer) {
     if (flag_in(answer, "has_gateway")) return;
-    cli::complain("mesh " + text_in(answer, "mesh") +
-                  " has no node of type gateway, so its card leads nowhere; add one (grapevine invite --type gateway), "
-                  "and then give the other mesh the new card");
+    cli::complain(
+        "mesh " + text_in(answer, "mesh") +
+        " has no node of type gateway, so its card has no address; add one (grapevine invite --type gateway), "
+        "and then give the other mesh the new card");
 }
 
 std::string visitors_cell(const boost::json::object& row) {
@@ -65,7 +66,7 @@ Command peer_command() {
                 "--card` prints in the other. "
                 "Each mesh needs a node of type gateway, and gateways may always visit. A visitor can send to members, "
                 "and use the services "
-                "that --allow gives it. The command replaces what was said of that mesh before.",
+                "that --allow gives it. The command replaces any earlier peering with that mesh.",
             .codes = kIssuerCodes,
             .flags = joined_flags(
                 {{"--visit", cli::Arity::many, "TYPE", "its nodes of this type may visit; '*' for all"},
@@ -84,7 +85,7 @@ Command peers_command() {
         .name = "peers",
         .summary = "list the meshes that this closed mesh has peered with, and print its own card",
         .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",
-        .flags = joined_flags({{"--card", cli::Arity::none, "", "print only the card, which is no secret"}, kJsonFlag},
+        .flags = joined_flags({{"--card", cli::Arity::none, "", "print only the card, which is not secret"}, kJsonFlag},
                               query_flags()),
         .run = run_peers};
 }

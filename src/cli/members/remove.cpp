@@ -114,10 +114,10 @@ SortedRecords sort_records(const boost::json::object& known, const std::vector<K
 // Only another issuer is heard by all members, because the thief cannot remove it.
 base::Status check_witness(const boost::json::object& known, const KnownMember& issuer) {
     if (text_in(known, "id") == issuer.ticket.node.hex())
-        return base::invalid(issuer.name + ": cannot tell of its own theft; type this on another issuer's host");
+        return base::invalid(issuer.name + ": cannot revoke itself; type this on another issuer's host");
     if (flag_in(known, "is_issuer")) return {};
     return base::fail(base::ErrorCode::denied, text_in(known, "node") +
-                                                   " is no issuer, so the thief can shut it out; first type "
+                                                   " is not an issuer, so the thief can shut it out; first type "
                                                    "'grapevine mesh delegate --authority FILE'");
 }
 
@@ -168,7 +168,7 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
     for (const std::string& mesh : sorted.void_peerings)
         plan.notes.push_back("the peering with mesh " + mesh +
                              " ends, because the thief has changed it; 'grapevine peer' makes it again");
-    plan.notes.push_back("the key of " + issuer.name + " is out for good, and no token admits it again");
+    plan.notes.push_back("the key of " + issuer.name + " is removed permanently, and no token admits it again");
     auto records = admission::revoke_issuer(authority.key, limits_of(issuer, members, authority.mesh), kept,
                                             std::move(sorted.trusted), wall_now());
     if (!records) return tl::unexpected(records.error());
@@ -232,13 +232,13 @@ Command remove_command() {
             "the node within "
             "seconds, and the others when they are back. It needs a new token to return. An issuer can only be removed "
             "with --authority on another issuer's host, "
-            "and with it go the nodes that it has admitted --since a time: those that the node which is asked had not "
-            "seen before.",
+            "which also removes the nodes that it admitted and that were first seen after --since.",
         .codes = kIssuerCodes,
         .flags = joined_flags({{"--authority", cli::Arity::one, "FILE", "sign with the mesh's authority"},
                                {"--since", cli::Arity::one, "TIME",
                                 "of an issuer: when it was stolen, as 2027-01-15T08:00:00Z, 3d (ago) or now"},
-                               {"--keep", cli::Arity::many, "NAME", "of an issuer: this node stays all the same"},
+                               {"--keep", cli::Arity::many, "NAME",
+                                "of an issuer: keep this node, although it was admitted after --since"},
                                {"--dry-run", cli::Arity::none, "", "with --authority: only say who would be removed"},
                                kJsonFlag},
                               query_flags()),

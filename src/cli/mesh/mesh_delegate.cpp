@@ -66,7 +66,7 @@ Command mesh_delegate_command() {
             .details =
                 "With --authority, the node that runs on this host becomes an issuer, or stays one for longer. To keep "
                 "the authority off that "
-                "host, add --id on another one: it prints a certificate, which is no secret. Then give that as "
+                "host, add --id on another one: it prints a certificate, which is not secret. Then give that as "
                 "CERTIFICATE on the node's host.",
             .codes = kIssuerCodes,
             .flags = joined_flags(joined_flags(own, certificate_flags()), query_flags()),

@@ -113,9 +113,8 @@ Command mesh_give_command() {
         .summary = "give a running node a ticket or a record that was signed elsewhere",
         .details =
             "Takes texts and files, and stdin for '-'. The node uses a ticket at once, for its own mesh or for one to "
-            "visit, and tells a record to its whole mesh; both outlast a restart. No authority's secret is needed. "
-            "What "
-            "does not hold is refused, and the node stays as it was.",
+            "visit, and broadcasts a record to its mesh; both survive a restart. No authority's secret is needed. "
+            "Anything invalid is refused, and the node stays as it was.",
         .codes =
             "0 given, 1 a ticket of another authority, 2 usage, cut off, altered or revoked, 3 expired, or for another "
             "node or type, 4 no such file or node, 5 denied, or a record of another authority, 124 no answer",
@@ -140,19 +139,18 @@ Command mesh_trust_command() {
 }
 
 Command mesh_distrust_command() {
-    return {.name = "mesh distrust",
-            .arguments = {"AUTHORITY", 1, 1},
-            .summary = "make a running node stop accepting the tickets of an authority",
-            .details =
-                "The last step of changing a mesh's authority. Refused while the node's own ticket is of this "
-                "authority, and, without --force, while other members show tickets of it.",
-            .codes = kTrustCodes,
-            .flags = {kToFlag,
-                      kJsonFlag,
-                      {"--force", cli::Arity::none, "", "also if members show no other ticket, and are put out"}},
-            .run = [](const cli::Parsed& parsed) {
-                return tell_trust(parsed, {{"op", "distrust"}, {"force", parsed.has("--force")}});
-            }};
+    return {
+        .name = "mesh distrust",
+        .arguments = {"AUTHORITY", 1, 1},
+        .summary = "make a running node stop accepting the tickets of an authority",
+        .details =
+            "The last step of changing a mesh's authority. Refused while the node's own ticket is of this "
+            "authority, and, without --force, while other members use its tickets.",
+        .codes = kTrustCodes,
+        .flags = {kToFlag, kJsonFlag, {"--force", cli::Arity::none, "", "expel the members that have no other ticket"}},
+        .run = [](const cli::Parsed& parsed) {
+            return tell_trust(parsed, {{"op", "distrust"}, {"force", parsed.has("--force")}});
+        }};
 }
 
 }  // namespace grapevine::apps

@@ -61,9 +61,9 @@ void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request) {
 
 // With these defaults, every issuer may be away for two weeks, and a laptop for three months and a half.
 std::vector<cli::Flag> certificate_flags() {
-    return {{"--ticket-life", cli::Arity::one, "TIME", "of the issuer's tickets; they are renewed before half of it",
-             "30d"},
-            {"--grace", cli::Arity::one, "TIME", "for so long after its end, a ticket is still renewed", "90d"}};
+    return {{"--ticket-life", cli::Arity::one, "TIME",
+             "the lifetime of the issuer's tickets, which are renewed before half of it", "30d"},
+            {"--grace", cli::Arity::one, "TIME", "how long an expired ticket can still be renewed", "90d"}};
 }
 
 base::Result<wire::IssuerCertificate> certificate_of(const cli::Parsed& parsed, std::string_view lasts) {

@@ -1,4 +1,4 @@
-// `grapevine mesh show`: a ticket, a record or an authority, and whether it holds now.
+// `grapevine mesh show`: a ticket, a record or an authority, and whether it is valid now.
 
 #include <algorithm>
 #include <optional>
@@ -161,13 +161,13 @@ int run_mesh_show(const cli::Parsed& parsed) {
 Command mesh_show_command() {
     return {.name = "mesh show",
             .arguments = {"FILE|TICKET|-", 1, 1},
-            .summary = "show a ticket, record or authority, and whether it holds now",
+            .summary = "show a ticket, record or authority, and whether it is valid now",
             .details =
-                "Judges by the rules of a node and the clock of this machine; what no flag says is taken from the "
+                "Checks it as a node would, by this machine's clock; options that are not given are taken from the "
                 "ticket. Of an authority only the public id is shown, never the secret. Works offline, so it does not "
                 "know whether a ticket was revoked.",
             .codes =
-                "0 holds, 1 of another authority, 2 cut off, altered or something else, 3 does not hold now, 4 no such "
+                "0 valid, 1 of another authority, 2 cut off, altered or something else, 3 not valid now, 4 no such "
                 "file, 5 denied: an authority file must have mode 0600",
             .flags = {{"--authority", cli::Arity::one, "ID", "the authority that must have signed it: id or file"},
                       {"--id", cli::Arity::one, "ID", "the node that must be admitted"},

@@ -28,7 +28,7 @@ int run_create(const cli::Parsed& parsed) {
     const std::string& mesh = parsed.positionals[0];
     if (!services::is_name(mesh)) {
         return cli::fail_usage("NAME: '" + base::printable(mesh) +
-                               "' is no name: at most 63 of a-z, 0-9 and '-', and the first is no '-'");
+                               "' is not a name: at most 63 of a-z, 0-9 and '-', not beginning with '-'");
     }
     const fs::path file = fs::path(parsed.text("--out", ".")) / (mesh + ".authority");
     const io::Authority authority{mesh, base::SecretKey::generate()};
@@ -124,28 +124,26 @@ Command mesh_admit_command() {
         .summary = "sign a ticket that admits a node to a closed mesh",
         .details =
             "The ticket is a line of text that is good for this one node only, so it may be mailed. The node gets it "
-            "as MESH_TICKET. A visitor may ask for names and deliver, and never sees the directory. Works offline, but "
-            "for --to.",
+            "as MESH_TICKET. A visitor may ask for names and deliver, and never sees the directory. Works offline, "
+            "except with --to.",
         .codes =
             "0 signed, 1 failed, 2 usage or no authority file, 4 no such file or node, 5 its mode is not 0600, 124 no "
             "answer",
-        .flags = {kAuthorityFlag,
-                  {"--id", cli::Arity::one, "ID",
-                   "the node: its id, or the endpoint ticket of its ready line; required"},
-                  {"--mesh", cli::Arity::one, "NAME", "another mesh than that of the authority file"},
-                  {"--use", cli::Arity::one, "member|visitor", "what the node may be", "member"},
-                  {"--types", cli::Arity::one, "LIST", "types a member may have, TYPE,...; at most 8 (default: any)"},
-                  {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**' (default: none)"},
-                  {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to (default: none)"},
-                  {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others (default: none)"},
-                  {"--for", cli::Arity::one, "TIME", "how long it holds: 90m, 12h, 30d, 52w; at most two years"},
-                  {"--until", cli::Arity::one, "DATE", "or until when: 2027-01-15, or 2027-01-15T08:00:00Z (UTC)"},
-                  {"--out", cli::Arity::one, "FILE", "write the ticket here, not to stdout"},
-                  {"--to", cli::Arity::one, "NODE",
-                   "give it to this running node, which uses and keeps it; stands for --id, too"},
-                  {"--close", cli::Arity::none, "",
-                   "with --to: the node's mesh is closed by this authority from now on"},
-                  kJsonFlag},
+        .flags =
+            {kAuthorityFlag,
+             {"--id", cli::Arity::one, "ID", "the node: its id, or the endpoint ticket of its ready line; required"},
+             {"--mesh", cli::Arity::one, "NAME", "another mesh than that of the authority file"},
+             {"--use", cli::Arity::one, "member|visitor", "what the node may be", "member"},
+             {"--types", cli::Arity::one, "LIST", "types a member may have, TYPE,...; at most 8 (default: any)"},
+             {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**' (default: none)"},
+             {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to (default: none)"},
+             {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others (default: none)"},
+             {"--for", cli::Arity::one, "TIME", "how long it is valid: 90m, 12h, 30d, 52w; at most two years"},
+             {"--until", cli::Arity::one, "DATE", "or until when: 2027-01-15, or 2027-01-15T08:00:00Z (UTC)"},
+             {"--out", cli::Arity::one, "FILE", "write the ticket here, not to stdout"},
+             {"--to", cli::Arity::one, "NODE", "give it to this running node, which uses and keeps it; replaces --id"},
+             {"--close", cli::Arity::none, "", "with --to: the node's mesh is closed by this authority from now on"},
+             kJsonFlag},
         .run = run_admit};
 }
 

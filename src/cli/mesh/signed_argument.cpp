@@ -29,8 +29,7 @@ base::Result<Source> source_of(const std::string& word) {
     const std::string subject = io::file_subject("file", word);
     if (!std::filesystem::exists(word, error)) {
         if (word.starts_with("endpoint")) {
-            return base::invalid("'" + base::printable(word, 24) +
-                                 "' is a node's ticket of addresses; wanted is one of " +
+            return base::invalid("'" + base::printable(word, 24) + "' is an endpoint ticket; expected one of " +
                                  "admission, from grapevine mesh admit");
         }
         const bool is_text = word.starts_with("admit") || word.starts_with("record");
@@ -61,7 +60,7 @@ base::Result<SignedArgument> read_signed_argument(const std::string& word) {
         return authority ? base::Result<SignedArgument>(std::move(*authority)) : tl::unexpected(authority.error());
     }
     return base::invalid(source->subject +
-                         (source->text.empty() ? ": is empty" : ": is no ticket, record or authority"));
+                         (source->text.empty() ? ": is empty" : ": is not a ticket, record or authority"));
 }
 
 Holding judge_ticket(const wire::SignedTicket& ticket, const admission::Rules& rules, const base::EndpointId& node,

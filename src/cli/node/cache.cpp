@@ -110,16 +110,17 @@ int run_cache(const cli::Parsed& parsed) {
 }  // namespace
 
 Command cache_command() {
-    return {.name = "debug cache",
-            .arguments = {"[NODE]", 0, 1},
-            .summary = "list all nodes that a running node knows of, of any mesh",
-            .details =
-                "Members of its own mesh are as its directory has them; others as gateways answered, AS OF so long "
-                "ago. AGE is that of the node's own word. A gateway also shows the other meshes of its fabric.",
-            .codes = "0 done, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
-            .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}},
-                                  query_flags()),
-            .run = run_cache};
+    return {
+        .name = "debug cache",
+        .arguments = {"[NODE]", 0, 1},
+        .summary = "list all nodes that a running node knows of, of any mesh",
+        .details =
+            "Members of its own mesh come from its directory, others from gateways. AS OF is the age of a gateway's "
+            "answer, and AGE that of the node's digest. A gateway also shows the other meshes of its fabric.",
+        .codes = "0 done, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
+        .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}},
+                              query_flags()),
+        .run = run_cache};
 }
 
 }  // namespace grapevine::apps

@@ -183,7 +183,8 @@ Command health_command() {
             .summary = "say what is wrong with the nodes on this machine",
             .details =
                 "Asks all running nodes of this user on this machine, or the one that --node or --data-dir names. "
-                "Nodes of `grapevine up` that have crashed are ill, too. docs/reference/health.md has each issue, what "
+                "Nodes of `grapevine up` that have crashed are reported, too. docs/reference/health.md has each issue, "
+                "what "
                 "it means "
                 "and what to do.",
             .codes =

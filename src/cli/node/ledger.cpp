@@ -123,8 +123,8 @@ Command ledger_command() {
             .arguments = {"[NODE]", 0, 1},
             .summary = "count the live objects of a running node, to find leaks",
             .details =
-                "Connections, streams, timers, descriptors and so on: how many were born and ended and live, the age "
-                "of the oldest, how many and how old the invariant of the kind allows, and whether it is kept.",
+                "Connections, streams, timers, descriptors and so on: how many were created, have ended and are alive, "
+                "the age of the oldest, the limits on their number and age, and whether one is exceeded.",
             .codes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out",
             .flags = joined_flags({{"--watch", cli::Arity::none, "", "again once a second, until interrupted"},
                                    {"--json", cli::Arity::none, "", "one JSON object a line"}},

@@ -328,7 +328,7 @@ Command ls_command() {
             .codes = "0 done, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
             .flags = joined_flags(
                 {{"--json", cli::Arity::none, "", "one JSON object; with --watch then one for each change"},
-                 {"--watch", cli::Arity::none, "", "go on showing it, and what happens, until interrupted"}},
+                 {"--watch", cli::Arity::none, "", "keep the list up to date until interrupted"}},
                 query_flags()),
             .run = run_ls};
 }

@@ -58,7 +58,7 @@ std::string nat_text(const object& answer) {
     const std::string nat = text_in(answer, "nat");
     if (nat == "none" && answer.contains("port_mapping")) return "forwards a port to this node";
     if (nat == "none") return "none: others see an address of this machine";
-    if (nat == "endpoint-independent") return "the same port for everybody: others can be let in";
+    if (nat == "endpoint-independent") return "the same port for everybody: hole punching works";
     if (nat == "counted") return "another port for each peer, counted up: a direct path can be found to most";
     if (nat == "random")
         return "another port for each peer, at random (symmetric NAT): some peers are reached only through a relay";
@@ -127,7 +127,7 @@ Command netcheck_command() {
             .details =
                 "Ten lines for a bug report. All of it is what the node has learned from its peers and relays; "
                 "nothing is sent for it.",
-            .codes = "0 told, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
+            .codes = "0 shown, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
             .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}},
                                   query_flags()),
             .run = run_netcheck};

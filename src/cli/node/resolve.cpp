@@ -59,7 +59,7 @@ std::string trace_of(const object& answer) {
         const std::string end = text_in(step, "end");
         const std::string verdict = text_in(step, "verdict");
         out += "+" + milliseconds_text(real_in(step, "asked_us")) + "  asked " + text_in(step, "gateway_name") +
-               (number_in(step, "hops") > 1 ? " (a gateway of the own mesh, to ask on)" : "") + "\n";
+               (number_in(step, "hops") > 1 ? " (a gateway of this mesh, which forwards the query)" : "") + "\n";
         out += "+" + milliseconds_text(real_in(step, "ended_us")) + "  " +
                (verdict.empty() ? end : end + ": " + verdict) + "\n";
     });
@@ -93,7 +93,7 @@ Command resolve_command() {
             .arguments = {"NAME", 1, 1},
             .summary = "find out where a name is, in any mesh",
             .details =
-                "NAME is a node (office.db.239dc9), any of a type (office.db), or an id of the own mesh. A "
+                "NAME is a node (office.db.239dc9), any of a type (office.db), or an id in this mesh. A "
                 "running node answers for its own mesh from its directory; for another one it asks gateways, and "
                 "remembers what they said for 30 s.",
             .codes =

@@ -149,7 +149,7 @@ Command serve_command() {
              {"--exec", cli::Arity::one, "CMD", "answer each message by running this command in /bin/sh"},
              {"--exec-timeout", cli::Arity::one, "TIME", "kill a command that takes longer", "10s"},
              {"--at-once", cli::Arity::one, "N", "messages worked on at once (default 64, with --exec 4)"},
-             {"--delay", cli::Arity::one, "TIME", "wait so long before each answer: a slow consumer"},
+             {"--delay", cli::Arity::one, "TIME", "wait this long before each answer: a slow consumer"},
              {"--record", cli::Arity::one, "FILE", "append a line for each message: sender, incarnation, sequence"},
              {"--count", cli::Arity::one, "FILE", "the same in 48 bytes: id, incarnation, sequence, big endian"}},
             line.flags),

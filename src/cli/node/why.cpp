@@ -218,8 +218,9 @@ int run_pair(const cli::Parsed& parsed) {
 int run_why(const cli::Parsed& parsed) {
     if (parsed.positionals.size() == 1) return run_one(parsed);
     if (parsed.has("--node") || parsed.has("--data-dir")) {
-        return cli::fail_with({base::ErrorCode::invalid,
-                               "of two names each is asked about the other; --node and --data-dir go with one name"});
+        return cli::fail_with(
+            {base::ErrorCode::invalid,
+             "--node and --data-dir cannot be used with two names, since each is asked about the other"});
     }
     return run_pair(parsed);
 }
@@ -233,11 +234,11 @@ Command why_command() {
             .details =
                 "Since when a node is known and from whom, its last digest, how it is connected, which addresses were "
                 "tried and what came of them, who suspects it, why it was declared dead, and why messages to it "
-                "failed. Of one NAME (or an id, or its beginning) another node of its mesh is asked, unless --node "
-                "says which; of two, each that runs here is asked about the other. A service (home.db/pg) is tried "
+                "failed. With one NAME (or an id, or its beginning), another node of its mesh is asked, unless --node "
+                "says which; with two, each that runs here is asked about the other. A service (home.db/pg) is tried "
                 "with one connection.",
             .codes =
-                "0 told, 1 failed, 2 usage or fits several, 4 never heard of, or no such node runs, 5 denied, 124 "
+                "0 shown, 1 failed, 2 usage or fits several, 4 never heard of, or no such node runs, 5 denied, 124 "
                 "timed out",
             .flags = joined_flags(
                 {{"--json", cli::Arity::none, "", "one JSON object a line, as the control socket gives it"}},

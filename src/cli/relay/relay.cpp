@@ -213,7 +213,8 @@ Command relay_command() {
         .flags =
             {{"--listen", cli::Arity::many, "ADDR:PORT", "where to listen; port 0 chooses", kRelayListen},
              {"--url", cli::Arity::many, "URL",
-              "by which clients know this relay, if not by an address of this machine (docs/reference/relay.md)"},
+              "the URL by which clients know this relay, if not by an address of this machine "
+              "(docs/reference/relay.md)"},
              {"--discovery", cli::Arity::many, "ADDR:PORT",
               "where to tell clients their address, over UDP, or off (default: port 7842 of each --listen but "
               "loopback)"},
@@ -223,7 +224,7 @@ Command relay_command() {
              {"--clients", cli::Arity::one, "N", "at most so many connections", "16384"},
              {"--client-rate", cli::Arity::one, "SIZE", "bytes that one client may send in a second (default: any)"},
              {"--total-rate", cli::Arity::one, "SIZE", "bytes that all may send in a second (default: any)"},
-             {"--queue-memory", cli::Arity::one, "SIZE", "for clients that read slowly, all together", "64MiB"},
+             {"--queue-memory", cli::Arity::one, "SIZE", "total buffer space for clients that read slowly", "64MiB"},
              {"--json", cli::Arity::none, "", "the ready line as one JSON object"}},
         .run = run_relay};
 }

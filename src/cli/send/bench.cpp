@@ -142,7 +142,7 @@ Command bench_command() {
              {"--request", cli::Arity::none, "", "requests, with a reply, instead of sends"},
              {"--ordered", cli::Arity::none, "", "in order with the node's other ordered messages to NAME"},
              {"--idempotent", cli::Arity::none, "", "may be handled twice: try other instances where it is in doubt"},
-             {"--unanswered", cli::Arity::one, "N", "at most so many under way (default 2048, with --max 256)"},
+             {"--unanswered", cli::Arity::one, "N", "the most messages in flight (default 2048, with --max 256)"},
              {"--outcomes", cli::Arity::one, "FILE",
               "append 18 bytes for each: incarnation, sequence (big endian), outcome, handled"},
              {"--json", cli::Arity::none, "", "one JSON object a second, and one at the end"}},

@@ -18,7 +18,7 @@ struct Word {
 constexpr std::array<Word, 6> kPlainWords{{{"joined", "joined"},
                                            {"left", "left"},
                                            {"stale", "went stale"},
-                                           {"expelled", "was put out of the directory"},
+                                           {"expelled", "was expelled from the directory"},
                                            {"mesh_appeared", "appeared"},
                                            {"mesh_gone", "is gone"}}};
 constexpr std::array<std::string_view, 3> kLeftOut{"updated", "neighbor_up", "neighbor_down"};
@@ -100,7 +100,7 @@ std::string node_event_text(const object& event, const NameOf& name_of) {
         if (kind == word.event) return subject + " " + std::string(word.words) + accusers_of(event, name_of);
     if (kind == "died") return subject + " died" + accusers_of(event, name_of);
     if (kind == "suspected" || kind == "refuted") {
-        return kind == "refuted" ? subject + " refuted what was said of it"
+        return kind == "refuted" ? subject + " refuted a suspicion"
                                  : subject + " is suspected by " + name_of(text_in(event, "accuser")) + ": " +
                                        spaced(text_in(event, "reason"));
     }

@@ -34,7 +34,7 @@ TEST(EventText, OfANode) {
     EXPECT_EQ(node(R"({"event":"died","name":"m.b","accusers":["x","y"]})"), "m.b died, accused by <x>, <y>");
     EXPECT_EQ(node(R"({"event":"suspected","name":"m.b","accuser":"x","reason":"connection_lost"})"),
               "m.b is suspected by <x>: connection lost");
-    EXPECT_EQ(node(R"({"event":"refuted","name":"m.b","accuser":"x"})"), "m.b refuted what was said of it");
+    EXPECT_EQ(node(R"({"event":"refuted","name":"m.b","accuser":"x"})"), "m.b refuted a suspicion");
     EXPECT_EQ(node(R"({"event":"mesh_appeared","mesh":"m2"})"), "mesh m2 appeared");
     EXPECT_EQ(node(R"({"event":"invariant_broken","kind":"stream","invariant":"owned"})"),
               "invariant broken: kind stream: owned");

@@ -168,10 +168,10 @@ base::Status check_target(std::string_view name, Target target) {
     if (is_node || (target != Target::node && parts) || (target == Target::any && is_word)) return {};
     const std::string subject = "NAME: '" + base::printable(name) + "' ";
     if (parts) {
-        return base::invalid(subject + "may be several nodes; wanted is the whole name of one, as in " +
-                             std::string(name) + ".239dc9, or its id");
+        return base::invalid(subject + "may be several nodes; give the full name of one, as in " + std::string(name) +
+                             ".239dc9, or its id");
     }
-    return base::invalid(subject + "is no name; names are as home.db.239dc9" +
+    return base::invalid(subject + "is not a name; a name looks like home.db.239dc9" +
                          (target == Target::node ? "" : " or home.db") + ", or an id");
 }
 
@@ -220,7 +220,7 @@ base::Error explain_unsupervised(const base::Error& error, const std::string& na
     }
     return {base::ErrorCode::not_found, node->name + ": runs without a supervisor, as process " +
                                             std::to_string(node->pid) +
-                                            ": its log is its stderr, and SIGTERM has it leave"};
+                                            ": its log is its stderr, and SIGTERM stops it"};
 }
 
 base::Error refused_by(const boost::json::object& status, base::Error error) {

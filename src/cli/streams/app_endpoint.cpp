@@ -26,7 +26,7 @@ base::Status check_alpn(const std::string& alpn) {
 }  // namespace
 
 std::vector<cli::Flag> endpoint_flags() {
-    return {{"--key", cli::Arity::one, "FILE", "the identity; minted when absent (default: a fresh one, not kept)"},
+    return {{"--key", cli::Arity::one, "FILE", "the key file, created if missing (default: a fresh one, not kept)"},
             {"--bind", cli::Arity::many, "ADDR", "IP:PORT or [IP6]:PORT (default 0.0.0.0:0 and [::]:0)"},
             {"--relay", cli::Arity::many, "URL", "a relay through which others reach this endpoint"},
             {"--relay-ca", cli::Arity::one, "FILE", "PEM; who certifies relays (default: the system's authorities)"}};

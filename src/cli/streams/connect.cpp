@@ -379,7 +379,7 @@ Command connect_command() {
             .flags = joined_flags({{"--streams", cli::Arity::one, "N",
                                     "send all of stdin on N streams at once; print size and SHA-256 of each echo"},
                                    {"--hold", cli::Arity::one, "TIME",
-                                    "send stdin, print the echo, stay idle so long, and do it once more"},
+                                    "send stdin, print the echo, stay idle this long, and do it once more"},
                                    {"--uni", cli::Arity::none, "", "one unidirectional stream each way instead"}},
                                   app_flags()),
             .run = run_connect};

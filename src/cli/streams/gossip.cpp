@@ -200,8 +200,8 @@ Command gossip_command() {
                 "Prints JSON lines: ready (with ticket), neighbor_up, neighbor_down, received (with content and from), "
                 "lagged (so many events were lost because nobody read them here), neighbor_behind and neighbor_missed "
                 "(a neighbour takes too little, and has lost so many messages). Input waits until the swarm has a "
-                "neighbour, and while the neighbours have not taken what was sent before. The end of input ends "
-                "nothing; SIGTERM or SIGINT leaves.",
+                "neighbour, and while the neighbours have not taken what was sent before. It keeps running after the "
+                "end of input, until SIGTERM or SIGINT.",
             .codes = "0 left as asked, 1 failed, 2 usage",
             .flags = joined_flags(
                 {{"--topic", cli::Arity::one, "HEX64", "the id of the swarm, which iroh calls a topic; required"},

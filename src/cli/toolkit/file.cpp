@@ -40,7 +40,7 @@ base::Result<FileValue> value_of(const std::string& path, const std::string& key
     }
     const toml::array* array = node.as_array();
     if (array == nullptr || array->size() > kConfigListMax) {
-        return base::invalid(where + ": must be a string, a number, a truth value, or an array of at most " +
+        return base::invalid(where + ": must be a string, a number, a boolean, or an array of at most " +
                              std::to_string(kConfigListMax) + " strings");
     }
     for (const toml::node& item : *array) {

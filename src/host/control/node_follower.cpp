@@ -101,7 +101,7 @@ void NodeFollower::on_line(std::string_view line) {
     }
     const boost::json::value& ok = object->at("ok");
     if (!ok.is_bool() || !ok.get_bool()) {
-        lose({base::ErrorCode::denied, "control socket: does not let us watch"});
+        lose({base::ErrorCode::denied, "control socket: refused the watch request"});
         return;
     }
     cancel(timer_);

@@ -36,7 +36,7 @@ base::Status decode_members(std::string_view subject, std::string_view text, con
                               },
                               member.value);
         if (!read && member.required)
-            return base::invalid(std::string(subject) + ": '" + member.name + "' is absent or of another kind");
+            return base::invalid(std::string(subject) + ": '" + member.name + "' is missing or has the wrong type");
     }
     return {};
 }

@@ -44,7 +44,7 @@ void Discovery::take(base::Result<std::unique_ptr<Kind>> finder) {
     if (finder) {
         finders_.push_back(std::move(*finder));
     } else {
-        host_.runtime().log().write(LogLevel::error, "paths.open", "%s; this node finds nobody by it",
+        host_.runtime().log().write(LogLevel::error, "paths.open", "%s; this way of finding nodes is unavailable",
                                     finder.error().message.c_str());
     }
 }

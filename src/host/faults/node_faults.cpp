@@ -24,7 +24,7 @@ NodeFaults::~NodeFaults() {
 base::Result<ActiveFault> NodeFaults::begin(std::uint64_t holder, FaultSpec spec) {
     if (faults_.size() >= kFaultsMax) {
         return base::fail(base::ErrorCode::exhausted,
-                          "fault: " + std::to_string(kFaultsMax) + " are active, and that is the most");
+                          "fault: " + std::to_string(kFaultsMax) + " are active, which is the limit");
     }
     if (spec.relay != RelayFault::none && !host_.serves_relay())
         return base::invalid("request: 'relay': this node serves no relay");
@@ -89,7 +89,7 @@ void NodeFaults::tell_health() {
         return;
     }
     std::string text = std::to_string(faults_.size()) + (faults_.size() == 1 ? " fault is" : " faults are") +
-                       " injected on purpose, until who asked for it ends it: ";
+                       " injected on purpose, until its client ends it: ";
     const char* separator = "";
     for (const auto& [id, entry] : faults_) {
         text += separator + describe(entry.fault.spec);

@@ -166,8 +166,7 @@ TEST_F(NodeFaultsTest, WhatIsNotAllowedOrNotPossibleChangesNothing) {
     EXPECT_FALSE(two.is_ill());
     for (std::size_t i = 0; i < NodeFaults::kFaultsMax; ++i)
         EXPECT_EQ(error_of(ask(client, R"({"op":"fault","clock_skew_ms":1})")), "");
-    EXPECT_EQ(error_of(ask(client, R"({"op":"fault","clock_skew_ms":1})")),
-              "fault: 32 are active, and that is the most");
+    EXPECT_EQ(error_of(ask(client, R"({"op":"fault","clock_skew_ms":1})")), "fault: 32 are active, which is the limit");
     EXPECT_EQ(ask(client, R"({"op":"fault","end":true})").at("ended").as_int64(), 32);
 }
 

@@ -39,7 +39,7 @@ base::Result<Authority> decode_authority(std::string_view subject, std::string_v
     const std::string prefix = std::string(subject) + ": ";
     if (text.empty()) return base::invalid(prefix + "is empty");
     if (!text.starts_with(kAuthorityHeading))
-        return base::invalid(prefix + "is none: its first line must be 'grapevine authority 1'");
+        return base::invalid(prefix + "is not an authority file: its first line must be 'grapevine authority 1'");
     text.remove_prefix(kAuthorityHeading.size());
     const auto mesh = wire::parse_name("mesh", take_line(text, kMeshWord));
     if (!mesh) return base::invalid(prefix + "is cut off or altered: its second line must be 'mesh' and a name");

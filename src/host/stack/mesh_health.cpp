@@ -23,7 +23,7 @@ constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{{{SeedState
 
 // The seed may have moved, or may use a relay that it did not have when the ticket was made.
 constexpr const char* kNewTicket =
-    "; if it runs, a firewall may drop UDP on the way, or a new ticket may lead there: 'grapevine status' on its host "
+    "; if it runs, a firewall may drop UDP on the way, or its ticket may have changed: 'grapevine status' on its host "
     "prints the present one";
 
 std::string place_of(const SeedRow& seed) {
@@ -146,7 +146,7 @@ void MeshHealth::judge_fabric(const Stack& stack, HealthBoard& board, base::Time
     }
     const bool is_silent = std::ranges::any_of(seeds, is_unexplained);
     board.raise(services::kFabricCutOff, {},
-                "this gateway reaches no other mesh, and it goes on trying: " + troubles_of(seeds) +
+                "this gateway reaches no other mesh, and it keeps trying: " + troubles_of(seeds) +
                     (is_silent ? kNewTicket : ""),
                 *seeds.front().missed_since);
 }
@@ -155,8 +155,8 @@ void MeshHealth::judge_strangers(const Stack& stack, HealthBoard& board, base::T
     const std::uint64_t lately = stack.turned_away() - turned_away_;
     if (lately >= kTurnedAwayMin) {
         board.raise(telemetry::kStrangers, "",
-                    "this node turns away many connections that prove nothing; if that is no mass start, somebody "
-                    "attacks it: see the counters quic.dropped_* of 'grapevine status --json'",
+                    "this node refuses many unproven connections; unless many nodes are starting, it is under attack: "
+                    "see the counters quic.dropped_* of 'grapevine status --json'",
                     now);
     }
     if (now < window_ends_) return;
@@ -176,7 +176,7 @@ bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, bas
     board.raise(
         telemetry::kDuplicateKey, {},
         "another running node" + (direct == nullptr ? std::string() : " at " + direct->text()) +
-            " has this node's key, as after a copied data directory; stop one of both, delete the file 'key' in "
+            " has this node's key, as after a copied data directory; stop one of them, delete the file 'key' in "
             "its data directory and start it again" +
             (duplicate->yields ? "; until then this node, which started later, keeps out of the mesh" : ""),
         now);
@@ -225,8 +225,8 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
         const bool is_cut_off = had_neighbor_ && missed > 1 && std::ranges::all_of(seeds, is_silent);
         std::string text = had_neighbor_ ? "all neighbours are lost" : "this node is in no mesh yet";
         text += is_cut_off ? ": if they still run, this host is cut off from them, or they need a relay that is down; "
-                             "it goes on trying: "
-                           : ", and it goes on trying: ";
+                             "it keeps trying: "
+                           : ", and it keeps trying: ";
         text += troubles_of(seeds);
         if (!is_cut_off && std::ranges::any_of(seeds, is_unexplained))
             text += relay.empty() ? kNewTicket : "; if it runs, a firewall may drop UDP on the way";
@@ -236,7 +236,7 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
     }
     const std::string members = std::to_string(missed) + (missed == 1 ? " member" : " members");
     board.raise(telemetry::kMeshLost, {},
-                (had_neighbor_ ? "all neighbours were lost without a goodbye; this node goes on trying " + members
+                (had_neighbor_ ? "all neighbours were lost without a goodbye; this node keeps trying " + members
                                : "none of the " + members + " that this node knew before its start answers") +
                     "; if others still run, this host is cut off from them",
                 *alone_since_);

@@ -116,7 +116,7 @@ TEST(MeshHealth, ANodeWhoseSeedsAreSilentSaysSoOnceAndWhenItIsOver) {
     const std::string text = watched.text(1, telemetry::kNoNeighbor);
     const std::string seed = "seed " + cluster.stack(0).id().short_hex() + " does not answer at 10.0.0.1:4000";
     EXPECT_NE(text.find(seed), std::string::npos) << text;
-    EXPECT_NE(text.find("a new ticket may lead there"), std::string::npos) << text;
+    EXPECT_NE(text.find("its ticket may have changed"), std::string::npos) << text;
     watched.run_for(5min);
     EXPECT_EQ(watched.issues(1), 1U);
     EXPECT_EQ(watched.began.size(), 1U);

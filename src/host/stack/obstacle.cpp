@@ -28,7 +28,7 @@ std::string why_relayed(const Obstacle& obstacle) {
                    "peers do";
         case ObstacleKind::idle: return "no data flows between the two, so no direct path is sought";
         case ObstacleKind::other_program:
-            return "the other side does not look for a direct path, as other programs and old releases";
+            return "the other side does not look for a direct path; it may be another program";
         case ObstacleKind::random_ports:
             return "both routers are symmetric NATs, which show each peer another random port, so neither side knows "
                    "where to send";
@@ -40,7 +40,7 @@ std::string why_relayed(const Obstacle& obstacle) {
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
         default:
             return "the search for a direct path goes on; so far a NAT or a firewall drops its probes, and `grapevine "
-                   "netcheck` on both may tell which; " +
+                   "debug netcheck` on both may tell which; " +
                    no_answer_from(obstacle.tried);
     }
 }

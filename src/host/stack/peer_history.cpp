@@ -70,8 +70,8 @@ std::string_view words_of(EntryChange change) {
         case EntryChange::updated: return "said something new";
         case EntryChange::left: return "said goodbye";
         case EntryChange::died: return "declared dead: suspected, and not refuted in time";
-        case EntryChange::stale: return "forgotten: no word of it for too long";
-        case EntryChange::expelled: return "put out: not admitted any more";
+        case EntryChange::stale: return "forgotten: not heard from for too long";
+        case EntryChange::expelled: return "expelled: no longer admitted";
     }
     return "";
 }
@@ -196,7 +196,7 @@ void PeerHistory::on(const AdmissionNews& news, base::TimePoint now) {
 
 void PeerHistory::on(const fabric::Lied& lied, base::TimePoint now) {
     tell(history_of_peer(lied.gateway), HistoryKind::lied,
-         "its answer to a query cannot be true: " + std::string(fabric::name(lied.lie)), {}, now);
+         "its answer to a query is invalid: " + std::string(fabric::name(lied.lie)), {}, now);
 }
 
 // A name that is not the peer's own gets a separate history, because it may resolve differently next time.

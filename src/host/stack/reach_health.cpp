@@ -40,7 +40,7 @@ std::string words_for(delivery::Ending ending) {
 // ended.
 std::string likely_cause(const Stack& stack, const services::FailingName& failing, base::TimePoint now) {
     if (wire::split_service(failing.name).service) {
-        if (failing.ending == delivery::Ending::no_such_node) return "nobody who is known offers the service";
+        if (failing.ending == delivery::Ending::no_such_node) return "no known node offers the service";
         if (!failing.text.empty()) return base::printable(failing.text, wire::kOutcomeTextMax);
     }
     Why why = stack.why(failing.name, now);

@@ -176,7 +176,7 @@ void Stack::leave_swarm(const base::SwarmId& swarm, base::TimePoint now) {
 base::Status Stack::broadcast(const base::SwarmId& swarm, base::ByteView content, base::TimePoint now) {
     if (!impl_->links_.take_room(swarm, content.size(), now))
         return base::fail(base::ErrorCode::exhausted,
-                          "swarm '" + swarm.short_hex() + "': a neighbour has not taken what was broadcast before");
+                          "swarm '" + swarm.short_hex() + "': a neighbour has not read the earlier broadcasts");
     return impl_->drive(now, [&] { return impl_->node_.broadcast(swarm, content, now); });
 }
 

@@ -88,7 +88,7 @@ std::string shorter_ending_of(const StackView& view, const Why& why) {
     switch (event->kind) {
         case HistoryKind::left: return who + " left" + ago;
         case HistoryKind::died: return who + " died" + ago + doubt_of(view, *event);
-        case HistoryKind::expelled: return who + " was put out of the mesh" + ago;
+        case HistoryKind::expelled: return who + " was expelled from the mesh" + ago;
         default:
             return who + " was forgotten" + ago + ", since nothing was heard of it for too long" +
                    doubt_of(view, *event);

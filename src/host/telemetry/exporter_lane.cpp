@@ -168,7 +168,7 @@ void ExportLane::report_failing(const std::string& why) {
     if (failing_) return;
     failing_ = true;
     runtime_.log().write(LogLevel::warn, "telemetry.export",
-                         "%s do not arrive: %s (said once; later failures are counted)", settings_.name, why.c_str());
+                         "%s do not arrive: %s (logged once; later failures are counted)", settings_.name, why.c_str());
 }
 
 void ExportLane::drop(std::uint64_t& counter) {

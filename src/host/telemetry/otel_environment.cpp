@@ -311,9 +311,9 @@ void VariableReader::read_unsupported() {
            "only explicit_bucket_histogram is supported");
     expect("OTEL_METRICS_EXEMPLAR_FILTER", {"trace_based"}, "only trace_based is supported");
     for (const char* name : {"OTEL_LOGRECORD_ATTRIBUTE_COUNT_LIMIT", "OTEL_LOGRECORD_ATTRIBUTE_VALUE_LENGTH_LIMIT"})
-        expect(name, {}, "log records have no limits of their own; those of spans hold");
+        expect(name, {}, "log records have no limits of their own; those of spans apply");
     for (const char* name : {"OTEL_CONFIG_FILE", "OTEL_EXPERIMENTAL_CONFIG_FILE"})
-        expect(name, {}, "files are not supported; the variables hold");
+        expect(name, {}, "files are not supported; the variables apply");
 }
 
 OtelEnvironment VariableReader::read() {

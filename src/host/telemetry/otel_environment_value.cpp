@@ -113,7 +113,7 @@ base::Result<OtelUrl> parse_otel_url(std::string_view text) {
     const std::size_t path = std::min(text.find('/'), text.find('?'));
     const std::string_view authority = text.substr(0, path);
     if (authority.find('@') != std::string_view::npos)
-        return base::invalid("has a user or password, which belong into the headers");
+        return base::invalid("has a user or password, which belong in the headers");
     if (auto status = parse_authority(authority, url); !status) return tl::unexpected(status.error());
     url.path = path == std::string_view::npos ? std::string() : std::string(text.substr(path));
     if (!url.path.starts_with('/')) url.path.insert(0, 1, '/');

@@ -85,8 +85,7 @@ void HolePunching::on_locate(const Peer& from, ExchangeId exchange, const wire::
 
 void HolePunching::on_located(const Peer& from, ExchangeId exchange, const wire::Located& located, Work& work) {
     const auto asked = locating_.find(exchange);
-    if (asked == locating_.end())
-        return work.tell(EndExchange{exchange, EndCause::violated, "an answer to nothing that was asked"});
+    if (asked == locating_.end()) return work.tell(EndExchange{exchange, EndCause::violated, "an unsolicited answer"});
     work.tell(WasLocated{from.id, asked->second, located.address, located.other_port});
     locating_.erase(asked);
 }

@@ -23,7 +23,7 @@ void Node::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame frame
         if (begins && terms->members_only && from.standing != PeerRole::member) return refuse(refusals_.visitor);
         return service->on_frame(from, exchange, frame, now_, work_);
     }
-    work_.tell(EndExchange{exchange, EndCause::violated, "a frame that has no place here"});
+    work_.tell(EndExchange{exchange, EndCause::violated, "an unexpected frame"});
 }
 
 void Node::on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error,

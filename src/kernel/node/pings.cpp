@@ -116,7 +116,7 @@ void Pings::answer(const Peer& from, ExchangeId exchange, const wire::Ping& ping
 void Pings::on_pong(const Peer&, ExchangeId exchange, const wire::Pong& pong, base::TimePoint now, Work& work) {
     const auto it = open_.find(exchange);
     if (it == open_.end() || it->second.nonce != pong.nonce)
-        return work.tell(EndExchange{exchange, EndCause::violated, "a pong that nobody asked for"});
+        return work.tell(EndExchange{exchange, EndCause::violated, "an unsolicited pong"});
     it->second.span.link(pong.context);
     read_clock(it->second, pong, now);
     end(it, now - it->second.at, {}, work);

@@ -170,7 +170,7 @@ void Tracer::seed_waits(const base::EndpointId& seed, std::uint32_t attempt, bas
 void Tracer::seed_tried(const base::EndpointId& seed) {
     const auto it = seeds_.find(seed);
     if (it == seeds_.end() || !wants(spans::kSeedRetry)) return;
-    end_seed(it->second, "tried again before it was over");
+    end_seed(it->second, "superseded by a retry");
     it->second.span = begin_root(spans::kSeedRetry);
     describe(it->second.span, seed);
     it->second.span.set("attempt", static_cast<std::int64_t>(it->second.attempt));

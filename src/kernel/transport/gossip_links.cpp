@@ -263,7 +263,7 @@ void GossipLinks::on_stream_data(const quic::StreamData& event, base::TimePoint 
     if (link == nullptr) return endpoint_.consume(event.connection, event.stream, event.data.size());
     if (prove_by_.contains(link->peer)) {
         if (link->unproven_bytes > base::strangers::kWindowBytes)
-            return endpoint_.close(event.connection, kCloseViolation, "too much from a peer that is no neighbour", now);
+            return endpoint_.close(event.connection, kCloseViolation, "too much data from a non-neighbour", now);
         link->unproven_bytes += event.data.size();
     }
     const auto it = link->incoming.find(event.stream);

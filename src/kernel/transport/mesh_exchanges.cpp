@@ -218,7 +218,7 @@ void MeshSessions::on_stream_data(const quic::StreamData& event, base::TimePoint
     const auto session = sessions_.find(event.connection);
     const bool is_ungreeted = session != sessions_.end() && !session->second.greeted;
     if (is_ungreeted && session->second.buffered_bytes() > kUngreetedBytesMax)
-        violate(event.connection, "too much came before the hello", now, out);
+        violate(event.connection, "too much data before the hello", now, out);
 }
 
 // If the peer started the exchange, it may still await our reply. If we started it, we finish our side too.

@@ -225,7 +225,7 @@ std::vector<KnownEntry> read_entries(Reader& in, const base::EndpointId& from, s
     for (std::size_t i = 0; i < count && in.ok(); ++i) {
         const auto id = in.id<base::EndpointId>("entry");
         if (entries.empty() ? id < from : id <= entries.back().id)
-            in.fail("entry", "ids must ascend from the range's first");
+            in.fail("entry", "ids must ascend from the start of the range");
         entries.push_back({id, Sequence{in.u64("sequence")}});
     }
     return entries;

@@ -22,7 +22,7 @@ TEST(Names, SplitsGoodNamesAndRefusesBadOnes) {
         EXPECT_FALSE(split_name(bad).has_value()) << bad;
     }
     EXPECT_FALSE(split_name("m.b." + std::string(65, 'a')).has_value());
-    EXPECT_FALSE(split_name(testing::kId1).has_value()) << "an id in full is no name";
+    EXPECT_FALSE(split_name(testing::kId1).has_value()) << "an id in full is not a name";
 }
 
 TEST(Names, AnIdBeginsWithItsOwnDigitsOnly) {

@@ -67,7 +67,7 @@ void UpnpMapper::on_description(const RouterReply& reply, PortMapperEffects& out
 
 void UpnpMapper::on_address(const RouterReply& reply, PortMapperEffects& out) {
     const auto address = wire::decode_upnp_address(reply.body);
-    if (reply.status != 200 || !address) return next_service("refused: the router tells no external address", out);
+    if (reply.status != 200 || !address) return next_service("refused: the router reports no external address", out);
     if (auto fault = fault_of_external(*address, port_, local_port_)) return next_service(*std::move(fault), out);
     external_ = *address;
     ask_mapping(out);
@@ -127,7 +127,7 @@ void UpnpMapper::next_service(std::string why, PortMapperEffects& out) {
 }
 
 void UpnpMapper::call(Step step, const wire::UpnpUrl& url, wire::UpnpCall what, PortMapperEffects& out) {
-    if (++calls_ > kCallsMax) return fail("refused: the router answers by UPnP without end");
+    if (++calls_ > kCallsMax) return fail("refused: the router's UPnP answer is too long");
     step_ = step;
     out.emplace_back(CallRouter{url.host.port, url.path, std::move(what.action), std::move(what.body)});
 }

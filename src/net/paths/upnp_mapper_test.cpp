@@ -156,7 +156,7 @@ TEST_F(UpnpMapperTest, ARouterThatTakesOnlyPermanentMappingsGetsOne) {
 TEST_F(UpnpMapperTest, ARouterThatDoesNotAnswerItsCallsFails) {
     find({"/ctl"});
     after({0, ""});
-    EXPECT_EQ(mapper_.why_not(), "refused: the router tells no external address");
+    EXPECT_EQ(mapper_.why_not(), "refused: the router reports no external address");
     find({"/ctl"});
     after(address_reply("10.0.0.7"));
     EXPECT_EQ(mapper_.why_not(), "the router's own address 10.0.0.7 is not public");

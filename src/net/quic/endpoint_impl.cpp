@@ -31,7 +31,7 @@ base::Status Endpoint::Impl::check_dial(const base::EndpointId& peer, const std:
     }
     for (const base::SocketAddr& candidate : candidates)
         if (candidate.is_unspecified() || candidate.port == 0)
-            return base::invalid("dial " + peer.short_hex() + ": " + candidate.text() + " is no address of a peer");
+            return base::invalid("dial " + peer.short_hex() + ": " + candidate.text() + " is not a valid peer address");
     if (alpn.empty() || alpn.size() > kAlpnBytesMax)
         return base::invalid("dial " + peer.short_hex() + ": an ALPN has 1 to 31 bytes");
     if (connections_.size() >= limits.connections_max)

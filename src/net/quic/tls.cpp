@@ -155,7 +155,7 @@ base::Status TlsSession::start_client(const TlsContext& context, ngtcp2_conn* co
     if (status && extensions) status = offer(*extensions);
     if (!status) return status;
     if (!extensions && ngtcp2_crypto_gnutls_configure_client_session(session_) != 0)
-        return base::fail("TLS: the QUIC glue refused the session");
+        return base::fail("TLS: ngtcp2 cannot configure the session");
     ngtcp2_conn_set_tls_native_handle(conn, session_);
     return set_alpns({alpn});
 }
@@ -170,7 +170,7 @@ base::Status TlsSession::start_server(const TlsContext& context, ngtcp2_conn* co
     if (status && tells_addresses) status = offer(OfferedExtensions::address_reports);
     if (!status) return status;
     if (!tells_addresses && ngtcp2_crypto_gnutls_configure_server_session(session_) != 0)
-        return base::fail("TLS: the QUIC glue refused the session");
+        return base::fail("TLS: ngtcp2 cannot configure the session");
     gnutls_certificate_server_set_request(session_, GNUTLS_CERT_REQUIRE);
     if (context_ != nullptr) {
         issued_ = &issued;

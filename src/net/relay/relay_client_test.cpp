@@ -26,7 +26,7 @@ TEST(RelayClientTest, ProvesItsKeyInBothVersions) {
     RelayClientConfig strict;
     strict.versions = ClientVersions::only_v3;
     EXPECT_EQ(other.connect(1, strict).failure,
-              "denies access: the signature does not fit the key, the challenge and the relay's URL; start the "
+              "denies access: the signature does not match the key, the challenge and the relay's URL; start the "
               "relay with --url http://127.0.0.1:3340/, or a node that serves it with --advertise");
     EXPECT_TRUE(other.connect(1).accepted) << "by a URL that the relay does not know, in version 2";
 }

@@ -134,7 +134,7 @@ void RelayServer::put(RelayClientRef ref, std::span<std::uint8_t> input, base::T
     client->reader.put(input);
     take_messages(*client);
     if (client->phase == Phase::proving && (client->greeting->bytes += input.size()) > wire::kHttpHeadMax)
-        fail(*client, "too many bytes came before the proof of the key");
+        fail(*client, "too many bytes came before authentication");
 }
 
 void RelayServer::take_messages(Client& client) {

@@ -107,7 +107,7 @@ void RelayServer::take_proof(Client& client, base::ByteView bytes) {
     const auto frame = wire::decode_relay_frame(bytes, wire::RelaySide::client);
     if (!frame) return fail(client, frame.error().message);
     const auto* auth = std::get_if<wire::RelayClientAuth>(&*frame);
-    if (auth == nullptr) return fail(client, "something came before the proof of the key");
+    if (auth == nullptr) return fail(client, "a frame came before authentication");
     const Greeting& greeting = *client.greeting;
     const auto proves = [&](const KnownUrl& url) {
         return base::verify(auth->id, wire::relay_challenge_message(greeting.challenge, url.canonical),
@@ -116,7 +116,7 @@ void RelayServer::take_proof(Client& client, base::ByteView bytes) {
     const bool proven =
         greeting.version == wire::RelayVersion::v2 ? proves({}) : std::any_of(urls_.begin(), urls_.end(), proves);
     if (!proven && greeting.version == wire::RelayVersion::v3) ++counters_.wrong_signatures;
-    if (!proven) return deny(client, "the signature does not fit the key, the challenge and the relay's URL");
+    if (!proven) return deny(client, "the signature does not match the key, the challenge and the relay's URL");
     client.id = auth->id;
     if (const base::Status allowed = may_use(client); !allowed) return deny(client, allowed.error().message);
     admit(client);
@@ -195,11 +195,11 @@ std::string RelayServer::metrics() const {
     line("counter", "clients_broken", "Clients that broke the protocol.", c.broken);
     line("counter", "clients_stuck", "Clients that did not read while all memory was taken.", c.stuck);
     line("counter", "clients_unfinished", "Clients that did not end a message, or not soon enough.", c.unfinished);
-    line("counter", "greetings_failed", "Connections that ended before a proof.", c.greetings_failed);
-    line("counter", "greetings_dropped", "Connections without a proof that made room for others.", c.greetings_dropped);
+    line("counter", "greetings_failed", "Connections that ended before authentication.", c.greetings_failed);
+    line("counter", "greetings_dropped", "Unauthenticated connections that were evicted.", c.greetings_dropped);
     line("counter", "refused_full", "Connections beyond the limit.", c.refused_full);
-    line("counter", "crowded_out", "Connections that made room because their host had the most.", c.crowded_out);
-    line("counter", "pauses", "Times that a client was not read because of a rate.", c.pauses);
+    line("counter", "crowded_out", "Connections that were evicted because their host had the most.", c.crowded_out);
+    line("counter", "pauses", "Times that a client was paused by a rate limit.", c.pauses);
     line("counter", "received_bytes", "Bytes from clients.", c.bytes_in);
     line("counter", "frames_forwarded", "Frames of datagrams for clients.", c.frames_forwarded);
     line("counter", "forwarded_bytes", "Bytes of these frames.", c.bytes_forwarded);

@@ -105,12 +105,12 @@ base::Result<wire::RelayVersion> check_upgrade_answer(const wire::HttpHead& answ
         return base::invalid("answers '" + base::printable(answer.first) + "', which is not HTTP/1.1");
     if (!answer.has_token("upgrade", "websocket") || !answer.has_token("connection", "upgrade") ||
         answer.field("sec-websocket-accept") != accept_value(base::base64_encode(nonce)))
-        return base::invalid("is no WebSocket server: its handshake is wrong");
+        return base::invalid("is not a WebSocket server: its handshake is wrong");
     const std::string_view protocol = answer.field("sec-websocket-protocol");
     if (protocol == name(wire::RelayVersion::v3)) return wire::RelayVersion::v3;
     if (versions == ClientVersions::only_v3)
         return base::invalid("speaks '" + base::printable(protocol) +
-                             "', and not iroh-relay-v3, as a relay must that this node knows from others only");
+                             "', and not iroh-relay-v3, which is required of a relay that only other nodes have named");
     if (protocol == name(wire::RelayVersion::v2)) return wire::RelayVersion::v2;
     return base::invalid("speaks '" + base::printable(protocol) + "', and not iroh-relay-v3 or iroh-relay-v2");
 }

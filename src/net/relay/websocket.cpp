@@ -54,7 +54,7 @@ base::Result<WebSocketReader::Head> WebSocketReader::read_head(base::ByteView fr
     if (length > payload_max_)
         return broken("has " + std::to_string(length) + " bytes, at most " + std::to_string(payload_max_));
     if (length_bytes != 0 && length < (length_bytes == 2 ? 126U : 65536U))
-        return broken("its length is not the shortest");
+        return broken("its length is not in the shortest encoding");
     head.payload = static_cast<std::size_t>(length);
     if (const auto status = check(head); !status) return tl::unexpected(status.error());
     return head;

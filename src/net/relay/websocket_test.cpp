@@ -62,7 +62,7 @@ TEST(WebSocket, RefusesWhatIsNotAllowed) {
     EXPECT_EQ(error("0900"), "error: WebSocket frame: a control frame is fragmented or too long");
     EXPECT_EQ(error("827e00c9"), "error: WebSocket frame: has 201 bytes, at most 200");
     EXPECT_EQ(error("827f00000000ffffffff"), "error: WebSocket frame: has 4294967295 bytes, at most 200");
-    EXPECT_EQ(error("827e0005"), "error: WebSocket frame: its length is not the shortest");
+    EXPECT_EQ(error("827e0005"), "error: WebSocket frame: its length is not in the shortest encoding");
     EXPECT_EQ(messages_of(WebSocketReads::clients, unhex("8201"), 99).back(),
               "error: WebSocket frame: a client must mask");
 }

@@ -249,7 +249,7 @@ base::Result<DnsName> DnsName::parse(std::string_view text) {
     for (;;) {
         const std::string_view label = text.substr(0, text.find('.'));
         if (label.empty() || label.size() > kDnsLabelBytesMax)
-            return base::invalid(subject + "has a part without, or with more than 63 characters");
+            return base::invalid(subject + "has a label that is empty or longer than 63 characters");
         name.labels.push_back(dns_lower(label));
         if (label.size() == text.size()) return name;
         text.remove_prefix(label.size() + 1);

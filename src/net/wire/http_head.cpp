@@ -42,7 +42,7 @@ base::Status read_first_line(std::string_view line, HttpHead& head) {
     if (a != std::string_view::npos) head.second = line.substr(a + 1, b == std::string_view::npos ? b : b - a - 1);
     if (b != std::string_view::npos) head.third = line.substr(b + 1);
     const bool http = head.first.starts_with("HTTP/1.") || head.third.starts_with("HTTP/1.");
-    if (!http || head.second.empty()) return base::invalid("HTTP: the first line is none of HTTP/1.1");
+    if (!http || head.second.empty()) return base::invalid("HTTP: the first line is not HTTP/1.1");
     return {};
 }
 

@@ -80,7 +80,7 @@ std::optional<ProbeTag> tag_of(base::ByteView datagram) {
 base::Result<PathProbe> decode_path_probe(base::ByteView datagram, const ProbeKey& key) {
     if (datagram.size() < kHeadBytes + kMacBytes || datagram.size() > kProbeBytesMax)
         return base::invalid("path probe: a length of " + std::to_string(datagram.size()) + " bytes");
-    if (!is_path_probe(datagram)) return base::invalid("path probe: no first byte of one");
+    if (!is_path_probe(datagram)) return base::invalid("path probe: a wrong first byte");
     const base::ByteView content = datagram.first(datagram.size() - kMacBytes);
     if (!same_mac(datagram.last(kMacBytes), mac_of(content, key))) return base::invalid("path probe: a wrong MAC");
     PathProbe probe;

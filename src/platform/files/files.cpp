@@ -63,7 +63,7 @@ base::Result<std::string> read_all(const std::string& subject, int fd, const str
     std::size_t length = 0;
     while (length <= bytes_max) {
         if (S_ISFIFO(info.st_mode) && !wait_for_pipe(fd, until))
-            return refuse(subject, "is a pipe that nobody wrote to its end", base::ErrorCode::failed);
+            return refuse(subject, "is a pipe whose writer has not closed it", base::ErrorCode::failed);
         if (length == content.size()) content.resize(std::min(2 * length, bytes_max + 1));
         const ssize_t got = ::read(fd, content.data() + length, content.size() - length);
         if (got < 0 && (errno == EINTR || errno == EAGAIN)) continue;
@@ -153,7 +153,7 @@ base::Status make_private_dir(std::string_view what, const std::filesystem::path
     std::error_code error;
     if (path.has_parent_path()) {
         std::filesystem::create_directories(path.parent_path(), error);
-        if (error) return tl::unexpected(system_error(subject, "cannot create what leads to it", error.value()));
+        if (error) return tl::unexpected(system_error(subject, "cannot create its parent directories", error.value()));
     }
     if (::mkdir(path.c_str(), S_IRWXU) != 0 && errno != EEXIST)
         return tl::unexpected(system_error(subject, "cannot be created", errno));

@@ -75,7 +75,7 @@ void on_request() {
         asked_at = now;
         set_clock(kEndPatience);
     } else if (!noted && now - asked_at > kImpatience.count()) {
-        end_now("grapevine: asked to end for the second time, and its event loop did not take note: killed\n");
+        end_now("grapevine: asked to end for the second time, and its event loop did not react: killed\n");
     }
 }
 

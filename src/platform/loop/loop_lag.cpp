@@ -54,7 +54,7 @@ std::string LoopLag::describe_slow_turn() const {
     const bool computed = delay.processor * 2 >= delay.length;
     return "the event loop did nothing else for " + milliseconds_text(delay.length) + " while one callback " +
            (computed ? "computed" : "waited for something, such as a disk") +
-           "; other nodes take one that is silent for 1200 ms for dead";
+           "; other nodes suspect a node that is silent for 1200 ms";
 }
 
 std::string LoopLag::describe_pause() const {

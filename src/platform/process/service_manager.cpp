@@ -62,17 +62,17 @@ void ServiceManager::read_watchdog(const Environment& environment, std::int64_t 
     const auto microseconds = parse_positive(period);
     if (!microseconds || *microseconds > static_cast<std::uint64_t>(INT64_MAX) / 1000) {
         warnings.push_back("WATCHDOG_USEC: '" + base::printable(period) +
-                           "' is no number of microseconds; the watchdog gets no signs of life");
+                           "' is not a number of microseconds; the watchdog gets no keep-alives");
         return;
     }
     if (!is_present()) {
-        warnings.emplace_back("WATCHDOG_USEC: is set, but no usable NOTIFY_SOCKET; the watchdog gets no signs of life");
+        warnings.emplace_back("WATCHDOG_USEC: is set, but no usable NOTIFY_SOCKET; the watchdog gets no keep-alives");
         return;
     }
     const base::Duration half = std::chrono::microseconds(*microseconds) / 2;
     if (half < kSignEveryMin) {
         warnings.push_back("WATCHDOG_USEC: '" + base::printable(period) +
-                           "' is too short; signs of life are sent ten times a second");
+                           "' is too short; keep-alives are sent ten times a second");
     }
     sign_every_ = std::max(half, kSignEveryMin);
 }

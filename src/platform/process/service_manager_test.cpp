@@ -97,9 +97,9 @@ TEST(ServiceManager, NonsenseIsAWarningInWords) {
         {{{"NOTIFY_SOCKET", "relative"}}, "neither an absolute path nor an abstract socket"},
         {{{"NOTIFY_SOCKET", "@"}}, "neither an absolute path nor an abstract socket"},
         {{{"NOTIFY_SOCKET", "/" + std::string(200, 'x')}}, "neither an absolute path nor an abstract socket"},
-        {{{"NOTIFY_SOCKET", "/run/x"}, {"WATCHDOG_USEC", "soon"}}, "is no number of microseconds"},
-        {{{"NOTIFY_SOCKET", "/run/x"}, {"WATCHDOG_USEC", "0"}}, "is no number of microseconds"},
-        {{{"NOTIFY_SOCKET", "/run/x"}, {"WATCHDOG_USEC", "18446744073709551615"}}, "is no number of microseconds"},
+        {{{"NOTIFY_SOCKET", "/run/x"}, {"WATCHDOG_USEC", "soon"}}, "is not a number of microseconds"},
+        {{{"NOTIFY_SOCKET", "/run/x"}, {"WATCHDOG_USEC", "0"}}, "is not a number of microseconds"},
+        {{{"NOTIFY_SOCKET", "/run/x"}, {"WATCHDOG_USEC", "18446744073709551615"}}, "is not a number of microseconds"},
         {{{"NOTIFY_SOCKET", "/run/x"}, {"WATCHDOG_USEC", "1"}}, "is too short"}};
     for (const Case& wrong : cases) {
         const Made made(wrong.variables);

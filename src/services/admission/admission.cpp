@@ -343,7 +343,7 @@ node::Judgement Admission::greet(const base::EndpointId& peer, const wire::Hello
         caller == node::Caller::them && hello.mesh == config_.mesh && state_.closed() && second_chance_;
     const bool applies = may_ask && !hello.ticket.empty() && hello.ticket.front() == wire::kApplicationKind;
     node::Judgement judgement =
-        applies ? node::Judgement{node::PeerRole::outsider, peer.short_hex() + " shows a token that is not good here",
+        applies ? node::Judgement{node::PeerRole::outsider, peer.short_hex() + " shows an invalid token",
                                   std::string(admission::kDenialText)}
                 : state_.greet(peer, hello, caller, kernel_.now());
     if (judgement.standing != node::PeerRole::outsider) {

@@ -47,7 +47,8 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
             board_.clear(kNotAdmitted);
             board_.clear(kTicketExpiresSoon);
             board_.raise(kExpelled, "",
-                         "this node was put out of mesh " + mesh_ + ": its ticket is revoked; if that is a mistake, " +
+                         "this node was expelled from mesh " + mesh_ +
+                             ": its ticket is revoked; if that is a mistake, " +
                              (is_renewable() ? "stop it, and give it a new token (grapevine invite, grapevine join)"
                                              : "have it admitted again (grapevine mesh admit)"),
                          view_.now());

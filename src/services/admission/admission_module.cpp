@@ -46,7 +46,7 @@ std::vector<Setting> admission_settings() {
              "close the mesh: the public id of its authority; needs a ticket. Two while the mesh changes its authority",
              check_by<base::EndpointId::parse>},
             {"ticket", "--ticket", "MESH_TICKET", many, "FILE",
-             "admission to a closed mesh, the own one or one to visit, from grapevine mesh admit", check_given}};
+             "admission to a closed mesh, this node's or one that it visits, from grapevine mesh admit", check_given}};
 }
 
 }  // namespace

@@ -71,7 +71,7 @@ base::Result<admission::Issuer> Issuing::issuer() const {
         return base::fail(base::ErrorCode::denied, self + ": its mesh is open; 'grapevine init' makes a closed one");
     const std::vector<wire::EndpointAddr> others = issuers();
     return base::fail(base::ErrorCode::denied,
-                      self + " is no issuer; " +
+                      self + " is not an issuer; " +
                           (others.empty() ? "'grapevine mesh delegate' makes it one"
                                           : "type this on the host of " + name_of(others.front().id)));
 }

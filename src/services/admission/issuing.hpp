@@ -42,14 +42,14 @@ public:
     // Sets `changed_unix_ms` itself.
     base::Status peer(wire::Peering peering, base::TimePoint now);
 
-    // For Renewal. Absent: this node is no issuer, or cannot sign a ticket that lasts longer than `expires_unix_s`.
+    // For Renewal. Absent: this node is not an issuer, or cannot sign a ticket that lasts longer than `expires_unix_s`.
     [[nodiscard]] std::optional<wire::SignedTicket> renew_own(std::uint64_t expires_unix_s);
     // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
     [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;
     // The issuers in the directory, including this node.
     [[nodiscard]] const std::set<base::EndpointId>& present_issuers() const { return present_issuers_; }
 
-    // Null: this node is no issuer.
+    // Null: this node is not an issuer.
     [[nodiscard]] const wire::SignedCertificate* certificate() const { return certificate_ ? &*certificate_ : nullptr; }
     [[nodiscard]] const admission::Invitations& invitations() const { return invitations_; }
     [[nodiscard]] const admission::Roster& roster() const { return roster_; }

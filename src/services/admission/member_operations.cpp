@@ -139,7 +139,7 @@ base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
     const std::string subject = "'" + base::printable(name) + "': ";
     if (fits.empty())
         return base::fail(base::ErrorCode::not_found,
-                          subject + "is no member that this node knows; 'grapevine members' lists them");
+                          subject + "is not a member that this node knows; 'grapevine members' lists them");
     return base::invalid(subject + std::to_string(fits.size()) + " members fit, such as " + issuing_.name_of(fits[0]) +
                          " and " + issuing_.name_of(fits[1]));
 }
@@ -248,7 +248,7 @@ CallResult MemberDesk::invite() {
     terms.uses = call_.integer<std::uint32_t>("uses");
     if (call_.flag("ephemeral")) terms.lifetime = wire::Lifetime::ephemeral;
     if (call_.flag("no_topics") && !terms.topics.empty())
-        return base::invalid("no topics: does not go with publish, subscribe or keep");
+        return base::invalid("no topics: cannot be combined with publish, subscribe or keep");
     if (!call_.flag("no_topics") && terms.topics.empty() && issuing_.certificate() != nullptr)
         terms.topics = issuing_.certificate()->value.rights.topics;
     wire::JoinToken token;
@@ -269,7 +269,7 @@ CallResult MemberDesk::withdraw() {
     std::vector<base::EndpointId> fits;
     for (const auto& [key, state] : issuing_.invitations())
         if (key.hex().starts_with(call_.text("id"))) fits.push_back(key);
-    if (fits.size() > 1) return base::invalid("token: several ids begin so; give more digits");
+    if (fits.size() > 1) return base::invalid("token: several ids have this prefix; give more digits");
     if (fits.empty())
         return base::fail(base::ErrorCode::not_found,
                           "token: " + view_.node().own_name() +
@@ -327,7 +327,7 @@ CallResult MemberDesk::peer() {
     if (!asked) return tl::unexpected(asked.error());
     const wire::Peering& wanted = *asked;
     if (!wanted.authority && gatekeeper_.peering(wanted.mesh) == nullptr)
-        return base::fail(base::ErrorCode::not_found, "mesh '" + wanted.mesh + "': is no peer of this one");
+        return base::fail(base::ErrorCode::not_found, "mesh '" + wanted.mesh + "': is not peered with this mesh");
     const base::Status peered = issuing_.peer(wanted, call_.now());
     return done(
         peered,

@@ -139,7 +139,7 @@ void Renewal::take(wire::TicketAnswer answer) {
         if (plan_ && !renews(ticket->value, wire::read_ticket(plan_->ticket)->value, issuing_.certificate())) return;
         const base::Status taken = admission_.take_ticket(*ticket, kernel_.now());
         if (taken) return;
-        answer = {wire::Verdict::failed, "the issuer's answer is no good here: " + taken.error().message};
+        answer = {wire::Verdict::failed, "the issuer's answer is invalid: " + taken.error().message};
         report_(AdmissionNews{AdmissionEvent::refused, *ticket->value.issuer(), answer.text});
     }
     if (answer.verdict == wire::Verdict::removed) (void)admission_.take_record(answer.evidence);

@@ -30,8 +30,8 @@ bool is_name(std::string_view text) {
 
 base::Status check_name(const Setting& setting, const std::string& text) {
     if (is_name(text)) return {};
-    return refuse(
-        setting, "'" + base::printable(text) + "' is no name: at most 63 of a-z, 0-9 and '-', and the first is no '-'");
+    return refuse(setting, "'" + base::printable(text) +
+                               "' is not a name: at most 63 of a-z, 0-9 and '-', not beginning with '-'");
 }
 
 base::Status check_given(const Setting& setting, const std::string& text) {

@@ -258,7 +258,7 @@ void ByteStreams::on_stream_data(const quic::StreamData& event, base::TimePoint 
     carrier.unconsumed += event.data.size();
     if (carrier.side == StreamSide::ours) return read_answer(it, out);
     if (carrier.state == State::asked && (event.fin || !event.data.empty()))
-        return violate(it, "a stream went on before it was taken", out);
+        return violate(it, "a stream sent data before it was accepted", out);
     read_query(it, now, out);
 }
 
@@ -273,7 +273,7 @@ void ByteStreams::read_query(Carriers::iterator it, base::TimePoint now, Deliver
     if (!frame) return violate(it, frame.error().message, out);
     auto* open = *frame ? std::get_if<wire::OpenStream>(&**frame) : nullptr;
     const bool went_on = carrier.fin_in || (open != nullptr && !carrier.reader.at_boundary());
-    if (went_on) return violate(it, "a stream went on before it was taken", out);
+    if (went_on) return violate(it, "a stream sent data before it was accepted", out);
     if (open == nullptr) return;
     transport_.consume(it->first, std::exchange(carrier.unconsumed, 0));
     if (asked_.contains({carrier.peer, open->sequence})) return violate(it, "a stream was asked for twice", out);
@@ -323,7 +323,7 @@ void ByteStreams::read_answer(Carriers::iterator it, DeliveryEffects& out) {
     if (!*frame) return carrier.fin_in ? violate(it, "a stream ended without an outcome", out) : void();
     const auto* outcome = std::get_if<wire::Outcome>(&**frame);
     if (outcome == nullptr || outcome->sequence != carrier.sequence)
-        return violate(it, "a stream was answered by something else", out);
+        return violate(it, "a stream got an answer of the wrong kind", out);
     const base::EndpointId peer = carrier.peer;
     carrier.answered = true;
     if (outcome->code != wire::OutcomeCode::acknowledged) {

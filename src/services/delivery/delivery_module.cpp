@@ -39,7 +39,7 @@ constexpr telemetry::MetricRow kMetrics[] = {
     {{"mesh.deliver.taken", "{message}", "Messages for this node, by step."},
      "step",
      {{"delivery.accepted"}, {"delivery.handed_over"}, {"delivery.answered"}, {"delivery.repeated"}}},
-    {{"mesh.stream.steps", "{stream}", "Streams by name, by what became of them."},
+    {{"mesh.stream.steps", "{stream}", "Streams by name, by outcome."},
      "step",
      {{"streams.opened"}, {"streams.accepted"}, {"streams.finished"}, {"streams.reset"}, {"streams.lost"}}},
 };

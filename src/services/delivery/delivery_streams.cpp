@@ -155,7 +155,7 @@ void DeliveryStreams::take_frames(const Key& key, Carrier& carrier, DeliveryEffe
         if (!*frame) return;
         ++counters_.frames_received;
         if (carrier.side == Side::theirs && **frame == wire::DeliveryFrame(wire::Window{})) continue;
-        if (!has_place(carrier.side, **frame)) return violate(key, "a frame of delivery where it has no place", out);
+        if (!has_place(carrier.side, **frame)) return violate(key, "an unexpected delivery frame", out);
         if (carrier.side == Side::theirs) note_sender(carrier.peer, carrier.incarnation, key.connection, out);
         out.push_back(DeliveryCame{carrier.peer, std::move(**frame)});
     }

@@ -203,7 +203,7 @@ void PayloadStreams::read_outcome(Carriers::iterator it, DeliveryEffects& out) {
     if (!*frame) return carrier.fin_in ? violate(it, "a payload's stream ended without an outcome", out) : void();
     const auto* outcome = std::get_if<wire::Outcome>(&**frame);
     if (outcome == nullptr || outcome->sequence != carrier.message || !carrier.reader.at_boundary())
-        return violate(it, "a payload was answered by something else", out);
+        return violate(it, "a payload got an answer of the wrong kind", out);
     const base::EndpointId peer = carrier.peer;
     const bool whole = carrier.state == State::waiting;
     carrier.answered = true;

@@ -96,7 +96,7 @@ void Forwarder::on_dumbpipe_opened(const quic::StreamOpened& event) {
     const auto caller = dumbpipes_.find(key.connection);
     const std::string* service = caller == dumbpipes_.end() ? nullptr : service_of_dumbpipe(caller->second);
     if (service == nullptr || !key.stream.is_bidirectional())
-        return parts_.connections.close(key.connection, kNotAllowedCode, "such a stream is not taken",
+        return parts_.connections.close(key.connection, kNotAllowedCode, "this kind of stream is not accepted",
                                         parts_.view.now());
     const bool has_room = has_room_for_dumbpipe(StreamSide::theirs);
     Connection& connection = connections_[key];

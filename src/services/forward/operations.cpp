@@ -129,7 +129,7 @@ std::vector<Operation> forward_operations() {
          "connections[], failures[]",
          list_connections},
         {"dial",
-         "connect this connection to a service",
+         "turn this control connection into a stream to a service",
          changes,
          {P::text("name", "the service, as home.db/pg", wire::kTicketTextMax).required()},
          "number, name, direction, local, peer, peer_id, path, age_ms, bytes_sent, bytes_received",

@@ -95,7 +95,7 @@ bool CopyWatch::add_holes(Issues& issues) {
     for (const auto& [tenant, events] : by_tenant)
         issues["holes in " + tenant] =
             "tenant " + tenant + ": this keeper lacks " + std::to_string(events) +
-            " events. It fetches them when a holder of them is there. If their files are back, restart it";
+            " events. It fetches them when a node that has them is reachable. If their files are back, restart it";
     return !by_tenant.empty();
 }
 

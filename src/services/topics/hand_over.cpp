@@ -63,7 +63,7 @@ void HandOver::end() {
     });
     if (!text.empty())
         text += parts_.config.has_disk ? "they stay on its disk until it runs again"
-                                       : "without a data directory, they go with it";
+                                       : "without a data directory, they are lost";
     if (const std::uint64_t dropped = parts_.counters.dropped_uncopied; dropped > 0)
         text += (text.empty() ? "" : "; ") + std::to_string(dropped) + " events were dropped before a keeper had them";
     if (text.empty()) return;

@@ -45,9 +45,9 @@ TEST_F(Leaving, AKeeperThatIsAwayIsNotWaitedForButNamed) {
               "the node has left: no keeper has confirmed 2 events of tenant acme; they stay on its disk until it runs "
               "again");
     EXPECT_LT(took_, 100ms);
-    EXPECT_EQ(leave(job),
-              "the node has left: no keeper has confirmed 3 events of tenant acme; without a data directory, they go "
-              "with it");
+    EXPECT_EQ(
+        leave(job),
+        "the node has left: no keeper has confirmed 3 events of tenant acme; without a data directory, they are lost");
 }
 
 TEST_F(Leaving, AKeeperThatCannotWriteIsGivenUp) {

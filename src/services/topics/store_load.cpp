@@ -37,7 +37,8 @@ void Store::on_listed(const DiskResult& result) {
 // Files of two nodes that were copied into one folder may have the same serial. The second one then gets a new one.
 void Store::add_file(const std::string& path, std::uint64_t bytes) {
     const auto parsed = wire::parse_segment_path(path);
-    const auto found = parsed ? find_or_add(parsed->first) : base::invalid("it is no segment, or cannot be read");
+    const auto found =
+        parsed ? find_or_add(parsed->first) : base::invalid("it is not a segment file, or cannot be read");
     if (!found)
         return listener_.on_incident(
             {"ignored", "event logs: ignored " + base::printable(path, 300) + ": " + found.error().message});

@@ -176,7 +176,7 @@ void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
         [&](const wire::LogId& log, const wire::ReadEnd& end) { on_end(source, log, end.position); },
         [&](const wire::LogId& log, const wire::ReadBegin& begin) { on_begin(source, log, begin.position); },
         [&](const wire::LogId& log, wire::ReadTicket& read) { on_ticket(log, read.ticket); },
-        [&](const wire::LogId&, const auto&) { complain(source, "it has sent a frame of a reader"); }};
+        [&](const wire::LogId&, const auto&) { complain(source, "it has sent a frame that only readers send"); }};
     std::visit(base::Overloaded{
                    [&](wire::LogListed& listed) { on_listed(source, listed); },
                    [&](wire::ListEnd& end) { on_list_end(source, end); },

@@ -36,7 +36,7 @@ constexpr telemetry::MetricRow kMetrics[] = {
       telemetry::Instrument::gauge},
      "state",
      {{"events.missing"}, {"events.under_copied"}, {"events.uncopied"}}},
-    {{"mesh.events.uncopied_age", "s", "Of this publisher's oldest event that no keeper has.",
+    {{"mesh.events.uncopied_age", "s", "The age of this publisher's oldest event that no keeper has.",
       telemetry::Instrument::gauge},
      {},
      {{"events.uncopied_age_s"}}},
@@ -65,7 +65,7 @@ std::vector<Setting> topics_settings() {
             {"retention_size", "--retention-size", "MESH_RETENTION_SIZE", one, "SIZE",
              "how much this node stores for each tenant; the oldest events expire", check_size<kLogSizeMin>, "1GiB"},
             {"retention_age", "--retention-age", "MESH_RETENTION_AGE", one, "TIME",
-             "events expire when this node has run for so long with them", check_time<kRetentions>, "7d"},
+             "events expire after this much of the node's running time", check_time<kRetentions>, "7d"},
             {"quota", "--quota", "MESH_QUOTA", many, "TENANT=SIZE",
              "refuse a tenant's new events beyond this size, in place of --retention-size", check_quota}};
 }

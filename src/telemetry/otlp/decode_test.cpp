@@ -198,8 +198,8 @@ TEST(Decode, MalformedFieldsAreNamed) {
               "OTLP traces: any_value.string_value: not UTF-8");
     EXPECT_EQ(error([](pbf_writer& span) { span.add_bytes(9, "\x0a\x01\xFF"); }),
               "OTLP traces: key_value.key: not UTF-8");
-    EXPECT_EQ(error_of(decode_traces("\x0b")), "OTLP traces: request: a field of a wire type that does not exist");
-    EXPECT_EQ(error_of(decode_traces("\x02")), "OTLP traces: request: a field of a number that does not exist");
+    EXPECT_EQ(error_of(decode_traces("\x0b")), "OTLP traces: request: a field with an invalid wire type");
+    EXPECT_EQ(error_of(decode_traces("\x02")), "OTLP traces: request: an invalid field number");
     const std::string endless = std::string("\x08") + std::string(11, '\xFF');
     EXPECT_THAT(error_of(decode_traces(request({endless}))), HasSubstr("wrong wire type"));
     EXPECT_THAT(error_of(decode_traces(request({std::string("\x30") + std::string(11, '\xFF')}))),

@@ -27,9 +27,9 @@ auto Message::guarded(std::string_view field, const Read& read) -> decltype(read
     } catch (const protozero::varint_too_long_exception&) {
         fail(field, "a varint of more than ten bytes");
     } catch (const protozero::unknown_pbf_wire_type_exception&) {
-        fail(field, "a field of a wire type that does not exist");
+        fail(field, "a field with an invalid wire type");
     } catch (const protozero::invalid_tag_exception&) {
-        fail(field, "a field of a number that does not exist");
+        fail(field, "an invalid field number");
     } catch (const protozero::exception& error) {
         fail(field, error.what());
     }

@@ -125,7 +125,7 @@ base::Result<std::vector<std::string>> hosts_of(const cli::Parsed& parsed, const
     for (const std::string& host : hosts) {
         if (!is_plain_host(host)) {
             return base::invalid("--host: '" + base::printable(host) +
-                                 "' is no name or address of IPv4 without a port");
+                                 "' is not a name or address of IPv4 without a port");
         }
     }
     if (hosts.empty() && listen.is_unspecified()) {

@@ -87,7 +87,7 @@ function Tables({ path, query }: { path: string; query: URLSearchParams }): Reac
   if (!data) return <p role="status">Asking the node…</p>;
   const whyNot = data.is_issuer
     ? rightsText(store.readOnly, true, '')
-    : 'This node is no issuer. Choose one, or run the console on the host of one.';
+    : 'This node is not an issuer. Choose one, or run the console on the host of one.';
   function action<Row>(of: (row: Row) => Change | null): Column<Row> {
     const cell = (row: Row): React.ReactNode => {
       const change = whyNot ? null : of(row);

@@ -110,7 +110,7 @@ std::string encode(const NetworkState& state, base::WallTime now) {
 base::Result<NetworkState> decode_network_state(std::string_view subject, std::string_view text, base::WallTime now) {
     const std::string prefix = std::string(subject) + ": ";
     if (!text.starts_with(kHeading))
-        return base::invalid(prefix + "is damaged or none: its first line must be 'grapevine network 1'");
+        return base::invalid(prefix + "is damaged: its first line must be 'grapevine network 1'");
     text.remove_prefix(kHeading.size());
     if (const std::string_view version = take_until(text, '\n'); version != kVersion)
         return base::invalid(prefix + "has version '" + base::printable(version, 16) + "' of the format, not 1");

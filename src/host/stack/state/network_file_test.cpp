@@ -68,7 +68,7 @@ TEST(NetworkFile, WhatALaterVersionAddsIsIgnored) {
 
 TEST(NetworkFile, SaysWhatIsWrongWithIt) {
     const std::string text = encode(some_state(), kNow);
-    EXPECT_EQ(refusal(""), "file: is damaged or none: its first line must be 'grapevine network 1'");
+    EXPECT_EQ(refusal(""), "file: is damaged: its first line must be 'grapevine network 1'");
     EXPECT_EQ(refusal(std::string(4096, '\0')), refusal(""));
     EXPECT_EQ(refusal("grapevine network 2\nend\n"), "file: has version '2' of the format, not 1");
     for (std::size_t length = 20; length < text.size() - 4; ++length)

@@ -180,7 +180,7 @@ base::Result<node::AdmissionConfig> admission_config(const AdmissionSettings& se
     if (!tickets || !configured) return tl::unexpected(tickets ? configured.error() : tickets.error());
     const Trust trust = trust_now(*configured, settings.mesh, kept, warn);
     if (!trust.authority && !tickets->own.empty())
-        return base::invalid("--ticket: mesh '" + settings.mesh + "' is open; --authority says whose it is");
+        return base::invalid("--ticket: mesh '" + settings.mesh + "' is open; name its authority with --authority");
     config.authority = trust.authority;
     config.second_authority = trust.second;
     if (kept != nullptr) add_stores(*kept, warn, config);

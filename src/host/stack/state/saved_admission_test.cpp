@@ -74,7 +74,7 @@ TEST(SavedAdmission, WhatIsConfiguredAndBadIsAnError) {
     node.settings.authority = "xyz";
     EXPECT_TRUE(node.error().starts_with("--authority: ")) << node.error();
     node.settings.authority.clear();
-    EXPECT_EQ(node.error(), "--ticket: mesh 'm' is open; --authority says whose it is");
+    EXPECT_EQ(node.error(), "--ticket: mesh 'm' is open; name its authority with --authority");
     node.settings.authority = numbered_key(200).id().hex();
     node.settings.tickets = {"admit"};
     EXPECT_NE(node.error(), "no error");

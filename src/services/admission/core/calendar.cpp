@@ -54,10 +54,10 @@ base::Result<std::uint64_t> parse_utc(std::string_view text) {
     const bool whole = fits(text, "nnnn-nn-nnTnn:nn:nnZ");
     if (!whole && !fits(text, "nnnn-nn-nn"))
         return base::invalid("'" + base::printable(text, 40) +
-                             "' is no time: must be like 2027-01-15 or 2027-01-15T08:00:00Z, in UTC");
+                             "' is not a time: must be like 2027-01-15 or 2027-01-15T08:00:00Z, in UTC");
     const auto day = day_start(text);
     const auto seconds = whole ? day_seconds(text.substr(11)) : std::optional<std::uint64_t>(0);
-    if (!day || !seconds) return base::invalid("'" + std::string(text) + "' is not in the calendar");
+    if (!day || !seconds) return base::invalid("'" + std::string(text) + "' is not a valid date");
     return *day + *seconds;
 }
 

@@ -67,7 +67,7 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
     if (const auto mesh = wire::parse_name("mesh", policy.mesh); !mesh) return tl::unexpected(mesh.error());
     if (const auto type = wire::parse_name("type", policy.type); !type) return tl::unexpected(type.error());
     if (policy.second_authority && (!policy.authority || *policy.authority == *policy.second_authority))
-        return base::invalid("second authority: must be another one than the first of a closed mesh");
+        return base::invalid("second authority: needs a closed mesh, and must differ from the first");
     if (!policy.authority) {
         if (policy.own_ticket.empty()) return Own{};
         return base::invalid("own ticket: mesh '" + policy.mesh +
@@ -146,7 +146,7 @@ bool Gatekeeper::keeps_own(const Policy& policy) const {
 
 base::Status Gatekeeper::set_policy(Policy policy, base::TimePoint now, base::WallTime wall, Effects& out) {
     if (policy.mesh != policy_.mesh)
-        return base::invalid("policy: mesh '" + policy_.mesh + "' stays what it is; for another one start a node");
+        return base::invalid("policy: mesh '" + policy_.mesh + "' cannot be changed; start another node instead");
     const auto own = keeps_own(policy) ? base::Result<Own>(own_) : check_own(policy, wall);
     if (!own) return tl::unexpected(own.error());
     const bool still_count = closed() && trusts(policy, *policy_.authority) &&

@@ -267,7 +267,7 @@ TEST(Gatekeeper, APolicyWithAnUnusableTicketChangesNothing) {
     policy = open_policy();
     policy.mesh = "mesh2";
     EXPECT_EQ(gate.set_policy(policy, at(1s), wall(1s), out).error().message,
-              "policy: mesh 'mesh1' stays what it is; for another one start a node");
+              "policy: mesh 'mesh1' cannot be changed; start another node instead");
     EXPECT_EQ(out, Effects{});
     EXPECT_EQ(gate.policy(), before);
     EXPECT_EQ(gate.next_deadline(), deadline);

@@ -71,7 +71,7 @@ tl::expected<wire::SignedTicket, Denial> Gatekeeper::examine_renewable(const bas
                                                                        base::ByteView ticket) {
     const auto read = wire::read_ticket(ticket);
     if (!closed() || !read || !read->value.issuance)
-        return tl::unexpected(Denial{Cause::no_ticket, "no ticket that an issuer has signed"});
+        return tl::unexpected(Denial{Cause::no_ticket, "not a ticket signed by an issuer"});
     // As a visitor, because its type does not matter.
     return examine_but_expiry(rules_for(policy_, ticket), {node, Use::visitor, "", ticket}, memo());
 }

@@ -30,7 +30,7 @@ struct RenewTicket {
 // Unknown verdicts from later releases decode as `failed`.
 enum class Verdict : std::uint8_t {
     granted,     // `evidence` is the ticket.
-    ask_issuer,  // The ticket has expired, and this node is no issuer that can renew it.
+    ask_issuer,  // The ticket has expired, and this node is not an issuer that can renew it.
     removed,     // `evidence` is the record, if a record says so.
     lapsed,      // The ticket's grace period has ended.
     unknown,     // This node has not made that invitation, or has lost it.

@@ -171,7 +171,7 @@ bool Inbox::recall(Sender& sender, const wire::Deliver& frame, InboxEffects& out
     if (frame.copy == wire::MessageCopy::first || frame.sequence > sender.forgotten) return false;
     ++counters_.unsure;
     say(sender.id,
-        {frame.sequence, wire::OutcomeCode::in_doubt, base::to_bytes("what became of the first copy is not known")},
+        {frame.sequence, wire::OutcomeCode::in_doubt, base::to_bytes("the outcome of the first attempt is unknown")},
         out);
     return true;
 }

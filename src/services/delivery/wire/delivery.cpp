@@ -166,7 +166,7 @@ base::Bytes read_outcome_payload(Reader& in, OutcomeCode code) {
     base::Bytes payload = read_payload(in, is_reply ? kDeliverPayloadMax : kOutcomeTextMax);
     const std::string_view text = base::as_text(payload);
     if (!is_reply && !std::all_of(text.begin(), text.end(), is_printable))
-        in.fail("payload", "must be printable ASCII where it is no reply");
+        in.fail("payload", "must be printable ASCII unless it is a reply");
     return payload;
 }
 

@@ -167,7 +167,7 @@ TEST(Delivery, ErrorsNameTheThingAndTheRule) {
               "deliver: payload: 61441 bytes where 61440 are allowed");
     EXPECT_EQ(error_of("31 03 00 00 00"), "outcome: sequence: begins at 1");
     EXPECT_EQ(error_of("31 04 01 01 8102"), "outcome: payload: 257 bytes where 256 are allowed");
-    EXPECT_EQ(error_of("31 04 01 01 01 0a"), "outcome: payload: must be printable ASCII where it is no reply");
+    EXPECT_EQ(error_of("31 04 01 01 01 0a"), "outcome: payload: must be printable ASCII unless it is a reply");
     EXPECT_EQ(error_of("34 09 01 00 00 00 00 00 01 61 00"), "deliver large: size: must be 1 to 16 MiB");
     EXPECT_EQ(error_of("34 0c 01 00 00 00 00 00 01 61 81808008"), "deliver large: size: must be 1 to 16 MiB");
     EXPECT_EQ(error_of("33 04 01 00 01 7f"), "open stream: name: must be printable ASCII without spaces");

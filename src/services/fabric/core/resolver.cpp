@@ -55,7 +55,7 @@ void Resolver::ask(QueryId query, std::string_view name, base::TimePoint deadlin
     const auto parts = wire::split_name(name);
     if (!parts) {
         ++counters_.bad_names;
-        return tell(waiter, LookupStatus::no_such_node, quote(name) + " is no name", out);
+        return tell(waiter, LookupStatus::no_such_node, quote(name) + " is not a name", out);
     }
     if (parts->mesh == config_.mesh) return answer_locally(waiter, *parts, now, out);
     if (auto cached = cache_.find(std::string(name), now)) {
@@ -90,7 +90,7 @@ void Resolver::on_query(const base::EndpointId& peer, AskRef ref, std::string_vi
     const auto parts = wire::split_name(name);
     if (!parts) {
         ++counters_.bad_names;
-        return tell(waiter, LookupStatus::no_such_node, quote(name) + " is no name", out);
+        return tell(waiter, LookupStatus::no_such_node, quote(name) + " is not a name", out);
     }
     if (parts->mesh == config_.mesh) return answer_locally(waiter, *parts, now, out);
     if (hops < kHopsMax) {

@@ -74,7 +74,7 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
     }
     if (found->second.waiters.size() >= config_.waiters_max) {
         ++counters_.busy_waiters;
-        return tell(waiter, LookupStatus::busy, "too many wait for this answer", out);
+        return tell(waiter, LookupStatus::busy, "too many lookups wait for this answer", out);
     }
     ++counters_.joined;
     found->second.waiters.push_back(waiter);
@@ -88,7 +88,7 @@ Outcome Resolver::without_gateways(base::TimePoint now) const {
         return {LookupStatus::unreachable, {}, "no gateway of this mesh is left, for now", Origin::nowhere, {}};
     return {LookupStatus::unknown_mesh,
             {},
-            nobody ? "this mesh has no gateway" : "no gateway told of this mesh",
+            nobody ? "this mesh has no gateway" : "no gateway has announced this mesh",
             Origin::nowhere,
             {}};
 }

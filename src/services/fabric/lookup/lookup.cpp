@@ -226,8 +226,7 @@ void Lookup::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::M
         return fabric_.resolver().on_query(from.id, ref, query->name, query->hops, now, resolver_wants_);
     }
     const auto asked = ours_.extract(exchange);
-    if (asked.empty())
-        return work.tell(node::EndExchange{exchange, node::EndCause::violated, "an answer that nobody asked for"});
+    if (asked.empty()) return work.tell(node::EndExchange{exchange, node::EndCause::violated, "an unsolicited answer"});
     by_try_.erase(asked.mapped());
     fabric_.resolver().on_answer(asked.mapped(), std::get<wire::Resolved>(frame), now, resolver_wants_);
 }

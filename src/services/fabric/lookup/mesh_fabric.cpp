@@ -134,7 +134,7 @@ fabric::Candidate MeshFabric::candidate(const base::EndpointId& id, base::TimePo
 
 fabric::Outcome MeshFabric::find(const base::EndpointId& id, base::TimePoint now) const {
     if (directory_.find(id) == nullptr)
-        return {fabric::LookupStatus::no_such_node, {}, "an id is looked for in the own mesh only", {}, {}};
+        return {fabric::LookupStatus::no_such_node, {}, "an id can be looked up only in this node's mesh", {}, {}};
     return {fabric::LookupStatus::found, {candidate(id, now)}, {}, fabric::Origin::own_mesh, {}};
 }
 

@@ -213,7 +213,7 @@ std::optional<std::string> MeshWatches::on_list_frame(Watch& watch, const wire::
     if (said == nullptr) {
         const bool of_members =
             std::holds_alternative<wire::WatchTold>(frame) || std::holds_alternative<wire::WatchGone>(frame);
-        return of_members ? std::optional<std::string>("tells of members where it was asked for meshes") : std::nullopt;
+        return of_members ? std::optional<std::string>("sent members when asked for meshes") : std::nullopt;
     }
     const bool appears = said->change == wire::WatchMeshChange::appeared;
     if (appears && watch.meshes.size() >= kWatchedMeshesMax && !watch.meshes.contains(said->mesh))

@@ -93,21 +93,22 @@ std::optional<std::string> WatchedDirectory::on_frame(const wire::WatchFrame& fr
     if (!begun_ && !std::holds_alternative<wire::WatchBegin>(frame)) return "did not begin with Begin";
     heard_at_ = now;
     if (whole_ && now - retried_at_ >= kWatchBeat) retry_unadmitted(now, out);
-    return std::visit(Overloaded{
-                          [&](const wire::WatchBegin& e) { return on(e); },
-                          [&](const wire::WatchTold& e) { return on(e, now, out); },
-                          [&](const wire::WatchWhole&) -> Fault {
-                              become_whole(now, out);
-                              return std::nullopt;
-                          },
-                          [&](const wire::WatchGone& e) -> Fault {
-                              on(e, now, out);
-                              return std::nullopt;
-                          },
-                          [](const wire::WatchBeat&) -> Fault { return std::nullopt; },
-                          [](const wire::WatchMesh&) -> Fault { return "tells of meshes where it was asked for one"; },
-                      },
-                      frame);
+    return std::visit(
+        Overloaded{
+            [&](const wire::WatchBegin& e) { return on(e); },
+            [&](const wire::WatchTold& e) { return on(e, now, out); },
+            [&](const wire::WatchWhole&) -> Fault {
+                become_whole(now, out);
+                return std::nullopt;
+            },
+            [&](const wire::WatchGone& e) -> Fault {
+                on(e, now, out);
+                return std::nullopt;
+            },
+            [](const wire::WatchBeat&) -> Fault { return std::nullopt; },
+            [](const wire::WatchMesh&) -> Fault { return "sent a list of meshes when asked for members"; },
+        },
+        frame);
 }
 
 // Gateways of one mesh are configured alike: the first one's staleness counts.

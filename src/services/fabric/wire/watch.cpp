@@ -60,7 +60,7 @@ void write(Writer& out, const WatchMesh& mesh) {
 std::string read_name(Reader& in) {
     auto name = parse_name("mesh", base::as_text(in.bytes("mesh", kNameMax)));
     if (name) return *std::move(name);
-    in.fail("mesh", "is no name of a mesh");
+    in.fail("mesh", "is not a mesh name");
     return {};
 }
 

@@ -73,7 +73,7 @@ std::string error_of(std::string_view frame) {
 
 TEST(Watch, WhatBreaksARuleIsNamed) {
     EXPECT_EQ(error_of("4f"), "watch frame: unknown tag 79");
-    EXPECT_NE(error_of("50 01 05 4d65736832 00").find("mesh: is no name of a mesh"), std::string::npos);
+    EXPECT_NE(error_of("50 01 05 4d65736832 00").find("mesh: is not a mesh name"), std::string::npos);
     EXPECT_NE(error_of("55 05 6d65736833 02").find("change"), std::string::npos);
 }
 

@@ -112,7 +112,7 @@ void read_section_events(Reader& in, const Batch& batch, const BatchSection& sec
         event.headers = section.events.subspan(begin, in.offset() - begin);
         event.payload = in.bytes("payload", kEventPayloadMax);
         out.push_back(event);
-        if (out.size() > batch.count) in.fail("events", "are more than the head says");
+        if (out.size() > batch.count) in.fail("events", "exceed the count in the header");
     }
 }
 
@@ -143,7 +143,7 @@ Position read_position(Reader& in) {
 
 LogId read_log_id(Reader& in) {
     LogId log{in.id<base::EndpointId>("publisher"), base::to_text(in.bytes("tenant", kNameMax))};
-    if (!parse_name("tenant", log.tenant)) in.fail("tenant", "is no name");
+    if (!parse_name("tenant", log.tenant)) in.fail("tenant", "is not a name");
     return log;
 }
 

@@ -104,7 +104,7 @@ base::Result<Cursor> decode_cursor(base::ByteView bytes) {
         id.publisher = in.id<base::EndpointId>("publisher");
         if (const base::ByteView tenant = in.bytes("tenant", kNameMax); !tenant.empty())
             id.tenant = base::to_text(tenant);
-        if (!parse_name("tenant", id.tenant)) in.fail("tenant", "is no name");
+        if (!parse_name("tenant", id.tenant)) in.fail("tenant", "is not a name");
         cursor.logs[id] = read_log_cursor(in);
     }
     return in.finish(std::move(cursor));

@@ -10,7 +10,7 @@ namespace {
 
 std::string read_holders_name(Reader& in, std::string_view field) {
     std::string name = base::to_text(in.bytes(field, kNameMax));
-    if (!parse_name(field, name)) in.fail(field, "is no name");
+    if (!parse_name(field, name)) in.fail(field, "is not a name");
     return name;
 }
 
