@@ -1,8 +1,6 @@
 // `grapevine lab nat`: hands over to the Python program of the lab, which the tests use too
 // (docs/reference/nat-lab.md).
 
-#include <unistd.h>
-
 #include <cerrno>
 #include <chrono>
 #include <cstdlib>
@@ -13,6 +11,7 @@
 
 #include "base/durations.hpp"
 #include "cli/shared/programs.hpp"
+#include "platform/process/process.hpp"
 #include "tools/program.hpp"
 
 namespace grapevine::apps {
@@ -60,10 +59,9 @@ int run_lab_nat(const cli::Parsed& parsed) {
     for (std::string& word : *words)
         arguments.push_back(word.data());
     arguments.push_back(nullptr);
-    ::setenv("PYTHONDONTWRITEBYTECODE", "1", 1);  // The folder may belong to a package.
-    ::execvp(arguments[0], arguments.data());
-    return cli::fail_with(base::Error{base::ErrorCode::failed, "python3: " + std::string(std::strerror(errno)) +
-                                                                   ": the NAT lab needs it, and iproute2"});
+    io::set_variable("PYTHONDONTWRITEBYTECODE", "1");  // The folder may belong to a package.
+    const base::Error error = io::replace_process(arguments[0], arguments.data());
+    return cli::fail_with(base::Error{base::ErrorCode::failed, error.message + ": the NAT lab needs it, and iproute2"});
 }
 
 }  // namespace

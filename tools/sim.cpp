@@ -1,7 +1,5 @@
 // `grapevine lab sim`: scenarios of the simulator.
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -20,6 +18,7 @@
 #include "cli/shared/programs.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
+#include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "tools/chaos/primitive.hpp"
 #include "tools/program.hpp"
@@ -220,10 +219,7 @@ volatile std::sig_atomic_t interrupted = 0;  // NOLINT: signals have nothing els
 
 // Ctrl-C ends the run as --for does: the totals are saved and printed.
 void end_on_signals() {
-    struct sigaction action = {};
-    action.sa_handler = [](int) { interrupted = 1; };
-    ::sigaction(SIGINT, &action, nullptr);
-    ::sigaction(SIGTERM, &action, nullptr);
+    io::on_first_interrupt([](int) { interrupted = 1; });
 }
 
 base::Result<sim::HuntCommand> hunt_of(const cli::Parsed& parsed, const sim::CommandOptions& options) {

@@ -1,7 +1,5 @@
 #include "tools/battery/visitor.hpp"
 
-#include <poll.h>
-
 #include <algorithm>
 #include <chrono>
 #include <ctime>
@@ -11,6 +9,7 @@
 #include "cli/shared/numbers.hpp"
 #include "kernel/transport/session_types.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::apps {
 
@@ -206,9 +205,9 @@ base::Status Visitor::wait(const std::function<bool()>& is_done) {
 
 bool Visitor::serve(std::span<Visitor* const> visitors, base::Duration most, const std::function<bool()>& is_done) {
     const base::TimePoint end = visitor_clock() + most;
-    std::vector<pollfd> sockets;
+    std::vector<io::Awaited> sockets;
     for (const Visitor* visitor : visitors)
-        sockets.push_back({visitor->socket_->fd(), POLLIN, 0});
+        sockets.push_back({visitor->socket_->fd()});
     const auto hear = [&] {
         return std::count_if(visitors.begin(), visitors.end(),
                              [](Visitor* visitor) { return visitor->take_events(); }) > 0;
@@ -225,10 +224,9 @@ bool Visitor::serve(std::span<Visitor* const> visitors, base::Duration most, con
         const base::TimePoint now = visitor_clock();
         if (now >= end) return false;
         const auto left = std::max(next - now, base::Duration::zero());
-        const timespec time{left / 1s, (left % 1s).count()};
-        if (::ppoll(sockets.data(), sockets.size(), &time, nullptr) <= 0) continue;
+        if (!io::wait_for(sockets, std::chrono::ceil<std::chrono::milliseconds>(left))) continue;
         for (std::size_t i = 0; i < sockets.size(); ++i)
-            if (sockets[i].revents != 0) visitors[i]->receive();
+            if (sockets[i].is_ready) visitors[i]->receive();
     }
 }
 

@@ -1,10 +1,8 @@
 #include "tools/supervisor/child_log.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <cerrno>
 #include <cstdio>
+#include "platform/files/files.hpp"
 
 namespace grapevine::apps {
 
@@ -16,10 +14,13 @@ base::Result<ChildLog> ChildLog::open(std::filesystem::path path) {
 }
 
 base::Status ChildLog::reopen() {
-    file_ = io::Fd(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600));
-    if (!file_.valid()) return tl::unexpected(io::system_error(path_.string(), "open", errno));
-    const off_t end = ::lseek(file_.get(), 0, SEEK_END);
-    size_ = end > 0 ? static_cast<std::uint64_t>(end) : 0;
+    file_ = {};
+    auto file = io::open_for_appending(path_.string(), path_);
+    if (!file) return tl::unexpected(file.error());
+    file_ = std::move(*file);
+    std::error_code error;
+    size_ = std::filesystem::file_size(path_, error);
+    if (error) size_ = 0;
     return {};
 }
 

@@ -1,21 +1,19 @@
 #include "tools/supervisor/child_process.hpp"
 
-#include <sys/signalfd.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <cerrno>
 #include <csignal>
 #include <utility>
 
 #include "platform/files/files.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 
 base::Result<std::unique_ptr<ChildProcess>> ChildProcess::start(io::Runtime& runtime,
                                                                 const std::vector<std::string>& command,
                                                                 const std::filesystem::path& log, Handlers handlers) {
-    if (::access(command[0].c_str(), X_OK) != 0) return tl::unexpected(io::system_error(command[0], "execute", errno));
+    if (!io::is_executable(command[0]))
+        return base::fail(base::ErrorCode::not_found, command[0] + ": is not an executable file");
     auto opened = ChildLog::open(log);
     if (!opened) return tl::unexpected(opened.error());
     auto process = io::spawn_process(command);
@@ -34,10 +32,7 @@ ChildProcess::ChildProcess(io::Runtime& runtime, io::SpawnedProcess process, Chi
       started_(runtime.now()) {}
 
 ChildProcess::~ChildProcess() {
-    if (running()) {
-        signal(SIGKILL);
-        ::waitpid(process_.pid, nullptr, 0);
-    }
+    if (running()) io::kill_and_reap(process_);
     unwatch();
 }
 
@@ -109,8 +104,8 @@ void ChildProcess::keep_log(std::string_view text) {
 }
 
 void ChildProcess::on_exit() {
-    int status = 0;
-    if (::waitpid(process_.pid, &status, WNOHANG) != process_.pid) return;
+    if (!io::has_exited(process_)) return;
+    const int status = io::reap(process_);
     io::drain(process_.out.get(), [this](std::string_view text) { take_output(text); });
     io::drain(process_.err.get(), [this](std::string_view text) { keep_log(text); });
     unwatch();
@@ -124,16 +119,11 @@ void ChildProcess::on_exit() {
 }
 
 void ChildProcess::signal(int number) const {
-    if (running()) ::kill(process_.pid, number);
+    if (running()) io::send_signal(process_, number);
 }
 
 std::optional<bool> ChildProcess::stop_since() const {
-    siginfo_t info{};
-    if (!running() || ::waitid(P_PID, static_cast<id_t>(process_.pid), &info, WSTOPPED | WCONTINUED | WNOHANG) != 0 ||
-        info.si_pid != process_.pid) {
-        return std::nullopt;
-    }
-    return info.si_code != CLD_CONTINUED;
+    return running() ? io::stop_since(process_) : std::nullopt;
 }
 
 void ChildProcess::terminate(base::Duration grace) {
@@ -141,27 +131,6 @@ void ChildProcess::terminate(base::Duration grace) {
     signal(SIGTERM);
     signal(SIGCONT);  // A stopped process cannot handle SIGTERM.
     kill_task_ = runtime_.at(runtime_.now() + grace, base::Duration::zero(), [this] { signal(SIGKILL); });
-}
-
-ChildSignals::ChildSignals(io::Runtime& runtime, std::function<void()> changed) : runtime_(runtime) {
-    sigset_t child;
-    ::sigemptyset(&child);
-    ::sigaddset(&child, SIGCHLD);
-    ::pthread_sigmask(SIG_BLOCK, &child, &before_);
-    fd_ = io::Fd(::signalfd(-1, &child, SFD_NONBLOCK | SFD_CLOEXEC));
-    if (!fd_.valid()) return;
-    const auto watch = runtime_.watch(fd_.get(), [this, changed = std::move(changed)] {
-        signalfd_siginfo info{};
-        while (::read(fd_.get(), &info, sizeof info) > 0) {
-        }
-        changed();
-    });
-    if (watch) watch_ = *watch;
-}
-
-ChildSignals::~ChildSignals() {
-    if (watch_) runtime_.unwatch(*watch_);
-    ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
 }
 
 }  // namespace grapevine::apps

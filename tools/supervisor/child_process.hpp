@@ -18,8 +18,6 @@
 #include <string_view>
 #include <vector>
 
-#include <sys/types.h>
-
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "platform/loop/runtime.hpp"
@@ -52,7 +50,7 @@ public:
     ChildProcess& operator=(const ChildProcess&) = delete;
 
     [[nodiscard]] bool running() const { return process_.pid != 0; }
-    [[nodiscard]] pid_t pid() const { return process_.pid; }  // 0 once it has been waited for.
+    [[nodiscard]] int pid() const { return process_.pid; }  // 0 once it has been waited for.
     [[nodiscard]] base::TimePoint started() const { return started_; }
     void signal(int number) const;
     // Returns true if the child was stopped since the last call, false if it was continued, and nullopt if neither.
@@ -82,26 +80,6 @@ private:
     std::string line_;
     std::optional<io::WatchId> out_watch_, err_watch_, exit_watch_;
     std::optional<io::TaskId> kill_task_;
-};
-
-// Receives SIGCHLD through a descriptor. This detects children that are stopped or continued externally (SIGSTOP, a
-// debugger); a pidfd reports only exits.
-//
-// While this object exists, SIGCHLD is blocked in the creating thread, and so in threads it starts later.
-// io::spawn_process unblocks it in children.
-class ChildSignals {
-public:
-    // `changed` runs on the loop; several signals may be coalesced. It never runs if no descriptor is available.
-    ChildSignals(io::Runtime& runtime, std::function<void()> changed);
-    ~ChildSignals();
-    ChildSignals(const ChildSignals&) = delete;
-    ChildSignals& operator=(const ChildSignals&) = delete;
-
-private:
-    io::Runtime& runtime_;
-    sigset_t before_{};
-    io::Fd fd_;
-    std::optional<io::WatchId> watch_;
 };
 
 }  // namespace grapevine::apps

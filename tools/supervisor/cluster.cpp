@@ -76,7 +76,7 @@ void Cluster::changed() {
 void Cluster::on_ready(const Child& child) {
     Member& member = members_[child.id];
     member.view = std::make_unique<NodeView>(runtime_, child.spec.data_dir, [this] { check(); });
-    member.from = member.last = sample_process(child.pid, runtime_.now(), Detail::cheap);
+    member.from = member.last = io::sample_process(child.pid, runtime_.now(), io::Detail::cheap);
     booting_.erase(child.spec.mesh);
     listener_(Event::ready, &child);
     start_waiting();
@@ -180,7 +180,7 @@ std::size_t Cluster::meshes() const {
     return names.size();
 }
 
-std::vector<ClusterRow> Cluster::sample(Detail detail) {
+std::vector<ClusterRow> Cluster::sample(io::Detail detail) {
     std::vector<ClusterRow> rows;
     for (const Child* child : supervisor_->children())
         rows.push_back(row(*child, members_[child->id], detail));
@@ -190,7 +190,7 @@ std::vector<ClusterRow> Cluster::sample(Detail detail) {
     return rows;
 }
 
-ClusterRow Cluster::row(const Child& child, Member& member, Detail detail) {
+ClusterRow Cluster::row(const Child& child, Member& member, io::Detail detail) {
     ClusterRow out;
     out.name = label(child);
     out.mesh = child.spec.mesh;
@@ -204,10 +204,10 @@ ClusterRow Cluster::row(const Child& child, Member& member, Detail detail) {
         out.end = child.alive() ? "" : describe_end(child);
         return out;
     }
-    if (auto now = sample_process(child.pid, runtime_.now(), detail)) {
+    if (auto now = io::sample_process(child.pid, runtime_.now(), detail)) {
         now->pss_kib = now->pss_kib != 0 || !member.last ? now->pss_kib : member.last->pss_kib;
         member.from = member.from ? member.from : now;
-        out.rates = rates_between(*member.from, *now);
+        out.rates = io::rates_between(*member.from, *now);
         out.rss_kib = now->rss_kib;
         out.pss_kib = now->pss_kib;
         member.last = now;
@@ -223,7 +223,7 @@ void Cluster::mark() {
     for (auto& [id, member] : members_) {
         const Child* child = supervisor_->find(id);
         if (child != nullptr && child->alive() && child->state != ChildState::waiting)
-            member.from = sample_process(child->pid, runtime_.now(), Detail::cheap);
+            member.from = io::sample_process(child->pid, runtime_.now(), io::Detail::cheap);
     }
 }
 

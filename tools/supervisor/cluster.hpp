@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "cli/shared/node_view.hpp"
-#include "tools/supervisor/process_stat.hpp"
+#include "platform/process/process_stat.hpp"
 #include "tools/supervisor/supervisor.hpp"
 #include "tools/supervisor/supervisor_request.hpp"
 
@@ -53,12 +53,12 @@ struct ClusterRow {
     std::string mesh;
     std::string type;
     std::string id;
-    pid_t pid = 0;
+    int pid = 0;
     std::string data_dir;
     ChildState state = ChildState::starting;
     Intent intent = Intent::none;
     std::string end;  // How it ended.
-    ProcessRates rates;
+    io::ProcessRates rates;
     std::uint64_t rss_kib = 0;
     std::uint64_t pss_kib = 0;
     std::size_t peers = 0;
@@ -119,16 +119,16 @@ public:
     // The first node of a type in a mesh that is ready.
     [[nodiscard]] const Child* find_ready(const std::string& mesh, const std::string& type) const;
 
-    // Rates since the last mark(); the row's PSS only with Detail::with_pss.
-    std::vector<ClusterRow> sample(Detail detail);
+    // Rates since the last mark(); the row's PSS only with io::Detail::with_pss.
+    std::vector<ClusterRow> sample(io::Detail detail);
     // Rates count from here on.
     void mark();
 
 private:
     struct Member {
         std::unique_ptr<NodeView> view;
-        std::optional<ProcessSample> from;
-        std::optional<ProcessSample> last;
+        std::optional<io::ProcessSample> from;
+        std::optional<io::ProcessSample> last;
     };
 
     // cluster_seeds.cpp
@@ -144,7 +144,7 @@ private:
     void respawn_later(const Child& dead);
     void check();
     [[nodiscard]] bool agrees() const;
-    [[nodiscard]] ClusterRow row(const Child& child, Member& member, Detail detail);
+    [[nodiscard]] ClusterRow row(const Child& child, Member& member, io::Detail detail);
 
     io::Runtime& runtime_;
     ClusterSpec spec_;

@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include <sys/socket.h>
-
 #include "base/json.hpp"
 #include "cli/events/frames.hpp"
 #include "cli/shared/json_rows.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::apps {
 
@@ -40,8 +39,7 @@ void EventFlow::exchange(End& end, const std::string& request) {
         if (!client) return;
         end = {end.data_dir, std::move(*client), false, request + '\n'};
     }
-    const ssize_t sent = ::send(end.client->fd(), end.out.data(), end.out.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    end.out.erase(0, static_cast<std::size_t>(std::max<ssize_t>(sent, 0)));
+    end.out.erase(0, io::send_some(end.client->fd(), base::as_bytes(end.out)).bytes);
     auto line = end.client->try_line();
     for (; line && *line; line = end.client->try_line())
         take(end, **line);

@@ -1,7 +1,5 @@
 #include "tools/supervisor/experiments.hpp"
 
-#include <sys/wait.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -27,8 +25,7 @@ constexpr std::size_t kLogKept = 4096;  // Bytes.
 
 // Maps the common exit codes to error codes.
 base::ErrorCode error_code_of(int wait_status) {
-    if (!WIFEXITED(wait_status)) return base::ErrorCode::failed;
-    const auto is = [&](cli::Exit code) { return WEXITSTATUS(wait_status) == cli::exit_code(code); };
+    const auto is = [&](cli::Exit code) { return io::exit_code_of(wait_status) == cli::exit_code(code); };
     if (is(cli::Exit::usage)) return base::ErrorCode::invalid;
     if (is(cli::Exit::not_found)) return base::ErrorCode::not_found;
     return is(cli::Exit::denied) ? base::ErrorCode::denied : base::ErrorCode::failed;

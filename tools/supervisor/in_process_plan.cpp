@@ -1,11 +1,10 @@
 #include "tools/supervisor/in_process_plan.hpp"
 
-#include <sys/resource.h>
-
 #include <algorithm>
 #include <fstream>
 #include <ranges>
 #include <string>
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 
@@ -72,8 +71,7 @@ std::uint64_t InProcessPlan::memory_bytes() const {
 
 MachineRoom machine_room() {
     MachineRoom room;
-    rlimit limit{};
-    room.descriptors = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
+    room.descriptors = io::descriptor_limit();
     if (const auto kib = number_after("/proc/meminfo", "MemAvailable:")) room.memory_bytes = *kib * 1024;
     if (const auto left = left_in_control_group())
         room.memory_bytes = std::min(*left, room.memory_bytes.value_or(*left));

@@ -1,43 +1,18 @@
 #include "tools/supervisor/log_tail.hpp"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "platform/files/fd.hpp"
+#include "platform/files/files.hpp"
 #include "tools/supervisor/child_log.hpp"
 
 namespace grapevine::apps {
-namespace {
-
-struct End {
-    std::string text;
-    bool whole = true;  // It begins where the file does.
-};
-
-End read_end(const std::filesystem::path& path, std::size_t bytes_max) {
-    End out;
-    const io::Fd file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK));
-    struct stat status{};
-    if (!file.valid() || ::fstat(file.get(), &status) != 0 || !S_ISREG(status.st_mode) || status.st_size <= 0)
-        return out;
-    const auto size = static_cast<std::uint64_t>(status.st_size);
-    const std::uint64_t from = size > bytes_max ? size - bytes_max : 0;
-    out.whole = from == 0;
-    out.text.resize(static_cast<std::size_t>(size - from));
-    const ssize_t got = ::pread(file.get(), out.text.data(), out.text.size(), static_cast<off_t>(from));
-    out.text.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
-    return out;
-}
-
-}  // namespace
 
 LogTail read_log_tail(const std::filesystem::path& log, std::size_t lines) {
-    End end = read_end(log, kLogTailBytesMax);
+    io::FileEnd end = io::read_end(log, kLogTailBytesMax);
     if (end.whole) {
-        End older = read_end(log.string() + ChildLog::kOlder, kLogTailBytesMax - end.text.size());
+        io::FileEnd older = io::read_end(log.string() + ChildLog::kOlder, kLogTailBytesMax - end.text.size());
         end = {older.text + end.text, older.whole};
     }
     std::string_view rest = end.text;

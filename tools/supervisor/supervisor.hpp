@@ -22,11 +22,10 @@
 #include <string_view>
 #include <vector>
 
-#include <sys/types.h>
-
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/child_signals.hpp"
 #include "tools/supervisor/child_process.hpp"
 
 namespace grapevine::apps {
@@ -74,7 +73,7 @@ struct Child {
     NodeSpec spec;
     ChildState state = ChildState::waiting;
     Intent intent = Intent::none;
-    pid_t pid = 0;            // Of its present or last process.
+    int pid = 0;              // Of its present or last process.
     base::TimePoint started;  // When that process started.
     base::TimePoint ended;    // Valid once it has ended.
     std::uint32_t restarts = 0;
@@ -177,7 +176,7 @@ private:
     std::map<ChildId, std::unique_ptr<Entry>> entries_;
     std::function<void()> all_ended_;
     std::uint32_t next_id_ = 1;
-    ChildSignals signals_;
+    io::ChildSignals signals_;
 };
 
 }  // namespace grapevine::apps

@@ -126,7 +126,7 @@ private:
                         : ConsoleView{};
     }
 
-    void draw(const Terminal& terminal, Detail detail) {
+    void draw(const Terminal& terminal, io::Detail detail) {
         screen_.draw(
             cluster_lines(terminal, cluster_, cluster_.sample(detail), console_view(), load_shown(), events_shown()));
     }
@@ -178,11 +178,12 @@ private:
         if (states_)
             print_state();
         else if (!options_.json && !inspect_terminal(io::kStdout).live)
-            draw(inspect_terminal(io::kStdout), Detail::with_pss);
+            draw(inspect_terminal(io::kStdout), io::Detail::with_pss);
     }
 
     [[nodiscard]] std::string state() {
-        return cluster_json(cluster_, cluster_.sample(Detail::with_pss), console_view(), load_shown(), events_shown());
+        return cluster_json(cluster_, cluster_.sample(io::Detail::with_pss), console_view(), load_shown(),
+                            events_shown());
     }
 
     // Never blocks. A slow reader skips to the newest state.
@@ -209,7 +210,7 @@ private:
         if (booting) {
             screen_.draw({progress_line(cluster_, runtime_.now() - started_)});
         } else {
-            const Detail detail = tables_++ % kPssEvery == 0 ? Detail::with_pss : Detail::cheap;
+            const io::Detail detail = tables_++ % kPssEvery == 0 ? io::Detail::with_pss : io::Detail::cheap;
             draw(terminal, detail);
             cluster_.mark();
         }
@@ -223,7 +224,7 @@ private:
             states_->write(state());
             stop_if_nobody_reads();
         } else if (!inspect_terminal(io::kStdout).live) {
-            draw(inspect_terminal(io::kStdout), Detail::with_pss);
+            draw(inspect_terminal(io::kStdout), io::Detail::with_pss);
         }
         stop(cluster_.converged() && cluster_.is_whole() ? 0 : cli::exit_code(cli::Exit::not_ready));
     }

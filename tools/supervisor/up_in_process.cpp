@@ -1,8 +1,5 @@
 #include "tools/supervisor/up_in_process.hpp"
 
-#include <sched.h>
-#include <unistd.h>
-
 #include <csignal>
 #include <optional>
 #include <string>
@@ -27,11 +24,6 @@ constexpr base::Duration kLookWhileBroken = std::chrono::milliseconds(100);
 constexpr base::Duration kLookWhileWhole = std::chrono::seconds(1);
 constexpr base::Duration kIdleAfter = std::chrono::seconds(30);
 
-std::size_t usable_cores() {
-    cpu_set_t cores;
-    return ::sched_getaffinity(0, sizeof cores, &cores) == 0 ? static_cast<std::size_t>(CPU_COUNT(&cores)) : 1;
-}
-
 class UpInProcess {
 public:
     explicit UpInProcess(const UpOptions& options) : options_(options), plan_(*options.in_process) {}
@@ -40,7 +32,7 @@ public:
         runtime_.on_signal({SIGINT, SIGTERM, SIGHUP},
                            [this](int) { stop(options_.duration ? verdict() : cli::Exit::done); });
         if (options_.json) states_.emplace(runtime_, io::kStdout);
-        cluster_.emplace(plan_, options_.cluster.root, usable_cores());
+        cluster_.emplace(plan_, options_.cluster.root, io::usable_cores());
         if (const auto seconds = cluster_->probe_interval().count(); seconds > 1)
             say("so that the cores can carry them, these nodes probe their neighbours every " +
                 std::to_string(seconds) + " s, not every second");

@@ -9,8 +9,6 @@
 //     later. The loop never blocks.
 //  4. It uses colours unless NO_COLOR is set. In a locale without UTF-8, non-ASCII characters become question marks.
 
-#include <termios.h>
-
 #include <functional>
 #include <memory>
 #include <optional>
@@ -49,7 +47,7 @@ public:
     void resume();
 
 private:
-    TopScreen(io::Runtime& runtime, io::Fd fd, termios before, Handlers handlers);
+    TopScreen(io::Runtime& runtime, io::Fd fd, Handlers handlers);
     void enter();
     void leave();
     void on_readable();
@@ -60,7 +58,6 @@ private:
     io::Runtime& runtime_;
     Handlers handlers_;
     io::Fd fd_;
-    termios before_;
     std::optional<io::WatchId> watch_;
     TopKeys keys_;
     std::vector<std::string> shown_;

@@ -27,7 +27,9 @@ std::vector<fs::path> program_folders() {
 }  // namespace
 
 base::Result<fs::path> program_dir() {
-    return io::own_program().map([](const fs::path& self) { return self.parent_path(); });
+    const auto self = io::own_program();
+    if (!self) return self;
+    return self->parent_path();
 }
 
 base::Result<fs::path> find_program(std::string_view name) {

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <sys/inotify.h>
 #include "base/encoding.hpp"
 #include "platform/files/fd.hpp"
 
@@ -207,6 +208,36 @@ base::Status append_whole(const std::string& subject, const Fd& file, std::strin
     const bool undone = ::fstat(file.get(), &info) == 0 && ::ftruncate(file.get(), info.st_size - put) == 0;
     return base::fail(base::ErrorCode::exhausted,
                       subject + ": no room for a record" + (undone ? "" : ", and a part of it remains"));
+}
+
+base::Status make_private_file(std::string_view what, const std::filesystem::path& path) {
+    const Fd file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
+    if (!file.valid()) return tl::unexpected(system_error(file_subject(what, path), "open", errno));
+    ::fchmod(file.get(), 0600);
+    return {};
+}
+
+FileEnd read_end(const std::filesystem::path& path, std::size_t bytes_max) {
+    FileEnd out;
+    const Fd file(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK));
+    struct stat status{};
+    if (!file.valid() || ::fstat(file.get(), &status) != 0 || !S_ISREG(status.st_mode) || status.st_size <= 0)
+        return out;
+    const auto size = static_cast<std::uint64_t>(status.st_size);
+    const std::uint64_t from = size > bytes_max ? size - bytes_max : 0;
+    out.whole = from == 0;
+    out.text.resize(static_cast<std::size_t>(size - from));
+    const ssize_t got = ::pread(file.get(), out.text.data(), out.text.size(), static_cast<off_t>(from));
+    out.text.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
+    return out;
+}
+
+base::Result<Fd> watch_folder(std::string_view what, const std::filesystem::path& folder) {
+    Fd watch(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
+    if (!watch.valid() ||
+        ::inotify_add_watch(watch.get(), folder.c_str(), IN_CREATE | IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE) < 0)
+        return tl::unexpected(system_error(file_subject(what, folder), "watch", errno));
+    return watch;
 }
 
 }  // namespace grapevine::io

@@ -60,4 +60,17 @@ FileStamp file_stamp(const std::filesystem::path& path);
 base::Result<Fd> open_for_appending(std::string_view subject, const std::filesystem::path& path);
 base::Status append_whole(const std::string& subject, const Fd& file, std::string_view record);
 
+// Creates the file if it is missing, and closes it to other users. Refuses a symbolic link.
+base::Status make_private_file(std::string_view what, const std::filesystem::path& path);
+
+struct FileEnd {
+    std::string text;
+    bool whole = true;  // It begins where the file does.
+};
+// Empty unless `path` is a regular file.
+FileEnd read_end(const std::filesystem::path& path, std::size_t bytes_max);
+
+// Returns a descriptor that is readable once a file in `folder` was created, written or removed, until it is drained.
+base::Result<Fd> watch_folder(std::string_view what, const std::filesystem::path& folder);
+
 }  // namespace grapevine::io

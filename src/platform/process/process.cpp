@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 #include <pthread.h>
+#include <sched.h>
 #include <sys/resource.h>
 #include <unistd.h>
 #include <cerrno>
@@ -74,6 +75,11 @@ std::size_t descriptor_limit() {
     return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : SIZE_MAX;
 }
 
+std::size_t usable_cores() {
+    cpu_set_t cores;
+    return ::sched_getaffinity(0, sizeof cores, &cores) == 0 ? static_cast<std::size_t>(CPU_COUNT(&cores)) : 1;
+}
+
 char** environment_entries() {
     return environ;
 }
@@ -107,6 +113,10 @@ void request_termination() {
     ::kill(::getpid(), SIGTERM);
 }
 
+void set_variable(const char* name, const char* value) {
+    ::setenv(name, value, 1);
+}
+
 void unset_variable(const char* name) {
     ::unsetenv(name);
 }
@@ -121,7 +131,7 @@ void ignore_write_signals() {
 }
 
 base::Error replace_process(const std::filesystem::path& program, char** argv) {
-    ::execv(program.c_str(), argv);
+    ::execvp(program.c_str(), argv);
     return system_error(program.string(), "execute", errno);
 }
 

@@ -21,6 +21,7 @@ namespace grapevine::io {
 [[nodiscard]] bool is_superuser();
 [[nodiscard]] std::string host_name();
 [[nodiscard]] std::size_t descriptor_limit();
+[[nodiscard]] std::size_t usable_cores();
 // The entries "NAME=value", up to a null pointer.
 [[nodiscard]] char** environment_entries();
 [[nodiscard]] base::Result<std::filesystem::path> own_program();
@@ -34,12 +35,13 @@ void on_fork(void (*before)(), void (*in_parent)(), void (*in_child)());
 void request_termination();
 
 // For programs.
+void set_variable(const char* name, const char* value);
 void unset_variable(const char* name);
 // Returns free memory to the system.
 void trim_heap();
 // A write to a closed pipe, or beyond the limit of a file's size, then fails instead of ending the process.
 void ignore_write_signals();
-// Returns only if it fails.
+// Returns only if it fails. A name without a folder is looked for in PATH.
 base::Error replace_process(const std::filesystem::path& program, char** argv);
 // The first SIGINT or SIGTERM calls `handler` as a signal handler; a second one ends the process.
 void on_first_interrupt(void (*handler)(int));

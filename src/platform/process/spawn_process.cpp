@@ -145,4 +145,26 @@ int kill_and_reap(SpawnedProcess& process) {
     return status;
 }
 
+std::optional<int> exit_code_of(int status) {
+    return WIFEXITED(status) ? std::optional(WEXITSTATUS(status)) : std::nullopt;
+}
+
+int reap(const SpawnedProcess& process) {
+    int status = 0;
+    ::waitpid(process.pid, &status, 0);
+    return status;
+}
+
+void send_signal(const SpawnedProcess& process, int number) {
+    ::kill(process.pid, number);
+}
+
+std::optional<bool> stop_since(const SpawnedProcess& process) {
+    siginfo_t info{};
+    if (::waitid(P_PID, static_cast<id_t>(process.pid), &info, WSTOPPED | WCONTINUED | WNOHANG) != 0 ||
+        info.si_pid != process.pid)
+        return std::nullopt;
+    return info.si_code != CLD_CONTINUED;
+}
+
 }  // namespace grapevine::io

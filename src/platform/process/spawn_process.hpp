@@ -31,11 +31,18 @@ base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& comma
                                            const std::vector<std::string>& extra = {});
 
 [[nodiscard]] bool has_exited(const SpawnedProcess& process);
+// Waits until it has ended, and returns its status.
+int reap(const SpawnedProcess& process);
+void send_signal(const SpawnedProcess& process, int number);
+// True if it was stopped since the last call, false if it was continued.
+[[nodiscard]] std::optional<bool> stop_since(const SpawnedProcess& process);
 // Kills the process and its group, and waits for it. Returns its status, and sets its `pid` to 0.
 int kill_and_reap(SpawnedProcess& process);
 
 // "exit code 1", "signal 9 (Killed)"; of a status as waitpid gives it.
 std::string describe_wait_status(int status);
+// Nothing if a signal has ended it.
+std::optional<int> exit_code_of(int status);
 
 // A buffer for reads from a non-blocking descriptor.
 using Chunk = std::array<char, 4096>;

@@ -1,12 +1,11 @@
 #include "tools/commands/chaos/arena.hpp"
 
-#include <fcntl.h>
-#include <sys/file.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "host/control/registry.hpp"
+#include "platform/files/lock_file.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 
@@ -15,9 +14,8 @@ namespace {
 base::Result<io::Fd> only_one() {
     const auto dir = io::registry_dir();
     if (!dir) return tl::unexpected(dir.error());
-    io::Fd lock(::open((*dir / "chaos.lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
-    if (lock.get() < 0) return base::fail((*dir / "chaos.lock").string() + ": cannot be opened");
-    if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
+    auto lock = io::take_lock((*dir / "chaos.lock").string(), *dir / "chaos.lock");
+    if (!lock && lock.error().code == base::ErrorCode::busy)
         return base::fail("another grapevine chaos or test is at work on nodes of this user; wait for its end");
     return lock;
 }
@@ -27,11 +25,7 @@ base::Result<io::Fd> only_one() {
 volatile std::sig_atomic_t interrupted = 0;  // NOLINT: signals have nothing else.
 
 void end_on_signals() {
-    struct sigaction action = {};
-    action.sa_handler = [](int) { interrupted = 1; };
-    action.sa_flags = static_cast<int>(SA_RESETHAND);  // A second one ends the process at once.
-    ::sigaction(SIGINT, &action, nullptr);
-    ::sigaction(SIGTERM, &action, nullptr);
+    io::on_first_interrupt([](int) { interrupted = 1; });
 }
 
 base::Result<Arena> enter(const cli::Parsed& parsed, Faults faults) {

@@ -1,10 +1,5 @@
 #include "tools/commands/chaos/kernel_faults.hpp"
 
-#include <dlfcn.h>
-#include <linux/capability.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -15,13 +10,6 @@
 namespace grapevine::apps {
 
 namespace {
-
-// Asked first, because the library writes its own complaint to stderr.
-bool may_filter_packets() {
-    __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
-    std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
-    return ::syscall(SYS_capget, &header, sets.data()) == 0 && (sets[0].effective & (1U << CAP_NET_ADMIN)) != 0;
-}
 
 std::string own_table() {
     return "table inet grapevine_chaos_" + std::to_string(io::process_id());
@@ -40,41 +28,13 @@ std::string between_ports(const std::vector<std::uint16_t>& some, const std::vec
 
 }  // namespace
 
-// The few functions of libnftables(3) that are needed. The library stays loaded.
-class KernelFaults::Nftables {
-public:
-    explicit Nftables(void* library) : library_(library), context_(call<void*>("nft_ctx_new", std::uint32_t{0})) {
-        call<int>("nft_ctx_buffer_error", context_);
-    }
-    ~Nftables() { call<void>("nft_ctx_free", context_); }
-    Nftables(const Nftables&) = delete;
-    Nftables& operator=(const Nftables&) = delete;
-
-    base::Status run(const std::string& script) {
-        if (call<int>("nft_run_cmd_from_buffer", context_, script.c_str()) == 0) return {};
-        const std::string error = call<const char*>("nft_ctx_get_error_buffer", context_);
-        return base::fail("--kernel: nftables: " + error.substr(0, error.find('\n')));
-    }
-
-private:
-    template <typename Return, typename... Arguments>
-    Return call(const char* name, Arguments... arguments) const {
-        return reinterpret_cast<Return (*)(Arguments...)>(::dlsym(library_, name))(arguments...);
-    }
-
-    void* library_;
-    void* context_;
-};
-
-KernelFaults::KernelFaults(std::unique_ptr<Nftables> nftables) : nftables_(std::move(nftables)) {}
+KernelFaults::KernelFaults(std::unique_ptr<io::Nftables> nftables) : nftables_(std::move(nftables)) {}
 KernelFaults::~KernelFaults() = default;
 
 base::Result<std::unique_ptr<KernelFaults>> KernelFaults::open() {
-    if (!may_filter_packets())
-        return base::fail(base::ErrorCode::denied, "--kernel: needs root; without it, nodes hurt themselves");
-    void* library = ::dlopen("libnftables.so.1", RTLD_NOW);
-    if (library == nullptr) return base::fail("--kernel: needs libnftables; install the package nftables");
-    std::unique_ptr<KernelFaults> faults(new KernelFaults(std::make_unique<Nftables>(library)));
+    auto nftables = io::Nftables::open();
+    if (!nftables) return base::fail(nftables.error().code, "--kernel: " + nftables.error().message);
+    std::unique_ptr<KernelFaults> faults(new KernelFaults(std::move(*nftables)));
     // An empty table shows now whether the kernel can do it.
     base::Status tried = faults->add("", "", "");
     if (tried) tried = faults->revert();

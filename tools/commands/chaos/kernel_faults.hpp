@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/result.hpp"
+#include "platform/net/nftables.hpp"
 #include "tools/chaos/fault.hpp"
 
 namespace grapevine::io {
@@ -41,13 +42,12 @@ public:
     base::Status revert();
 
 private:
-    class Nftables;
-    explicit KernelFaults(std::unique_ptr<Nftables> nftables);
+    explicit KernelFaults(std::unique_ptr<io::Nftables> nftables);
     base::Status add(const std::string& sets, const std::string& input, const std::string& output);
     base::Status flap(const chaos::Fault& fault, const std::string& match);
     base::Status shift(std::uint16_t port);
 
-    std::unique_ptr<Nftables> nftables_;
+    std::unique_ptr<io::Nftables> nftables_;
     std::size_t added_ = 0;                                 // Faults in the table; 0: there is no table.
     std::vector<std::unique_ptr<io::UdpSocket>> reserved_;  // Keep others off the ports that nat-shift uses.
 };

@@ -4,16 +4,15 @@
 #include <chrono>
 #include <filesystem>
 
-#include <poll.h>
-
 #include <boost/json/serialize.hpp>
 
 #include "base/json.hpp"
 #include "base/units.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "host/control/registry.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/process_stat.hpp"
 #include "tools/chaos/evidence.hpp"
-#include "tools/supervisor/process_stat.hpp"
 #include "tools/supervisor/supervisor_request.hpp"
 
 namespace grapevine::apps {
@@ -54,7 +53,8 @@ base::TimePoint ProcessCluster::now() const {
 
 // Returns early when a signal comes.
 void ProcessCluster::wait(base::Duration duration) {
-    if (duration > base::Duration::zero()) ::poll(nullptr, 0, static_cast<int>(base::in_ms(duration)));
+    if (duration > base::Duration::zero())
+        io::wait_for(io::Awaited{}, std::chrono::milliseconds(base::in_ms(duration)));
 }
 
 std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
@@ -71,7 +71,7 @@ std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
         out.push_back({{text_in(row, "name"), text_in(row, "mesh"), text_in(row, "type"), state == "ready", true},
                        text_in(row, "id"),
                        text_in(row, "data_dir"),
-                       static_cast<pid_t>(number_in(row, "pid"))});
+                       static_cast<int>(number_in(row, "pid"))});
     });
     // The console is also a member, but the supervisor neither lists nor manages it.
     for (Process& process : registered()) {
@@ -90,7 +90,7 @@ std::vector<ProcessCluster::Process> ProcessCluster::registered() {
         out.push_back({{record.name, record.mesh, record.type, true, true},
                        record.id,
                        record.data_dir,
-                       static_cast<pid_t>(record.pid)});
+                       static_cast<int>(record.pid)});
     return out;
 }
 
@@ -180,11 +180,11 @@ std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair>
         contact.took = chaos::kContactMax;
     const base::TimePoint end = now() + chaos::kContactMax;
     while (true) {
-        std::vector<pollfd> waiting;
+        std::vector<io::Awaited> waiting;
         for (const OpenContact& one : open)
-            if (one.socket) waiting.push_back({one.socket->fd(), POLLIN, 0});
+            if (one.socket) waiting.push_back({one.socket->fd()});
         const auto left = base::in_ms(end - now());
-        if (waiting.empty() || left <= 0 || ::poll(waiting.data(), waiting.size(), static_cast<int>(left)) <= 0) break;
+        if (waiting.empty() || left <= 0 || !io::wait_for(waiting, std::chrono::milliseconds(left))) break;
         for (std::size_t i = 0; i < open.size(); ++i) {
             if (!open[i].socket) continue;
             auto line = open[i].socket->try_line();
@@ -303,7 +303,7 @@ base::Status ProcessCluster::revert() {
 std::optional<chaos::Usage> ProcessCluster::usage(const std::string& node) {
     const Process* process = find(node);
     if (process == nullptr || process->pid == 0) return std::nullopt;
-    const auto sample = sample_process(process->pid, now(), Detail::cheap);
+    const auto sample = io::sample_process(process->pid, now(), io::Detail::cheap);
     if (!sample) return std::nullopt;
     std::error_code error;
     const std::filesystem::directory_iterator open("/proc/" + std::to_string(process->pid) + "/fd", error);

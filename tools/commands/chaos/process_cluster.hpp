@@ -14,8 +14,6 @@
 #include <string>
 #include <vector>
 
-#include <sys/types.h>
-
 #include "cli/shared/query.hpp"
 #include "tools/chaos/cluster.hpp"
 #include "tools/commands/chaos/fault_requests.hpp"
@@ -47,10 +45,10 @@ private:
     struct Process {
         chaos::Node node;
         std::string id, data_dir;
-        pid_t pid = 0;
+        int pid = 0;
     };
     struct Line {
-        pid_t pid = 0;  // The process at the other end of the connection.
+        int pid = 0;  // The process at the other end of the connection.
         std::unique_ptr<NodeLine> line;
     };
 

@@ -1,8 +1,5 @@
 #include "tools/console/collector/store.hpp"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cmath>
@@ -13,6 +10,7 @@
 #include "base/blake3.hpp"
 #include "base/utf8.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/files/files.hpp"
 #include "tools/console/collector/row_json.hpp"
 #include "tools/console/collector/store_schema.hpp"
 
@@ -50,14 +48,6 @@ std::string digest_of(std::initializer_list<std::string_view> texts) {
     return {reinterpret_cast<const char*>(hash.data()), kDigestBytes};
 }
 
-// SQLite gives its other files the mode of this one.
-base::Status make_file(const std::filesystem::path& path) {
-    const io::Fd file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600));
-    if (!file.valid()) return tl::unexpected(io::system_error("store '" + path.string() + "'", "open", errno));
-    ::fchmod(file.get(), 0600);
-    return {};
-}
-
 }  // namespace
 
 base::Result<std::unique_ptr<Store>> Store::open(const std::filesystem::path& directory, const StoreLimits& limits) {
@@ -84,7 +74,8 @@ base::Result<std::unique_ptr<Store>> Store::open_file(const std::filesystem::pat
             error.message.starts_with(prefix) ? error.message.substr(prefix.size()) : error.message;
         return tl::unexpected(base::Error{error.code, "store '" + path.string() + "': " + rest});
     };
-    if (const auto made = make_file(path); !made) return tl::unexpected(made.error());
+    // SQLite gives its other files the mode of this one.
+    if (const auto made = io::make_private_file("store", path); !made) return tl::unexpected(made.error());
     auto database = Database::open(path.string());
     if (!database) return failed(database.error());
     std::unique_ptr<Store> store(new Store(std::move(*database), limits));

@@ -1,8 +1,5 @@
 #include "tools/console/world/feed.hpp"
 
-#include <sys/inotify.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -11,12 +8,12 @@
 
 #include "base/json.hpp"
 #include "host/files/data_dir.hpp"
+#include "platform/files/files.hpp"
+#include "platform/process/spawn_process.hpp"
 #include "tools/console/world/node_replies.hpp"
 
 namespace grapevine::console {
 namespace {
-
-constexpr std::uint32_t kRegistryChanges = IN_CREATE | IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE;
 
 bool is_issue(const boost::json::object& event) {
     const auto kind = base::string_member(event, "event");
@@ -38,13 +35,11 @@ base::Status Feed::start() {
     auto directory = io::registry_dir();
     if (!directory) return tl::unexpected(directory.error());
     registry_ = std::move(*directory);
-    inotify_ = io::Fd(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
-    if (!inotify_.valid() || ::inotify_add_watch(inotify_.get(), registry_.c_str(), kRegistryChanges) < 0)
-        return tl::unexpected(io::system_error("registry '" + registry_.string() + "'", "watch", errno));
-    const auto watch = runtime_.watch(inotify_.get(), [this] {
-        std::array<char, 4096> waste{};
-        while (::read(inotify_.get(), waste.data(), waste.size()) > 0) {
-        }
+    auto changes = io::watch_folder("registry", registry_);
+    if (!changes) return tl::unexpected(changes.error());
+    registry_changes_ = std::move(*changes);
+    const auto watch = runtime_.watch(registry_changes_.get(), [this] {
+        io::drain(registry_changes_.get(), [](std::string_view) {});
         scan_soon();
     });
     if (!watch) return tl::unexpected(watch.error());

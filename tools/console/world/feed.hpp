@@ -1,7 +1,7 @@
 #pragma once
 
 // Feeds the state of the local nodes into the world. It finds this user's nodes in the registry
-// (host/control/node_registry.hpp, watched with inotify), and follows each through its control socket.
+// (host/control/registry.hpp), and follows each through its control socket.
 //
 // Rules
 //  1. A node's events update its own directory in the world. The full rows of a mesh come from one node, the *speaker*:
@@ -95,7 +95,7 @@ private:
     std::function<void()> changed_;
     std::function<void(std::set<std::string>)> on_meshes_;
     std::filesystem::path registry_;
-    io::Fd inotify_;
+    io::Fd registry_changes_;
     std::optional<io::WatchId> watch_;
     std::optional<io::TaskId> scan_;
     std::optional<io::TaskId> refresh_;

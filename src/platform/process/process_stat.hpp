@@ -9,11 +9,9 @@
 #include <optional>
 #include <string_view>
 
-#include <sys/types.h>
-
 #include "base/time.hpp"
 
-namespace grapevine::apps {
+namespace grapevine::io {
 
 struct ProcessSample {
     base::TimePoint at;
@@ -26,7 +24,7 @@ struct ProcessSample {
 enum class Detail : std::uint8_t { cheap, with_pss };  // PSS walks the page tables: tens of microseconds.
 
 // Nothing if the process is gone.
-std::optional<ProcessSample> sample_process(pid_t pid, base::TimePoint now, Detail detail);
+std::optional<ProcessSample> sample_process(int pid, base::TimePoint now, Detail detail);
 
 struct ProcessRates {
     double cpu_percent = 0;  // Of one core.
@@ -38,4 +36,4 @@ ProcessRates rates_between(const ProcessSample& from, const ProcessSample& to);
 // The number after `key` at the start of a line of a /proc file, as in "VmRSS:  123 kB".
 std::uint64_t proc_number(std::string_view text, std::string_view key);
 
-}  // namespace grapevine::apps
+}  // namespace grapevine::io

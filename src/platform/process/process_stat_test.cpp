@@ -1,11 +1,11 @@
-#include "tools/supervisor/process_stat.hpp"
+#include "platform/process/process_stat.hpp"
 
 #include <string>
 
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-namespace grapevine::apps {
+namespace grapevine::io {
 namespace {
 
 TEST(Process, NumbersComeFromTheirOwnLine) {
@@ -37,4 +37,4 @@ TEST(Process, RatesArePerSecondOfTheInterval) {
 }
 
 }  // namespace
-}  // namespace grapevine::apps
+}  // namespace grapevine::io

@@ -1,7 +1,4 @@
-#include "tools/supervisor/process_stat.hpp"
-
-#include <fcntl.h>
-#include <unistd.h>
+#include "platform/process/process_stat.hpp"
 
 #include <array>
 #include <charconv>
@@ -9,16 +6,18 @@
 #include <cstddef>
 #include <string>
 
+#include <fcntl.h>
+#include <unistd.h>
 #include "platform/files/fd.hpp"
 
-namespace grapevine::apps {
+namespace grapevine::io {
 namespace {
 
 constexpr std::size_t kProcFileMax = 8192;
 
-std::string read_proc(pid_t pid, const char* file) {
+std::string read_proc(int pid, const char* file) {
     const std::string path = "/proc/" + std::to_string(pid) + "/" + file;
-    const io::Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     std::array<char, kProcFileMax> buffer;
     const ssize_t size = fd.valid() ? ::read(fd.get(), buffer.data(), buffer.size()) : 0;
     return size > 0 ? std::string(buffer.data(), static_cast<std::size_t>(size)) : std::string{};
@@ -39,7 +38,7 @@ std::uint64_t proc_number(std::string_view text, std::string_view key) {
     return 0;
 }
 
-std::optional<ProcessSample> sample_process(pid_t pid, base::TimePoint now, Detail detail) {
+std::optional<ProcessSample> sample_process(int pid, base::TimePoint now, Detail detail) {
     const std::string status = read_proc(pid, "status");
     if (status.empty()) return std::nullopt;
     ProcessSample sample;
@@ -59,4 +58,4 @@ ProcessRates rates_between(const ProcessSample& from, const ProcessSample& to) {
             .is_measured = true};
 }
 
-}  // namespace grapevine::apps
+}  // namespace grapevine::io

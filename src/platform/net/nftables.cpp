@@ -1,0 +1,48 @@
+#include "platform/net/nftables.hpp"
+
+#include <dlfcn.h>
+#include <linux/capability.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+#include <array>
+
+namespace grapevine::io {
+
+namespace {
+
+// Asked first, because the library writes its own complaint to stderr.
+bool may_filter_packets() {
+    __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+    std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
+    return ::syscall(SYS_capget, &header, sets.data()) == 0 && (sets[0].effective & (1U << CAP_NET_ADMIN)) != 0;
+}
+
+template <typename Return, typename... Arguments>
+Return call_in(void* library, const char* name, Arguments... arguments) {
+    return reinterpret_cast<Return (*)(Arguments...)>(::dlsym(library, name))(arguments...);
+}
+
+}  // namespace
+
+base::Result<std::unique_ptr<Nftables>> Nftables::open() {
+    if (!may_filter_packets()) return base::fail(base::ErrorCode::denied, "needs root");
+    void* library = ::dlopen("libnftables.so.1", RTLD_NOW);
+    if (library == nullptr) return base::fail("needs libnftables; install the package nftables");
+    std::unique_ptr<Nftables> made(new Nftables);
+    made->library_ = library;
+    made->context_ = call_in<void*>(library, "nft_ctx_new", std::uint32_t{0});
+    call_in<int>(library, "nft_ctx_buffer_error", made->context_);
+    return made;
+}
+
+Nftables::~Nftables() {
+    call_in<void>(library_, "nft_ctx_free", context_);
+}
+
+base::Status Nftables::run(const std::string& script) {
+    if (call_in<int>(library_, "nft_run_cmd_from_buffer", context_, script.c_str()) == 0) return {};
+    const std::string error = call_in<const char*>(library_, "nft_ctx_get_error_buffer", context_);
+    return base::fail("nftables: " + error.substr(0, error.find('\n')));
+}
+
+}  // namespace grapevine::io
