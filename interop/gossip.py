@@ -63,7 +63,7 @@ def join(programs, contact_kind, seed, _form):
 
 
 def talk(swarm, contact_kind, messages, note):
-    """Ten nodes join through one, and each sends so many messages."""
+    """Ten nodes join through one, and each sends this many messages."""
     start_ten(swarm, contact_kind)
     settled = swarm.require_settled(SETTLE_SECONDS)
     start = time.monotonic()

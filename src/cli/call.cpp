@@ -50,7 +50,7 @@ int list_operations(const cli::Parsed& parsed) {
     return print(out);
 }
 
-// What does not fit its parameter is passed on as a string, so that the usual check refuses it.
+// A value of the wrong type is passed on as a string, so that the usual check refuses it.
 base::Status add_argument(const services::Operation& operation, const std::string& word, boost::json::object& given) {
     const std::size_t equals = word.find('=');
     if (equals == std::string::npos) return base::invalid("'" + base::printable(word) + "': is not NAME=VALUE");

@@ -9,7 +9,7 @@ namespace grapevine::io {
 
 namespace forward = services::forward;
 
-// Makes a mesh node serve kDumbpipeAlpn, also to non-members, and lets a single peer use the whole limit.
+// Accepts dumbpipe connections, even from non-members, and lets one peer open all kDumbpipesMax of them.
 void speak_dumbpipe(HostConfig& config);
 
 forward::SocketPtr forwarded_socket(Runtime& runtime, Fd socket);

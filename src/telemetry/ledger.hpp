@@ -48,7 +48,7 @@ enum class Kind : std::uint8_t {
     relay_link,         // To a relay: connected, or on the way.
     watch,              // Descriptors that the loop waits for.
     app_timer,          // Timers of whoever uses the library.
-    // Of the process rather than of a node.
+    // The following kinds are counted for the process rather than for a node.
     node,
     data_dir,
     descriptor,

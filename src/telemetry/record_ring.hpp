@@ -31,9 +31,9 @@ public:
     void pop();
 
     [[nodiscard]] std::size_t size() const { return size_; }
-    // Of all entries, each with its kEntryBytes.
+    // The size of all entries, including kEntryBytes for each.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    // Of all chunks.
+    // The total capacity of the chunks.
     [[nodiscard]] std::size_t capacity() const;
 
 private:

@@ -151,7 +151,7 @@ public:
     [[nodiscard]] base::TraceContext outgoing(const OpenSpan& span) const {
         return leaving(span.context(), span.shift_ns_);
     }
-    // The same for a finished span that used this node's clock.
+    // This overload is for a finished span that used this node's clock.
     [[nodiscard]] base::TraceContext outgoing(const base::TraceContext& context) const { return leaving(context, 0); }
 
     // Queues the record for export if wanted. Printing is done by platform/log/log.hpp.

@@ -25,7 +25,7 @@ constexpr std::array<TestSpec, 12> kBattery{{
      unknown_tag_refused},
     {"stream-echo", "a stream brings back each byte that it took", "1 s", TestFaults::also, stream_echo},
     {"stream-flood", "a stream that nobody reads does not hold up 31 others", "10 s", TestFaults::also, stream_flood},
-    {"all-types-present", "each node lists all that run, with fresh news of them", "1 s", TestFaults::none,
+    {"all-types-present", "each node lists all that run, with fresh digests", "1 s", TestFaults::none,
      all_types_present},
     {"swarm-forms", "the neighbours of the nodes connect each mesh", "1 s", TestFaults::none, swarm_forms},
     {"mesh-to-mesh", "requests reach other meshes, and no mesh lists nodes of another one", "1 s", TestFaults::also,

@@ -33,7 +33,7 @@ inline Finding failed(std::string why) {
 inline Finding skipped(std::string why) {
     return {TestOutcome::skipped, std::move(why)};
 }
-// Passed, with `measured` and what had to be repeated; or why not.
+// Turns a status into a test result. A pass includes `measured` and the retries.
 Finding finding(const base::Status& status, const Ground& ground, std::string measured);
 
 // How a test uses fault injection.

@@ -36,9 +36,9 @@ base::Status check_question(Visitor& visitor, const Place& place) {
     const auto answer = visitor.ask(wire::Resolve{place.name, 1});
     if (!answer) return tl::unexpected(answer.error());
     const auto* resolved = std::get_if<wire::Resolved>(&*answer);
-    if (resolved == nullptr) return base::invalid(place.name + ": answered a question by something else");
+    if (resolved == nullptr) return base::invalid(place.name + ": answered a query with the wrong frame");
     if (resolved->code != wire::ResolveCode::found || resolved->digests.size() != 1)
-        return base::fail(place.name + ": does not know where itself is: " + std::string(wire::name(resolved->code)));
+        return base::fail(place.name + ": cannot resolve its own name: " + std::string(wire::name(resolved->code)));
     return {};
 }
 

@@ -50,9 +50,9 @@ public:
     base::Status look();
     void set_state(State state) { state_ = state; }
 
-    // All that have a process, by name: also those that do not answer.
+    // The running nodes, sorted by name, including those that do not answer.
     [[nodiscard]] const std::vector<Place>& places() const { return places_; }
-    // With those that have ended.
+    // Includes the nodes that have ended.
     [[nodiscard]] const std::vector<Place>& all_places() const { return all_places_; }
     [[nodiscard]] std::vector<std::string> meshes() const;
 
@@ -68,7 +68,7 @@ public:
     [[nodiscard]] std::size_t repeated() const { return repeated_; }
 
     base::Result<std::unique_ptr<Visitor>> visit(const Place& place) const;
-    // By the node's control socket. `takes`: how long the node may need for it. Errors: busy, if no answer came.
+    // Sends a request to the node's control socket, and allows it `takes`. Errors: busy, if no answer came.
     [[nodiscard]] base::Result<boost::json::object> ask(const Place& place, const boost::json::object& request,
                                                         base::Duration takes = {}) const;
 

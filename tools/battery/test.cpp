@@ -226,7 +226,7 @@ Command test_run_command() {
             .codes = kTestCodes,
             .flags = {{"--all", cli::Arity::none, "", "all tests"},
                       {"--with-faults", cli::Arity::none, "",
-                       "do them again while three random faults are at work; for grapevine up --allow-faults"},
+                       "repeat them while three random faults are active; for grapevine up --allow-faults"},
                       {"--seed", cli::Arity::one, "N", "of every choice", "1"},
                       {"--up", cli::Arity::one, "DIR", "the run directory of the grapevine up (default: the only one)"},
                       {"--events", cli::Arity::none, "", "one JSON object a line, as things happen"},

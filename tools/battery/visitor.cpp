@@ -87,7 +87,7 @@ base::Result<Frame> Visitor::next_frame(quic::StreamRef stream, Reader& reader) 
         Heard& all = heard(stream);
         reader.feed(std::exchange(all.bytes, {}));
         auto frame = reader.next();
-        if (!frame) return base::invalid(host_.name + ": says what is no frame: " + frame.error().message);
+        if (!frame) return base::invalid(host_.name + ": sent an invalid frame: " + frame.error().message);
         if (*frame) return std::move(**frame);
         if (all.is_over()) return base::fail(host_.name + ": ended a stream without an answer");
         if (const auto more = wait([&] { return !all.bytes.empty() || all.is_over(); }); !more)
@@ -147,7 +147,7 @@ base::Result<wire::Outcome> Visitor::outcome(quic::StreamRef stream, wire::Deliv
         if (std::holds_alternative<wire::Window>(*frame)) continue;
         auto* outcome = std::get_if<wire::Outcome>(&*frame);
         if (outcome == nullptr || outcome->sequence != sequence)
-            return base::invalid(host_.name + ": answered a message by something else");
+            return base::invalid(host_.name + ": answered a message with the wrong frame");
         return std::move(*outcome);
     }
 }

@@ -76,7 +76,7 @@ public:
 
     // Serves all of them until `is_done`, which may write. False: the time is over, or a connection is lost.
     static bool serve(std::span<Visitor* const> visitors, base::Duration most, const std::function<bool()>& is_done);
-    // The same for this one. Errors: lost, or not within its patience.
+    // Runs only this visitor until `is_done`. Errors: the connection is lost, or the wait times out.
     base::Status wait(const std::function<bool()>& is_done);
     // Why the connection is lost.
     [[nodiscard]] const std::optional<base::Error>& lost() const { return lost_; }

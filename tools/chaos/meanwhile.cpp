@@ -52,7 +52,7 @@ Meanwhile work_while_hurt(Cluster& cluster, std::uint64_t seed, std::size_t faul
     const std::vector<Node> before = cluster.nodes();
     Plan plan(options, before, cluster.relays());
     Revert revert(cluster);
-    base::Status applied = base::fail("no mesh has nodes enough that allow faults");
+    base::Status applied = base::fail("no mesh has enough nodes that allow faults");
     for (std::size_t i = 0; i < kStepsRefused && !applied; ++i) {
         done.faults = draw(plan, faults);
         if (done.faults.empty()) break;

@@ -23,8 +23,9 @@ constexpr ParameterSpec kOffset{Parameter::offset, Unit::milliseconds, 3'600'000
 
 constexpr std::string_view kAccused =
     "neighbours accuse a silent node after 1.2 s, and it dies 1 to 2.5 s later unless it answers";
-constexpr std::string_view kStale = "who has no neighbour on the other side learns of it by the staleness window, 30 s";
-constexpr std::string_view kBack = "a node that starts or goes on finds its mesh within seconds";
+constexpr std::string_view kStale =
+    "a node without a neighbour on the other side learns of it by the staleness window, 30 s";
+constexpr std::string_view kBack = "a node that starts or resumes finds its mesh within seconds";
 constexpr std::string_view kReconciled = "seeds are tried at least every 30 s, then directories are compared";
 constexpr std::string_view kAsked = "it takes some answers to tell a bad link from a busy moment";
 constexpr std::string_view kAtOnce = "nothing was lost that has to come back";
@@ -118,7 +119,7 @@ constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
      {},
      Observers::others,
      Evidence::gone,
-     {15s, "who acknowledges nothing for 3 s, though there is something to, counts as silent"},
+     {15s, "a node that leaves packets unacknowledged for 3 s counts as silent"},
      {60s, kReconciled}},
     {Primitive::clock_skew,
      "clock-skew",
@@ -128,7 +129,7 @@ constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
      {kOffset},
      Observers::others,
      Evidence::clock,
-     {15s, "pings tell the clock of traces, which follows the system's with the node's next turn"},
+     {15s, "pings carry the tracing clock, which follows the system clock at the node's next turn"},
      {15s, "it follows back as fast"}},
     {Primitive::nat_shift,
      "nat-shift",

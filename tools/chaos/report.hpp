@@ -14,7 +14,7 @@ inline constexpr std::size_t kReportBytesMax = 64U << 20U;
 
 [[nodiscard]] std::string to_json(const SoakReport& report);
 
-// What replay() needs of one: seed, nodes, relays, steps. Errors: invalid, naming the member and the rule.
+// Reads what replay() needs: seed, nodes, relays, steps. Errors: invalid, naming the member and the rule.
 base::Result<SoakReport> read_report(std::string_view json);
 
 }  // namespace grapevine::chaos

@@ -244,7 +244,7 @@ void Trial::look() {
         note(*asking[i], views.at(pairs[i].first), &contacts[i]);
 }
 
-// Who has not noticed within its limit.
+// Names the nodes that have not noticed the fault in time.
 std::string Trial::late() const {
     std::string names;
     std::size_t count = 0;

@@ -115,7 +115,7 @@ std::string crashed_since(Cluster& cluster, const std::vector<Node>& before, std
                    std::ranges::count(fault.targets, node.name) > 0;
         };
         if (now->process != node.process && std::ranges::none_of(faults, ends_it))
-            return node.name + " has ended and was started again, which no fault did";
+            return node.name + " has ended and was restarted, but not by a fault";
     }
     return "";
 }

@@ -16,7 +16,7 @@
 
 namespace grapevine::chaos {
 
-// By name; nodes that do not answer are not in it.
+// Keyed by name. Nodes that do not answer are left out.
 using Views = std::map<std::string, View>;
 
 // Queries all running nodes.

@@ -138,7 +138,7 @@ httpd::HttpResponse Actions::see(const httpd::HttpRequest& request) {
     const bool known = world_.on_alert_seen(*alert, moment_());
     audit_.add(moment_().wall, request.peer, "seen", {{"alert", base::repaired_utf8(*alert)}},
                known ? "done" : "no such alert");
-    if (!known) return httpd::http_error(404, "alert: it is over, or never was", "alert");
+    if (!known) return httpd::http_error(404, "alert: it has ended, or does not exist", "alert");
     httpd::HttpResponse out;
     out.later = [this](httpd::HttpExchange exchange) {
         reply_(exchange, httpd::json_response(json::object{{"seen", true}}));  // This also notifies the browsers.

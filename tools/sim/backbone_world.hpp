@@ -69,7 +69,7 @@ public:
     void admit_stranger(std::size_t node);
     // Any bytes, by a stranger, or by a gateway that lies. Nothing happens while the node is not in the swarm.
     void broadcast(std::size_t node, base::Bytes content);
-    // What a stranger heard; at most kHeardMax, the oldest.
+    // The first kHeardMax messages that a stranger received.
     [[nodiscard]] const std::vector<base::Bytes>& heard(std::size_t node) const { return gateways_[node].heard; }
     [[nodiscard]] const base::SecretKey& key(std::size_t node) const { return *gateways_[node].key; }
     [[nodiscard]] const wire::EndpointAddr& addr(std::size_t node) const { return gateways_[node].addr; }

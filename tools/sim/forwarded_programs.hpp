@@ -22,7 +22,7 @@ public:
     [[nodiscard]] forward::Forwarder& forwarder() { return forwarder_; }
     // Exposes the backend to these callers, in place of the earlier ones.
     void expose(const std::vector<std::string>& allowed);
-    // Connects a client to the backend of `target`, a name, and sends so many bytes.
+    // Connects a client to the backend of the node named `target`, and sends `bytes` bytes.
     void connect_client(const std::string& target, std::size_t bytes);
     // How many clients have received their whole echo, and its end.
     [[nodiscard]] std::size_t completed() const { return completed_; }

@@ -1,6 +1,6 @@
 #pragma once
 
-// The network of gossip_scenarios.hpp: nodes that hold one swarm each, joined by latencies.
+// The network of gossip_scenarios.hpp: each node runs one swarm, and links are modelled as delays.
 
 #include <cstddef>
 #include <cstdint>

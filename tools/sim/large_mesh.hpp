@@ -32,7 +32,7 @@ public:
     // Each of these returns how long it took until every running node knew exactly the running nodes of its side.
     // Absent: longer than `limit`.
     std::optional<base::Duration> boot(base::Duration limit);  // Counted from the last start.
-    // Of random nodes, whose hosts fall silent.
+    // Kills random nodes. Their hosts stop answering.
     std::optional<base::Duration> kill(std::size_t count, base::Duration limit);
     // Cuts off the first `count` nodes.
     std::optional<base::Duration> split(std::size_t count, base::Duration limit);

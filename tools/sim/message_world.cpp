@@ -120,7 +120,7 @@ void MessageWorld::take(std::size_t node, Packet& packet) {
 }
 
 void MessageWorld::take_own(OwnEvent& event) {
-    // A stopped process's timers fire when it goes on.
+    // A stopped process's timers fire when it resumes.
     if (power(event.node) == Power::paused) {
         schedule(now() + std::chrono::milliseconds(100), std::move(event));
         return;

@@ -83,7 +83,7 @@ Role seed_of(const ReachCase& reach, Role role);  // Of the mesh or the fabric; 
 Role relay_server_of(const ReachCase& reach);     // kRoles: no node serves one.
 bool names_relay(const ReachCase& reach, Role role);
 
-// What follows from the network alone.
+// The reachability that the network's configuration implies.
 struct Expectation {
     bool a_reaches_b = false, b_reaches_a = false;  // True: required. False: allowed but not required.
     std::set<std::string_view> causes;              // Those of kCauses that are true.

@@ -177,7 +177,7 @@ struct Scenario {
     std::vector<Step> steps;
     Expectations expect;
     std::optional<telemetry::RecorderConfig> recording;  // Absent: nobody records spans. Not in files.
-    // Of Mode::gossip: labels of the scenarios to run; empty: all.
+    // For Mode::gossip: the labels of the scenarios to run. Empty means all.
     std::vector<std::string> gossip_labels;
 };
 

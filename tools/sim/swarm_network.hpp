@@ -110,7 +110,7 @@ public:
     [[nodiscard]] const node::Swarm* swarm(std::size_t node) const { return nodes_[node].swarm.get(); }
     [[nodiscard]] const WireCost& cost() const { return cost_; }
     [[nodiscard]] std::uint64_t bytes_sent(std::size_t node) const { return nodes_[node].bytes_sent; }
-    // What was sent to it.
+    // The bytes that were sent to this node.
     [[nodiscard]] std::uint64_t bytes_received(std::size_t node) const { return nodes_[node].bytes_received; }
     [[nodiscard]] std::uint64_t events() const { return events_; }
     [[nodiscard]] std::uint64_t trace_hash() const { return hash_; }

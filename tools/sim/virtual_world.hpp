@@ -113,7 +113,7 @@ public:
     [[nodiscard]] const base::EndpointId& id(std::size_t node) const { return machines_[node].key.id(); }
     [[nodiscard]] const base::SecretKey& key(std::size_t node) const { return machines_[node].key; }
     [[nodiscard]] std::vector<base::SocketAddr> sockets(std::size_t node) const;
-    // What a ticket of the node says.
+    // The address that the node's endpoint ticket contains.
     [[nodiscard]] virtual wire::EndpointAddr addr(std::size_t node) const;
     [[nodiscard]] std::optional<std::size_t> find(const base::EndpointId& id) const;
     [[nodiscard]] const NodeCounters& counters(std::size_t node) const { return machines_[node].counters; }
@@ -137,7 +137,7 @@ public:
     void set_pace(int pace) { pace_ = pace; }
     // Every process started from now on records spans, on its own wall clock; null config: none does.
     void record(std::optional<telemetry::RecorderConfig> config) { recording_ = config; }
-    // Of a machine, over all its incarnations; null if it does not record.
+    // A machine's recorder, which survives restarts; null if it does not record.
     [[nodiscard]] telemetry::Recorder* recorder(std::size_t node) { return machines_[node].recorder.get(); }
 
     void on_report(OnReport handler) { on_report_ = std::move(handler); }

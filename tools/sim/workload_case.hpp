@@ -18,13 +18,13 @@ struct WorkloadCase {
     friend bool operator==(const WorkloadCase&, const WorkloadCase&) = default;
 };
 
-// With all operations that a run with these options does.
+// Makes a case that contains every operation of the run.
 [[nodiscard]] WorkloadCase make_case(const WorkloadOptions& options, std::string finding);
 // TOML, which parse_case() reads.
 [[nodiscard]] std::string to_text(const WorkloadCase& what);
 // `source` is for errors: invalid, naming line, key and rule.
 base::Result<WorkloadCase> parse_case(std::string_view text, std::string_view source);
-// Also not_found and failed.
+// Also fails if the file is missing or unreadable.
 base::Result<WorkloadCase> load_case(const std::string& file);
 
 }  // namespace grapevine::sim

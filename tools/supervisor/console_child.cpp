@@ -80,7 +80,7 @@ void ConsoleChild::on_ready_line(std::string_view line) {
     constexpr std::string_view kScheme = "http://";
     const auto link = object ? base::string_member(*object, "link") : std::nullopt;
     if (state_ != State::starting || !link || !url || !url->starts_with(kScheme)) {
-        process_->note("not a ready line on stdout");
+        process_->note("its first line on stdout is not the ready event");
         return;
     }
     url_ = *url;
@@ -117,7 +117,7 @@ void ConsoleChild::on_exit(int wait_status) {
 void ConsoleChild::try_any_port() {
     choice_ = Choice::made;
     listen_ = kAnyPort;
-    say_("console: " + std::string(kUsual) + " cannot be had; it takes another port");
+    say_("console: " + std::string(kUsual) + " is not available; trying another port");
     timer_ = runtime_.at(runtime_.now(), base::Duration::zero(), [this] {
         timer_.reset();
         begin();

@@ -16,7 +16,7 @@ namespace grapevine::apps {
 std::string encode_run_answer(const ExperimentRun& run);
 // {"event":"experiment","unix_ms":...,"run":{...},"news":{...}}; `news` is null where only the run has changed.
 std::string encode_experiment_news(const ExperimentRun& run, const boost::json::object* news, base::WallTime wall);
-// All that a client needs to offer them: what there is, what is allowed, and what was done, with its events.
+// Encodes the available experiments, whether they are allowed, and the past runs with their events.
 std::string encode_experiments(const std::deque<ExperimentRun>& runs, const TestCatalogue& tests, bool allow_faults);
 
 }  // namespace grapevine::apps

@@ -59,7 +59,7 @@ Command command_of(const std::string& details) {
 
 Command stop_command() {
     return command_of<Action::stop>(
-        "It ends what it has in hand and says goodbye; after 2 s it is killed. Done when it "
+        "It finishes its current work and leaves the mesh; after 2 s it is killed. Done when it "
         "has ended, and it stays so, also under --respawn.");
 }
 
@@ -81,7 +81,7 @@ Command wedge_command() {
 }
 
 Command resume_command() {
-    return command_of<Action::resume>("It refutes what was said of it meanwhile.");
+    return command_of<Action::resume>("It then refutes any suspicion of it.");
 }
 
 }  // namespace grapevine::apps

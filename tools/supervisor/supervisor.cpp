@@ -139,7 +139,7 @@ std::size_t Supervisor::room() const {
 base::Result<ChildId> Supervisor::add(NodeSpec spec) {
     if (room() == 0) {
         return base::fail(base::ErrorCode::exhausted,
-                          "supervisor: " + std::to_string(kChildrenMax) + " nodes run, and that is the most");
+                          "supervisor: " + std::to_string(kChildrenMax) + " nodes run, which is the limit");
     }
     auto made = std::make_unique<Entry>();
     made->child.id = {next_id_++};
@@ -210,7 +210,7 @@ void Supervisor::on_ready_line(ChildId id, std::string_view line) {
     if (found == nullptr || found->child.state != ChildState::starting) return;
     const auto object = base::parse_json_object("ready line", line);
     if (!object || base::string_member(*object, "event") != "ready") {
-        found->process->note("not a ready line on stdout");
+        found->process->note("its first line on stdout is not the ready event");
         return;
     }
     found->child.name = base::string_member(*object, "name").value_or("");
@@ -239,7 +239,7 @@ void Supervisor::come_again(ChildId id) {
     Child& child = found->child;
     if (room() == 0) {
         child.intent = Intent::none;
-        child.trouble = std::to_string(kChildrenMax) + " nodes run, and that is the most";
+        child.trouble = std::to_string(kChildrenMax) + " nodes run, which is the limit";
         return;
     }
     child.state = ChildState::waiting;

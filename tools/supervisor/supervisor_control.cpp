@@ -110,7 +110,7 @@ void SupervisorControl::on_event(Cluster::Event event, const Child* child) {
 
 base::Status SupervisorControl::check_place(const std::string& mesh, const std::string& type) const {
     if (std::find(kTakenNames.begin(), kTakenNames.end(), mesh) != kTakenNames.end())
-        return base::invalid("mesh '" + mesh + "': is a name that the run directory has for itself");
+        return base::invalid("mesh '" + mesh + "': is a reserved name in the run directory");
     if (std::find(types_.begin(), types_.end(), type) == types_.end())
         return base::invalid("type '" + type + "': is none of " + joined(types_));
     return {};

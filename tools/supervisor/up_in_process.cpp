@@ -34,8 +34,8 @@ public:
         if (options_.json) states_.emplace(runtime_, io::kStdout);
         cluster_.emplace(plan_, options_.cluster.root, io::usable_cores());
         if (const auto seconds = cluster_->probe_interval().count(); seconds > 1)
-            say("so that the cores can carry them, these nodes probe their neighbours every " +
-                std::to_string(seconds) + " s, not every second");
+            say("to limit the CPU load, these nodes probe their neighbours every " + std::to_string(seconds) +
+                " s, not every second");
         if (options_.duration) runtime_.at(began_ + *options_.duration, {}, [this] { on_time_over(); });
         look();
         runtime_.run();

@@ -88,9 +88,9 @@ std::vector<cli::Flag> up_flags() {
         {"--data-dir", cli::Arity::one, "DIR",
          "keep the nodes' data and identities here (default: fresh, removed at the end)"},
         {"--produce", cli::Arity::one, "RATE",
-         "a gateway of mesh1 sends so many messages a second to mesh2.broker (with one mesh, to mesh1.broker)"},
+         "a gateway of mesh1 sends this many messages a second to mesh2.broker (with one mesh, to mesh1.broker)"},
         {"--events", cli::Arity::one, "RATE",
-         "so many events a second flow from mesh1 to mesh2 on demo/orders; gateways keep demo/**"},
+         "this many events a second flow from mesh1 to mesh2 on demo/orders; gateways keep demo/**"},
         {"--respawn", cli::Arity::none, "", "start a node that died again, with the same identity"},
         {"--closed", cli::Arity::none, "",
          "closed meshes: an authority of each in the data directory, and a ticket for each node"},
@@ -157,7 +157,7 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
     if (parsed.has("--console")) {
         const auto listen = base::SocketAddr::parse(parsed.text("--console"));
         if (!listen) return base::invalid("--console: " + listen.error().message);
-        if (!options.console) return base::invalid("--console: cannot be together with --no-console");
+        if (!options.console) return base::invalid("--console: cannot be used with --no-console");
         if (!listen->is_loopback()) {
             return base::invalid("--console: '" + listen->text() +
                                  "' is not loopback: `grapevine console` beside it takes --tls-cert and --tls-key");

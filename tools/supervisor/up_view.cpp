@@ -135,7 +135,7 @@ std::string title_of(const Terminal& terminal, const Cluster& cluster) {
 std::string console_line(const Terminal& terminal, const ConsoleView& console) {
     if (!console.running) return tinted(terminal, Tint::warn, "console  " + console.url + " is down and starts again");
     return tinted(terminal, Tint::dim, "console  ") + console.url +
-           tinted(terminal, Tint::dim, console.collects ? "  grapevine top | trace ls | boot NAME" : "  grapevine top");
+           tinted(terminal, Tint::dim, console.collects ? "  grapevine top | telemetry traces" : "  grapevine top");
 }
 
 std::string load_line(const Terminal& terminal, const LoadShown& load) {

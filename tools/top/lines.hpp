@@ -38,7 +38,7 @@ TopLine line_of_parts(std::vector<TopPart> parts, std::size_t columns);
 // A full-width line in a single style.
 TopLine bar_of_parts(std::vector<TopPart> parts, std::size_t columns, Look look);
 
-// What does not fit is left out in the middle: names differ at both ends.
+// Shortens the text in the middle, because names differ at both ends.
 std::string squeezed_to(std::string_view text, std::size_t columns);
 
 Look look_of(Trouble trouble);
@@ -53,7 +53,7 @@ std::string span_of(std::uint64_t milliseconds);
 std::string since_of(std::uint64_t unix_ms, const console::Moment& at);
 // "(2 min)"
 std::string lasting_of(std::uint64_t unix_ms, const console::Moment& at);
-// Of a node's digest; 0 if it has none.
+// The age of a node's digest; 0 if it has none.
 std::uint64_t age_ms(const console::Digest& digest, const console::Moment& at);
 // "120/500m", "!612/500m" where the budget is exceeded, "120m" without one.
 std::string cpu_of(const console::Load& load);

@@ -51,7 +51,7 @@ public:
 
     [[nodiscard]] const TopPicture& picture() const { return picture_; }
     [[nodiscard]] TopPage page() const { return page_; }
-    // Those that pass the filter, in order.
+    // The nodes that pass the filter, sorted.
     [[nodiscard]] const std::vector<const TopNode*>& rows() const { return rows_; }
     // The chosen row; nothing if there is none.
     [[nodiscard]] const TopNode* chosen() const;

@@ -111,7 +111,7 @@ void add_events(Sheet& sheet, const TopPicture& picture, const TopNode& node, st
         sheet.add_line(event_line(event, picture.at(), columns));
         if (count == kEventsOfNode) return;
     }
-    if (count == 0) sheet.add("events", "none since this began to look");
+    if (count == 0) sheet.add("events", "none since top started");
 }
 
 }  // namespace
@@ -148,7 +148,7 @@ std::vector<TopLine> timeline_lines(const TopModel& model, std::size_t columns) 
     std::vector<TopLine> out;
     for (const console::TimelineEvent* event : model.events())
         out.push_back(event_line(*event, model.picture().at(), columns));
-    if (out.empty()) out.push_back(line_of_parts({{"nothing happened since this began to look", Look::dim}}, columns));
+    if (out.empty()) out.push_back(line_of_parts({{"nothing happened since top started", Look::dim}}, columns));
     return out;
 }
 

@@ -58,7 +58,7 @@ public:
     [[nodiscard]] const std::vector<TopAlert>& alerts() const { return alerts_; }
     // Newest first.
     [[nodiscard]] const std::deque<console::TimelineEvent>& events() const { return events_; }
-    // Those of the overlay that end at `id`.
+    // Returns the overlay links that end at `id`.
     [[nodiscard]] std::vector<Link> links_of(const base::EndpointId& id) const;
     // The name of the node with this id in hexadecimal, else the beginning of the id.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;

@@ -14,7 +14,7 @@ CommandLine node_command_line(const NodePreset& preset, std::string name);
 
 // Runs a node from start to leave; returns the exit code.
 int run_node(const NodePreset& preset, const Parsed& parsed);
-// The same for `grapevine join`, which needs a token, and refuses a node that has joined with another.
+// Runs `grapevine join`, which needs a token, and refuses a node that has joined with a different one.
 int run_join(const NodePreset& preset, const Parsed& parsed);
 // Like run_node(), for an existing data directory named in `parsed`. Saves the settings there if the node starts.
 int run_and_keep(const NodePreset& preset, const Parsed& parsed);

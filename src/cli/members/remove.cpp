@@ -26,7 +26,7 @@ struct KnownMember {
     bool is_removed = false;
 };
 
-// What the authority is about to sign, and whom that removes.
+// The records that the authority is about to sign, and the nodes that they remove.
 struct RemovalPlan {
     std::vector<wire::SignedRecord> records;
     std::vector<std::string> names;

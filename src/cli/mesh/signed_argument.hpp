@@ -18,7 +18,7 @@ namespace grapevine::apps {
 
 using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRecord, io::Authority>;
 
-// The text of a ticket or a record, or a file that holds one; or an authority's file. "-" is stdin.
+// `word` is a ticket or a record, a file that contains one, an authority's file, or "-" for stdin.
 base::Result<SignedArgument> read_signed_argument(const std::string& word);
 
 // A validation result: on failure, the cause and the exit code.

@@ -43,7 +43,7 @@ std::string state_of(const Patient& patient) {
     return patient.trouble ? "unknown" : text_in(patient.answer, "state");
 }
 
-// A node that crashed cannot answer; the `grapevine up` that started it tells of it.
+// A crashed node cannot answer, so ask the `grapevine up` that started it.
 void add_crashed(const io::SupervisorRecord& supervisor, base::Duration timeout, std::vector<Patient>& patients) {
     auto client = io::ControlClient::connect(supervisor.run_dir, timeout, io::ControlPeer::supervisor);
     const auto line =

@@ -70,7 +70,7 @@ std::string experiment_words(const object& event) {
         std::string faults;
         for (const std::string& fault : texts_in(*news, "faults"))
             faults += (faults.empty() ? "" : " + ") + base::printable(fault, 400);
-        return flag_in(*news, "control") ? "nothing is done instead of " + faults : "fault: " + faults;
+        return flag_in(*news, "control") ? "control run, without injecting " + faults : "fault: " + faults;
     }
     if (kind == "reverted") return "the fault is reverted";
     if (news != nullptr || text_in(*run, "state") != "ended") return {};

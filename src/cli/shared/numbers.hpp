@@ -12,7 +12,7 @@
 
 namespace grapevine::apps {
 
-// By a format of printf that takes one double.
+// `format` is a printf format that takes one double.
 std::string formatted(const char* format, double value);
 // "1.25", "0.031": three significant figures at most.
 std::string short_number(double value);

@@ -71,9 +71,9 @@ base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
 base::Result<std::vector<io::NodeRecord>> running_nodes();
 // Connects to any node of the only local mesh, preferring one that answers and whose health is not critical.
 base::Result<Respondent> connect_any(const cli::Parsed& parsed);
-// The same for a command that only reads what all meshes have, so the mesh need not be named.
+// Connects to a node of any mesh, for commands whose answer does not depend on the mesh.
 base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed);
-// Whom a NAME on the command line may mean.
+// The nodes that a NAME on the command line may refer to.
 enum class Target : std::uint8_t {
     node,   // One: home.db.239dc9, or its id.
     nodes,  // That, or any of a type: home.db.

@@ -21,7 +21,7 @@ struct Terminal {
     std::size_t rows = 24;
 };
 
-// Of a descriptor. TERM=dumb is not live.
+// A terminal with TERM=dumb does not count as live.
 Terminal inspect_terminal(int fd);
 
 enum class Tint : std::uint8_t { plain, dim, bold, good, warn, bad };

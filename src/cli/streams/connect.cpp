@@ -301,7 +301,7 @@ private:
         host_->touch();
     }
 
-    // Not at once: this may run inside the input's own callback.
+    // Deferred, because this may run inside the input's own callback.
     void stop_input() {
         runtime_.post([this] {
             input_.reset();

@@ -99,7 +99,7 @@ private:
             output_.write(cli::json_line({{"event", "lagged"}, {"missed", std::exchange(lagged_, 0)}}));
     }
 
-    // The end of the input ends nothing: the node goes on serving its swarm.
+    // The node keeps serving its swarm after the end of the input.
     void on_input(std::string_view data) {
         const auto line = [this](std::string_view content) { waiting_.emplace_back(content); };
         const auto too_long = [] {

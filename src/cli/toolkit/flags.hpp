@@ -70,7 +70,7 @@ struct Parsed {
     [[nodiscard]] std::vector<std::string> list(std::string_view flag) const;
 };
 
-// What --help or --version asked for: to be printed, and nothing is run.
+// The text to print for --help or --version, instead of running a command.
 struct Answer {
     std::string text;
 };

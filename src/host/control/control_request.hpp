@@ -8,7 +8,7 @@
 
 namespace grapevine::io {
 
-// Those of the node itself (node_operations.cpp), then those of the modules.
+// Returns the node's own operations (node_operations.cpp), then those of the modules.
 std::span<const services::Operation> operations();
 std::vector<services::Operation> node_operations();
 

@@ -41,7 +41,7 @@ public:
         std::optional<telemetry::Kind> counted_as = {};  // Its descriptor, in the ledger.
         // TCP connect timeout per address, if shorter than the address's share of the deadline.
         base::Duration connect_within = base::Duration::max();
-        // What a proxy is asked for if the server has no TLS. With `forwarding` the stream ends at the proxy.
+        // How a proxy is used for a server without TLS. With `forwarding` the stream ends at the proxy.
         enum class PlainProxy : std::uint8_t { tunnel, forwarding };
         PlainProxy plain_proxy = PlainProxy::tunnel;
     };
@@ -66,7 +66,7 @@ public:
     [[nodiscard]] std::optional<base::SocketAddr> peer() const {
         return is_open() && !proxy_ ? std::optional(addresses_[next_address_ - 1]) : std::nullopt;
     }
-    // Of the last open().
+    // The proxy that the last open() used.
     [[nodiscard]] const std::optional<Proxy>& proxy() const { return proxy_; }
 
     // Only while it is open.

@@ -21,7 +21,7 @@ struct HttpAnswer {
     unsigned status = 0;
     std::vector<std::pair<std::string, std::string>> headers;  // As received, in order.
     std::string body;
-    // Of the first header of that name, in any case; empty if there is none.
+    // Returns the value of the first header with that name, ignoring case; empty if there is none.
     [[nodiscard]] std::string_view header(std::string_view name) const;
 };
 

@@ -38,7 +38,7 @@ public:
     HttpConnection(const HttpConnection&) = delete;
     HttpConnection& operator=(const HttpConnection&) = delete;
 
-    // Not while another one is under way.
+    // Requires that no exchange is in progress.
     void start(Exchange exchange);
     // Ends an exchange silently.
     void close();

@@ -46,7 +46,7 @@ using ProxyVariables = std::function<const char*(const char*)>;  // As getenv.
 // Nothing: the server is reached directly. Errors: as parse_proxy().
 base::Result<std::optional<Proxy>> find_proxy(const ProxyVariables& variables, ProxiedProtocol protocol,
                                               std::string_view host, std::uint16_t port);
-// The same with the environment of this process.
+// This overload reads the environment of the process.
 base::Result<std::optional<Proxy>> find_proxy(ProxiedProtocol protocol, std::string_view host, std::uint16_t port);
 
 std::string connect_request(const Proxy& proxy, std::string_view host, std::uint16_t port);

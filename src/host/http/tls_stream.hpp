@@ -40,7 +40,7 @@ using TlsIdentity = std::shared_ptr<gnutls_certificate_credentials_st>;
 base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certificate, const std::filesystem::path& key);
 // A new key and a certificate that it has signed itself, for a server whose clients check neither.
 TlsIdentity self_signed_identity();
-// Of the first certificate of a server's chain.
+// Returns the validity of the first certificate in the chain.
 CertificateValidity validity_of(const TlsIdentity& identity);
 
 // `fd` outlives the stream. Errors: unusable files.

@@ -139,7 +139,7 @@ void RelayHost::advise() {
             "--serve-relay its public address with --advertise");
     if (is_due(about_upgrade_, server_.counters().lost_upgrades))
         warn("a client's request came without its header Upgrade: " + std::string(relay::kPassUpgrade));
-    // That the certificate has expired is in the log already.
+    // An expired certificate has been logged already.
     if (is_due(about_certificate_, certificates_refused_) && !certificate_->is_invalid())
         warn("a client has refused the certificate '" + config_.certificate_file +
              "': it must be for the name in the relay's URL, and from an authority that clients trust");

@@ -26,7 +26,7 @@ std::optional<Proxy> relay_proxy(const wire::RelayUrl& url, const RelayTrust& tr
     return proxy_for(server, server.https ? ProxiedProtocol::https : ProxiedProtocol::plain_websocket, log);
 }
 
-// Also the forms that the kernel connects with loopback: 0.0.0.0, [::] and IPv4 within IPv6.
+// Includes the addresses that the kernel treats as loopback: 0.0.0.0, [::] and IPv4-mapped ones.
 bool leads_to_loopback(const base::SocketAddr& addr) {
     constexpr std::array<std::uint8_t, 12> kMapped{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};  // RFC 4291, 2.5.5.2.
     if (addr.family == base::IpFamily::v6 && std::equal(kMapped.begin(), kMapped.end(), addr.ip.begin()))
@@ -61,7 +61,7 @@ bool RelayTrust::may_use(const wire::RelayUrl& relay, const base::SocketAddr& ad
 
 AddressFilter RelayTrust::filter_for(const wire::RelayUrl& relay) const {
     return [this, relay](const base::SocketAddr& addr) -> std::string {
-        return may_use(relay, addr) ? "" : "is on loopback, and only other nodes named it";
+        return may_use(relay, addr) ? "" : "is on loopback, which is allowed only for relays configured on this node";
     };
 }
 

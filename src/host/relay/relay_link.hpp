@@ -131,7 +131,7 @@ public:
     // What went wrong last; empty again once the relay works.
     [[nodiscard]] const std::string& error() const { return error_; }
     [[nodiscard]] relay::RelayClientCounters counters() const;
-    // Of the last attempt.
+    // The proxy that the last attempt used.
     [[nodiscard]] const std::optional<Proxy>& proxy() const { return stream_.proxy(); }
     [[nodiscard]] const std::string& certificate_problem() const { return certificate_.problem(); }
     // Raises and clears the issues of this relay.

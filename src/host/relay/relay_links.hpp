@@ -101,7 +101,7 @@ public:
 
     // Sets the home relay candidates, in order of preference until latencies are measured.
     void set_candidates(std::vector<wire::RelayUrl> urls);
-    // To batch.peer, through batch.relay, which need not be a candidate. The batch is copied.
+    // Sends a copy of the batch to batch.peer through batch.relay, which need not be a candidate.
     void send(const RelayedBatch& batch);
     // Probes open connections, and retries waiting ones immediately.
     void on_network_changed();

@@ -11,7 +11,7 @@ namespace grapevine::stack {
 std::span<const services::Module> modules();
 
 std::vector<const telemetry::MetricTable*> metric_tables();
-// Those of the modules, and those that belong to no service.
+// Returns the health codes of the node itself and of all modules.
 std::vector<telemetry::HealthCode> health_codes();
 
 // Checks Config::settings. Errors name the key or the flag.

@@ -56,7 +56,7 @@ ObstacleKind obstacle_of(const std::vector<paths::Candidate>& addrs, const Histo
 // Returns only the cause for an unreachable peer, or an empty string if it is unknown.
 std::string cause_of(ObstacleKind kind);
 
-// What to do where there is no relay.
+// The advice given when no relay is known.
 inline constexpr std::string_view kServeRelay = "start a node that everybody reaches with --serve-relay";
 
 }  // namespace grapevine::stack

@@ -95,7 +95,7 @@ public:
     // most, after its own events are handed over (services/topics/hand_over.hpp).
     void leave(base::TimePoint now);
 
-    // What the kernel knows: names, the directory, addresses. Its inputs go through this class.
+    // Read-only access to the kernel: names, the directory, addresses.
     [[nodiscard]] const node::Node& node() const;
     // Delivery, lookups, admission and the others (services.hpp). Null without a mesh.
     [[nodiscard]] Services* services();

@@ -51,7 +51,7 @@ node::LinkEnd link_end(const quic::CloseReason& reason) {
     return node::LinkEnd::lost;
 }
 
-// Those of `some` whose IP address is not among `others`.
+// Returns the addresses in `some` whose IP is not in `others`.
 std::vector<base::SocketAddr> ips_missing(const std::vector<base::SocketAddr>& some,
                                           const std::vector<base::SocketAddr>& others) {
     std::vector<base::SocketAddr> missing;

@@ -33,7 +33,7 @@ public:
     // Returns the next event that check() produced.
     std::optional<stack::Event> poll_event();
 
-    // Of node, loop and process together.
+    // Counts the live objects of the node, its loop and the process.
     [[nodiscard]] telemetry::Census census() const;
     [[nodiscard]] telemetry::Allowances allowances() const;
     [[nodiscard]] const telemetry::LeakLimits& leak_limits() const { return leak_limits_; }

@@ -7,8 +7,8 @@
 // Rules
 //  1. An unparsable value is a warning and leaves the default in place, as the specification asks. A value beyond our
 //     bounds is a warning and becomes the bound.
-//  2. An endpoint that is no http or https URL, and a certificate or key that cannot be used, switch the signal off and
-//     say so: guessing where to send is worse than silence.
+//  2. An endpoint that is not an http or https URL, and a certificate or key that cannot be used, switch the signal off
+//     and say so: guessing where to send is worse than silence.
 //  3. The only protocol is http/protobuf. Another one is a warning, and http/protobuf is used.
 //  4. OTEL_RESOURCE_ATTRIBUTES with any error is ignored as a whole, as the specification asks.
 //  5. A warning shows a value only if it cannot be a secret: never a header's, nor a URL's user and password.

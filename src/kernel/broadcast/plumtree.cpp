@@ -12,7 +12,7 @@ namespace grapevine::broadcast {
 
 namespace {
 
-// Of a body: the tags of swarm message and kind, the id, and the tag of the scope.
+// The fixed part of a gossip message: two tags, the id, and the scope's tag.
 constexpr std::size_t kGossipFixedBytes = 2 + base::kIdBytes + 1;
 constexpr std::size_t kAnnouncementBytesMax = base::kIdBytes + 3;
 constexpr std::size_t kIHaveFixedBytes = base::kIdBytes + 1 + 3;  // iroh also sets aside room for a swarm id.

@@ -39,7 +39,7 @@ public:
     void set_addrs(std::vector<wire::TransportAddr> addrs);
     void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);
-    // For half the staleness window, new neighbours are announced without gain_wait().
+    // For half the staleness window, new neighbours are announced without the usual delay.
     void begin_repairs(base::TimePoint now) { repairs_until_ = now + config_.staleness / 2; }
     void set_observers(Observers observers);
     void set_reporting(Reporting reporting, base::TimePoint now);

@@ -37,7 +37,7 @@ public:
     [[nodiscard]] std::size_t size() const { return held_.size(); }
 
 private:
-    // By the first half of the signature. Never iterated.
+    // Keyed by the first half of the signature. Never iterated.
     std::unordered_map<base::MessageId, SignedMessageRef::weak_type, base::IdHash> held_;
     SignedMessageRef last_;  // Keeps a message alive between its validation and its delivery.
 };

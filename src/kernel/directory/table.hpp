@@ -88,7 +88,7 @@ public:
     Entry& put(SignedMessageRef signed_message, Source source, base::TimePoint now);
     // Moves the entry's last-heard time back to `heard_at`.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
-    // What a survey has found. A member that is linked with this node does not go stale.
+    // Records whether a chain of links leads to this member. A linked member does not go stale.
     void set_linked(const base::EndpointId& id, Entry& entry, Linked linked, std::optional<base::TimePoint> vouched_at,
                     base::TimePoint now);
     // Removes and returns the entry. Leaves a tombstone unless the cause is `unlisted`.

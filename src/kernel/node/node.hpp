@@ -127,7 +127,7 @@ public:
                     const std::optional<base::SocketAddr>& fresh = std::nullopt);
     // Asks neighbours and gateways where they see a peer, or this node itself. WasLocated follows for each answer.
     void locate(const base::EndpointId& who, base::TimePoint now);
-    // The same through gateways of the peer's own mesh.
+    // Asks gateways of the peer's mesh for its address.
     void locate_through(const std::vector<base::EndpointId>& gateways, const base::EndpointId& who,
                         base::TimePoint now);
 
@@ -370,7 +370,7 @@ private:
     // node_paths.cpp
     void announce_addrs();
     void carry_out(AddressObserved&) { announce_addrs(); }
-    // The address book has only those members whom this node has dealt with. The directory has the others.
+    // Falls back to the directory, since the address book has only the members that this node has contacted.
     void look_up(const base::EndpointId& peer, base::TimePoint now) const;
     [[nodiscard]] std::vector<base::EndpointId> introducers_to(const base::EndpointId& peer);
     [[nodiscard]] std::vector<base::EndpointId> nearest_of(const std::vector<base::EndpointId>& wanted,

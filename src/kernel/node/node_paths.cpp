@@ -93,7 +93,7 @@ std::vector<paths::Candidate> Node::addresses(const base::EndpointId& peer, base
     return book_.candidates(peer, now);
 }
 
-// Those of `wanted` that are the fewest links of the overlay away from this node, by breadth-first search.
+// Returns the nodes in `wanted` that are the fewest overlay hops away, by breadth-first search.
 std::vector<base::EndpointId> Node::nearest_of(const std::vector<base::EndpointId>& wanted,
                                                const base::EndpointId& avoided) const {
     std::set<base::EndpointId> visited{self_, avoided};

@@ -98,7 +98,7 @@ struct Judgement {
 };
 enum class Caller : std::uint8_t { us, them };  // Who dialled.
 
-// To the layer below.
+// Effects for the transport.
 struct SendMessage {
     std::vector<base::EndpointId> to;
     base::SwarmId swarm;
@@ -161,7 +161,7 @@ struct OpenNats {
     base::EndpointId via{};  // Who has passed the request on.
 };
 
-// To the layer above.
+// Events for the application.
 enum class EntryChange : std::uint8_t { joined, updated, left, died, stale, expelled };
 struct DirectoryChanged {
     EntryChange change = EntryChange::joined;

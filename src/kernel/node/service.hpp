@@ -75,7 +75,7 @@ public:
 
     // Gossip. On the mesh's swarm, the first byte of a message says which service it is for.
     [[nodiscard]] virtual bool takes_gossip(std::uint8_t /*kind*/) const { return false; }
-    // Such a message, or one on a swarm that this service has reserved (Overlay::reserve_swarm).
+    // Called for each message that takes_gossip() accepts, and each on a swarm that this service has reserved.
     virtual void on_gossip(const broadcast::Deliver& /*message*/) {}
     // Called before on_gossip() and before forwarding. Doubtful messages are forwarded at a limited rate.
     [[nodiscard]] virtual directory::ValidationResult validate_gossip(base::ByteView /*content*/) {

@@ -135,7 +135,7 @@ public:
     void on_deadline(base::TimePoint now, LinkEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Whether the swarm takes another message of so many bytes now. If not, SwarmRoom is reported when it does.
+    // Whether the swarm has room for a message of this size. If not, SwarmRoom is reported once it has.
     [[nodiscard]] bool take_room(const base::SwarmId& swarm, std::size_t bytes, base::TimePoint now);
     // After a batch of inputs, call release() to return held flow-control credit, then poll_flow() until it is empty.
     void release();

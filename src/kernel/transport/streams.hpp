@@ -46,7 +46,7 @@ public:
 
     // The answer to Streams::connect(): streams can be opened on `session.connection`.
     virtual void on_session_up(const SessionUp& /*session*/) {}
-    // That session could not be made, or has ended. It counts as released.
+    // The session could not be established, or has ended. No release() is needed.
     virtual void on_session_down(const SessionDown& /*session*/) {}
     // After Streams::open() has failed because the peer allowed no more streams.
     virtual void on_streams_available(quic::ConnectionRef /*connection*/) {}
@@ -105,7 +105,7 @@ public:
     base::Result<std::size_t> write(StreamId id, base::ByteView data, node::Last last = node::Last::no);
     // Needed for each byte received, also if it is discarded: until then the stream counts against the peer's limit.
     void consume(StreamId id, std::size_t bytes);
-    // Aborts what we send; or asks the peer to abort what it sends.
+    // reset() aborts our direction of a stream. stop() asks the peer to abort its direction.
     void reset(StreamId id, std::uint64_t code);
     void stop(StreamId id, std::uint64_t code);
     [[nodiscard]] quic::SendState send_state(StreamId id) const;

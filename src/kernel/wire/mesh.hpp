@@ -51,7 +51,7 @@ namespace grapevine::wire {
 inline constexpr std::string_view kMeshAlpn = "grapevine/mesh/1";
 inline constexpr std::size_t kMeshFrameMax = 64U * 1024U;  // Bytes of one payload.
 inline constexpr std::size_t kMeshSmallFrameMax = 1024;    // The limit for frame types that have no specific one.
-// All that an outsider is told, whatever was wrong, so that guessing reveals nothing.
+// The only reason that an outsider is given, so that guessing reveals nothing.
 inline constexpr std::string_view kDenialText = "not admitted";
 inline constexpr std::size_t kAdmissionMessageMax = 60U * 1024U;
 inline constexpr std::size_t kEchoMax = 32U * 1024U;

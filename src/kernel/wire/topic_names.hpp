@@ -60,7 +60,7 @@ struct TenantSet {
 struct Holdings {
     TenantSet publishes;
     TenantSet keeps;
-    // Of a gateway: changes whenever the holders in other meshes do, and is 0 if there are none.
+    // Gateways only: changes whenever the holders in other meshes do, and is 0 if there are none.
     std::uint32_t elsewhere = 0;
     TenantSet retired{};  // It serves copies of these from an earlier run, and takes no new ones.
     TenantSet sole{};     // Retired tenants for which no keeper is known to have all of this node's copies.

@@ -49,7 +49,7 @@ void Endpoint::Impl::on_stranger(const ReceivedPacket& packet, const ngtcp2_vers
     on_initial(packet, full, now);
 }
 
-// Either the peer lost its state, and its packet ends with a token we know; or we lost ours.
+// Either this is the peer's stateless reset, or we have lost the connection's state.
 void Endpoint::Impl::on_unknown_short(const ReceivedPacket& packet, base::TimePoint now) {
     const base::ByteView bytes = packet.payload;
     if (bytes.size() >= kResetBytesMin && shared_.cids.has_tokens()) {

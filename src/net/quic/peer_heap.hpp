@@ -19,7 +19,7 @@ public:
 
     // This object must outlive the ngtcp2_conn that uses the allocator.
     [[nodiscard]] const ngtcp2_mem* allocator() const { return &allocator_; }
-    // What is allocated while this is set counts until it is freed.
+    // Memory allocated while this is set is counted until it is freed.
     void set_counting(bool is_counting) { is_counting_ = is_counting; }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
 

@@ -231,7 +231,7 @@ struct Config {
     bool awaits_proof = false;
     // Called for each packet of an unanswered dial. If empty, all addresses count as Trust::given.
     std::function<Trust(const base::EndpointId& peer, const base::SocketAddr& address)> trust_in{};
-    // The host whose budgets a peer at this address uses (base/strangers.hpp). Empty: that of the address itself.
+    // Maps a peer's address to the host that is charged for it (base/strangers.hpp). Empty: the address itself.
     std::function<base::SocketAddr(const base::SocketAddr& remote)> source_of{};
     // An X.509 chain and its key, for an endpoint that serves only address discovery. iroh expects it there instead of
     // a raw key. It must outlive the endpoint.

@@ -90,7 +90,7 @@ public:
     [[nodiscard]] bool note_sent(base::TimePoint now);
     void check(base::TimePoint now);
 
-    // What is to be written to the connection; sent() takes away what was written.
+    // The bytes waiting to be written. sent() removes those that were.
     [[nodiscard]] base::ByteView outgoing() const { return base::ByteView(outgoing_).subspan(written_); }
     void sent(std::size_t bytes);
 

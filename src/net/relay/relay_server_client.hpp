@@ -18,7 +18,7 @@ enum class RelayServer::Phase : std::uint8_t {
     ended,    // The owner was told to close it.
 };
 
-// What is needed until a key is proven.
+// The state of a connection until it has authenticated.
 struct RelayServer::Greeting {
     base::Bytes head;
     std::size_t bytes = 0;  // After the request.

@@ -4,7 +4,7 @@
 // connect to any host and port.
 //
 //  1. At most urls_of_host URLs of one host are tried at a time, each with the usual RelayBackoff. A host is a name, an
-//     IPv4 address or an IPv6 /64. A further URL waits until one of them was known for kept_for.
+//     IPv4 address or an IPv6 /64. Further URLs are refused until a slot expires, kept_for after its first attempt.
 //  2. New URLs also have a shared budget, because an attacker can point thousands of names at one victim.
 //  3. A relay that works keeps its slot for works_for.
 //  4. The budget keeps the table within urls_max. Beyond that, new URLs are refused.

@@ -16,7 +16,7 @@ std::string accept_value(std::string_view key) {
     return base::base64_encode(sha1(base::as_bytes(std::string(key) + std::string(kAcceptSuffix))));
 }
 
-// What an answer other than 101 means. Its status is the only hint at who has answered.
+// Explains a status other than 101. The status is the only hint at who has answered.
 std::string refusal_of(const wire::HttpHead& answer) {
     const std::string_view code = answer.second;
     const std::string status = base::printable(code) + ' ' + base::printable(answer.third);

@@ -56,7 +56,7 @@ private:
         return out;
     }
 
-    // Whether the list or dictionary goes on.
+    // Whether the list or dictionary has another item.
     bool has_item() {
         if (!error_.empty() || text_.empty()) return fail("truncated"), false;
         if (text_.front() == 'e') return text_.remove_prefix(1), false;

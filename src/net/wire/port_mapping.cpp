@@ -66,7 +66,8 @@ RouterAnswer read_nat_pmp_answer(Reader& in, std::uint8_t opcode) {
     if (result != 0) return MappingRefusal{MappingProtocol::nat_pmp, result};
     const auto epoch = get_big<std::uint32_t>(in, "epoch");
     if (opcode == (kAnswerBit | kOpcodeAddress)) return NatPmpAddress{epoch, in.array<4>("external address")};
-    if (opcode != (kAnswerBit | kOpcodeMapUdp)) in.fail("opcode", "is not that of an answer to this host");
+    if (opcode != (kAnswerBit | kOpcodeMapUdp))
+        in.fail("opcode", "is neither an address response nor a mapping response");
     NatPmpMapping mapping{epoch};
     mapping.internal_port = get_big<std::uint16_t>(in, "internal port");
     mapping.external_port = get_big<std::uint16_t>(in, "external port");
@@ -95,7 +96,7 @@ RouterAnswer read_pcp_answer(Reader& in, std::uint8_t version, std::uint8_t opco
     const auto epoch = get_big<std::uint32_t>(in, "epoch");
     in.raw("reserved", 12);
     if (opcode == (kAnswerBit | kOpcodeAnnounce)) return PcpAnnouncement{epoch};
-    if (opcode != (kAnswerBit | kOpcodeMap)) in.fail("opcode", "is not that of an answer to this host");
+    if (opcode != (kAnswerBit | kOpcodeMap)) in.fail("opcode", "is neither an address response nor a mapping response");
     return read_pcp_mapping(in, epoch, lifetime);
 }
 

@@ -66,7 +66,7 @@ TEST(PortMappingWire, EveryTruncatedAnswerIsAnError) {
 
 TEST(PortMappingWire, WhatNobodyAskedForIsRefused) {
     EXPECT_EQ(refusal_of(hex("00 01 0000 1cfd 1cfe 00001c20")),
-              "answer of the router: opcode: is not that of an answer to this host");
+              "answer of the router: opcode: is neither an address response nor a mapping response");
     EXPECT_EQ(refusal_of(hex("02 01 0000 00001c20")), "answer of the router: opcode: is that of a request");
     EXPECT_EQ(
         refusal_of(hex(concat({"03 81 00 00 00001c20 0000012c 000000000000000000000000 ", kPcpPorts, kPcpExternal}))),

@@ -19,7 +19,7 @@ namespace grapevine::io {
 // Error messages begin with `what` and the path: "key file '/a/b': is a directory".
 std::string file_subject(std::string_view what, const std::filesystem::path& path);
 
-// Who may have touched a file that we are about to trust.
+// Who may have access to a file that we are about to trust.
 enum class Privacy { anyone, owner_only };
 
 // Whether to follow a symbolic link. Follow it for a file that the user names: Kubernetes mounts secrets as links, and

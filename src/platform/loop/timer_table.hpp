@@ -30,7 +30,7 @@ public:
              telemetry::LedgerEntry ledger_entry);
     // Returns false if there is no such timer.
     bool cancel(std::uint64_t id);
-    // By when the loop has to wake up.
+    // The latest time at which the loop must wake up.
     [[nodiscard]] std::optional<base::TimePoint> next() const;
     // Removes and returns a timer that may run at `now`. Only ids up to `newest` qualify, so that a timer that re-arms
     // itself cannot starve the loop.

@@ -37,7 +37,7 @@ public:
     virtual StreamStep write(std::string_view data, More more) = 0;
     // Shuts down gracefully as far as possible without blocking. Does not close the socket.
     virtual void close() = 0;
-    // Of the certificate that a server has shown in the handshake.
+    // The validity of the certificate that the server showed in the handshake.
     [[nodiscard]] virtual std::optional<CertificateValidity> certificate() const { return std::nullopt; }
 };
 

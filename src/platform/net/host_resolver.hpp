@@ -50,7 +50,7 @@ public:
 
     // One lookup at a time: a new one replaces the old. `done` is called in a later turn, with at least one address.
     void lookup(const std::string& host, std::uint16_t port, base::TimePoint deadline, Done done);
-    // The same for TXT records; gives the DNS message as it came (net/wire/dns.hpp). Only name servers are asked.
+    // Looks up TXT records, and gives the raw DNS response (net/wire/dns.hpp). Only name servers are asked.
     void lookup_txt(const std::string& name, base::TimePoint deadline, DoneText done);
     void cancel();
 

@@ -21,14 +21,14 @@ struct Transfer {
 
 inline constexpr std::size_t kGatheredPiecesMax = 64;
 
-// Of connected sockets. They never block, and never raise SIGPIPE.
+// These take connected sockets. They never block, and never raise SIGPIPE.
 Transfer receive_some(int socket, std::span<std::uint8_t> buffer);
 Transfer send_some(int socket, base::ByteView data);
 Transfer send_gathered(int socket, std::span<const base::ByteView> pieces);
 // The peer reads the end of the stream after what was sent. Safe in a signal handler.
 void finish_sending(int socket);
 
-// Of any descriptor. They block if it does.
+// These take any descriptor, and block if it is in blocking mode.
 Transfer read_some(int fd, std::span<char> buffer);
 Transfer write_some(int fd, std::string_view data);
 [[nodiscard]] bool is_blocking(int fd);

@@ -79,7 +79,7 @@ public:
     void on_writable();
 
     [[nodiscard]] int fd() const { return fd_.get(); }
-    // With the port that the kernel chose.
+    // The bound address, with the port that the kernel chose.
     [[nodiscard]] const base::SocketAddr& local() const { return local_; }
     // Simulates NAT rebinding: datagrams now use the address of `fresh`, and the old port stops working. local() is
     // unchanged, so connections do not notice. fd() must not be watched during the call.

@@ -53,7 +53,7 @@ public:
     [[nodiscard]] const wire::SignedCertificate* certificate() const { return certificate_ ? &*certificate_ : nullptr; }
     [[nodiscard]] const admission::Invitations& invitations() const { return invitations_; }
     [[nodiscard]] const admission::Roster& roster() const { return roster_; }
-    // As the directory would name it; the beginning of its id if it is not known.
+    // Returns the node's name, or a prefix of its id if it is unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& node) const;
 
 private:

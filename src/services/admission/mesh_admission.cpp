@@ -98,7 +98,7 @@ bool MeshAdmission::is_open(std::string_view name) const {
     return !closed() || std::ranges::find(open_, name) != open_.end();
 }
 
-// One signature is verified at most: that of the first ticket that is for this mesh.
+// Verifies only the first ticket that is for this mesh.
 base::Status MeshAdmission::examine_guest(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
                                           base::TimePoint now) {
     if (is_guest(peer) || peer == gatekeeper_.self()) return {};

@@ -11,7 +11,7 @@
 
 namespace grapevine::services {
 
-// As long as the resolver waits for a gateway of the own mesh.
+// Equals the time that the resolver waits for a gateway of this mesh.
 inline constexpr base::Duration kLookupMax = std::chrono::seconds(5);
 
 class Lookups {

@@ -41,7 +41,7 @@ struct ForwardTexts {
 };
 // Errors name the value and its rule.
 base::Result<ForwardRules> parse_forward_rules(const ForwardTexts& texts);
-// A name or an id, a slash, and a service; or the ticket of a dumbpipe.
+// A target is NAME/SERVICE, ID/SERVICE, or a dumbpipe's ticket.
 base::Status check_forward_target(std::string_view target);
 // Whether a valid target is a ticket.
 inline bool is_dumbpipe_target(std::string_view target) {

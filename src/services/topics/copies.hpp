@@ -54,8 +54,8 @@ public:
     [[nodiscard]] wire::Position end_of(const base::EndpointId& keeper) const;
     // The position up to which `keepers` keepers have stored or expired the log.
     [[nodiscard]] wire::Position reached_by(std::uint32_t keepers) const;
-    // The first position missing from a known keeper of the local mesh, or from all keepers. Returns wire::kBeyondAll
-    // if no keeper is known.
+    // The first position that still needs copying: a keeper of this mesh lacks it, or fewer than wanted() have it.
+    // Returns wire::kBeyondAll if no keeper is known.
     [[nodiscard]] wire::Position awaited_from() const;
     [[nodiscard]] bool knows_keeper() const;  // Of the tenant.
     // The target number of copies: the most that any event requested since startup, and at least 1 if a keeper is

@@ -11,7 +11,7 @@ using Subject = wire::HoldersQuery::Subject;
 
 namespace {
 
-// As HolderInfo::shared.
+// Computes HolderInfo::shared.
 wire::Patterns shared_by(const wire::Peering* peering) {
     wire::Patterns shared;
     if (peering == nullptr) return shared;

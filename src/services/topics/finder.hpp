@@ -47,7 +47,7 @@ public:
     [[nodiscard]] std::uint32_t elsewhere() const;
     // Some mesh has not been asked yet.
     [[nodiscard]] bool is_searching() const;
-    // As Port::unreached(). A peered mesh counts also while no gateway hears of it.
+    // Implements Port::unreached(). A peered mesh is included even while no gateway hears from it.
     [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const;
     [[nodiscard]] std::optional<Remote> remote(const base::EndpointId& holder) const;
 

@@ -21,7 +21,7 @@ public:
 
     // Checks the right against the peer's ticket for this node's mesh. `peer` may be this node.
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right, std::string_view pattern);
-    // The same for this node, in its mesh or in any that it may visit.
+    // Checks whether this node has the right in its own mesh, or in any that it may visit.
     [[nodiscard]] base::Status may_anywhere(wire::TopicRight right, std::string_view pattern);
     // How much of `pattern` the ticket grants `right` to, ignoring its validity period. The ticket must come from a
     // known authority.

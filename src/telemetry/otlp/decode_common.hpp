@@ -25,7 +25,7 @@ public:
 
     // Whether one more item may come; refuses it otherwise.
     bool has_room();
-    // Takes an item that needs so many bytes in memory; refuses it if that is too much.
+    // Charges an item's memory against the limit. Returns false if it does not fit.
     bool admit(std::size_t bytes);
     // `item` is its name, if it has one.
     void refuse(std::string_view what, std::string_view item, std::string_view why);

@@ -62,7 +62,7 @@ std::string encode_request(const telemetry::Resource& resource, std::size_t byte
     return bytes;
 }
 
-// The same of records that `next` gives, each written by write_record(scope, record); empty without any.
+// Encodes the records that `next` yields, each with write_record(scope, record). Empty if there are none.
 template <typename Record, typename WriteRecord>
 std::string encode_records(const telemetry::Resource& resource, std::size_t bytes_expected,
                            const NextRecord<Record>& next, const WriteRecord& write_record) {

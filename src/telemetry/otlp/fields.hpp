@@ -75,7 +75,7 @@ enum class MetricField : FieldNumber {
     exponential_histogram = 10,
     summary = 11,
 };
-// Of Gauge, Sum, Histogram, ExponentialHistogram and Summary, as far as each has them.
+// The field numbers shared by Gauge, Sum, Histogram, ExponentialHistogram and Summary.
 enum class DataField : FieldNumber { points = 1, temporality = 2, is_monotonic = 3 };
 inline constexpr std::int32_t kTemporalityDelta = 1;
 inline constexpr std::int32_t kTemporalityCumulative = 2;

@@ -331,9 +331,9 @@ constexpr cli::Flag kUpFlag{"--up", cli::Arity::one, "DIR",
                             "the run directory of the grapevine up (default: the only one)"};
 constexpr cli::Flag kSeedFlag{"--seed", cli::Arity::one, "N", "of every choice", "1"};
 constexpr cli::Flag kWhileFlag{"--while", cli::Arity::one, "delivery=N/s",
-                               "send so many messages a second between the meshes meanwhile"};
+                               "send this many messages a second between the meshes meanwhile"};
 constexpr cli::Flag kControlFlag{"--control", cli::Arity::none, "", "do nothing, and see that nobody notices anything"};
-constexpr cli::Flag kKernelFlag{"--kernel", cli::Arity::none, "", "let the kernel do the faults of the network (root)"};
+constexpr cli::Flag kKernelFlag{"--kernel", cli::Arity::none, "", "inject network faults with nftables (root)"};
 constexpr cli::Flag kEventsFlag{"--events", cli::Arity::none, "", "one JSON object for each event, as it happens"};
 constexpr cli::Flag kReportFlag{"--report", cli::Arity::one, "FILE", "write what happened as JSON"};
 
@@ -367,9 +367,10 @@ Command chaos_soak_command() {
         .codes = kCodes,
         .flags = {{"--for", cli::Arity::one, "TIME", "how long: 30s, 5m, 2h", "5m"},
                   kSeedFlag,
-                  {"--at-once", cli::Arity::one, "N", "faults of one step, at most", "1"},
+                  {"--at-once", cli::Arity::one, "N", "the most faults at once", "1"},
                   {"--primitives", cli::Arity::one, "NAME,...", "only these primitives (default: all)"},
-                  {"--spare", cli::Arity::one, "NODE,...", "never targets, so that a leak would show in them"},
+                  {"--spare", cli::Arity::one, "NODE,...",
+                   "nodes that are never targeted, so that a leak would show in them"},
                   kControlFlag,
                   kKernelFlag,
                   kWhileFlag,

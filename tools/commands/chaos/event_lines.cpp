@@ -28,7 +28,7 @@ array targets_of(std::span<const chaos::Fault> faults) {
 
 }  // namespace
 
-// A reader that is gone does not end a trial: its faults have to be reverted all the same.
+// A closed output must not end a trial, whose faults still have to be reverted.
 void EventLines::write(std::string_view event, const object& more) {
     (void)events_.tell(event, more);
 }

@@ -20,7 +20,7 @@ struct NodeRequest {
 
 struct FaultRequests {
     std::vector<std::string> supervisor;  // One after another.
-    bool ends_at_once = false;            // What the supervisor did is undone right away.
+    bool ends_at_once = false;            // The fault is reverted immediately, as in a restart.
     std::vector<NodeRequest> nodes;
 };
 

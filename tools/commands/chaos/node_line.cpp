@@ -30,7 +30,7 @@ base::Result<boost::json::object> NodeLine::ask(std::string_view request) {
     return tl::unexpected(reply.error());
 }
 
-// Collects whom the node has declared dead since the last call.
+// Collects the members that the node has declared dead since the last call.
 void NodeLine::listen() {
     if (!listening_) {
         view_.reset();

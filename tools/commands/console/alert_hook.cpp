@@ -89,7 +89,7 @@ private:
         if (!again) waiting_.pop_front();
         if (const std::uint64_t left_out = std::exchange(left_out_, 0); left_out > 0) {
             runtime_.log().write(io::LogLevel::warn, "app.alert_left_out",
-                                 "%s: %llu alerts were not told: too many waited", name_.c_str(),
+                                 "%s: %llu alerts were dropped: the queue was full", name_.c_str(),
                                  static_cast<unsigned long long>(left_out));
         }
         if (!waiting_.empty()) next(again ? try_again_ : base::Duration::zero());

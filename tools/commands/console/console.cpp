@@ -144,7 +144,7 @@ base::Result<std::string> jaeger_of(const cli::Parsed& parsed) {
                        });
     if (parsed.has("--jaeger") && (!scheme || !plain)) {
         return base::invalid("--jaeger: '" + base::printable(url) +
-                             "' is no http or https address, such as http://127.0.0.1:16686");
+                             "' is not an http or https address, such as http://127.0.0.1:16686");
     }
     return url;
 }
@@ -257,7 +257,7 @@ Command console_command() {
         {"--mesh", cli::Arity::one, "MESH", "be a node of this mesh, of type console (default: no node)"},
         {"--join", cli::Arity::one, "TOKEN|FILE", "be a node of a closed mesh; from grapevine invite --type console"},
         {"--seed", cli::Arity::many, "TICKET",
-         "by whom it enters its mesh (default: its nodes on this machine, once there is one)"},
+         "a node through which it joins its mesh (default: its nodes on this machine, once there is one)"},
         {"--bind", cli::Arity::many, "IP:PORT", "where its node listens (default: 0.0.0.0:0 and [::]:0)"},
         {"--authority", cli::Arity::one, "ID",
          "its mesh is closed: its authority's public id, or file; needs a ticket"},
@@ -279,7 +279,8 @@ Command console_command() {
             "`grapevine up` to start and end nodes, and collects telemetry as `grapevine telemetry collect` does, on "
             "the same "
             "port. "
-            "The link that it prints carries the token that changes need; without it the pages only show. With --mesh "
+            "The link that it prints carries the token that is needed for changes; without it the pages are read-only. "
+            "With --mesh "
             "it "
             "is a node of that mesh itself, and watches the other meshes of its fabric through one gateway each. It "
             "owns "

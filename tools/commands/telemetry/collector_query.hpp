@@ -17,7 +17,7 @@ namespace grapevine::apps {
 std::vector<cli::Flag> collector_flags();
 
 // "http://127.0.0.1:4318": --collector, else GRAPEVINE_COLLECTOR, else the collector of this user on this machine that
-// started last, else 127.0.0.1:4318. Errors: invalid for what is no http or https URL of a host.
+// started last, else 127.0.0.1:4318. Errors: invalid for what is not an http or https URL of a host.
 base::Result<std::string> collector_url(const cli::Parsed& parsed);
 
 // GETs `target` from the collector, passing on its error codes. Also returns not_found if nothing answers, and busy on

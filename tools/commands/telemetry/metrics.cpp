@@ -196,8 +196,8 @@ Command metrics_command() {
     return {.name = "telemetry metrics",
             .arguments = {"NAME", 0, 1},
             .details =
-                "With NAME a line a node: the newest value and how it went; of counters the rate a second, of "
-                "histograms the mean of what came, with quantiles from the buckets.",
+                "With NAME, one line for each node: the newest value and its history. Counters are shown as a rate per "
+                "second, and histograms as a mean, with quantiles from the buckets.",
             .codes = kCollectorCodes,
             .flags = joined_flags({{"--since", cli::Arity::one, "TIME", "how far back, as in 10m", "10m"},
                                    {"--service", cli::Arity::one, "NAME", "of this service (node type)"},

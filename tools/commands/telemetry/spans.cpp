@@ -89,7 +89,7 @@ Command spans_command() {
                 "when it "
                 "came in at least three of those and has now been away for longer than between any two of them.",
             .codes = kCollectorCodes,
-            .flags = joined_flags({{"--window", cli::Arity::one, "TIME", "look at this much, 1s to 24h", "5m"},
+            .flags = joined_flags({{"--window", cli::Arity::one, "TIME", "the time to examine, 1s to 24h", "5m"},
                                    {"--watch", cli::Arity::none, "", "look again every two seconds, until Ctrl-C"}},
                                   collector_flags()),
             .run = run_spans};

@@ -106,7 +106,8 @@ int run_boot(const cli::Parsed& parsed) {
 }
 
 constexpr std::string_view kLegend =
-    "A line a span: its name in the tree, the node it ran on, its bar on the trace's scale, its duration. A name in "
+    "One line for each span: its name in the tree, the node it ran on, its bar on the trace's scale, its duration. A "
+    "name in "
     "red failed; ~ marks a span whose parent is not in the store.";
 
 }  // namespace
@@ -120,7 +121,7 @@ Command trace_ls_command() {
                                    {"--node", cli::Arity::one, "NAME", "with a span on this node (name or id)"},
                                    {"--min-duration", cli::Arity::one, "TIME", "at least this long, as in 5ms"},
                                    {"--since", cli::Arity::one, "TIME", "begun within this time, as in 10m"},
-                                   {"--limit", cli::Arity::one, "N", "at most so many, 1 to 1000", "20"}},
+                                   {"--limit", cli::Arity::one, "N", "the most to show, 1 to 1000", "20"}},
                                   collector_flags()),
             .run = run_trace_ls};
 }

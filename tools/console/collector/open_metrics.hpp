@@ -25,13 +25,13 @@ public:
     static constexpr std::size_t kSamplesMax = 32'768;
 
     enum class Kind : std::uint8_t { counter, gauge, histogram };
-    // The name of a counter is without its "_total". The help is that of the first sample.
+    // A counter's name omits "_total". The help text comes from the first sample.
     struct Family {
         std::string_view name;
         Kind kind = Kind::gauge;
         std::string_view help;
     };
-    // Of labels with the same name the first counts; those without a value are left out.
+    // If a name repeats, the first label wins. Labels without a value are left out.
     using Labels = std::vector<std::pair<std::string, std::string>>;
 
     // False: the sample was left out.

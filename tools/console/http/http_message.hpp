@@ -33,7 +33,7 @@ struct HttpRequest {
 
     // The value of a parameter of the query, or empty.
     [[nodiscard]] std::string_view parameter(std::string_view name) const;
-    // The same as a number; `fallback` if it is absent.
+    // Parses the parameter as a number; `fallback` if it is absent.
     [[nodiscard]] base::Result<std::uint64_t> number(std::string_view name, std::uint64_t fallback, std::uint64_t low,
                                                      std::uint64_t high) const;
 };

@@ -112,7 +112,7 @@ public:
     bool push(HttpExchange exchange, std::string_view text);
     [[nodiscard]] std::size_t streams() const;
 
-    // With the port that was chosen.
+    // The bound address, with the port that was chosen.
     [[nodiscard]] base::SocketAddr address() const;
     [[nodiscard]] std::string url() const;
     [[nodiscard]] const Counters& counters() const;

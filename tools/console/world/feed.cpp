@@ -193,7 +193,7 @@ void Feed::tell_unheard(Node& node) {
     if (node.unheard || !node.lost_at || runtime_.now() - *node.lost_at < kUnheardAfter) return;
     node.unheard = true;
     world_.on_source("node " + node.record.name, SourceState::down,
-                     "it runs on this machine and does not answer: how it is, is unknown", moment());
+                     "it runs on this machine and does not answer, so its state is unknown", moment());
 }
 
 void Feed::forget_unheard(Node& node) {

@@ -101,7 +101,7 @@ public:
     void on_deadline(const Moment& at);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Of the newest change.
+    // The version of the newest change.
     [[nodiscard]] Version version() const { return version_; }
     // Whether a delta from `version` is available. If not, the client needs a full snapshot.
     [[nodiscard]] bool reaches(Version version) const;

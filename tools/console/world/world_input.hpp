@@ -39,7 +39,7 @@ struct IssueFact {
     std::string text;
 };
 
-// What a node said as it happened (docs/reference/control-socket.md, `watch`).
+// An event that a node has reported (docs/reference/control-socket.md, `watch`).
 struct MeshEvent {
     enum class Kind : std::uint8_t {
         joined,

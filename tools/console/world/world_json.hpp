@@ -39,7 +39,7 @@ boost::json::object world_json(const World& world, const ConsoleFacts& facts, co
 boost::json::object delta_json(const World& world, Version since, const Moment& at, Overlay overlay = Overlay::told);
 boost::json::object supervisor_json(const ConsoleFacts& facts);
 boost::json::object past_json(const PastWorld& past, std::uint64_t unix_ms);
-// What each node said of its load lately, at most kHistoryPointsMax points in all, the newest.
+// The load history keeps the newest points of all nodes, up to this number.
 inline constexpr std::size_t kHistoryPointsMax = 60'000;
 boost::json::object history_json(const World& world);
 boost::json::object timeline_json(const std::vector<TimelineEvent>& events);

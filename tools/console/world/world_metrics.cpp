@@ -16,8 +16,7 @@ constexpr Family kAccusers{"grapevine_node_accusers", OpenMetrics::Kind::gauge, 
 constexpr Family kHealthKnown{"grapevine_node_health_known", OpenMetrics::Kind::gauge,
                               "1: its health issues are alerts; 0: the console cannot learn of them."};
 constexpr Family kNeighbors{"grapevine_node_neighbors", OpenMetrics::Kind::gauge, "Its overlay neighbours."};
-constexpr Family kHeard{"grapevine_node_heard_seconds", OpenMetrics::Kind::gauge,
-                        "Since its newest word of itself came."};
+constexpr Family kHeard{"grapevine_node_heard_seconds", OpenMetrics::Kind::gauge, "The age of its newest digest."};
 constexpr Family kStarted{"grapevine_node_start_time_seconds", OpenMetrics::Kind::gauge,
                           "When it started, by its own clock."};
 constexpr Family kCpu{"grapevine_node_cpu_cores", OpenMetrics::Kind::gauge, "Cores that its process uses."};
@@ -33,8 +32,8 @@ constexpr Family kMembers{"grapevine_mesh_members", OpenMetrics::Kind::gauge,
                           "Members of the mesh, where its directory is known."};
 constexpr Family kSplit{"grapevine_mesh_split", OpenMetrics::Kind::gauge, "1: its nodes disagree about who is in it."};
 constexpr Family kOverall{"grapevine_overall", OpenMetrics::Kind::gauge,
-                          "1 for what all of it comes to, as the pages say it."};
-constexpr Family kAlert{"grapevine_alert", OpenMetrics::Kind::gauge, "1 for each alert that stands."};
+                          "1 for the overall state that the pages show."};
+constexpr Family kAlert{"grapevine_alert", OpenMetrics::Kind::gauge, "1 for each active alert."};
 
 constexpr double kMillicores = 1000;
 constexpr double kKib = 1024;

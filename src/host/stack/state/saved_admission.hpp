@@ -30,7 +30,7 @@ namespace grapevine::stack {
 inline constexpr const char* kTicketFile = "ticket";
 inline constexpr std::size_t kAdmissionFileMax = 8192;  // Bytes: the longest record as text, and white space.
 
-// As the user has given them (include/grapevine/node.hpp).
+// The admission options as the user gave them (include/grapevine/node.hpp).
 struct AdmissionSettings {
     std::string mesh, type;
     std::string authority{}, second_authority{};
@@ -63,7 +63,7 @@ public:
 
     // Returns nullopt for an unrelated event, and otherwise the result of flush().
     std::optional<base::Status> keep(const Event& event);
-    // Writes all that could not be written so far. The error is that of the first write that fails.
+    // Retries all pending writes. Returns the first error.
     base::Status flush();
 
 private:

@@ -25,8 +25,8 @@
 //     expires, and OwnTicketLost reports when it has become invalid.
 // 10. As an exception, a peer whose ticket was signed by this mesh's authority is told why it is denied. It was a
 //     member, and needs to know what to ask for.
-// 11. A record counts if an authority of this mesh signed it, itself or through an issuer; or that of a peered mesh,
-//     for its own members. Each new record judges again the grants that it can affect.
+// 11. A record is valid if an authority or issuer of this mesh signed it. A peered mesh may sign records only about its
+//     own members. When a record arrives, the affected grants are checked again.
 // 12. Whoever says that it is of a peered mesh needs a member's ticket of that mesh's authority, for a type that may
 //     visit. Gateways always may, because they look up names.
 // 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed.

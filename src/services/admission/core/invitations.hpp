@@ -41,7 +41,7 @@ struct InvitationState {
     friend bool operator==(const InvitationState&, const InvitationState&) = default;
 };
 
-// By the invitation's public key.
+// Keyed by the invitation's public key.
 using Invitations = std::map<base::EndpointId, InvitationState>;
 
 // For a restart. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, made u64, used

@@ -27,7 +27,7 @@ inline constexpr std::uint64_t kCertificateEndsS = 60 * 86'400;
 
 class Issuer {
 public:
-    // `key` is that of the certificate's issuer. Both outlive this.
+    // `key` belongs to the issuer that the certificate names. Both outlive this object.
     Issuer(const base::SecretKey& key, const wire::SignedCertificate& certificate)
         : key_(key), certificate_(certificate) {}
 

@@ -58,7 +58,7 @@ public:
     [[nodiscard]] std::vector<const KeptRecord*> removals_of(const base::EndpointId& node) const;
     // Null: there is none, or it has ended.
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const;
-    // By mesh; also those that have ended.
+    // Keyed by mesh. Includes peerings that have ended.
     [[nodiscard]] const std::map<std::string, KeptRecord, std::less<>>& peerings() const { return peerings_; }
     // In an order in which another node can take them: revocations, peerings, removals.
     [[nodiscard]] std::vector<const KeptRecord*> all() const;

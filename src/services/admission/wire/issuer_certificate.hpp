@@ -53,7 +53,7 @@ Sponsors renewed(Sponsors sponsors, const base::EndpointId& signer, const base::
 void write_sponsors(Writer& out, const Sponsors& sponsors);
 Sponsors read_sponsors(Reader& in);
 
-// As a field of another body: length and bytes.
+// Reads a length-prefixed certificate inside another message.
 SignedCertificate read_certificate_field(Reader& in);
 
 // "issuer" and the envelope in base32. Parsing checks the signature, too.

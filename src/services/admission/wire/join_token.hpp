@@ -78,7 +78,7 @@ struct Application {
 base::Bytes sign_application(const JoinToken& token, const base::EndpointId& node, Lifetime lifetime);
 // Checks all but the signatures.
 base::Result<Application> read_application(base::ByteView envelope);
-// Whether the issuer has signed the invitation, and the holder of its secret the application, read from `envelope`.
+// Verifies the issuer's signature on the invitation, and the token holder's on the application in `envelope`.
 [[nodiscard]] bool signature_holds(const Application& application, base::ByteView envelope,
                                    base::VerificationMemo* memo = nullptr);
 

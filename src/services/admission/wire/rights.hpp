@@ -51,7 +51,7 @@ void write(Writer& out, const Rights& rights);
 // Does not check().
 Rights read_rights(Reader& in);
 
-// What an authority signed, itself or through an issuer, with its bytes as signed.
+// A value signed by an authority or an issuer, together with the signed bytes.
 template <typename T>
 struct Signed {
     base::EndpointId authority;

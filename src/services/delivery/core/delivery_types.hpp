@@ -70,7 +70,7 @@ struct Submission {
 enum class SubmitRefusal : std::uint8_t { full, name_full, too_large, bad_name, bad_deadline, bad_options, leaving };
 std::string_view name(SubmitRefusal refusal);
 
-// Those that are not `good` are chosen only if there are no others.
+// A node that is not `good` is chosen only if there is no other.
 enum class Fitness : std::uint8_t { good, over_budget, suspected };
 
 struct Candidate {

@@ -102,7 +102,7 @@ private:
         written,    // On a session that is up.
         stranded,   // On a session that was lost, to the last known incarnation of its peer.
     };
-    // Whom a message was written to.
+    // The node that a message was sent to.
     struct Receiver {
         EndpointId peer;
         Incarnation incarnation;

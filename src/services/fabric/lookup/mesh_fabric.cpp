@@ -34,7 +34,7 @@ fabric::ResolverConfig resolver_config(const node::MeshConfig& mesh, fabric::Adm
     return config;
 }
 
-// The same on every gateway that knows the same holders.
+// Gateways that know the same holders compute the same result.
 wire::MeshHoldings holdings_of(const directory::Directory& directory) {
     wire::MeshHoldings holdings;
     for (const auto& [id, entry] : directory.entries()) {

@@ -195,7 +195,7 @@ using LogFrame =
 
 // A caller keeps to the limits above; names are valid.
 void append_frame(base::Bytes& out, const LogFrame& frame);
-// The same as for ReadBatch, with one copy less.
+// Encodes a ReadBatch frame without first copying the batch into one.
 void append_batch_frame(base::Bytes& out, std::uint64_t read, base::ByteView batch);
 base::Result<LogFrame> decode_log_frame(std::uint8_t tag, base::ByteView payload);
 

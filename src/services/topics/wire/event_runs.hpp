@@ -64,7 +64,7 @@ public:
     [[nodiscard]] bool has_chain(Position from, Position end) const;
     // The hole containing `position`, which must not be in a run. The last hole ends at kBeyondAll.
     [[nodiscard]] Span hole_at(Position position) const;
-    // The end positions of missing events whose successors are in the set.
+    // For each run that follows a gap, the position where the gap ends.
     [[nodiscard]] std::vector<Position> missing_ends() const;
 
     // Returns the runs as spans, joining consecutive ones. If there are more than `spans_max`, the first span has
