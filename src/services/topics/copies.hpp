@@ -40,6 +40,8 @@ public:
     // Call when lost events have come back from a keeper.
     void on_restored(const wire::Run& run);
     [[nodiscard]] bool is_restored(wire::Position event) const { return restored_.at(event) != nullptr; }
+    // The end of the events that one keeper has with all their topics. reached_by() ignores topics that nobody keeps.
+    [[nodiscard]] wire::Position copied_whole() const { return confirmed_by(1, log_.id.tenant + "/**"); }
     // Returns `from`, or the end of the restored events that the log has next.
     [[nodiscard]] wire::Position after_restored(wire::Position from) const;
 

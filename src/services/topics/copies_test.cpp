@@ -119,6 +119,31 @@ TEST_F(OwnEvents, AreConfirmedAgainOnceTheyAreBack) {
     EXPECT_EQ(hub_.engine->shortfall(), wire::Shortfall());
 }
 
+TEST_F(OwnEvents, BringTheirIdsBack) {
+    const auto order = [&] {
+        ASSERT_TRUE(
+            hub_.engine->publish("acme/a", {{std::string(wire::kEventIdHeader), "7"}}, base::as_bytes("order"), {}));
+        world_.settle(hub_);
+        world_.run_for(2s);
+    };
+    order();
+    restart_with({});
+    order();
+    restart(hub_);
+    order();
+    EXPECT_EQ(std::ranges::count(read_all(), "order"), 1);
+}
+
+TEST_F(OwnEvents, CountAsMissingUntilTheyAreBack) {
+    world_.crash(other_);
+    damage(hub_, "one");
+    world_.run_for(2min);
+    EXPECT_EQ(hub_.engine->shortfall().missing, 1U);
+    world_.start(other_);
+    world_.run_for(1min);
+    EXPECT_EQ(hub_.engine->shortfall().missing, 0U);
+}
+
 TEST_F(OwnEvents, ComeBackAfterDamage) {
     damage(hub_, "one");
     world_.run_for(2min);
@@ -143,6 +168,19 @@ TEST_F(OwnEvents, EvictNoNewerOnesThatAWrongClockHasPutBeforeThem) {
     restart_with({});
     publish(hub_, {"new"});
     other_.config.keep = {};
+    world_.start(other_);
+    world_.run_for(10s);
+    EXPECT_EQ(std::ranges::count(read_all(), "new"), 1);
+}
+
+TEST_F(OwnEvents, EvictNoNewerOnesOfATopicThatNobodyKeeps) {
+    publish(hub_, Lines(10, std::string(15'000, 'x')));
+    retire(other_);
+    hub_.config.retention_bytes = 64'000;
+    hub_.clock_ms = -3'600'000;
+    restart_with({});
+    publish(hub_, {"new"}, "acme/b");
+    other_.config.keep = {"acme/a"};
     world_.start(other_);
     world_.run_for(10s);
     EXPECT_EQ(std::ranges::count(read_all(), "new"), 1);

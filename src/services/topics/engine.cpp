@@ -77,10 +77,17 @@ void Engine::on_disk(DiskResult result) {
     if (store_.loaded() && !std::exchange(is_loaded_, true)) on_loaded();
 }
 
+// Whether this node fetches what the log lacks. A keeper does that for its own logs too.
+bool Engine::is_healed(const wire::LogId& log) const {
+    return log.publisher != self_ || !wire::within_tenant(config_.keep, log.tenant).empty();
+}
+
 void Engine::on_loaded() {
     publisher_.load();
-    for (const auto& [id, log] : store_.logs())
-        id.publisher == self_ ? holdings_.publishes.add(id.tenant) : watch_.on_copy_changed(log);
+    for (const auto& [id, log] : store_.logs()) {
+        if (id.publisher == self_) holdings_.publishes.add(id.tenant);
+        if (is_healed(id)) watch_.on_copy_changed(log);
+    }
     retire_unkept();
     find_sole_copies();
     check_publish_grants();
@@ -189,7 +196,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if ((change == written || change == failed) && log.id.publisher == self_ && publisher_.uses_ids(log.id))
         holder_.on_changed(log.id, change == failed ? Holder::Urgency::now : Holder::Urgency::lazy);
     if (change == expired || change == forgotten) holder_.on_changed(log.id, Holder::Urgency::idle);
-    if (change == revised && log.id.publisher != self_) watch_.on_copy_changed(log);
+    if (change == revised && is_healed(log.id)) watch_.on_copy_changed(log);
     if (change == expired && !holdings_.sole.empty()) is_sole_stale_ = true;
     if (!keeping_) return;
     if (change == revised || (change == expired && log.floor <= log.purge_until)) keeping_->review_hand_overs();

@@ -108,6 +108,7 @@ private:
     std::uint64_t submit(DiskOp op);
     void on_changed(Log& log, Store::Change change) override;
     void on_appended(const Log& log);
+    [[nodiscard]] bool is_healed(const wire::LogId& log) const;
     void on_incident(const Incident& incident) override { watch_.on_incident(incident); }
     [[nodiscard]] wire::Position awaited_from(const Log& log) const override;
     [[nodiscard]] bool knows_mesh() const override { return has_searched_; }

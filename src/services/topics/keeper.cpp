@@ -66,8 +66,10 @@ bool Keeper::take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView 
 }
 
 void Keeper::take(const Gap& gap, const wire::LogCursor& /*before*/) {
+    const std::string fate = gap.log.publisher == self_ ? " are not restored on this node"
+                                                        : " cannot be kept: " + std::string(name(gap.reason));
     port_.report(Warning{"log " + text_of(gap.log) + ": offsets " + std::to_string(gap.span.from.offset) + " to " +
-                         std::to_string(gap.span.to.offset) + " cannot be kept: " + std::string(name(gap.reason))});
+                         std::to_string(gap.span.to.offset) + fate});
 }
 
 void Keeper::take(const Complaint& complaint) {

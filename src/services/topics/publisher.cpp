@@ -27,6 +27,19 @@ std::string_view id_in(const wire::EventHeaders& headers) {
     return id == headers.end() ? std::string_view() : id->second;
 }
 
+struct IdentifiedEvent {
+    std::string_view id, topic;
+    wire::Position position;
+};
+
+std::vector<IdentifiedEvent> ids_in(const wire::Batch& batch) {
+    std::vector<IdentifiedEvent> found;
+    for (const wire::BatchEvent& event : wire::read_events(batch, {{"**"}}).value_or(std::vector<wire::BatchEvent>()))
+        if (const std::string_view id = wire::id_of(event); !id.empty())
+            found.push_back({id, event.topic, {batch.first.epoch, batch.first.offset + event.index}});
+    return found;
+}
+
 }  // namespace
 
 Publisher::Publisher(const Parts& parts, SubmitOp submit)
@@ -72,12 +85,8 @@ bool Publisher::on_disk(const DiskResult& result) {
         rest = rest.subspan(record.bytes);
         const auto batch = wire::read_batch(own.log->id, record.content);
         if (!batch || (segment != nullptr && batch->end() > segment->end())) continue;  // Left by a failed write.
-        for (const wire::BatchEvent& event :
-             wire::read_events(*batch, {{"**"}}).value_or(std::vector<wire::BatchEvent>()))
-            if (const std::string_view id = wire::id_of(event); !id.empty())
-                found.emplace_back(id, event.topic,
-                                   wire::Position{batch->first.epoch, batch->first.offset + event.index},
-                                   state_.own_time(record.stored_ms));
+        for (const auto& [id, topic, position] : ids_in(*batch))
+            found.emplace_back(id, topic, position, state_.own_time(record.stored_ms));
     }
     for (const auto& [id, topic, position, stored_ms] : found | std::views::reverse)
         if (!own.ids.add_oldest(id, topic, position, stored_ms)) {
@@ -237,7 +246,7 @@ bool Publisher::prepare_restore(const wire::Batch& batch, wire::Position listed_
     go_on_above(own, epoch);
     seal(own);
     // With the clock behind, new events precede the lost ones, and would be the first to go for room.
-    const Extent* uncopied = own.log->extent_after(own.copies.after_restored(own.log->inventory.copied));
+    const Extent* uncopied = own.log->extent_after(own.copies.after_restored(own.copies.copied_whole()));
     if (uncopied != nullptr && uncopied->from < batch.first && store_.would_evict(batch)) return false;
     return own.epoch == 0 ? batch.first.epoch <= own.log->highest_epoch : batch.end() <= own.log->end;
 }
@@ -245,7 +254,12 @@ bool Publisher::prepare_restore(const wire::Batch& batch, wire::Position listed_
 void Publisher::restore(const wire::Batch& batch, base::Bytes bytes) {
     OwnLog& own = logs_.at(batch.log.tenant);
     own.copies.on_restored(batch.run());
-    store_.append(*own.log, batch, std::move(bytes), {});
+    // Its age on the running clock is lost. A wrong wall clock makes a retry a duplicate, but loses nothing.
+    const std::uint64_t age_ms = std::max(port_.unix_ms(), batch.unix_ms) - std::min(port_.unix_ms(), batch.unix_ms);
+    const auto ids = std::cmp_less(age_ms, base::in_ms(kIdWindow)) ? ids_in(batch) : std::vector<IdentifiedEvent>();
+    for (const auto& [id, topic, position] : ids)
+        if (!own.ids.find(id, state_.now_ms())) own.ids.add_newest(id, topic, position, state_.now_ms());
+    store_.append(*own.log, batch, std::move(bytes), {.has_ids = !ids.empty()});
 }
 
 void Publisher::run() {
