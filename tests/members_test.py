@@ -127,6 +127,8 @@ def the_only_issuer_is_stolen(home):
         db.say("mesh", "delegate", certificate)
         cli.wait_until(lambda: "no_issuer" not in db.issues(), 10, "there is an issuer again")
         assert db.run("invite", "--type", "desk")[0] == 5
+        code, _, err = db.run("mesh", "delegate", "--authority", authority, "--types", "db")
+        assert code == 5 and "would stay valid" in err, (code, err)
         hosts.join(db, "job")
 
 

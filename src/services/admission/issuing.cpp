@@ -88,6 +88,11 @@ base::Result<wire::SignedTicket> Issuing::own_ticket_by(const wire::SignedCertif
 base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     if (auto valid = check_certificate(certificate); !valid) return valid;
+    if (certificate_ && check_certificate(*certificate_) && certificate_->authority == certificate.authority &&
+        !wire::check_within(certificate_->value.rights, certificate.value.rights))
+        return base::fail(base::ErrorCode::denied,
+                          "this issuer has a wider certificate, which would stay valid; to take rights from it, remove "
+                          "it and invite a new node");
     const auto ticket = own_ticket_by(certificate);
     if (!ticket) return tl::unexpected(ticket.error());
     if (auto saved = stored_certificate_.try_save(certificate.envelope); !saved) return saved;

@@ -131,7 +131,8 @@ base::Result<wire::SignedRecord> Issuer::sign(wire::MeshRecord record, base::Wal
 base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, const wire::AdmissionTicket* ticket,
                                                 base::WallTime wall) const {
     const auto refuse = [](const std::string& why) {
-        return base::fail(base::ErrorCode::denied, why + "; only the authority can remove it: add --authority FILE");
+        return base::fail(base::ErrorCode::denied,
+                          why + "; only the authority can remove it: grapevine remove --authority FILE");
     };
     if (node == key_.id() || (ticket != nullptr && ticket->is_issuers_own())) return refuse("it is an issuer");
     if (ticket != nullptr && !wire::check_within({ticket->types, {}}, limits().rights))
