@@ -176,7 +176,7 @@ TEST(Log, ASiteHasABurstAndTheRestIsCounted) {
 }
 
 TEST(Log, TheRecorderGetsWhatIsPrintedAndTheFilter) {
-    struct FixedClock : telemetry::Clock {
+    struct StoppedClock : telemetry::Clock {
         [[nodiscard]] std::uint64_t unix_ns() const override { return 1; }
     } clock;
     telemetry::Recorder recorder(telemetry::RecorderConfig{}, base::Rng(1), clock);
