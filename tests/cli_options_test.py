@@ -24,7 +24,7 @@ SCENARIOS = os.path.join(os.environ.get("GRAPEVINE_SOURCE_DIR", "."), "scenarios
 BAD = [  # words, exit code, how the line begins after "grapevine: "
     ([], 2, "command: is required"),
     (["fly"], 2, "fly: unknown command"),
-    (["gosip"], 2, "gosip: unknown command; did you mean gossip?"),
+    (["gosip"], 2, "gosip: unknown command; did you mean iroh gossip?"),
     (["--wat"], 2, "--wat: unknown option"),
     (["key"], 2, "key: needs a verb"),
     (["key", "old"], 2, "key old: unknown command"),

@@ -183,7 +183,7 @@ def a_wedged_one_is_suspected_and_comes_back(home):
         assert until_event(events, "suspected", one["name"])["source"] != one["name"]
         code, _, err = up.run("lab", "wedge", one["name"])
         assert code == 1 and "cannot be wedged" in err, (code, err)
-        assert up.done("lab", "resume", one["name"]) == f"{one['name']}: goes on\n"
+        assert up.done("lab", "resume", one["name"]) == f"{one['name']}: resumed\n"
         for node in up.first:
             up.until_seen_by(node, [n["name"] for n in up.first])
 
@@ -195,7 +195,7 @@ def what_happens_to_one_from_outside_is_told(home):
         cli.wait_until(lambda: up.node(frozen["name"])["state"] == "wedged", 10, "the supervisor knows that it is frozen")
         code, out, err = cli.run(home, "top", "--once", seconds=60)
         assert code == 0 and f"{frozen['name']} is frozen" in out and "all is well" not in out, (code, out, err)
-        assert up.done("lab", "resume", frozen["name"]) == f"{frozen['name']}: goes on\n"
+        assert up.done("lab", "resume", frozen["name"]) == f"{frozen['name']}: resumed\n"
         os.kill(crashed["pid"], signal.SIGKILL)
         cli.wait_until(lambda: up.node(crashed["name"])["state"] == "ended", 10, "it has crashed")
         code, out, err = cli.run(home, "health", seconds=60)

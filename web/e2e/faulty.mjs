@@ -122,7 +122,7 @@ export async function d_a_chart_is_drawn_from_its_first_answer({ page, open }) {
 export async function e_a_fault_before_the_first_value_is_marked({ page, open }) {
   const [{ ended_unix_ms: ended }] = (await api('/api/experiments')).runs;
   await until('the step of the chart that has the fault is over', () => Date.now() > ended + CHART_STEP_MS);
-  await grapevine('spawn', 'mesh1.compute');
+  await grapevine('lab', 'spawn', 'mesh1.compute');
   await open('/charts?metric=mesh.node.cpu_used_cores&type=compute');
   await page.getByText('1 fault in this time').waitFor();
 }
