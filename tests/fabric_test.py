@@ -88,7 +88,7 @@ def names_are_resolved_and_remembered(meshes):
     assert code == 0 and answer["verdict"] == "found" and answer["origin"] == "asked", (out, err)
     assert {c["type"] for c in answer["candidates"]} == {"gateway"} and len(answer["candidates"]) == 2, answer
     assert answer["steps"] and answer["steps"][-1]["end"] == "answered", answer
-    assert json.loads(meshes.run(source, "debug", "resolve", "--json", "mesh2.gateway")[1])["origin"] == "debug", "cache"
+    assert json.loads(meshes.run(source, "debug", "resolve", "--json", "mesh2.gateway")[1])["origin"] == "cache"
     exact = meshes.node("mesh2", "registry")
     found = json.loads(meshes.run(source, "debug", "resolve", "--json", exact["name"])[1])["candidates"]
     assert [c["id"] for c in found] == [exact["id"]], found

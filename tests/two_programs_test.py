@@ -100,7 +100,7 @@ def the_second_program_is_found_beside_the_first_then_in_the_path(home):
 def arguments_signals_and_exit_codes_pass_unchanged(home):
     first = install(home / "first", "grapevine")
     stand_in(first, 'printf "[%s]" "$@"; exit 42')
-    assert run(home, first, "lab", "sim", "", "two words", "--", "--x=") == (42, "[sim][][two words][--][--x=]", "")
+    assert run(home, first, "lab", "sim", "", "two words", "--", "--x=") == (42, "[lab][sim][][two words][--][--x=]", "")
     stand_in(first, "kill -PIPE $$")  # grapevine ignores this signal, but only for its own commands.
     assert run(home, first, "up")[0] == -signal.SIGPIPE
 

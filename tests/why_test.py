@@ -66,8 +66,8 @@ def of_one_that_was_killed(home, gateway, broker):
     kinds = [event["kind"] for event in told["events"]]
     assert kinds.index("suspected") < kinds.index("died"), kinds
     assert told["events"][kinds.index("died")]["who"], told
-    for command in "request", "ping":
-        code, _, err = cli.run(home, command, "--node", gateway["name"], broker["name"])
+    for command in ["request"], ["debug", "ping"]:
+        code, _, err = cli.run(home, *command, "--node", gateway["name"], broker["name"])
         assert code == 4 and "it died " in err and " ago" in err, (command, code, err)
     code, _, err = cli.run(home, "request", "--node", gateway["name"], "mesh1.broker.ffffff")
     assert code == 4 and "no such node, says" in err, (code, err)

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <gtest/gtest.h>
+#include <regex>
 
 namespace grapevine::apps {
 namespace {
@@ -31,14 +32,14 @@ TEST(Commands, HelpOfEachFitsItsWidthAndNamesItsCodes) {
     }
 }
 
-TEST(Commands, EachIsListedInOneSection) {
+TEST(Commands, TheHelpNamesEachOrItsNoun) {
     const std::vector<Command> commands = all_commands();
     const auto help = cli::parse_words(program_line(commands), std::vector<std::string>{"--help"}, 80);
     const std::string& text = std::get<cli::Answer>(*help).text;
     for (const Command& command : commands) {
-        const std::string row = "\n  " + command.name + "  ";
-        EXPECT_NE(text.find(row), std::string::npos) << command.name;
-        EXPECT_EQ(text.find(row), text.rfind(row)) << command.name;
+        const std::string word = command.name.substr(0, command.name.find(' '));
+        const std::regex listed("\n  " + word + "  |(Groups of commands|Less often):[a-z \n]* " + word + "\\s");
+        EXPECT_TRUE(std::regex_search(text, listed)) << command.name;
     }
 }
 

@@ -42,7 +42,7 @@ TEST(NodeChoice, OfSeveralTheErrorSaysWhatToType) {
     EXPECT_EQ(chosen({"status", ""}),
               "5 nodes run here: say which one, as in `grapevine status --node mesh1.broker.aaaaaa`; there are "
               "mesh1.broker.aaaaaa, mesh1.broker.bbbbbb, mesh2.broker.dddddd, mesh2.gateway.eeeeee and 1 more");
-    EXPECT_EQ(chosen({"cache", "mesh2.gateway"}),
+    EXPECT_EQ(chosen({"debug cache", "mesh2.gateway"}),
               "'mesh2.gateway' fits several running nodes: say which one, as in `grapevine debug cache --node "
               "mesh2.gateway.eeeeee`; there are mesh2.gateway.eeeeee, mesh2.gateway.ffffff");
     EXPECT_EQ(choose_node(kRunning, {"status", ""}).error().code, base::ErrorCode::invalid);

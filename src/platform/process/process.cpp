@@ -131,7 +131,8 @@ void ignore_write_signals() {
 }
 
 base::Error replace_process(const std::filesystem::path& program, char** argv) {
-    ::execvp(program.c_str(), argv);
+    // execvp() would run a damaged program as a shell script.
+    program.has_parent_path() ? ::execv(program.c_str(), argv) : ::execvp(program.c_str(), argv);
     return system_error(program.string(), "execute", errno);
 }
 

@@ -71,7 +71,8 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
       {services.error && <Problem error={services.error} />}
       {calls.length === 0 && !services.loading && !services.error ? (
         <Empty>
-          No call was seen. Send something: `grapevine request mesh1.broker hello`, or `grapevine debug bench mesh1.broker`.
+          No call was seen. Send something: `grapevine request mesh1.broker hello`, or `grapevine debug bench
+          mesh1.broker`.
         </Empty>
       ) : (
         <>

@@ -278,7 +278,8 @@ export function Timeline({ query }: { query: URLSearchParams }): React.JSX.Eleme
       <div className={`timeline${at === null ? '' : ' with-past'}`}>
         {loaded && shown.length === 0 ? (
           <Empty>
-            Nothing happened that fits. Make something happen: `grapevine lab kill NAME`, or watch with `grapevine lab events`.
+            Nothing happened that fits. Make something happen: `grapevine lab kill NAME`, or watch with `grapevine lab
+            events`.
           </Empty>
         ) : (
           <Table
