@@ -161,7 +161,24 @@ def the_same_token_admits_a_node_again_whose_ticket_has_lapsed(home):
         meet(hub, job.start(*words))
 
 
+def a_removal_that_would_leave_a_way_in_says_so(home):
+    with Hosts(home) as hosts:
+        authority = home / "home.authority"
+        hub = hosts.init("home", "--authority-file", authority)
+        desk = hosts.join(hub, "desk")
+        meet(hub, desk)
+        code, _, err = desk.run("mesh", "give", desk.say("mesh", "revoke", "--authority", authority, "--id", hub.id))
+        assert code == 5 and "would leave its certificate valid" in err, (code, err)
+        desk.say("mesh", "create", "home", "--out", desk.home)
+        second = desk.home / "home.authority"
+        hub.say("mesh", "trust", second)
+        code, _, err = hub.run("remove", desk.name)
+        assert code == 5 and "is still admitted by any ticket" in err, (code, err)
+        hub.say("remove", desk.name, "--authority", second)
+        assert hub.members()[desk.id]["state"] == "removed"
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([no_connection_notices_a_renewal, a_laptop_that_slept_is_back_unless_it_was_removed, the_only_issuer_is_stolen,
-                       an_issuer_that_has_moved_renews_and_admits,
+                       an_issuer_that_has_moved_renews_and_admits, a_removal_that_would_leave_a_way_in_says_so,
                        a_revocation_gives_no_removal_more_power_than_it_had, the_same_token_admits_a_node_again_whose_ticket_has_lapsed]))
