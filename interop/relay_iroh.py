@@ -59,7 +59,7 @@ def two_nodes(hub, grapevine, url, trust):
 
 
 def stream(hub, grapevine, url, trust, seed, form):
-    way = endpoint.Direction(hub, [grapevine], [grapevine], seed, form, ["--relay", url, *trust])
+    way = endpoint.Direction(hub, [grapevine, "iroh"], [grapevine, "iroh"], seed, form, ["--relay", url, *trust])
     way.ticket = tickets.at_relay(way.ready["id"], url)
     return endpoint.step_big(way, STREAM_BYTES)
 
