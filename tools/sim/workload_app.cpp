@@ -30,7 +30,12 @@ std::size_t size_of(std::uint64_t number) {
 void Workload::hear(std::size_t node, const stack::Event& event) {
     if (app(node).programs)
         if (stack::Event copy = event; app(node).programs->forwarder().on_event(copy)) {
-            app(node).handed += stack::report_in<delivery::Handle>(event) != nullptr ? 1U : 0U;
+            if (const auto* taken = stack::report_in<delivery::Handle>(event)) {
+                ++app(node).handed;
+                app(node).forwarded.insert(services::ByteStreams::ref_of(taken->handle));
+            }
+            if (const auto* opened = stack::report_in<delivery::Finished>(event))
+                app(node).forwarded.insert(services::ByteStreams::ref_of(opened->message));
             return;
         }
     const NodeRun self = life(node);
@@ -174,6 +179,7 @@ void Workload::hear(std::size_t node, const stack::ByteStreamEvent& event) {
                        later({}, node, [this, node, stream = e.stream] { say(node, stream); });
                    },
                    [&](const stack::StreamOver& e) {
+                       if (app(node).forwarded.erase(e.stream) > 0) return;
                        const bool theirs = e.stream.side == stack::StreamSide::theirs;
                        judge_.end(Promise::stream, life(node), e.stream.value * 2 + (theirs ? 1U : 0U), now());
                        const auto found = app(node).streams.find(e.stream);

@@ -53,6 +53,7 @@ struct App {
     std::vector<delivery::MessageSequence> messages;
     std::set<std::string> services;
     std::unique_ptr<ForwardedPrograms> programs;  // Made on first use.
+    std::set<stack::ByteStreamRef> forwarded;     // The forwarder does not wait for the end of a stream that it resets.
     std::uint64_t handed = 0;                     // Messages that its handlers were given.
 };
 
