@@ -1,8 +1,8 @@
 // Hostile peers of a workload, and what honest nodes must still achieve beside them.
 //
-// All attackers are of one network, as docs/security.md promises no more. They are strangers, members of the open mesh,
-// or members of the closed one, with tickets. Most attacks end before the calm. One may go on to the end, so that all
-// checks of the calm are made under it.
+// All attackers share one network, the only case that docs/security.md covers. They are strangers, members of the open
+// mesh, or members of the closed one, with tickets. Most attacks end before the calm. One may go on to the end, so that
+// all checks of the calm are made under it.
 
 #include <algorithm>
 

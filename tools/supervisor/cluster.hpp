@@ -110,7 +110,7 @@ public:
     // From the last change of processes to the moment all agreed.
     [[nodiscard]] base::Duration converged_after() const;
     [[nodiscard]] std::size_t ready() const;
-    // Whether each node that should run was ready at least once, or still may be.
+    // False if a node has ended unexpectedly before it was ever ready.
     [[nodiscard]] bool is_whole() const;
     // Nodes that should run: all but those that were asked to end; and their meshes.
     [[nodiscard]] std::size_t planned() const;

@@ -77,7 +77,7 @@ base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed);
 enum class Target : std::uint8_t {
     node,   // One: home.db.239dc9, or its id.
     nodes,  // That, or any of a type: home.db.
-    any,    // Whatever a program may have sent to, a mesh, or the beginning of an id.
+    any,    // Any printable word: a message's destination, a mesh, or an id prefix.
 };
 // Errors: invalid for what is no such name.
 base::Status check_target(std::string_view name, Target target);

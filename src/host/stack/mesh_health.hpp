@@ -76,7 +76,7 @@ private:
     std::optional<base::TimePoint> looked_at_;
     std::optional<base::TimePoint> alone_since_;
     bool had_neighbor_ = false;
-    bool missed_seed_ = false;                              // As of the last check that found a neighbour.
+    bool missed_seed_ = false;                              // A seed was missing at the last check with a neighbour.
     base::TimePoint window_ends_ = base::TimePoint::min();  // The end of the current kCrowdWindow.
     std::uint64_t turned_away_ = 0;                         // Stack::turned_away() when that window began.
 };

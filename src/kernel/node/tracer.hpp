@@ -155,7 +155,7 @@ public:
     void seed_tried(const base::EndpointId& seed);
     void seed_live(const base::EndpointId& seed);
 
-    // Directory exchanges. The context is for the first turn.
+    // Directory syncs. sync_opened() returns the trace context to send with the first turn.
     base::TraceContext sync_opened(ExchangeId exchange, const base::EndpointId& peer, std::uint32_t attempt);
     void sync_served(ExchangeId exchange, const base::EndpointId& peer, const wire::SyncTurn& first,
                      base::TimePoint now);

@@ -18,7 +18,8 @@ bool Holder::is_before_start(const Read& read, std::uint64_t stored_ms, std::uin
     return state_.own_time(stored_ms) < read.stored_before_ms && published_ms < read.published_before_ms;
 }
 
-// Skips whole segments using their names. For a copy, the last skipped batch is still read, to prove the position.
+// Skips whole segments by the times in their file names. For a copy, the last skipped batch is still read, to prove the
+// position.
 void Holder::begin_seeking(Read& read, const wire::ReadStart& start) {
     read.is_seeking = true;
     read.published_before_ms = start.published_before_ms;
