@@ -110,11 +110,13 @@ TEST_F(OwnEvents, ComeBackAfterAWipe) {
 }
 
 TEST_F(OwnEvents, AreConfirmedAgainOnceTheyAreBack) {
+    restart(hub_);
+    publish(hub_, {"x"});
+    world_.run_for(2s);
     backup_ = hub_.disk.files;
-    publish(hub_, {"three"}, "acme/a", 1);
-    world_.crash(other_);
+    publish(hub_, {"three"});
+    world_.run_for(2s);
     restart_with(backup_);
-    world_.start(other_);
     world_.run_for(1min);
     EXPECT_EQ(hub_.engine->shortfall(), wire::Shortfall());
 }
