@@ -5,20 +5,20 @@
  * grapevine_receive() wait for long; functions that return an answer wait for one turn of the node's loop.
  *
  * THE QUEUE. Results, messages and events are *items* in the node's queue. Wait until grapevine_descriptor() is
- * readable, then call grapevine_receive(). An item has the `tag`, any number of yours, of the call that caused it.
- * To send, request, connect, read, write or publish begins an *operation*: if the call returns no error, exactly one
+ * readable, then call grapevine_receive(). An item has the `tag`, any number of yours, of the call that caused it. To
+ * send, request, connect, read, write or publish begins an *operation*: if the call returns no error, exactly one
  * GRAPEVINE_DONE follows.
  *
  * MEMORY. The library copies what you pass before it returns. Each pointer that it returns, an error, a batch or a
  * text, is yours: it is one allocation, stays valid when its node has gone, and is released by grapevine_free().
  *
- * ERRORS. A function returns NULL, or an error that names the argument and the rule. It has then written nothing to
- * its output arguments. Text is UTF-8 and ends with a NUL. No exception or signal comes from the library.
+ * ERRORS. A function returns NULL, or an error that names the argument and the rule. It has then written nothing to its
+ * output arguments. Text is UTF-8 and ends with a NUL. No exception or signal comes from the library.
  *
  * HANDLES are numbers that are never 0 and never used twice. One that is closed, or made up, gives GRAPEVINE_CLOSED.
  *
- * PROCESSES. Nodes that are open at exit() leave their meshes, and say on stderr if they could not hand over. In the child of a fork(), the parent's nodes count as
- * closed, and new ones may be started.
+ * PROCESSES. Nodes that are open at exit() leave their meshes, and say on stderr if they could not hand over. In the
+ * child of a fork(), the parent's nodes count as closed, and new ones may be started.
  *
  * COMPATIBILITY. Later releases add functions, constants, settings, fields, and members at the end of structures other
  * than grapevine_bytes and grapevine_field. Ignore items and fields that you do not know. */
@@ -44,7 +44,7 @@ enum grapevine_code {
     GRAPEVINE_EXHAUSTED = 4, /* A limit is reached: a quota, the disk, memory, descriptors. */
     GRAPEVINE_BUSY = 5,      /* It is in use: a port, a data directory, a name, a stream's read or write. */
     GRAPEVINE_DENIED = 6,
-    GRAPEVINE_AGAIN = 7,  /* Too many operations are under way. Try again when you have received the end of one. */
+    GRAPEVINE_AGAIN = 7,  /* Too many operations are under way. Retry after receiving a GRAPEVINE_DONE. */
     GRAPEVINE_CLOSED = 8, /* The node has stopped, or the handle is not open. */
     GRAPEVINE_RESET = 9,  /* The stream was reset by its peer, or is lost. */
     /* How a message can fail; docs/concepts/delivery.md says what each promises. */
@@ -89,19 +89,19 @@ enum grapevine_kind {
     /* `name` is the topic, `peer` the publisher, `time_ms` its Unix time; `epoch`, `offset`, `data`; headers as fields.
      */
     GRAPEVINE_EVENT = 4,
-    /* Events that will not come (docs/concepts/topics.md). `name` is the tenant, `peer` the publisher, `data` the reason. They
-     * begin at `epoch` and `offset`, and end before the fields "to_epoch" and "to_offset". */
+    /* Events that will not come (docs/concepts/topics.md). `name` is the tenant, `peer` the publisher, `data` the
+     * reason. They begin at `epoch` and `offset`, and end before the fields "to_epoch" and "to_offset". */
     GRAPEVINE_GAP = 5,
-    /* All has come that the reachable holders had. `offset` counts the holders that may have more. */
+    /* All events of the reachable holders have been delivered. `offset` counts the holders that may have more. */
     GRAPEVINE_CAUGHT_UP = 6,
-    /* `data` says something to people about the holder `peer`: it has refused, broken a rule, or is awaited. */
+    /* `data` is a status message about the holder `peer`: it refused, broke a rule, or has not answered yet. */
     GRAPEVINE_NOTE = 7,
     /* A node of the mesh: `peer`, `peer_name`. In a list, the fields are "mesh", "type", "version", and any number of
      * "address" and "service". From a watch, `name` is "joined", "updated", "left", "died", "stale", "suspected",
      * "refuted" or "expelled", and `data` a line for people. */
     GRAPEVINE_MEMBER = 8,
-    /* Something is wrong (docs/reference/health.md): `name` is its code, `data` a sentence, `time_ms` its age; `flags`; the field
-     * "subject". */
+    /* Something is wrong (docs/reference/health.md): `name` is its code, `data` a sentence, `time_ms` its age; `flags`;
+     * the field "subject". */
     GRAPEVINE_ISSUE = 9,
     /* With the setting "log_to=queue": `name` is the site, `data` the message, `time_ms` its Unix time, and `code` the
      * level, from 1 (error) to 5 (trace); attributes as fields. The tag is 0. */
@@ -112,7 +112,7 @@ enum grapevine_kind {
      * are an error if it could not hand over its events. */
     GRAPEVINE_STOPPED = 12,
     /* With GRAPEVINE_PACKED: successive events without headers, which differ only in their data and in their offsets.
-     * It is as the first one's GRAPEVINE_EVENT, with the data of all in `data`. The field "sizes" has a uint32_t for
+     * It is like the first one's GRAPEVINE_EVENT, but `data` has all payloads. The field "sizes" has a uint32_t for
      * each, not aligned. */
     GRAPEVINE_EVENTS = 13
 };
@@ -153,7 +153,7 @@ typedef struct grapevine_batch {
  * that the library is too old to know is an error unless it is 0. */
 
 enum grapevine_send_flag {
-    GRAPEVINE_IDEMPOTENT = 1, /* It may be handled more than once, and so is tried elsewhere where that is in doubt. */
+    GRAPEVINE_IDEMPOTENT = 1, /* It may be handled twice, so it is retried elsewhere if its outcome is in doubt. */
     GRAPEVINE_ORDERED = 2     /* In order with this node's other ordered messages to the same name. */
 };
 
@@ -167,7 +167,7 @@ typedef struct grapevine_send_options {
 typedef struct grapevine_serve_options {
     size_t size;
     uint32_t concurrency; /* Unanswered messages at a time; default 64. */
-    uint32_t queue_max; /* Messages that wait for these; default 1,024. Further ones are told that the node is busy. */
+    uint32_t queue_max; /* Messages queued beyond that; default 1,024. Further ones are answered as busy. */
     uint64_t payload_max; /* In bytes; default 16 MiB. */
 } grapevine_serve_options;
 
@@ -195,9 +195,9 @@ void grapevine_free(const void* memory);
 /* ---- Nodes */
 
 /* Starts a node, which begins to look for its mesh. `settings` ends with NULL. Each is "KEY=VALUE", with the keys of
- * the configuration file (docs/reference/c.md); repeat a key to give a list. "mesh" and "type" are required, or else "token" from
- * `grapevine invite`; then it waits up to "join_timeout" (30 s) to be admitted. Without "data_dir", nothing is kept.
- * The log goes to stderr, unless there is "log_to=queue". */
+ * the configuration file (docs/reference/c.md); repeat a key to give a list. "mesh" and "type" are required, or else
+ * "token" from `grapevine invite`; then it waits up to "join_timeout" (30 s) to be admitted. Without "data_dir",
+ * nothing is kept. The log goes to stderr, unless there is "log_to=queue". */
 grapevine_error* grapevine_start(const char* const* settings, grapevine_node* node);
 
 /* Begins to leave the mesh; GRAPEVINE_STOPPED follows within 11 s. It waits up to 2 s for streams that were closed, and
@@ -266,11 +266,12 @@ grapevine_error* grapevine_answer(grapevine_node node, grapevine_handle message,
 grapevine_error* grapevine_connect(grapevine_node node, uint64_t tag, const char* name,
                                    const grapevine_send_options* options);
 
-/* From now on, the queue gets a GRAPEVINE_STREAM with this tag for each stream to `name`, which is as for serving. */
+/* From now on, the queue gets a GRAPEVINE_STREAM with this tag for each stream to `name`, named as in
+ * grapevine_serve(). */
 grapevine_error* grapevine_listen(grapevine_node node, uint64_t tag, const char* name, grapevine_handle* listener);
 
 /* Of a stream: DONE has the next bytes, or none if the peer has finished. Of a subscription: one or more items of the
- * kinds EVENT, GAP, CAUGHT_UP and NOTE come with this tag, and then DONE. What nobody reads waits at its source. */
+ * kinds EVENT, GAP, CAUGHT_UP and NOTE come with this tag, and then DONE. Unread data stays with its sender. */
 grapevine_error* grapevine_read(grapevine_node node, uint64_t tag, grapevine_handle source);
 
 /* Writes up to 16 MiB. DONE comes when the send buffer has taken all of it. */
@@ -283,14 +284,14 @@ grapevine_error* grapevine_finish(grapevine_node node, grapevine_handle stream);
 /* Gives up both directions, tells the peer `code`, and closes the handle. */
 grapevine_error* grapevine_reset(grapevine_node node, grapevine_handle stream, uint32_t code);
 
-/* Runs an operation of docs/reference/operations.md, such as "status", "invite" or "remove". `arguments` is a JSON object,
- * or NULL. DONE has the result as a JSON object in `data`, or the error that the command line would print. It counts
- * as a message that is under way. */
+/* Runs an operation of docs/reference/operations.md, such as "status", "invite" or "remove". `arguments` is a JSON
+ * object, or NULL. DONE has the result as a JSON object in `data`, or the error that the command line would print. It
+ * counts as a message that is under way. */
 grapevine_error* grapevine_call(grapevine_node node, uint64_t tag, const char* operation, const char* arguments);
 
-/* Replaces the rules by which TCP connections are carried (docs/concepts/forwarding.md). `rules` are settings with the keys
- * "expose", "allow", "proxy_protocol" and "forward". After an invalid rule, nothing has changed. After the error of an
- * address that cannot be listened at, all other rules hold. */
+/* Replaces the rules by which TCP connections are carried (docs/concepts/forwarding.md). `rules` are settings with the
+ * keys "expose", "allow", "proxy_protocol" and "forward". If a rule is invalid, nothing changes. If listening on an
+ * address fails, all other rules still take effect. */
 grapevine_error* grapevine_set_forwarding(grapevine_node node, const char* const* rules);
 
 /* ---- Events (docs/concepts/topics.md). 65,536 of them, or 64 MiB, may wait to be stored; then GRAPEVINE_AGAIN. */
@@ -306,13 +307,14 @@ grapevine_error* grapevine_publish(grapevine_node node, uint64_t tag, const char
 grapevine_error* grapevine_publish_many(grapevine_node node, uint64_t tag, const char* topic, const void* data,
                                         const uint32_t* sizes, size_t count, const grapevine_publish_options* options);
 
-/* Subscribes to the topics that match, such as "acme/orders/eu"; docs/concepts/topics.md has the wildcards. Take its items with
- * grapevine_read(). */
+/* Subscribes to the topics that match, such as "acme/orders/eu"; docs/concepts/topics.md has the wildcards. Take its
+ * items with grapevine_read(). */
 grapevine_error* grapevine_subscribe(grapevine_node node, const char* pattern,
                                      const grapevine_subscribe_options* options, grapevine_handle* subscription);
 
-/* A line of text that stands for the first `count` items of the subscription, not counting DONE, and each event of GRAPEVINE_EVENTS as one. They must include all
- * that came before the last read. It also works after GRAPEVINE_STOPPED. */
+/* Returns the cursor after the subscription's first `count` items. DONE does not count, and each event in a
+ * GRAPEVINE_EVENTS counts as one. `count` must include all items before the last read. It also works after
+ * GRAPEVINE_STOPPED. */
 grapevine_error* grapevine_cursor(grapevine_node node, grapevine_handle subscription, uint64_t count, char** cursor);
 
 /* One GRAPEVINE_NOTE for each holder that has not answered, or has events that are still to come. */

@@ -1,7 +1,7 @@
 #pragma once
 
-/// A QUIC endpoint that is a key pair: dial and accept by public key, streams and datagrams on your own ALPNs, and
-/// gossip swarms, on the wire of iroh 1.x and iroh-gossip.
+/// A QUIC endpoint, identified by its key pair. It dials and accepts by public key, carries streams and datagrams on
+/// your own ALPNs, and joins gossip swarms. It is wire-compatible with iroh 1.x and iroh-gossip.
 
 #include <cstddef>
 #include <cstdint>
@@ -22,14 +22,14 @@ namespace grapevine {
 
 class Endpoint;
 
-/// A connection: a cheap value that stays valid as an id. Calls on a connection that is gone fail or do nothing.
+/// A cheap, copyable handle to a connection. After the connection has ended, calls with it fail or do nothing.
 struct Connection {
     Endpoint* endpoint = nullptr;
     std::uint64_t ref = 0;
     friend bool operator==(const Connection&, const Connection&) = default;
 };
 
-/// A stream of a connection, likewise a value.
+/// A handle to a stream of a connection, with the same rules.
 struct Stream {
     Connection connection;
     std::int64_t ref = -1;
@@ -82,20 +82,20 @@ public:
 
 struct EndpointOptions {
     std::vector<std::string> bind{};   ///< "IP:PORT", "[IP6]:PORT"; port 0 chooses. Empty: 0.0.0.0:0, [::]:0.
-    std::filesystem::path key_file{};  ///< Read, or minted 0600 when absent. Empty: a fresh key in memory only.
+    std::filesystem::path key_file{};  ///< Created with mode 0600 if absent. Empty: a new key, in memory only.
     std::vector<std::string> alpns{};  ///< Served besides gossip, by preference: up to 7, each 1 to 31 bytes.
     /// Relay URLs ("https://relay.example/"). The endpoint stays connected to the nearest, so that peers without a
     /// direct path can reach it. Its ticket includes one of the relays.
     std::vector<std::string> relays{};
     /// PEM file with the authorities that may certify relays, in place of the system's.
     std::filesystem::path relay_ca{};
-    /// Resumption with early data, in and out. Tickets of peers are kept in memory: 8 for each of 32 peers, used once.
-    /// Out: after connect() to a peer whose ticket for this ALPN is at hand, open_*() and write() work at once, before
-    /// on_connected, and the data goes out with the first packet; without a ticket open_*() fails until on_connected.
-    /// If the peer rejects the early data, it is sent again on the same streams; see state().
-    /// In: on_connected and the early data come before the handshake is complete. The peer id is right, but early data
-    /// can be replayed by whoever recorded it, and may come twice: until state().handshake_complete do nothing that
-    /// must not be done twice.
+    /// Enables session resumption with early data (0-RTT). Session tickets are single-use and kept in memory: 8 for
+    /// each of 32 peers.
+    /// Outgoing: with a session ticket for this peer and ALPN, open_*() and write() work right after connect(), and the
+    /// data goes out with the first packet. Without one, open_*() fails until on_connected. If the peer rejects the
+    /// early data, it is sent again on the same streams; see state().
+    /// Incoming: on_connected and the early data arrive before the handshake is complete. The peer id is correct, but
+    /// an eavesdropper can replay early data. So do only idempotent work until state().handshake_complete.
     bool zero_rtt = false;
 };
 
@@ -109,7 +109,7 @@ public:
     [[nodiscard]] std::string ticket() const;                  ///< "endpoint..." as iroh writes it.
     [[nodiscard]] std::vector<std::string> addresses() const;  ///< "IP:PORT" at which it can be reached.
 
-    /// Connections of `alpn` (one of options.alpns), in and out, go to `protocol`.
+    /// Routes the incoming and outgoing connections of `alpn` (one of options.alpns) to `protocol`.
     Status serve(std::string_view alpn, Protocol& protocol);
     Result<Connection> connect(std::string_view ticket, std::string_view alpn, Protocol& protocol);
     [[nodiscard]] std::optional<ConnectionState> state(Connection connection) const;  ///< Nothing when it is gone.

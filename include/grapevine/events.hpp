@@ -46,9 +46,9 @@ struct Position {
 };
 
 /// Names and values. At most 32, and 8 KiB in all; a name is printable ASCII without spaces. "traceparent" carries a
-/// W3C trace context. "event-id", of 1 to 128 bytes, makes it safe to publish again: a log takes an id only once within
-/// an hour of its node's running time and its last 65,536 ids, also across restarts. A repeated event gets the
-/// position of the first.
+/// W3C trace context. "event-id", of 1 to 128 bytes, makes publishing idempotent: a log accepts an id only once within
+/// an hour of its node's running time and its last 65,536 ids, also across restarts. A repeated event gets the position
+/// of the first.
 using Headers = std::vector<std::pair<std::string, std::string>>;
 
 struct PublishOptions {
@@ -56,7 +56,7 @@ struct PublishOptions {
     std::uint32_t copies = 0;  ///< Keepers that must also sync the event before it counts as stored; 0 to 16.
 };
 
-/// Its views are valid until the next call of Subscription::next(), or the subscription's end.
+/// The views in an event are valid until the next call of Subscription::next(), or until the subscription ends.
 struct Event {
     std::string_view topic;
     std::span<const std::uint8_t> payload;
@@ -71,7 +71,7 @@ struct Gap {
     enum class Reason {
         expired,  ///< They are older than what any reachable holder has.
         missing,  ///< They are damaged, were never copied, or are withheld.
-        denied    ///< No authority that this node knows had granted their topic to the publisher.
+        denied    ///< No authority known to this node allowed the publisher to use their topic.
     };
     std::string publisher_id;
     std::string tenant;
@@ -83,7 +83,7 @@ struct Gap {
 
 /// All events of the reachable holders have been delivered. Reported once, and again after a holder appears with more.
 struct CaughtUp {
-    /// Keepers that are away, and holders that do not answer. Subscription::waiting_for() names them.
+    /// The number of offline keepers and unresponsive holders. Subscription::waiting_for() names them.
     std::size_t unreachable = 0;
 };
 
@@ -104,7 +104,7 @@ struct SubscribeOptions {
     };
     From from = From::now;
     std::chrono::sys_time<std::chrono::nanoseconds> time{};
-    std::string cursor{};  ///< Of an earlier subscription to the same pattern, on any node. It replaces `from`.
+    std::string cursor{};  ///< Resumes a subscription to the same pattern, made on any node. Overrides `from`.
 };
 
 /// Use only on the thread of the node's loop. Destroying it unsubscribes. It is empty once the node is destroyed.

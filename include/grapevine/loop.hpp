@@ -35,12 +35,11 @@ public:
     /// Runs until stop().
     void run();
 
-    /// For a program that has a loop of its own, in place of run(): wait until descriptor() is readable (poll, epoll,
-    /// or whatever your loop has), then call run_ready(). Timers need no timeout of yours: they make the descriptor
-    /// readable, too. The descriptor stays the loop's, and the same for its whole life. Errors: failed (the process has
-    /// no descriptor left, or /proc is not mounted).
+    /// To embed this loop in another event loop, do not call run(). Wait until descriptor() is readable, and then call
+    /// run_ready(). Timers also make it readable, so no timeout is needed. The loop owns the descriptor, which never
+    /// changes. Errors: failed (the process has no descriptor left, or /proc is not mounted).
     Result<int> descriptor();
-    /// Runs what is ready, and never waits. Call it once before you wait for the first time. False: stop() was called.
+    /// Runs all ready work without blocking. Call it once before the first wait. Returns false after stop().
     bool run_ready();
 
     /// Ends run() as soon as the current callback returns. Safe from any thread and from a signal handler's thread.

@@ -26,9 +26,10 @@ namespace grapevine {
 /// not raise the limit of its process.
 struct ForwardingOptions {
     std::vector<std::string> expose{};  ///< "pg=127.0.0.1:5432": offers the service `pg`, with this backend.
-    /// "pg=mesh1.app": who may use it, as an id, "mesh.type" or "mesh". Nobody else may.
+    /// "pg=mesh1.app": allows an id, a "mesh.type" or a "mesh" to use the service. All others are denied.
     std::vector<std::string> allow{};
-    std::vector<std::string> proxy_protocol{};  ///< "pg": its backend is told who calls, by PROXY protocol v2.
+    /// "pg": sends the caller's identity to the backend (PROXY protocol v2).
+    std::vector<std::string> proxy_protocol{};
     std::vector<std::string> forward{};  ///< "15432=mesh1.db/pg": listens there, and connects clients to the service.
 };
 
@@ -51,8 +52,8 @@ struct NodeOptions {
     /// path can reach it. If empty, the node picks a relay that the mesh uses, if any.
     std::vector<std::string> relays{};
     std::filesystem::path relay_ca{};  ///< As EndpointOptions::relay_ca.
-    /// Be a relay for others, over TCP at the same port; for a node that everybody reaches. Each client takes one file
-    /// descriptor, and the library does not raise the limit of its process.
+    /// Runs a relay for other nodes, on the TCP port with the same number. Use it on a node that everybody can reach.
+    /// Each client takes one file descriptor, and the library does not raise the limit of its process.
     bool serve_relay = false;
     /// Holds the identity, control socket and lock, and the ports and peers needed to rejoin after a restart. Created
     /// with mode 0700. If empty, nothing is persisted.
@@ -60,7 +61,7 @@ struct NodeOptions {
     /// Finds nodes of the mesh on the local network by multicast DNS, and lets them and iroh endpoints find this one
     /// (docs/reference/finding.md).
     bool mdns = false;
-    /// Finds seeds that are only an id in the DNS, where iroh's name servers have them: "dns.iroh.link".
+    /// The DNS domain in which to look up seeds that are given only by id, such as "dns.iroh.link".
     std::string dns_origin{};
     /// A pkarr server where this node publishes its addresses, and finds seeds that are only an id:
     /// "https://dns.iroh.link/pkarr".
@@ -71,7 +72,7 @@ struct NodeOptions {
     std::vector<std::string> alpns{};  ///< Own protocols served besides the mesh's.
     /// Closes the mesh: the public id of its authority (64 hex characters). Everybody in it needs a ticket.
     std::string authority{};
-    /// While the mesh changes its authority: the public id of the other one, whose tickets count as well.
+    /// During a rotation of the mesh's authority: the public id of the other authority, whose tickets are accepted too.
     std::string second_authority{};
     /// Admission tickets, as printed by `grapevine mesh admit`: one for this node's mesh (required if it is closed),
     /// and those for other meshes that it visits.
@@ -99,9 +100,9 @@ struct NodeOptions {
     /// Swarms look for spare peers every 60 intervals, the mesh every 600. A connection on which nothing is heard ends
     /// after 30 intervals, or after the peer's timeout if that is shorter.
     std::chrono::milliseconds probe_interval{1000};
-    /// What everybody may use although the mesh is closed: any of `alpns`, and gossip swarms (64 hex characters, lower
-    /// case). All other swarms are for members; all other protocols for members, and for visitors that have sent a
-    /// message within the last ten seconds.
+    /// The `alpns` and gossip swarms (64 lower-case hex characters) that stay open to everybody in a closed mesh. Other
+    /// swarms are for members only. Other protocols are for members, and for visitors that have sent a message within
+    /// the last ten seconds.
     std::vector<std::string> open{};
     /// How long an open stream waits for an unresponsive peer, even one declared dead: 0 to 24 h. The shorter setting
     /// of the two ends applies.
@@ -121,11 +122,11 @@ struct NodeOptions {
     /// and is never logged.
     ///
     /// Errors of Node::start(): invalid (cut short, mistyped, or for another mesh or type), denied (used up, expired or
-    /// withdrawn), failed (no answer), busy (another node lives in `data_dir`).
+    /// withdrawn), failed (no answer), busy (another node uses `data_dir`).
     std::string token{};
     std::chrono::milliseconds join_timeout{30000};
-    /// With `token`: the mesh forgets this node when it leaves, and does not renew its ticket once it has expired. That
-    /// is so without `data_dir`, too.
+    /// With `token`: the mesh forgets this node when it leaves, and does not renew its ticket once it has expired. A
+    /// node without `data_dir` is always ephemeral.
     bool ephemeral = false;
     /// The settings of services that were added to this build (HACKING.md), by key, as in the configuration file.
     std::map<std::string, std::vector<std::string>, std::less<>> service_settings{};
@@ -144,7 +145,7 @@ struct DirectoryEntry {
     std::uint64_t sequence = 0;
     std::uint64_t started_unix_ms = 0;      ///< By its own clock; for display.
     std::chrono::milliseconds age{0};       ///< Since its newest digest came in. Idle nodes send none.
-    std::string known_via;                  ///< "self", "gossip" or "sync"; "watch" of another mesh.
+    std::string known_via;                  ///< "self", "gossip" or "sync"; "watch" for a member of another mesh.
     std::vector<std::string> suspected_by;  ///< Names or ids of its accusers, while it is under suspicion.
     std::uint32_t cpu_budget_millicores = 0;
     std::uint32_t memory_budget_kib = 0;
@@ -211,7 +212,7 @@ struct WatchEvent {
         left,
         died,      ///< By the signed accusations of other members.
         stale,     ///< Not heard of for too long.
-        unlisted,  ///< Its gateway does not list it any more, and no signature says why.
+        unlisted,  ///< Its gateway no longer lists it, and no signed message gives a reason.
         suspected,
         refuted,
         withdrawn,      ///< Suspicion dropped: the source is gone, so a refutation could not arrive.
@@ -232,7 +233,7 @@ struct WatchEvent {
 struct DeliveryOptions {
     std::chrono::milliseconds deadline{10000};  ///< 1 ms to 60 s. Delivery succeeds or fails within this time.
     enum class Repetition {
-        unsafe,     ///< Never handled twice: where that cannot be known, it ends in doubt.
+        unsafe,     ///< Never handled twice. If it may have been handled, it is not retried.
         idempotent  ///< May be handled again, and is tried at other instances until one answers.
     };
     Repetition repetition = Repetition::unsafe;
@@ -283,11 +284,11 @@ struct Delivery {
 /// A message for this node.
 struct Incoming {
     std::string from_id;
-    std::string name;  ///< As its sender addressed it.
+    std::string name;  ///< The name to which the sender addressed it.
     bool is_request = false;
     std::vector<std::uint8_t> payload;
     std::chrono::nanoseconds time_left{0};
-    MessageId message{};  ///< As its sender's Delivery names it.
+    MessageId message{};  ///< The same id as in the sender's Delivery.
     Caller caller{};
     std::string traceparent{};  ///< The W3C trace context that came with it; may be empty.
 };
@@ -338,13 +339,13 @@ private:
     friend class Node;
     // style: allow shared_ptr, because the node and its handles own the gate, and any of them may go last.
     explicit NodeHandle(std::shared_ptr<NodeGate> gate) : gate_(std::move(gate)) {}
-    // style: allow shared_ptr, because of the same.
+    // style: allow shared_ptr, because the node and its handles share the gate.
     std::shared_ptr<NodeGate> gate_;
 };
 
 class Node : public Endpoint {
 public:
-    /// Locks the data directory, loads or mints the identity, binds, and starts looking for the mesh.
+    /// Locks the data directory, loads or creates the identity, binds, and starts looking for the mesh.
     static Result<std::unique_ptr<Node>> start(Loop& loop, const NodeOptions& options);
     ~Node() override;
 
@@ -398,11 +399,11 @@ public:
     /// The same with a reply of up to 60 KiB.
     Result<MessageId> request(std::string_view name, std::span<const std::uint8_t> payload,
                               const DeliveryOptions& options, std::function<void(const Delivery&)> done);
-    /// Ends a message, or the opening of a stream, as `cancelled`, unless it has ended. It is not sent or repeated any
-    /// more; Delivery::handled says whether a handler may see it all the same.
+    /// Cancels a pending message or the opening of a stream, which then ends as `cancelled`. It is not sent again, but
+    /// a handler may still see it: check Delivery::handled.
     void cancel(const MessageId& message);
-    /// Handles what is addressed by this very name; with the empty name, everything else. Without any handler messages
-    /// are refused. A handler that throws has failed the message. An empty handler removes the present one.
+    /// Handles messages addressed to exactly this name. The empty name matches all other messages. Messages without a
+    /// handler are refused. If a handler throws, its message fails. An empty handler removes the present one.
     ///
     /// A name such as "/pg" offers the service `pg` ([a-z0-9][a-z0-9-]{0,62}; 256 characters for all of a node's). The
     /// directory shows it, and others reach it as "mesh1.db/pg" or "mesh1.db.239dc9/pg". Such names go to no other
@@ -422,17 +423,17 @@ public:
                              const PublishOptions& options = {}, std::function<void(const Status&)> stored = {});
     void on_publish_room(std::function<void()> listener);
     /// Subscribes to all topics that match, of all publishers in this mesh and in others, also of those that appear
-    /// later. `readable` is called when Subscription::next() has something, at first and after it has returned nothing.
-    /// Errors: invalid (pattern; a cursor that is damaged or of another pattern; a time in the future),
-    /// denied, exhausted (256 subscriptions).
+    /// later. `readable` is called when Subscription::next() first has something to return, and again each time after
+    /// it has returned nullopt. Errors: invalid (pattern; a cursor that is damaged or of another pattern; a time in the
+    /// future), denied, exhausted (256 subscriptions).
     Result<std::unique_ptr<Subscription>> subscribe(std::string_view pattern, const SubscribeOptions& options,
                                                     std::function<void(Subscription&)> readable);
 
-    /// Leaves the mesh. First it hands over its own events, for up to 7 s: to the keepers that are there, or else to
-    /// its subscribers. The goodbye takes up to 2 s more. `done` gets an error if events were not handed over; it says
+    /// Leaves the mesh. First it hands over its own events, for up to 7 s: to the reachable keepers, or else to its
+    /// subscribers. The goodbye takes up to 2 s more. `done` gets an error if events were not handed over; it says
     /// whether they stay on this node's disk. The node must stay alive until then.
     void shutdown(std::function<void(const Status&)> done);
-    using Endpoint::shutdown;  ///< The same; the error is only in the log.
+    using Endpoint::shutdown;  ///< The same, but only logs the error.
 
     /// The loop on which it was started.
     [[nodiscard]] Loop& loop() const { return loop_; }

@@ -17,8 +17,8 @@ namespace grapevine {
 
 class MeshPart;
 
-/// An open stream: a cheap value that stays valid as an id. Calls on a stream that is over fail or do nothing. It
-/// belongs to the loop's thread, as its node does (loop.hpp).
+/// A cheap, copyable handle to an open stream. After the stream has ended, calls fail or do nothing. Use it only on the
+/// loop's thread (loop.hpp).
 class ByteStream {
 public:
     /// Writes as much as fits in the send buffer (initially 80 KiB) and returns the byte count. on_room follows a short
@@ -90,7 +90,7 @@ struct IncomingStream {
     std::chrono::nanoseconds time_left{0};
     Caller caller{};
 };
-/// Takes a stream by returning a listener; null refuses it, and an exception fails it.
+/// Returns a listener to accept the stream, or null to refuse it. If it throws, the stream fails.
 using StreamHandler = std::function<std::unique_ptr<StreamListener>(const IncomingStream&)>;
 /// Returns a handler that echoes each stream, for testing.
 StreamHandler echo_streams();

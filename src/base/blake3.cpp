@@ -71,8 +71,8 @@ template <std::size_t kRound>
     mix(v, 3, 4, 9, 14, m[s[14]], m[s[15]]);
 }
 
-// Everything that one compression takes (section 2.2); the last one of a message is kept as this, so that it can be run
-// with the root flag and with any output counter.
+// The inputs of one compression (section 2.2). The last compression of a message is kept in this form, so that it can
+// be run with the root flag and with any output counter.
 struct Node {
     ChainingValue cv{};
     Block block{};

@@ -32,7 +32,8 @@ Result<Bytes> zbase32_decode(std::string_view text);
 std::string base64_encode(ByteView bytes);
 Result<Bytes> base64_decode(std::string_view text);
 
-// `text` fit to be quoted in a message: control and non-ASCII bytes escaped as \xNN, cut to `limit` characters.
+// Makes `text` safe to quote in a message: escapes control and non-ASCII bytes as \xNN, and cuts it to `limit`
+// characters.
 std::string printable(std::string_view text, std::size_t limit = 80);
 // Without the spaces, tabs and line ends around it.
 std::string_view trimmed(std::string_view text);

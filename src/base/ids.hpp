@@ -43,7 +43,7 @@ struct Id {
     static Result<Id> from_bytes(ByteView view);
     static Result<Id> parse(std::string_view text);
 
-    // In the order of their bytes. The first eight nearly always decide, and need no call of memcmp().
+    // Lexicographic. The first eight bytes nearly always differ, which saves a call of memcmp().
     friend std::strong_ordering operator<=>(const Id& a, const Id& b) {
         const std::uint64_t left = first_word(a.bytes), right = first_word(b.bytes);
         if (left != right) return left <=> right;
@@ -70,8 +70,8 @@ extern template struct Id<EndpointTag>;
 extern template struct Id<SwarmTag>;
 extern template struct Id<MessageTag>;
 
-// Mixed into each IdHash, so that hash tables have another order. Nothing may depend on that order: the simulator runs
-// seeds with two values and compares (tools/sim/workload_process.hpp). 0 in every real process.
+// Mixed into each IdHash to change the order of hash tables. The simulator compares runs with two salts, to check that
+// nothing depends on that order (tools/sim/workload_process.hpp). It is 0 in every real process.
 inline std::uint64_t id_hash_salt = 0;
 
 // For unordered look-up only (never iterated): ids are uniformly distributed, so eight bytes are a hash.

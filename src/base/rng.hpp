@@ -2,7 +2,7 @@
 
 // A deterministic random number generator: xoshiro256** (Blackman and Vigna, 2021), seeded by SplitMix64.
 // The same seed gives the same sequence on every platform, which std::*_distribution does not promise.
-// Not for secrets: keys and tokens come from libsodium (base/ed25519.hpp) or from the edge.
+// Not for secrets: keys and tokens come from libsodium (base/ed25519.hpp) or from the operating system.
 
 #include <array>
 #include <cstddef>

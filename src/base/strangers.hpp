@@ -52,7 +52,7 @@ inline constexpr std::size_t kHeldBytesMax = 16U * 1024U * 1024U;
 inline constexpr std::size_t kGapBytesMax = 24U * 1024U * 1024U;
 inline constexpr std::size_t kGapBytesUsual = 128U * 1024U;
 
-inline constexpr std::uint32_t kHostsOfNetwork = 4;  // A network has the budget of so many hosts.
+inline constexpr std::uint32_t kHostsOfNetwork = 4;  // A network's budget, as a multiple of a host's.
 inline constexpr std::size_t kSourcesMax = 4096;     // The most hosts, and networks, tracked individually.
 
 }  // namespace strangers
@@ -88,9 +88,9 @@ private:
     Buckets hosts_, networks_;
 };
 
-// Tracks who holds the slots of a table, or memory, and chooses what to evict: in the network with the most weight, of
-// its heaviest host, the heaviest entry, and of those the oldest. So a source that fills the table evicts only its own
-// entries. The caller enforces the limit. Operations take linear time.
+// Tracks who holds the slots of a table, or memory, and chooses what to evict. It picks the heaviest network, then its
+// heaviest host, then that host's heaviest entry, and among equals the oldest. So a source that fills the table evicts
+// only its own entries. The caller enforces the limit. Operations take linear time.
 template <typename Key>
 class FairShare {
 public:

@@ -1,10 +1,10 @@
 #pragma once
 
-// Timeouts that allow for a node that is itself in trouble.
+// Timeouts that grow while this node is overloaded.
 //
 // A node that is short of CPU time cannot tell a dead peer from an answer that it has not read yet. As in Lifeguard
-// (Dadgar, Phillips, Currey 2018, section IV-A), one multiplier says how much a node doubts itself, and each timeout
-// that would accuse a peer or cause more work is that many times as long. kernel/node/local_health.hpp computes it.
+// (Dadgar, Phillips, Currey 2018, section IV-A), a local health multiplier scales each timeout that would accuse a peer
+// or cause more work. kernel/node/local_health.hpp computes it.
 
 #include <algorithm>
 

@@ -33,7 +33,7 @@ struct SpanId {
     friend auto operator<=>(const SpanId&, const SpanId&) = default;
 };
 
-// What travels with a message, and what a child span needs of its parent.
+// The context that a message carries, and that a child span inherits from its parent.
 struct TraceContext {
     TraceId trace;
     SpanId span;

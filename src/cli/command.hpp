@@ -3,9 +3,9 @@
 // One subcommand of grapevine: its flags, its help text and its function. program.cpp parses the command line and calls
 // it. Shell completion reads the same tables.
 //
-// Of a command of the second program, grapevine-tools, the first program knows only the name and the summary. It
-// replaces itself with grapevine-tools (execv) before it parses anything. So the process id, the arguments, the
-// environment, the standard streams and the dispositions of signals are those that the caller gave.
+// For the commands of grapevine-tools, grapevine knows only the name and the summary. It replaces itself with
+// grapevine-tools (execv) before it parses anything. So the process id, the arguments, the environment, the standard
+// streams and the dispositions of signals are those that the caller gave.
 
 #include <cstddef>
 #include <functional>

@@ -24,7 +24,7 @@ constexpr std::string_view kClosing =
     "'grapevine help COMMAND' explains one command, and 'grapevine help all' lists them all.\n"
     "Exit codes: 0 done, 1 failed, 2 usage, 3 not ready, 4 not found, 5 denied, 124 timed out";
 
-// What users do daily comes first, by task.
+// Grouped by task, with everyday commands first.
 std::vector<cli::HelpSection> help_sections() {
     return {
         {"Start a mesh", {"init", "invite", "join", "node", "ls", "members", "remove", "up"}},

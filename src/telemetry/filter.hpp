@@ -29,7 +29,7 @@ enum class Target : std::uint8_t {
     gossip,     // Swarms, neighbours, broadcasts.
     directory,  // Members, suspicion, death.
     paths,      // Seeds, addresses, probes.
-    sync,       // Directory exchanges.
+    sync,       // Anti-entropy of the directory.
     mesh,       // Frames of the mesh service: hello, ping.
     delivery,   // Messages by name.
     fabric,     // Other meshes: summaries, queries.
@@ -38,7 +38,7 @@ enum class Target : std::uint8_t {
     control,    // The control socket.
     ledger,     // Broken invariants.
     telemetry,  // The exporter itself.
-    app,        // Whoever uses the library.
+    app,        // The application that uses the library.
     count_,
 };
 inline constexpr std::size_t kTargets = static_cast<std::size_t>(Target::count_);

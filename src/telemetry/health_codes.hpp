@@ -23,10 +23,10 @@ inline constexpr HealthCode kNetworkFile{"network_file"};
 inline constexpr HealthCode kStrangers{"strangers"};
 inline constexpr HealthCode kUpkeepHigh{"upkeep_high"};
 inline constexpr HealthCode kPeerDemanding{
-    "peer_demanding"};  // Subject: the id of a peer that asks for help with hole punching without end.
+    "peer_demanding"};  // Subject: the id of a peer that keeps asking for help with hole punching.
 inline constexpr HealthCode kRelayUnreachable{"relay_unreachable"};  // Subject: the relay's URL.
 inline constexpr HealthCode kCertificateExpiring{
-    "certificate_expiring"};  // Subject: the URL of the relay that shows it; none for a server's own.
+    "certificate_expiring"};  // Subject: the relay's URL; empty for this server's own certificate.
 inline constexpr HealthCode kOverloaded{"overloaded"};
 inline constexpr HealthCode kLoopLag{"loop_lag"};
 inline constexpr HealthCode kNotPublished{"not_published"};

@@ -27,7 +27,7 @@ namespace grapevine::telemetry {
 
 struct Allowance {
     std::uint64_t alive_max = 0;
-    std::optional<base::Duration> age_max;  // Of the oldest.
+    std::optional<base::Duration> age_max;  // Limits the age of the oldest object.
     friend bool operator==(const Allowance&, const Allowance&) = default;
 };
 
@@ -79,7 +79,7 @@ public:
     // Whether a breach has been seen but not yet reported.
     [[nodiscard]] bool is_waiting() const { return waiting_; }
     [[nodiscard]] bool is_broken(Kind kind) const { return states_[static_cast<std::size_t>(kind)].told.has_value(); }
-    [[nodiscard]] std::size_t broken() const;                          // Now.
+    [[nodiscard]] std::size_t broken() const;                          // Current breaches.
     [[nodiscard]] std::uint64_t broken_ever() const { return ever_; }  // Total breaches reported.
 
 private:

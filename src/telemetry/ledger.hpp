@@ -41,13 +41,13 @@ enum class Kind : std::uint8_t {
     mesh_session,
     app_connection,
     mesh_exchange,
-    byte_stream,  // Of delivery: one opened by name.
+    byte_stream,  // A stream that was opened by name.
     tombstone,
     span,               // Begun and not ended.
     export_connection,  // To a telemetry receiver.
-    relay_link,         // To a relay: connected, or on the way.
+    relay_link,         // A connection to a relay, established or not.
     watch,              // Descriptors that the loop waits for.
-    app_timer,          // Timers of whoever uses the library.
+    app_timer,          // The application's timers.
     // The following kinds are counted for the process rather than for a node.
     node,
     data_dir,

@@ -33,14 +33,14 @@ struct MetricRow {
     MetricSpec spec;
     std::string_view label;   // The key of the label in which the points differ. Empty: none.
     MetricSource sources[8];  // An empty entry ends the list.
-    double unit = 0;          // Of the counters; 0: integers, exported as they are.
+    double unit = 0;          // The factor that scales the counters; 0: they are exported as integers.
 };
 
 // Counters that are points of the metric mesh.drops.
 struct DropRow {
     MetricSource source;           // The value is its cause.
     std::string_view layer = {};   // Without it, the counter's first word.
-    std::string_view signal = {};  // Of what the exporter dropped.
+    std::string_view signal = {};  // For the exporter's drops: the OTLP signal.
 };
 
 struct MetricTable {

@@ -36,8 +36,8 @@ struct Exemplar {
     base::TraceContext context;
 };
 
-// Fixed bounds, at most kBucketsMax of them; a value goes into the first bucket whose bound it does not pass, or the
-// last. One exemplar is kept: the newest that had a sampled context.
+// A histogram with at most kBucketsMax fixed bounds. A value goes into the first bucket whose bound it does not exceed,
+// or else into the last. The newest value with a sampled context is kept as the exemplar.
 class Histogram {
 public:
     static constexpr std::size_t kBucketsMax = 20;

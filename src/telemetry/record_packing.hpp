@@ -12,7 +12,7 @@ namespace grapevine::telemetry {
 template <typename Record>
 void pack(const Record& record, base::Bytes& out);
 
-// `packed` is what pack() made in this process, whole; anything else ends the program.
+// `packed` must be the complete output of pack() in this process. Anything else aborts the program.
 template <typename Record>
 void unpack(base::ByteView packed, Record& out);
 

@@ -81,14 +81,14 @@ public:
     }
 
     [[nodiscard]] std::size_t size() const { return queue_.size(); }
-    // What the waiting records occupy, packed.
+    // The packed size of the waiting records.
     [[nodiscard]] std::size_t bytes() const { return queue_.bytes(); }
 
 private:
     std::size_t count_max_;
     std::size_t bytes_max_;
     PackedQueue queue_;
-    base::Bytes packed_;  // Of the last record; kept for its capacity.
+    base::Bytes packed_;  // Scratch buffer, reused for each record.
 };
 
 }  // namespace grapevine::telemetry

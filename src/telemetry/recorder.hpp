@@ -44,8 +44,9 @@ public:
 struct Sampler {
     enum class Root : std::uint8_t { always_on, always_off, ratio };
     Root root = Root::always_on;
-    double ratio = 1.0;  // Of traces, 0 to 1, by the trace id's last seven bytes (as W3C level 2's random flag asks).
-    bool parent_based = true;  // Else the rule for roots decides for children, too.
+    // The share of traces to sample, 0 to 1, chosen by the trace id's last seven bytes (W3C level 2).
+    double ratio = 1.0;
+    bool parent_based = true;  // If false, children are sampled by the same rule as roots.
 };
 
 struct RecorderConfig {
@@ -97,8 +98,8 @@ public:
     OpenSpan& link(const base::TraceContext& to);
     OpenSpan& fail(std::string_view why);  // Status error.
 
-    // For children and for frames; valid also where the span is not sampled, invalid where it was filtered out.
-    // `sent_unix_ns` is not filled in: Recorder::outgoing() does that.
+    // The context for child spans and outgoing frames. It is valid even if the span is not sampled, and invalid if the
+    // span was filtered out. Recorder::outgoing() fills in `sent_unix_ns`.
     [[nodiscard]] const base::TraceContext& context() const { return context_; }
 
 private:
@@ -124,7 +125,7 @@ public:
 
     // A root.
     [[nodiscard]] OpenSpan begin(const SpanSpec& spec) { return wants(spec) ? make_root(spec, 0) : OpenSpan(); }
-    // A root that began before (boot: the work started before the recorder existed).
+    // Begins a root span in the past, for work that started before the recorder existed.
     [[nodiscard]] OpenSpan begin_at(const SpanSpec& spec, std::uint64_t start_unix_ns) {
         return wants(spec) ? make_root(spec, start_unix_ns) : OpenSpan();
     }
@@ -132,14 +133,14 @@ public:
     [[nodiscard]] OpenSpan begin(const SpanSpec& spec, const OpenSpan& parent, std::uint64_t start_unix_ns = 0) {
         return wants(spec) ? make_child(spec, parent, start_unix_ns) : OpenSpan();
     }
-    // A child of what a peer sent; a root if `parent` is invalid. `start_unix_ns` 0: now; on our clock.
+    // Begins a child of a peer's span, or a root if `parent` is invalid. `start_unix_ns` is on our clock; 0 means now.
     [[nodiscard]] OpenSpan begin_remote(const SpanSpec& spec, const base::TraceContext& parent,
                                         std::optional<ClockOffset> offset, std::uint64_t start_unix_ns = 0) {
         return wants(spec) ? make_remote(spec, parent, offset, start_unix_ns) : OpenSpan();
     }
     // Drops a span that turned out not to be needed. It is not counted as lost.
     void discard(OpenSpan span) { span.span_.reset(); }
-    // Ends and keeps it. An empty span is fine.
+    // Ends the span and queues it for export. It may be empty.
     void end(OpenSpan span) {
         if (span) finish(std::move(span), 0);
     }

@@ -36,8 +36,8 @@ ChildProcess::~ChildProcess() {
     unwatch();
 }
 
-// The descriptors are fresh, so watching can fail only for want of kernel memory; the child then never gets ready, and
-// is still killed at the end.
+// Watching a new descriptor fails only if the kernel is out of memory. The child then never becomes ready, and is still
+// killed at the end.
 void ChildProcess::watch() {
     const auto watched = [this](int fd, io::Runtime::Work work) -> std::optional<io::WatchId> {
         const auto id = runtime_.watch(fd, std::move(work));

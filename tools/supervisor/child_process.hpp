@@ -31,8 +31,8 @@ public:
     static constexpr base::Duration kStopGrace = std::chrono::seconds(2);
     static constexpr std::size_t kFirstLineMax = 16 * 1024;
 
-    // The first two may destroy the child. on_exit comes last and once; not when the child is destroyed. on_log gets
-    // what was written to the log, and on_output all that came on stdout, in pieces.
+    // The first two handlers may destroy the child. on_exit is called last and once, unless the child is destroyed
+    // first. on_log gets the log's text and on_output gets stdout, both in chunks.
     struct Handlers {
         std::function<void(std::string_view line)> on_first_line;
         std::function<void(int wait_status)> on_exit;

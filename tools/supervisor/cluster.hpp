@@ -102,7 +102,7 @@ public:
     void stop(std::function<void()> done);
     [[nodiscard]] bool stopping() const { return stopping_; }
 
-    // For what is done to single nodes, and for their logs.
+    // For actions on single nodes, and for their logs.
     [[nodiscard]] Supervisor& nodes() { return *supervisor_; }
     [[nodiscard]] const Supervisor& nodes() const { return *supervisor_; }
 
@@ -112,7 +112,7 @@ public:
     [[nodiscard]] std::size_t ready() const;
     // False if a node has ended unexpectedly before it was ever ready.
     [[nodiscard]] bool is_whole() const;
-    // Nodes that should run: all but those that were asked to end; and their meshes.
+    // The number of nodes that were not asked to end, and the number of their meshes.
     [[nodiscard]] std::size_t planned() const;
     [[nodiscard]] std::size_t meshes() const;
     [[nodiscard]] const ClusterSpec& spec() const { return spec_; }

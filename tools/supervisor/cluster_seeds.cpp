@@ -115,8 +115,8 @@ void Cluster::start_waiting() {
     }
 }
 
-// The authority of the mesh is made once and found again by a later run in the same directory. The node's key is minted
-// here, so that its ticket can be signed before it starts; the node then finds it.
+// Creates the mesh's authority unless the directory already has one. The node's key is created here, so that its ticket
+// can be signed before it starts.
 base::Status Cluster::admit(const Child& child) {
     auto own = admit_to(spec_.root, child.spec.mesh, child.spec.data_dir, wire::AdmissionUse::member);
     if (!own) return tl::unexpected(own.error());

@@ -99,7 +99,7 @@ private:
     std::string url_;
     std::string link_;
     std::unique_ptr<ChildProcess> process_;  // Empty before the first start.
-    std::optional<io::TaskId> timer_;        // For what state_ waits for: readiness or the next start.
+    std::optional<io::TaskId> timer_;        // The timeout for readiness, or the delay before a restart.
     base::Duration again_ = kAgainFirst;
     std::function<void()> decided_;
     std::function<void()> done_;

@@ -1,4 +1,4 @@
-// `grapevine lab events`: what the supervisor of `grapevine up` does, and what its meshes say about it.
+// `grapevine lab events`: prints the events of the supervisor of `grapevine up`, and of its meshes.
 
 #include <chrono>
 #include <map>

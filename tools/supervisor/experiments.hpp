@@ -43,7 +43,7 @@ struct ExperimentRun {
     State state = State::starting;
     bool is_reported = false;
     std::uint64_t started_unix_ms = 0, ended_unix_ms = 0;
-    std::string outcome;  // Once it has ended: "passed", "failed", "skipped", "stopped", or "broken": without its end.
+    std::string outcome;  // Once it has ended: "passed", "failed", "skipped", "stopped", or "broken" (no final event).
     std::string why;
     std::deque<std::string> events;  // As JSON, oldest first.
     std::uint64_t left_out = 0;      // The number of older events dropped.

@@ -25,7 +25,7 @@ constexpr std::size_t kGatewaysOfMesh = 2;
 constexpr std::array<const char*, 3> kOtherTypes{"broker", "compute", "registry"};
 constexpr int kProbesOfStaleness = 9;
 constexpr std::size_t kMeshesAtOnce = 4;
-constexpr std::size_t kJoinsOfSeed = 4;  // With its own seed, that makes a full view.
+constexpr std::size_t kJoinsOfSeed = 4;  // These and the node's own seed fill its active view.
 constexpr auto kBootStep = std::chrono::milliseconds(2);
 constexpr auto kBootLagMax = std::chrono::milliseconds(1200);
 constexpr auto kBootPause = std::chrono::milliseconds(500);
@@ -167,7 +167,7 @@ private:
     std::vector<std::size_t> joining_;   // Indexes of members.
     std::set<base::EndpointId> guests_;  // Listed nodes of other processes, except consoles.
     base::TimePoint stepped_at_ = loop_.runtime().now();
-    base::TimePoint calm_at_;  // No node starts before.
+    base::TimePoint calm_at_;  // No node starts before this time.
     std::string error_;
     base::Rng rng_;
     std::thread thread_;  // style: allow thread, because each core has a loop.

@@ -42,7 +42,7 @@ public:
     // Ends all nodes, and waits for their threads.
     ~InProcessCluster();
 
-    // At most a second old, and one more for each 1,000 nodes of a loop.
+    // The status is at most one second old, plus a second for each 1,000 nodes of a loop.
     [[nodiscard]] InProcessStatus status() const;
     [[nodiscard]] std::size_t loops() const { return workers_.size(); }
     [[nodiscard]] std::chrono::seconds probe_interval() const { return probe_interval_; }

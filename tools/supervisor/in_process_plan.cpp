@@ -10,11 +10,11 @@ namespace grapevine::apps {
 
 namespace {
 
-constexpr std::size_t kProbingNodesOfLoop = 500;  // Each second. They take about a fifth of a core.
+constexpr std::size_t kProbingNodesOfLoop = 500;  // Probing once a second, they take about a fifth of a core.
 constexpr std::size_t kRareProbesOfLoop = 350;    // More nodes do not fit into the caches, so that each costs more.
 constexpr std::size_t kProbeSecondsMax = 15;
 constexpr std::uint64_t kBytesOfNode = 550 * 1024;
-constexpr std::uint64_t kBytesOfEntry = 1500;      // With the gossip that brought it.
+constexpr std::uint64_t kBytesOfEntry = 1500;      // Per directory entry, including its cached gossip.
 constexpr std::uint64_t kDescriptorsBeside = 200;  // Of loops, control sockets and the console. A node has one.
 
 // The number after the first `key` in the file, or at its start if `key` is empty.

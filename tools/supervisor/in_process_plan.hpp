@@ -24,8 +24,8 @@ struct InProcessPlan {
     [[nodiscard]] std::size_t meshes() const;
     // Sizes differ by one at most. Meshes count from 0.
     [[nodiscard]] std::size_t size_of(std::size_t mesh) const;
-    // Longer than the usual second where idle nodes would keep the loops busy. Nodes of one process end together
-    // anyway.
+    // More than the usual second if probes would keep the loops busy. Slower failure detection is harmless, since the
+    // nodes of one process die together.
     [[nodiscard]] std::chrono::seconds probe_interval(std::size_t loops) const;
     // At the peak, which is at the end of the boot. An estimate from measurements (docs/benchmarks.md).
     [[nodiscard]] std::uint64_t memory_bytes() const;

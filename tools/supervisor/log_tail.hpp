@@ -24,8 +24,8 @@ struct LogTail {
     std::string begun;               // What follows the last newline.
 };
 
-// At most `lines`, from the last kLogTailBytesMax bytes of the log and, before it, the older one. A log that is not
-// there is empty.
+// Returns at most `lines` lines from the last kLogTailBytesMax bytes of the rotated and the current log. A missing log
+// counts as empty.
 LogTail read_log_tail(const std::filesystem::path& log, std::size_t lines);
 
 // Each client follows at most one log, so the server's client limit bounds the followers.

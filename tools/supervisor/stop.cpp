@@ -1,4 +1,4 @@
-// `grapevine lab stop`, `kill`, `restart`, `wedge`, `resume`: what is done to nodes of a running `grapevine up`.
+// `grapevine lab stop`, `kill`, `restart`, `wedge` and `resume`: act on nodes of a running `grapevine up`.
 
 #include <string>
 

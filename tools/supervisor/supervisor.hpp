@@ -35,7 +35,7 @@ struct ChildId {
     friend auto operator<=>(const ChildId&, const ChildId&) = default;
 };
 
-// What a node states of itself; 0 stands for the budget of its type (cli/node_types/presets.hpp).
+// The budgets that a node announces. 0 means its type's default (cli/node_types/presets.hpp).
 struct Budgets {
     std::uint32_t cpu_millicores = 0;
     std::uint32_t memory_kib = 0;
@@ -126,19 +126,19 @@ public:
     // Starts a waiting child. If the program is missing, or the data directory or process cannot be created, the child
     // is reported as ended asynchronously.
     void start(ChildId id, const Seeds& seeds);
-    // Admits a waiting one to its closed mesh.
+    // Admits a waiting child to its closed mesh.
     void admit(ChildId id, std::string authority, std::vector<std::filesystem::path> tickets);
-    // Ends a waiting one.
+    // Ends a waiting child.
     void give_up(ChildId id, std::string trouble);
 
     // SIGTERM, then SIGKILL after ChildProcess::kStopGrace. A waiting one ends at once.
     void stop(ChildId id);
     void kill(ChildId id);
-    // Ends it as stop() does, if it runs; then it waits to be started again in its data directory and so with its key.
+    // Stops the child if it runs. It then waits to be started again, with the same data directory and key.
     void restart(ChildId id);
     // Makes an ended child wait to be started again, as after restart().
     void come_again(ChildId id);
-    // SIGSTOP and SIGCONT. Error: it is in a state where that makes no sense (invalid; busy while it starts).
+    // Send SIGSTOP and SIGCONT. Errors: busy while the child starts, and invalid in other unsuitable states.
     base::Status wedge(ChildId id);
     base::Status resume(ChildId id);
     // Return the errors of wedge() and resume() without acting.

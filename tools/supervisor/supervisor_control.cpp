@@ -238,7 +238,7 @@ base::Status SupervisorControl::carry_out(io::ClientId client, const ExperimentR
     return experiments_.start(client, wanted);
 }
 
-// The lease lets the command be silent during a long fault, and tells when it is gone.
+// The lease keeps the connection open while the command is silent during a long fault, and detects its exit.
 base::Status SupervisorControl::carry_out(io::ClientId client, const ExperimentEventRequest& wanted) {
     if (auto taken = experiments_.report(client, wanted); !taken) return taken;
     server_->begin_lease(client);

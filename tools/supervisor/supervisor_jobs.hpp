@@ -38,7 +38,7 @@ public:
 
     using Answer = std::function<void(io::ClientId, const std::string& line)>;
 
-    // `deadline` is kDeadline but for tests.
+    // Only tests pass a `deadline` other than kDeadline.
     SupervisorJobs(io::Runtime& runtime, Cluster& cluster, Answer answer, base::Duration deadline = kDeadline);
     ~SupervisorJobs();
     SupervisorJobs(const SupervisorJobs&) = delete;

@@ -24,8 +24,8 @@ boost::json::value text_or_null(const std::string& text);
 std::string encode_list(const Cluster& cluster, const io::ControlServer& server, base::TimePoint now);
 // {"ok":true,"node":{...}}
 std::string encode_node(const Child& child, base::TimePoint now);
-// {"ok":true,"nodes":[...]}, or with an error {"ok":false,"error":{...},"nodes":[...]}; then also "log" of each that
-// has ended: its last lines.
+// {"ok":true,"nodes":[...]}, or {"ok":false,"error":{...},"nodes":[...]}. With an error, each ended node has its last
+// lines in "log".
 std::string encode_nodes(const std::vector<const Child*>& nodes, const std::optional<base::Error>& error,
                          base::TimePoint now);
 // {"ok":true,"started":[...],"present":[...]}
@@ -37,7 +37,7 @@ std::string encode_log_line(const Child& child, const std::optional<std::string>
 // Returns nullopt for events that are not about a node.
 std::optional<std::string> encode_event(Cluster::Event event, const Child* child, base::WallTime wall);
 
-// The last lines that a child wrote, few of them.
+// The last few lines of a child's log.
 std::vector<std::string> last_words(const Child& child);
 
 }  // namespace grapevine::apps

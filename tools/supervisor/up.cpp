@@ -97,7 +97,7 @@ private:
         return config;
     }
 
-    // The nodes inherit where their telemetry goes, so the console, which collects it, comes first.
+    // Starts the console first, because the nodes inherit its address for their telemetry.
     void boot() {
         if (stopping_) return;
         if (console_ && console_->running()) {
@@ -131,8 +131,8 @@ private:
             cluster_lines(terminal, cluster_, cluster_.sample(detail), console_view(), load_shown(), events_shown()));
     }
 
-    // The gateway of the first mesh writes to the brokers of the second, or of its own if that is the only one. It
-    // begins with the first convergence, and goes on in the same gateway, or its next incarnation.
+    // Starts a load from a gateway of the first mesh to the brokers of the second, or of the first if there is no
+    // second. It begins at the first convergence, and resumes if that gateway restarts.
     void start_load() {
         const Child* gateway = options_.produce > 0 ? cluster_.find_ready("mesh1", "gateway") : nullptr;
         if (gateway == nullptr || load_) return;

@@ -86,7 +86,7 @@ private:
         runtime_.at(runtime_.now() + (is_whole() ? kLookWhileWhole : kLookWhileBroken), {}, [this] { look(); });
     }
 
-    // True once after each convergence, whose own line has the cost of getting there.
+    // Returns true once, a while after each convergence. The convergence's own line shows the cost of booting.
     bool has_settled() {
         if (runtime_.now() < settled_at_) return false;
         settled_at_ = base::TimePoint::max();

@@ -22,8 +22,8 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr std::size_t kLinesBesideRows = 5;  // Title, header, the note of what is left out, footer, the cursor's.
-constexpr std::size_t kWideStates = 100;     // Columns from which a dead node's row says how it ended.
+constexpr std::size_t kLinesBesideRows = 5;  // Title, header, "omitted" note, footer and cursor line.
+constexpr std::size_t kWideStates = 100;     // From this width on, a dead node's row shows how it ended.
 constexpr std::string_view kFooter = "Ctrl-C stops all; grapevine ls --node NAME shows one node's directory";
 constexpr std::string_view kShortFooter = "Ctrl-C stops all";
 constexpr std::size_t kWideFooter = kFooter.size();
@@ -232,7 +232,7 @@ std::vector<std::string> cluster_lines(const Terminal& terminal, const Cluster& 
         lines.push_back(std::move(line));
     if (hidden > 0) lines.push_back(hidden_line(terminal, hidden, well));
     for (const auto& [name, mesh] : summaries) {
-        if (mesh.nodes == 0) continue;  // All of it was asked to end.
+        if (mesh.nodes == 0) continue;  // All its nodes were asked to end.
         lines.push_back(summary_line(terminal, name, mesh));
     }
     if (load) lines.push_back(load_line(terminal, *load));

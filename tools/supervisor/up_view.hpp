@@ -38,8 +38,8 @@ std::string progress_line(const Cluster& cluster, base::Duration elapsed);
 // Picks up to `room` rows, preferring unhealthy nodes, and returns them in order.
 std::vector<std::size_t> visible_rows(const std::vector<bool>& well, std::size_t room);
 
-// Title, table, one summary line a mesh and a footer, at most `terminal.rows - 1` lines on a live terminal; what is
-// left out are rows of nodes that are well, if possible.
+// The title, the table, a summary line per mesh and a footer. On a live terminal it fits in `terminal.rows - 1` lines,
+// omitting healthy nodes first.
 std::vector<std::string> cluster_lines(const Terminal& terminal, const Cluster& cluster,
                                        const std::vector<ClusterRow>& rows, const ConsoleView& console,
                                        const std::optional<LoadShown>& load = {}, const EventsShown* events = nullptr);

@@ -56,9 +56,9 @@ public:
     // The chosen row; nothing if there is none.
     [[nodiscard]] const TopNode* chosen() const;
     [[nodiscard]] std::size_t chosen_index() const { return chosen_index_; }
-    // The node of the page of details; nothing if it is not known any more.
+    // The node on the details page, or null if it is no longer known.
     [[nodiscard]] const TopNode* shown() const;
-    // The first line that is seen: of the nodes, or of the page that is text.
+    // The index of the first visible row or line of the current page.
     [[nodiscard]] std::size_t first() const { return page_ == TopPage::nodes ? first_row_ : first_line_; }
     [[nodiscard]] std::vector<const console::TimelineEvent*> events() const;
     [[nodiscard]] TopSort sort() const { return sort_; }

@@ -1,4 +1,4 @@
-// `grapevine top`: the fabric as it is, on a terminal.
+// `grapevine top`: a live view of all meshes in the terminal.
 
 #include <algorithm>
 #include <csignal>

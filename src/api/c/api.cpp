@@ -92,7 +92,7 @@ bool answer(Mailbox& mailbox, Handle message, Answer given) {
     return true;
 }
 
-// Another thread may take the items that have made the descriptor readable.
+// Loops, because another thread may take the items that made the descriptor readable.
 std::vector<Item> receive(Mailbox& mailbox, int timeout_ms) {
     const Clock::time_point end = Clock::now() + std::chrono::milliseconds(timeout_ms);
     std::vector<Item> items = mailbox.receive();

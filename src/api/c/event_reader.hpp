@@ -1,7 +1,7 @@
 #pragma once
 
-// One subscription, turned from a callback into reads. A read takes many items at once, and the application may stop
-// after any of them, so this also makes the cursor for a part of the last read.
+// Adapts a subscription's callback to reads. A read returns many items, and the application may stop after any of them,
+// so this class also computes cursors within the last read.
 
 #include <memory>
 #include <optional>

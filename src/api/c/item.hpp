@@ -1,6 +1,6 @@
 #pragma once
 
-// What the C interface hands out: errors and items, and how each becomes one allocation.
+// The errors and items of the C interface, each packed into one allocation.
 
 #include <chrono>
 #include <cstdint>
@@ -17,7 +17,7 @@ namespace grapevine::capi {
 using Handle = grapevine_handle;
 using Clock = std::chrono::steady_clock;
 
-// Thrown within this folder, and returned as a grapevine_error at its edge.
+// Thrown internally, and converted to a grapevine_error at the C boundary.
 struct Failure {
     grapevine_code code = GRAPEVINE_FAILED;
     std::string message;

@@ -1,7 +1,7 @@
 #pragma once
 
-// All that a node's thread and the application's threads share, under one mutex: commands for the node, items for the
-// application, and which handles are open. Every function is safe from any thread.
+// The state that a node's thread shares with the application's threads, under one mutex: commands for the node, items
+// for the application, and which handles are open. Every function is safe from any thread.
 //
 // The queue is bounded without ever making the node's thread wait:
 //
@@ -27,7 +27,7 @@ namespace grapevine::capi {
 class Worker;
 using Command = std::function<void(Worker&)>;
 
-// As bits, since a function may take several.
+// Bit flags, since a function may accept several kinds.
 enum HandleKind : std::uint8_t { kStream = 1, kSubscription = 2, kOther = 4, kAnyKind = 7 };
 
 // An argument that must be an open handle.
@@ -94,7 +94,7 @@ private:
     std::unordered_map<Handle, OpenHandle> handles_;
     std::set<Handle> lost_;               // Watches whose LOST is in the queue; 0 stands for the log.
     std::map<Handle, Message> messages_;  // In the order of their arrival.
-    Handle last_received_ = 0;            // Of messages.
+    Handle last_received_ = 0;            // The last message that the application received.
     Clock::time_point next_expiry_ = Clock::time_point::max();
 };
 

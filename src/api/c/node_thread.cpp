@@ -16,7 +16,7 @@ namespace grapevine::capi {
 
 namespace {
 
-// The one global of this interface: a closed handle can only be told from an open one by looking it up.
+// The only global of this interface. It is needed to tell open handles from closed ones.
 class NodeTable {
 public:
     using Nodes = std::map<grapevine_node, std::shared_ptr<NodeThread>>;  // Owned as find_node() says.

@@ -20,7 +20,7 @@ public:
 
     [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
 
-    // Begins an operation: `begin` is called with the worker and an OperationPtr. What it throws ends the operation.
+    // Begins an operation by calling `begin` with the worker and an OperationPtr. An exception fails the operation.
     template <typename Begin>
     void begin(std::uint64_t tag, const Charge& charge, Begin begin, const HandleUse& use = {}) {
         auto command = [tag, charge, begin = std::move(begin)](Worker& worker) mutable {

@@ -24,8 +24,7 @@ private:
     std::vector<Item> gathered_;
 };
 
-// Reports exactly one DONE: as GRAPEVINE_CLOSED if it is destroyed unfinished, as the callbacks of a node are when it
-// stops.
+// Reports exactly one DONE. If it is destroyed unfinished, as when the node stops, the code is GRAPEVINE_CLOSED.
 class Operation {
 public:
     Operation(Reporter& reporter, std::uint64_t tag, const Charge& charge)

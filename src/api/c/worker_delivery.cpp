@@ -88,7 +88,7 @@ void Worker::send(const OperationPtr& operation, Sending sending, const std::str
     if (!has_said_goodbye_) operation->fail(failure_of(sent.error()));
 }
 
-// Their callbacks come in a later step.
+// The callbacks of the cancelled messages run later.
 void Worker::cancel(std::uint64_t tag) {
     for (auto [entry, end] = sent_.equal_range(tag); node_ && entry != end; ++entry)
         node_->cancel(entry->second);

@@ -27,7 +27,7 @@
 
 namespace grapevine {
 
-// Hears every event of the stack before the application does.
+// Receives every event of the stack before the application does.
 class EventTap {
 public:
     virtual ~EventTap() = default;

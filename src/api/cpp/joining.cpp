@@ -20,7 +20,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t kTokenFileMax = 4096;
-// For a token that has expired by this host's clock, which may be wrong.
+// A shorter timeout for a token that seems expired. It is still tried, because this host's clock may be wrong.
 constexpr base::Duration kExpiredTokenWait = std::chrono::seconds(3);
 
 tl::unexpected<JoinError> join_fails(base::Error error, JoinFault fault = JoinFault::other) {
@@ -167,7 +167,8 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     if (!options) return join_fails(options.error());
     std::optional<DataDirDraft> draft(path);
     const auto data_dir = io::DataDir::open(path);
-    if (!data_dir && data_dir.error().code == base::ErrorCode::busy) draft->keep();  // It is another process's.
+    // Another process uses the directory.
+    if (!data_dir && data_dir.error().code == base::ErrorCode::busy) draft->keep();
     const auto key = data_dir ? data_dir->load_or_mint_key() : tl::unexpected(data_dir.error());
     if (!key) return join_fails(key.error());
     if (kept) draft->keep();

@@ -4,8 +4,8 @@
 // issuer, directly or through a relay (services/admission/issuing.hpp).
 //
 // Rules
-//  1. The key is written down before the issuer is asked. So if the answer is lost, the same node can ask again.
-//  2. If the token is refused, whatever this made in the data directory is removed.
+//  1. The key is saved before the issuer is asked. So if the answer is lost, the same node can ask again.
+//  2. If the token is refused, all files created in the data directory are removed.
 //  3. A data directory with a ticket needs no token, unless that ticket has lapsed or was revoked. A data directory of
 //     another mesh is never changed.
 

@@ -26,7 +26,7 @@ Kind kind_of(stack::EntryChange change) {
     return Kind::updated;
 }
 
-// How the log shows an event: its words, its level, and its site, which begins with its target.
+// The text, level and log site of an event.
 struct LogForm {
     const char* text;
     io::LogLevel level = io::LogLevel::info;

@@ -19,8 +19,7 @@ using NameOf = std::function<std::string(const base::EndpointId&)>;
 // Nothing for events that are not about the mesh.
 std::optional<NodeEvent> to_node_event(const stack::Event& event, const NameOf& name_of);
 
-// A member that is lost is a warning, other transitions are at info, retries at debug. Costs one branch where the level
-// is off.
+// Logs a lost member as a warning, other changes at info, and retries at debug. A disabled level costs one branch.
 void log_event(io::Log& log, const stack::Event& event, const NameOf& name_of);
 
 }  // namespace grapevine

@@ -47,11 +47,11 @@ namespace {
 using cli::Exit;
 
 constexpr int kDataDirsMax = 64;  // Default data directories tried for one mesh and type.
-// A leave that takes longer is cut off: 2 s are promised after the hand-over.
+// The timeout for leaving: the hand-over, plus the 2 s that shutdown() promises.
 constexpr base::Duration kLeaveLimit = services::topics::kHandOverMax + std::chrono::milliseconds(1900);
 constexpr std::chrono::seconds kTrimFirst{10}, kTrimEvery{60};
-constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);  // Joining and finding a relay take as long.
-constexpr base::Duration kTicketLast = std::chrono::seconds(8);          // Pauses double until then.
+constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);  // About the time to join and find a relay.
+constexpr base::Duration kTicketLast = std::chrono::seconds(8);          // The pause doubles up to this.
 
 const char* environment_of(const char* name) {
     return std::getenv(name);
@@ -278,7 +278,7 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
     parsed.values.erase("--token");
     parsed.values["--data-dir"] = {data_dir->string()};
     const bool is_kept = has_kept_settings(*data_dir);
-    // A token's file may be gone once it was used.
+    // The token's file may have been deleted after the first join.
     if (!token)
         return is_kept && token.error().code == base::ErrorCode::not_found ? run_plain(preset, parsed)
                                                                            : cli::fail_with(token.error());

@@ -52,7 +52,7 @@ using Environment = std::function<const char*(const char* name)>;
 // Every setting with its value and origin, checked one by one; the node's options come from it.
 class Settings {
 public:
-    // A preset with a type fixes it: flag, variable and key of the type are not looked at. Its budgets are defaults.
+    // If the preset has a type, the type's flag, variable and key are ignored. The preset's budgets are defaults.
     enum class Home : std::uint8_t { default_node_dir, none };
     static base::Result<Settings> load(const Parsed& flags, const Environment& environment, const NodePreset& preset,
                                        Home home = Home::default_node_dir);
@@ -67,7 +67,7 @@ public:
     // The token, read from its file if need be. It is not among node_options(), because a pipe can be read only once.
     // Empty: there is none. No error quotes it.
     [[nodiscard]] base::Result<std::string> token() const;
-    // What `init` and `join` keep: the values of flags and variables, and those that were kept before. Never the token.
+    // The text that `init` and `join` save: values from flags, variables and earlier saves. Never includes the token.
     [[nodiscard]] std::string kept_text() const;
 
 private:
@@ -101,8 +101,8 @@ std::filesystem::path default_config_file(const Environment& environment);
 // The first of $STATE_DIRECTORY (systemd), else $XDG_STATE_HOME/grapevine, or under ~/.local/state; empty without a
 // home.
 std::filesystem::path default_state_dir(const Environment& environment);
-// The data directory of `init` and `join`: "default" in default_state_dir(). For root with its usual home, or none, it
-// is that of the service grapevine@default: /var/lib/grapevine/default.
+// The data directory of `init` and `join`: "default" in default_state_dir(). For root with its usual home or no home,
+// it is /var/lib/grapevine/default, which the service grapevine@default uses.
 std::filesystem::path default_node_dir(const Environment& environment);
 
 }  // namespace cli

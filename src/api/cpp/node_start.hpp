@@ -68,7 +68,7 @@ private:
     telemetry::Steps steps_;
     std::optional<io::DataDir> data_dir_;
     std::optional<base::SecretKey> key_;
-    stack::NetworkState former_;  // What a former incarnation left in the data directory.
+    stack::NetworkState former_;  // Saved by the previous incarnation.
     std::unique_ptr<Endpoint::Impl> impl_;
 };
 

@@ -51,7 +51,7 @@ struct ProducerReport {
     static constexpr std::size_t kEndings = static_cast<std::size_t>(Delivery::Ending::cancelled) + 1;
 
     std::chrono::nanoseconds elapsed{0};  // Since the start.
-    std::uint64_t due = 0;                // By rate and time; with rate 0 what was submitted.
+    std::uint64_t due = 0;                // Messages due so far; with rate 0, those submitted.
     std::uint64_t submitted = 0;
     std::uint64_t unanswered = 0;                 // Submitted, and no outcome yet. At the end: lost.
     std::array<std::uint64_t, kEndings> ended{};  // By Delivery::Ending.

@@ -30,7 +30,7 @@ public:
     ServiceReport(const ServiceReport&) = delete;
     ServiceReport& operator=(const ServiceReport&) = delete;
 
-    enum class Expects : std::uint8_t { nobody, peers };  // Whether there is anybody to join through.
+    enum class Expects : std::uint8_t { nobody, peers };  // Whether the node has peers to join through.
     // Call once the node is listening. `host` must live until stopping().
     void begin(io::Host& host, Expects expects);
     // Settings are being read again; reloaded() follows.

@@ -26,7 +26,7 @@ struct AnswerTimes {
     friend bool operator==(const AnswerTimes&, const AnswerTimes&) = default;
 };
 
-// The context as it is carried: itself when valid, else none.
+// Returns `context` if it is valid, and otherwise an empty one.
 [[nodiscard]] base::TraceContext carried(const base::TraceContext& context);
 
 void write_context(TrailingFields& fields, const base::TraceContext& context);
@@ -36,7 +36,7 @@ void write_context(Writer& out, const base::TraceContext& context);
 void write_answer(Writer& out, const base::TraceContext& context, const std::optional<AnswerTimes>& times);
 
 base::TraceContext read_context(Reader& in);
-// After read_context.
+// Call after read_context().
 std::optional<AnswerTimes> read_answer_times(Reader& in);
 
 }  // namespace grapevine::wire

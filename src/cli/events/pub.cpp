@@ -98,7 +98,7 @@ private:
         has_input_ = got.bytes > 0 && !error_;
     }
 
-    // A node that has refused an event takes no more, and says why.
+    // After refusing an event, the node accepts no more and sends the reason.
     void write() {
         const io::Transfer sent = io::send_some(node_.socket.fd(), base::as_bytes(out_).subspan(written_));
         written_ += sent.bytes;

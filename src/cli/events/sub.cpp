@@ -30,7 +30,7 @@
 namespace grapevine::apps {
 namespace {
 
-// The node answers the end of our input with the last cursor. A second signal ends the process.
+// On a signal we half-close this socket, and the node answers with the last cursor. A second signal ends the process.
 std::atomic<int> socket_to_end{-1};
 std::atomic<bool> was_interrupted{false};
 
@@ -75,7 +75,7 @@ std::string cursor_path(const cli::Parsed& parsed) {
     return error ? path : target.native();
 }
 
-// The cursor file itself is replaced all the time, so a file beside it is locked.
+// Locks a separate file, because each save replaces the cursor file.
 class CursorLock {
 public:
     explicit CursorLock(const std::string& cursor) : cursor_(cursor), path_(cursor + ".lock") {}
@@ -105,7 +105,7 @@ private:
     bool is_held_ = false;
 };
 
-// A publisher must not command the reader's terminal. C1 controls take two bytes in UTF-8.
+// Escapes control codes, so that a publisher cannot control the terminal. C1 controls take two bytes in UTF-8.
 std::string without_controls(std::string_view text, std::string_view escape) {
     const std::string valid = base::repaired_utf8(text);
     std::string out;

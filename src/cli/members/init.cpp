@@ -84,7 +84,7 @@ int run_init(const cli::Parsed& given) {
         parsed.text("--authority-file", (data_dir / (authority.mesh + ".authority")).string());
     DataDirDraft draft(data_dir);
     if (const auto made = make_first_node(data_dir, authority_file, authority, type, *limits); !made) {
-        if (made.error().code == base::ErrorCode::busy) draft.keep();  // It is another process's.
+        if (made.error().code == base::ErrorCode::busy) draft.keep();  // Another process uses the directory.
         return cli::fail_with(made.error());
     }
     bool has_started = false;

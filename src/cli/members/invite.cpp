@@ -61,7 +61,7 @@ std::string invites_text(const boost::json::object& answer) {
                       std::move(rows));
 }
 
-// `grapevine members` would not show those that are ephemeral and away, though they can come back.
+// Lists the nodes that the token admitted, because `grapevine members` omits offline ephemeral nodes, which can return.
 std::string withdrawn_text(const boost::json::object& answer) {
     std::string text = "token " + text_in(answer, "id") + " is withdrawn\n";
     const auto admitted = objects_in(answer, "admitted");

@@ -83,7 +83,8 @@ struct SortedRecords {
     std::vector<std::string> void_peerings;
 };
 
-// Whether the authority's signature would make this removal void a ticket that its issuer could not.
+// Whether the removal targets a ticket beyond its issuer's rights. Re-signing it with the authority's key would make it
+// effective.
 bool is_beyond_its_signer(const wire::MeshRecord& record, const std::vector<KnownMember>& members) {
     const auto* removal = std::get_if<wire::Removal>(&record.content);
     return removal != nullptr && std::ranges::any_of(members, [&](const KnownMember& member) {
@@ -111,7 +112,7 @@ SortedRecords sort_records(const boost::json::object& known, const std::vector<K
     return sorted;
 }
 
-// Only another issuer is heard by all members, because the thief cannot remove it.
+// The revocation must come from another issuer. The stolen key cannot remove an issuer, so all members still accept it.
 base::Status check_witness(const boost::json::object& known, const KnownMember& issuer) {
     if (text_in(known, "id") == issuer.ticket.node.hex())
         return base::invalid(issuer.name + ": cannot revoke itself; type this on another issuer's host");
@@ -121,7 +122,7 @@ base::Status check_witness(const boost::json::object& known, const KnownMember& 
                                                    "'grapevine mesh delegate --authority FILE'");
 }
 
-// It may have had several certificates, so the longest ticket life of any member counts.
+// The issuer may have had several certificates, so use the longest ticket lifetime of any member.
 wire::IssuerCertificate limits_of(const KnownMember& issuer, const std::vector<KnownMember>& members,
                                   std::string mesh) {
     wire::IssuerCertificate limits{std::move(mesh), issuer.ticket.node, {}};

@@ -1,5 +1,5 @@
-// `grapevine mesh give`, `trust` and `distrust`: what a running node is told about admission, by somebody who has no
-// authority's secret.
+// `grapevine mesh give`, `trust` and `distrust`: change a running node's admission state, without the authority's
+// secret.
 
 #include <string>
 #include <variant>

@@ -36,9 +36,10 @@ std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed);
 // Adds those grants to a JSON request.
 void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request);
 
-// --ticket-life and --grace; and a certificate by them and by the flag `lasts`, for all types and topics.
+// The flags --ticket-life and --grace, and a certificate for all types and topics, built from them and the flag
+// `lasts`.
 std::vector<cli::Flag> certificate_flags();
-inline constexpr std::string_view kCertificateLife = "260w";  // Five years, as an intermediate authority of X.509 has.
+inline constexpr std::string_view kCertificateLife = "260w";  // Five years, as is common for intermediate X.509 CAs.
 base::Result<wire::IssuerCertificate> certificate_of(const cli::Parsed& parsed, std::string_view lasts);
 
 // A node's id, or an endpoint ticket that has it.
@@ -51,8 +52,8 @@ struct Admitted {
     std::string authority;         // The public id.
     std::filesystem::path ticket;  // "admission" in the data directory for a member, "visit-MESH" for a visitor.
 };
-// Admits the node of a data directory to a closed mesh of a run, for kClusterTicketDays. The mesh's authority is
-// "MESH.authority" in the run's directory, which is made if there is none, as is the node's key.
+// Admits a data directory's node to a closed mesh of a run, for kClusterTicketDays. The authority is "MESH.authority"
+// in the run's directory. The authority and the node's key are created if missing.
 inline constexpr std::uint64_t kClusterTicketDays = 365;
 base::Result<Admitted> admit_to(const std::filesystem::path& run_dir, const std::string& mesh,
                                 const std::filesystem::path& data_dir, wire::AdmissionUse use);

@@ -1,4 +1,4 @@
-// `grapevine mesh create` and `admit`: what the holder of a closed mesh's authority does, away from any node.
+// `grapevine mesh create` and `admit`: create a closed mesh's authority, and sign tickets with it offline.
 
 #include <filesystem>
 #include <string>

@@ -15,7 +15,7 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr std::size_t kComplaintsMax = 4096;  // Bytes of stderr that are kept: the last.
+constexpr std::size_t kComplaintsMax = 4096;  // Only the last bytes of stderr are kept.
 
 Answer failure(std::string_view text) {
     return {Answer::Disposition::failed, {text.begin(), text.end()}};

@@ -21,7 +21,7 @@ base::Result<object> read_answer(const base::Result<std::string>& line) {
     return reply ? base::Result<object>(std::move(reply->value)) : tl::unexpected(reply.error());
 }
 
-// The smaller, the better.
+// Ranks the rows about one node, lowest first: its own report, then the most recent.
 std::pair<bool, std::uint64_t> distance_of(const object& row) {
     return {text_in(row, "known_via") != "self", number_in(row, "age_ms")};
 }

@@ -1,4 +1,4 @@
-// `grapevine health`: whether the nodes of this machine are well, for people and for whoever restarts or pages.
+// `grapevine health`: reports the health of this machine's nodes, for people and for monitoring.
 
 #include <algorithm>
 #include <chrono>

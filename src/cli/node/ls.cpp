@@ -1,8 +1,8 @@
-// `grapevine ls`: the nodes of all meshes, as those that run on this machine know them.
+// `grapevine ls`: lists the nodes of all meshes that the local nodes know.
 //
-// With --watch one node of each mesh is listened to: another one takes over when it ends or falls silent. On a terminal
-// the table is drawn anew in place once a second, with the newest events below it; elsewhere events follow it line by
-// line, as words or as JSON.
+// With --watch it follows one node of each mesh, and switches to another if that one ends or falls silent. On a
+// terminal the table is redrawn once a second, with the newest events below it. Otherwise events follow the table line
+// by line, as text or JSON.
 
 #include <algorithm>
 #include <csignal>
@@ -86,7 +86,7 @@ std::vector<Cell> cells_of(const object& row, const States& states) {
             state_cell(row, states)};
 }
 
-// A node that runs here and does not answer; perhaps others know of it.
+// Adds a local node that does not answer. Other nodes may still list it.
 void add_silent(std::map<std::string, std::vector<Cell>>& rows, const object& node) {
     const std::string id = text_in(node, "id");
     std::vector<Cell>& cells = rows[id];
@@ -301,7 +301,7 @@ private:
     int code_ = 0;
     bool shown_ = false;
     std::vector<io::NodeRecord> nodes_;
-    std::map<std::string, std::string> names_;   // By id; whoever is gone keeps its name.
+    std::map<std::string, std::string> names_;   // By id. Departed nodes keep their entries.
     std::map<std::string, std::size_t> losses_;  // By id.
     std::map<std::string, Observer> observers_;  // By mesh.
     object directory_;

@@ -1,5 +1,5 @@
-// `grapevine node`: the node types' own main function with the type left open. Like their programs (src/cli/node_types)
-// it answers a request with its own text, and sends back what comes on a stream.
+// `grapevine node`: runs a node of any type. Like the demo's programs (src/cli/node_types), it echoes requests and
+// streams.
 
 #include <grapevine/node.hpp>
 

@@ -1,4 +1,4 @@
-// `grapevine debug resolve`: where a name of any mesh is, as a running node finds it out.
+// `grapevine debug resolve`: has a running node look up a name in any mesh.
 
 #include <algorithm>
 #include <string>

@@ -28,7 +28,7 @@ struct ServeOptions {
     ServiceOptions service;
 };
 
-// Shared by the copies of the handler (a std::function is copied), and gone with the node: before the loop.
+// Shared by all copies of the handler. It is destroyed with the node, before the loop.
 class Server {
 public:
     Server(Loop& loop, ServeOptions options) : loop_(loop), options_(std::move(options)), echo_(echo_handler()) {

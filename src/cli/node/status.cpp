@@ -46,7 +46,7 @@ std::string neighbors_table(const Terminal& terminal, const object& answer) {
                              std::move(rows));
 }
 
-// Bytes are attributed to a purpose before it is known whether their relay takes them.
+// The traffic totals include bytes that a relay never accepted. This line says how many.
 std::string unsent_line(const object* counters) {
     if (counters == nullptr) return {};
     const double unsent = real_in(*counters, "relay.bytes_offered") - real_in(*counters, "relay.bytes_sent");

@@ -1,4 +1,4 @@
-// `grapevine why`: what running nodes can tell of a name, or two of each other.
+// `grapevine why`: shows what running nodes know about a name, or what two nodes know about each other.
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-// `grapevine debug bench`: a load from a running node to a name, and how it fared.
+// `grapevine debug bench`: sends load from a running node to a name, and reports latency and outcomes.
 
 #include <chrono>
 
@@ -24,7 +24,7 @@ constexpr std::uint64_t kBenchRateMax = 1'000'000;
 constexpr std::uint64_t kBytesMax = 61'440;
 constexpr std::uint64_t kUnansweredMax = 16'384;
 constexpr base::Duration kForMax = std::chrono::hours(30 * 24);
-// Progress comes once a second, and after the load's time the last outcomes within the messages' deadline.
+// Progress arrives once a second. The final report can take as long as the messages' deadline.
 constexpr base::Duration kSilenceMax = std::chrono::seconds(10);
 
 // --max is rate 0.

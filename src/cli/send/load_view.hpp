@@ -38,8 +38,8 @@ std::string load_progress(const boost::json::object& line);
 // The answer as a table: totals, latency, and each outcome that occurred.
 std::vector<std::string> load_lines(const Terminal& terminal, const boost::json::object& answer);
 
-// A load without end in a running node, followed through its control socket. The node ends it when this object closes
-// the socket. A socket that fails is opened again after kRetry, and the load begins anew.
+// Runs an endless load in a running node, and follows it through the control socket. The load ends when this object
+// closes the socket. If the socket fails, it reconnects after kRetry and restarts the load.
 class LoadFollower {
 public:
     static constexpr base::Duration kRetry = std::chrono::seconds(1);

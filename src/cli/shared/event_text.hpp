@@ -15,8 +15,8 @@ std::string supervisor_event_text(const boost::json::object& event);
 
 // The name of a node by its id.
 using NameOf = std::function<std::string(const std::string& id)>;
-// "home.db.239dc9 died, accused by home.gateway.aa01c2". Empty for what only refreshes: `updated`, and the
-// neighbours of the node that tells.
+// "home.db.239dc9 died, accused by home.gateway.aa01c2". Empty for `updated`, and for changes of the reporting node's
+// neighbours.
 std::string node_event_text(const boost::json::object& event, const NameOf& name_of);
 
 }  // namespace grapevine::apps

@@ -10,9 +10,9 @@
 
 namespace grapevine::apps {
 
-// "healthy, 5 neighbours". Where nothing is said of the health, as by an older node, it is "unknown".
+// "healthy, 5 neighbours", or "unknown" if the node reports no health, as older releases do.
 std::string health_text(const Terminal& terminal, const boost::json::object& health);
-// One indented line an issue, each with its newline. Empty: there is none.
+// One indented, newline-terminated line per issue.
 std::string issue_lines(const Terminal& terminal, const boost::json::object& health);
 // Formats the issues of the nodes queried for a directory (fabric_view.hpp), under their names if there are several.
 std::string issues_of_asked(const Terminal& terminal, const boost::json::object& directory);

@@ -23,9 +23,9 @@ struct NodeSelector {
     enum class Of : std::uint8_t { one_node, any_node };
 
     std::string command;  // For the examples in errors: "status". Empty: they show `flag` alone.
-    std::string node;     // What `flag` says, or nothing.
+    std::string node;     // The value of `flag`; may be empty.
     Of of = Of::one_node;
-    std::string about{};  // Of any_node: the name that the command is about, or nothing for the whole mesh.
+    std::string about{};  // For any_node: the command's target, or empty for the whole mesh.
     std::string flag = "--node";
 };
 

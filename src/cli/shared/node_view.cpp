@@ -31,8 +31,7 @@ NodeView::NodeView(io::Runtime& runtime, std::filesystem::path data_dir, std::fu
            [this](const boost::json::object& event) { on_event(event); },
            [this](Query question, std::string_view line) { on_answer(question, line); }, [](const base::Error&) {}}) {}
 
-// A refreshed digest ("updated") changes nothing of what is shown here, and asking for each would keep an idle node
-// busy.
+// Ignores "updated" events. They change nothing in this view, and a query for each would keep an idle node busy.
 void NodeView::on_event(const boost::json::object& event) {
     const std::string kind = base::string_member(event, "event").value_or("");
     const std::string id = base::string_member(event, "id").value_or("");

@@ -19,8 +19,8 @@ namespace grapevine::apps {
 using IdSet = std::set<std::string>;
 inline constexpr std::string_view kObserverType = "console";  // The type of observer-only nodes.
 
-// The ids in an answer to {"op":"ls"} (`list` is "nodes") or {"op":"status"} ("neighbors"); those of consoles, which
-// only look, are left out where the answer tells types.
+// Returns the ids in an answer to {"op":"ls"} (`list` is "nodes") or {"op":"status"} ("neighbors"). Consoles are
+// omitted if the answer includes types.
 base::Result<IdSet> decode_ids(std::string_view line, std::string_view list);
 
 class NodeView {

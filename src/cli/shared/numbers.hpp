@@ -23,7 +23,7 @@ std::string duration_text(std::uint64_t milliseconds);
 std::string duration_text(base::Duration duration);
 // "4.56 ms", of microseconds.
 std::string milliseconds_text(double microseconds);
-// "812 ns", "12.3 us", "4.56 ms", "1.23 s", "3 min", as of duration_text above a second.
+// "812 ns", "12.3 us", "4.56 ms", "1.23 s", "3 min".
 std::string nanoseconds_text(std::int64_t nanoseconds);
 // "17:44:01" on the day of `now_s`, else by another format of strftime.
 std::string local_time(std::int64_t unix_s, std::int64_t now_s, const char* other_day);

@@ -60,10 +60,8 @@ int show_reply(const cli::Parsed& parsed, const base::Result<Reply>& reply,
 int show_replies(const cli::Parsed& parsed, base::Duration every, const std::function<base::Result<Reply>()>& ask,
                  const std::function<std::vector<std::string>(const boost::json::object&)>& lines);
 
-// Where --data-dir does not say it, a running node of this user is chosen by the rules of node_choice.hpp. Errors:
-// not_found, or invalid when several fit.
-//
-// The one node that --node names, or the only one that runs.
+// Connects to the node given by --data-dir or --node, or else to this user's only running node (node_choice.hpp).
+// Errors: not_found, or invalid if several match.
 base::Result<Respondent> connect_node(const cli::Parsed& parsed);
 // Like connect_node(), but also accepts the positional argument [NODE].
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
@@ -105,8 +103,8 @@ base::Error refused_by(io::ControlClient& client, base::Error error, base::Durat
 
 // Reads all of stdin. A result longer than `bytes_max` means that the input exceeded the limit.
 base::Result<std::string> read_stdin(std::size_t bytes_max);
-// What a command hands to a node: the argument at `position`, or all of stdin where that is "-" or absent. `what` names
-// it in errors. A request on the control socket is one line, which holds kPayloadMax bytes of it.
+// A command's payload is the argument at `position`, or all of stdin if that is "-" or absent. `what` names it in
+// errors. One request on the control socket carries at most kPayloadMax bytes of payload.
 inline constexpr std::size_t kPayloadMax = wire::kDeliverPayloadMax;
 base::Result<std::string> payload_at(const cli::Parsed& parsed, std::size_t position, std::string_view what);
 

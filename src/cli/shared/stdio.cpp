@@ -11,7 +11,7 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr std::size_t kRemarkMax = 400;  // Characters, as of a complaint.
+constexpr std::size_t kRemarkMax = 400;  // Characters; the same limit as in cli::complain().
 
 }  // namespace
 
@@ -29,7 +29,7 @@ Input::Input(io::Runtime& runtime, int fd, std::function<void(std::string_view)>
     if (const auto watch = runtime_.watch(fd_, [this] { on_readable(); }))
         watch_ = *watch;
     else
-        runtime_.post([this] { end(); });  // A closed descriptor is an input without content.
+        runtime_.post([this] { end(); });  // Treat a closed descriptor as empty input.
 }
 
 Input::~Input() {

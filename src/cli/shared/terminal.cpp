@@ -11,8 +11,8 @@ namespace grapevine::apps {
 namespace {
 
 constexpr std::size_t kGap = 2;
-// Lines are written over, and only what is left is erased: a cleared screen would flicker, and go into the history of
-// some terminals.
+// Overwrite each line and erase only its remainder. Clearing the screen would flicker, and fill the scrollback of some
+// terminals.
 constexpr const char* kEndOfLine = "\x1b[K\n";
 constexpr const char* kEraseBelow = "\x1b[J";
 

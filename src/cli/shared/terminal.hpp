@@ -15,7 +15,7 @@ namespace grapevine::apps {
 
 struct Terminal {
     bool live = false;   // A terminal that can move its cursor.
-    bool color = false;  // And no NO_COLOR.
+    bool color = false;  // Live, and NO_COLOR is not set.
     bool utf8 = false;   // Live, and its locale has more than ASCII: lines and bars may be drawn.
     std::size_t columns = 80;
     std::size_t rows = 24;
@@ -39,13 +39,13 @@ struct Cell {
 struct Column {
     std::string title;
     Align align = Align::left;
-    std::size_t drop_order = 0;  // Columns with the highest go first when the terminal is too narrow; 0 never goes.
+    std::size_t drop_order = 0;  // On a narrow terminal, the highest is hidden first; 0 is never hidden.
 };
 
 // Columns as wide as their content, two spaces apart.
 std::vector<std::string> table_lines(const Terminal& terminal, std::vector<Column> columns,
                                      std::vector<std::vector<Cell>> rows);
-// A newline after each, and no spaces before it.
+// Joins the lines, each with a newline and without trailing spaces.
 std::string lines_text(const std::vector<std::string>& lines);
 std::string table_text(const Terminal& terminal, std::vector<Column> columns, std::vector<std::vector<Cell>> rows);
 

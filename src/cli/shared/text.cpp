@@ -60,7 +60,7 @@ Step step_of(std::string_view text) {
 std::string harmless(std::string_view text) {
     const base::SafeText safe(text);
     std::string out;
-    std::size_t marks = kMarksMax;  // None before the first character.
+    std::size_t marks = kMarksMax;  // Drops combining marks before the first character.
     for (std::string_view rest = safe.view(); !rest.empty();) {
         const Character character = first_of(rest);
         rest.remove_prefix(character.bytes.size());

@@ -34,7 +34,7 @@ public:
 
     [[nodiscard]] quic::StreamRef stream() const { return stream_; }
     void pump();
-    // Adds to the hash and the count; the caller credits.
+    // Updates the hash and the byte count. The caller grants flow-control credit.
     void on_data(const quic::StreamData& event);
     void on_closed() { closed_ = true; }
     // Both directions are over.

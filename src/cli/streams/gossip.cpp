@@ -24,7 +24,7 @@ namespace {
 
 constexpr std::size_t kContentMax = 4057;  // Largest content iroh-gossip delivers.
 constexpr std::size_t kOutputPendingMax =
-    16 * 1024 * 1024;  // Events kept for a slow reader; more are dropped and said so.
+    16 * 1024 * 1024;  // Buffered for a slow reader. Further events are dropped and reported.
 
 std::string neighbor_line(std::string_view event, std::string_view peer) {
     return cli::json_line({{"event", event}, {"peer", peer}});
@@ -109,7 +109,7 @@ private:
         send_waiting();
     }
 
-    // Input is read only while the neighbours take what was read before.
+    // Reading pauses until all earlier lines have been broadcast.
     void send_waiting() {
         if (leaving_) return;
         while (neighbors_ > 0 && !waiting_.empty()) {

@@ -15,7 +15,7 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr std::uint64_t kBusyCode = 1;  // To whoever connects while the one stream is taken.
+constexpr std::uint64_t kBusyCode = 1;  // Close code for a second client while the only stream is in use.
 
 // Echoes an endpoint's streams, including FIN. A bidirectional stream is echoed on itself, a unidirectional one on a
 // new outgoing stream.
@@ -35,7 +35,7 @@ public:
     void on_stream_closed(const quic::StreamClosed& event);
     void on_connection_closed(quic::ConnectionRef connection);
 
-    // Streams that something is still to be done for.
+    // The number of streams still being echoed.
     [[nodiscard]] std::size_t streams() const { return routes_.size(); }
 
 private:
@@ -47,7 +47,7 @@ private:
     // Echo state, keyed by the incoming stream.
     struct Route {
         std::optional<StreamSender> back;  // Absent until a stream of ours can be opened.
-        base::Bytes waiting;               // Came before that; at most one window.
+        base::Bytes waiting;               // Received before `back` was opened; at most one window.
         bool ended = false;
     };
 
@@ -143,7 +143,7 @@ void Echo::on_credit(const quic::StreamsAvailable& event) {
         if (key.connection == event.connection && !route.back) open_back(key, route);
 }
 
-// A route of two streams is over when ours is: the peer's closes as soon as it is read.
+// A unidirectional echo ends when our stream closes. The peer's stream closes earlier, once it is read.
 void Echo::on_stream_closed(const quic::StreamClosed& event) {
     const Key closed{event.connection, event.stream};
     if (const auto mapped = by_back_.find(closed); mapped != by_back_.end()) {
@@ -159,7 +159,7 @@ void Echo::on_connection_closed(quic::ConnectionRef connection) {
     std::erase_if(by_back_, [&](const auto& item) { return item.first.connection == connection; });
 }
 
-constexpr base::Duration kOnlineWithin = std::chrono::seconds(1);  // Some relays do not tell where they see us.
+constexpr base::Duration kOnlineWithin = std::chrono::seconds(1);  // Some relays never report our address.
 constexpr base::Duration kOnlineLook = std::chrono::milliseconds(10);
 
 class ListenServer : public io::HostListener {

@@ -269,7 +269,7 @@ Parsed parsed_by(const CLI::App& root, const Entries& entries) {
     return out;
 }
 
-// CLI11 takes the next word for the value of `--name=`; an empty value is written as a word of its own.
+// Rejects `--name=`, because CLI11 would take the next word as its value. Pass an empty value as a separate word.
 base::Status check_words(std::span<const std::string> words) {
     if (words.size() > kArgumentsMax)
         return base::invalid("command line: more than " + std::to_string(kArgumentsMax) + " words");

@@ -50,8 +50,8 @@ struct CommandLine {
     std::size_t arguments_min = 0;
     std::size_t arguments_max = 0;
     std::string summary;  // One line.
-    std::string details;  // More words for its own --help; may be empty.
-    std::string closing;  // The last words of its --help: paragraphs, divided by newlines.
+    std::string details;  // Extra text for its own --help; may be empty.
+    std::string closing;  // The final paragraphs of its --help, separated by newlines.
     std::string version;  // If not empty there is --version, which gives this.
     std::vector<Flag> flags;
     std::vector<CommandLine> commands;  // If any, one of them is required, and there are no arguments.

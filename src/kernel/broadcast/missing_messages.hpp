@@ -3,9 +3,9 @@
 // The messages that peers have announced with IHave and that have not arrived, with their announcers and the time to
 // ask for each (Plumtree, section 3.4).
 //
-// An entry ends when its message arrives, when all announcers were asked in vain, or when all of them are gone. There
-// are limits on ids, on announcers per id, and on ids per peer, so a peer that invents ids cannot crowd out the others.
-// An announcement over a limit is refused.
+// An entry ends when its message arrives, when all announcers were asked without success, or when all of them are gone.
+// There are limits on ids, on announcers per id, and on ids per peer, so a peer that invents ids cannot crowd out the
+// others. An announcement over a limit is refused.
 
 #include <cstddef>
 #include <cstdint>
@@ -56,8 +56,8 @@ public:
     Taken take(const MessageId& id);
     void forget_peer(const EndpointId& peer);
 
-    // One id that is due, with the announcer to ask now; it is due again at `next_due`. Without an announcer left the
-    // entry ends and is not returned. Call until empty.
+    // A due id and the announcer to ask now. It is due again at `next_due`. An entry with no announcer left is removed
+    // instead. Call until nothing is returned.
     struct Due {
         MessageId id;
         Announcer announcer;

@@ -55,7 +55,7 @@ using namespace std::chrono_literals;
 
 // Announcements waiting for one lazy peer. Full: the oldest goes, and is counted.
 inline constexpr std::size_t kLazyQueueMax = 1024;
-// Messages that a new neighbour is told of, the latest ones; as many as fill one IHave.
+// The most recent messages announced to a new neighbour. They fill one IHave.
 inline constexpr std::size_t kCatchUpMax = 116;
 inline constexpr Duration kDispatchPerMessage = 5ms;  // See Config::dispatch_timeout_max. Our own choice.
 
@@ -68,12 +68,12 @@ struct Config {
     // Our addition. A batch costs a packet on every lazy link, so it is delayed by kDispatchPerMessage for each message
     // seen within id_retention, up to this limit. Tree repair is delayed by the same amount.
     Duration dispatch_timeout_max = 5ms;
-    // Paper, section 4.1, and iroh have 7. With optimization_quiet against flapping, 2 measured to give the fewest
-    // hops.
+    // The paper (section 4.1) and iroh use 7. With optimization_quiet to prevent flapping, 2 gave the fewest hops in
+    // measurements.
     wire::Round optimization_threshold{2};
     Duration optimization_quiet = 100ms;  // Ours: about a round trip, in which a change of the tree takes effect.
     std::size_t eager_enough = 4;         // Ours: of at most 6 links; fewer saves duplicates but costs hops.
-    Duration catch_up_age = 5s;           // Ours: a new neighbour is told of messages up to this old.
+    Duration catch_up_age = 5s;           // Ours: the maximum age of messages announced to a new neighbour.
     std::size_t newcomer_fetches_max = kCatchUpMax;
     Duration message_retention = 30s;                         // iroh.
     Duration id_retention = 90s;                              // iroh.

@@ -10,13 +10,14 @@
 //     Everything else is refused and counted by cause.
 //  2. A node's first sequence number is the wall time of its start. If it sees its own signature on a higher one, it
 //     jumps above that and announces itself at once. If this goes on, another node has its key (duplicate_key.hpp).
-//  3. What anti-entropy brings is broadcast, byte for byte, unless this node has only just joined.
+//  3. Messages learned by anti-entropy are rebroadcast unchanged, unless this node has only just joined.
 //
 // Suspicion
 //  4. A node accuses a neighbour that its link monitor reports, and a member that does not answer a probe
 //     (probes.hpp). The accused refutes with a newer digest. Otherwise it is removed after a timeout (suspicion.hpp).
-//  5. Only the neighbours that a member's digest names can shorten that timeout. For a time of grace after a
-//     refutation they count half, and others not at all. Else a liar could outpace the refutations.
+//  5. Only the neighbours that a member's digest names can shorten that timeout. During a grace period after a
+//     refutation their accusations count half, and all others not at all. Otherwise a liar could outpace the
+//     refutations.
 //
 // Removal
 //  6. There is no heartbeat. A member stays while a chain of links leads to it (overlay.hpp), and goes stale when it
@@ -25,8 +26,8 @@
 //  7. A removal leaves a tombstone for twice the staleness, so that old digests do not bring the entry back. If no
 //     neighbour has witnessed the death, the tombstone is provisional: after a partition the same digest is accepted.
 //  8. While the overlay's graph is inconsistent or has lost members, this node syncs with a random neighbour once in
-//     each sync_period. The peer's tombstones remove members that are lost here. So it does while it has not admitted
-//     a member's newer digest.
+//     each sync_period. It also does so after refusing a member's newer digest as not admitted. The peer's tombstones
+//     remove members that are lost here.
 //
 // A directory that was never started has no entry of its own. It can mirror another node's (backdate, unlist,
 // withdraw_suspicions).
@@ -97,7 +98,7 @@ public:
 
     // Call before gossip forwards a signed message. Its only side effect is to count junk as refused.
     [[nodiscard]] ValidationResult validate(base::ByteView envelope, base::TimePoint now);
-    // The signed message claims to be a newer digest of a suspected member. Its signature is not looked at.
+    // Whether the message claims to be a newer digest of a suspected member. Does not verify its signature.
     [[nodiscard]] bool may_refute(base::ByteView envelope) const;
     // `source` is gossip, sync or bootstrap.
     void on_signed_message(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
@@ -118,15 +119,15 @@ public:
     // Returns evidence for a peer that offers a removed member: its leaving digest, or a confirmed accusation. A member
     // that is still alive refutes it and rejoins.
     std::optional<base::Bytes> contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now);
-    // Members that are cut off although they had the time to name new neighbours, by the last survey. Sorted.
+    // The members that the last survey found cut off, although they had time to announce new neighbours. Sorted.
     [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return lost_; }
     // The sequence number with which this node has removed the member on its own evidence.
     [[nodiscard]] std::optional<wire::Sequence> tombstone(const base::EndpointId& id, base::TimePoint now) const;
     // A peer's tombstone. It only affects a lost member, and is not passed on, so a false one does little harm.
     void on_tombstone(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out);
-    // Whether the entry is given to peers: not while its member is cut off.
+    // Whether the entry may be sent to peers in a sync. It may not once its member has been cut off for a while.
     [[nodiscard]] bool vouches_for(const Entry& entry, base::TimePoint now) const;
-    // bootstrap if nobody is known but this node and `peer`, else sync.
+    // Returns `bootstrap` if only this node and `peer` are known, and otherwise `sync`.
     [[nodiscard]] Source sync_source(const base::EndpointId& peer) const;
 
     [[nodiscard]] const base::EndpointId& self() const { return self_; }

@@ -47,7 +47,8 @@ bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
     return accused.unverified_accusations >= kUnverifiedAccusationsMax && !has_standing(accuser, accused);
 }
 
-// A digest of another incarnation must reach its author, whose key may be in use twice or whose clock is behind.
+// A digest of another incarnation is never superseded: it must reach its author, which may have a duplicate key or a
+// slow clock.
 bool is_superseded(const wire::HeaderPeek& header, const wire::Digest& known) {
     return header.started_unix_ms == known.started_unix_ms && header.sequence < known.sequence;
 }
@@ -111,7 +112,7 @@ void Directory::judge(const base::EndpointId& from, base::ByteView envelope, Sou
     const auto opened = pool().open(envelope, config_.verified);
     if (!opened) return refuse(from, refusal_of(opened.error().fault), out);
     const SignedMessageRef& signed_message = *opened;
-    if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
+    if (!seen) return refuse(from, Refusal::malformed, out);  // Never accept a message that was not screened.
     if (!admits(*signed_message, now)) {
         // Our clock may be briefly wrong, and digests are not resent, so note the member for a later sync.
         if (table_.find(signed_message->signer) != nullptr && missed_.emplace(signed_message->signer, now).second)

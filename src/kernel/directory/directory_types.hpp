@@ -52,17 +52,17 @@ using base::RateLimit;  // Of signed messages.
 struct Config {
     std::string mesh;
     std::string type;
-    // Wall time of the start: a restarted node's signed messages are newer than those of its earlier incarnation
-    // without any state on disk. Where the clock went back, the node jumps above its old number.
+    // The wall time at startup. It makes a restarted node's messages newer than its previous incarnation's, without any
+    // state on disk. If the clock went back, the node jumps above its old sequence number.
     base::WallTime started;
     wire::Release release{};  // The program's version, as reported in digests.
 
     base::Duration gossip_interval = std::chrono::seconds(2);  // MESH_GOSSIP_INTERVAL_MS; at least 200 ms.
     base::Duration staleness = std::chrono::seconds(30);       // MESH_STALENESS_MS.
-    // by_links: this node refreshes its digest only where that is needed. Else always.
+    // With by_links, this node refreshes its digest only when necessary; otherwise always.
     wire::Upkeep upkeep = wire::Upkeep::by_links;
-    // Between two probes of a random member (probes.hpp). Each costs a handshake: at this pace, a tenth of the bytes
-    // that probing the neighbours costs.
+    // The interval between probes of random members (probes.hpp). Each costs a handshake, which at this rate adds a
+    // tenth to the traffic of probing the neighbours.
     base::Duration probe_interval = std::chrono::seconds(60);
     // Between two syncs with a neighbour, while the directory is inconsistent. Our own choice.
     base::Duration sync_period = std::chrono::seconds(2);
@@ -146,13 +146,13 @@ enum class Refusal : std::uint8_t {
     self_accusation,    // Somebody accuses itself.
     unknown_accuser,
     unknown_accused,
-    stale_accusation,  // About a sequence that the accused has moved on from.
+    stale_accusation,  // The accused has a newer sequence number by now.
     implausible,       // Claims a sequence of ours that we cannot have used.
     rate_limited,
     directory_full,
     suspicions_full,
     not_admitted,  // The author may not be in this mesh, or not any more.
-    no_standing,   // An accusation by somebody who is no neighbour of the accused, soon after a refutation.
+    no_standing,   // An accusation by a non-neighbour of the accused, soon after a refutation.
     count_,
 };
 inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
@@ -273,7 +273,7 @@ struct ProbeMember {
     base::EndpointId id;
     friend bool operator==(const ProbeMember&, const ProbeMember&) = default;
 };
-// Begin a directory exchange with the neighbour: this node seems to have missed something.
+// Sync with the neighbour, because this node seems to have missed an update.
 struct CompareWith {
     base::EndpointId neighbor;
     friend bool operator==(const CompareWith&, const CompareWith&) = default;
@@ -304,7 +304,7 @@ struct Counters {
     std::uint64_t unlisted = 0;
     std::uint64_t returned = 0;  // Entries that came back from the dead.
     std::uint64_t forwarded = 0;
-    std::uint64_t forwards_spared = 0;   // The mesh had it already.
+    std::uint64_t forwards_spared = 0;   // Not forwarded, because the mesh already had the message.
     std::uint64_t forwards_dropped = 0;  // forwards_max reached.
     std::uint64_t tombstones_displaced = 0;
     std::uint64_t orphans_displaced = 0;

@@ -42,7 +42,8 @@ void Directory::want_survey(base::TimePoint now, Haste haste) {
 
 void Directory::remove_stale(base::Now now, Effects& out) {
     if (!table_.next_stale(now)) return stale_wait_.reset();
-    if (!stale_wait_) stale_wait_.emplace(now - config_.suspicion_max, config_.suspicion_max);  // One round is over.
+    // Backdated, so that the first round has already ended.
+    if (!stale_wait_) stale_wait_.emplace(now - config_.suspicion_max, config_.suspicion_max);
     if (!stale_wait_->expires(now)) return;
     stale_wait_.reset();
     while (const auto stale = table_.next_stale(now))

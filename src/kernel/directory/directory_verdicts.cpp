@@ -1,4 +1,4 @@
-// Accusing, judging, removing; and passing on what was learned by sync.
+// Accusations, verdicts and removals, and the forwarding of messages learned by sync.
 
 #include <algorithm>
 #include <utility>

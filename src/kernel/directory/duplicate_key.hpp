@@ -48,7 +48,7 @@ private:
     std::uint64_t streak_ = 0;  // Within kWindow.
     base::TimePoint streak_since_;
     base::TimePoint counted_at_;
-    wire::Sequence last_;  // The newest contest.
+    wire::Sequence last_;  // Of the newest conflicting digest.
 };
 
 }  // namespace grapevine::directory

@@ -1,8 +1,8 @@
 #pragma once
 
 // Fingerprints of sets of (id, sequence), as kernel/wire/mesh.hpp defines them: the sum modulo 2^128 of each item's
-// hash. The sum is read and written big-endian. A member with many keys can make two different sets sum up alike
-// (Wagner, "A Generalized Birthday Problem", CRYPTO 2002). It only gains that a peer learns of a difference later, by
+// hash. The sum is read and written big-endian. A member with many keys can make two different sets collide (Wagner, "A
+// Generalized Birthday Problem", CRYPTO 2002). The only effect is that a peer learns of the difference later, by
 // gossip.
 
 #include <cstdint>

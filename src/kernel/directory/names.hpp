@@ -42,7 +42,7 @@ public:
     [[nodiscard]] const base::EndpointId& at(std::size_t index) const;
 
 private:
-    // In order. A set would take 2.5 times the memory, and a search in it misses the processor's cache at each step.
+    // Sorted vectors. A set would take 2.5 times the memory, and miss the CPU cache at each step of a search.
     std::map<std::string, std::vector<base::EndpointId>, std::less<>> by_type_;
 };
 

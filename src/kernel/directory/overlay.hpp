@@ -4,8 +4,8 @@
 // the place of a heartbeat, and costs no traffic.
 //
 // Two members have a *link* if each names the other. They probe each other, so one accuses the other if it dies. A
-// member is *linked* if a chain of links leads to it from this node, or from a member that repeats its digest. No chain
-// goes on from a suspected member. So if a linked member dies, somebody whom this node can hear will say so.
+// member is *linked* if a chain of links leads to it from this node, or from a member that repeats its digest. Chains
+// do not pass through suspected members. So if a linked member dies, an accusation will reach this node.
 //
 // All other members are *cut off*: they are behind a partition, they died together with their neighbours, or their
 // links are not announced yet.

@@ -6,10 +6,10 @@
 // Rules
 //  1. A member that was linked and is cut off (overlay.hpp) is probed by the two linked members that follow it in the
 //     order of ids, and by more the longer it stays so. So a mass failure costs each survivor only a few probes. If it
-//     does not answer, it is accused, unless most members are cut off: then this node is probably the one.
-//  2. About once in Config::probe_interval a random member is probed, as in SWIM. That finds the dead whom a liar names
-//     as its neighbours. A firewall may be in the way, so it takes kProbesMissedMax misses in a row to accuse, and a
-//     member that has refuted is left alone for kRefutationKept.
+//     does not answer, it is accused, unless most members are cut off: then this node is probably the isolated one.
+//  2. About once in Config::probe_interval a random member is probed, as in SWIM. That finds dead members that a
+//     malicious node still lists as its neighbours. A firewall may be in the way, so it takes kProbesMissedMax misses
+//     in a row to accuse, and a member that has refuted is left alone for kRefutationKept.
 
 #include <cstddef>
 #include <cstdint>
@@ -41,9 +41,9 @@ public:
     // `patience`: how long a member may take to name new neighbours.
     void on_survey(const Survey& survey, const Suspicions& suspicions, base::Duration patience, base::TimePoint now,
                    Effects& out);
-    // Whether it was probed because it is cut off.
+    // Returns true if the member was probed because it is cut off.
     bool on_answer(const base::EndpointId& id);
-    // Returns those who are to be accused.
+    // Returns the members to accuse.
     std::vector<base::EndpointId> on_deadline(const Table& table, const base::EndpointId& self,
                                               std::span<const base::EndpointId> neighbors, base::Now now, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;

@@ -44,7 +44,7 @@ public:
 
     Accepted accuse(const base::EndpointId& accused, wire::Sequence sequence, const Accuser& accuser,
                     base::TimePoint now, Weight weight = Weight::full);
-    // `neighbors`: those that the accused names.
+    // `neighbors` are those in the accused's digest.
     void check_unanimity(const base::EndpointId& accused, const std::vector<base::EndpointId>& neighbors);
     bool erase(const base::EndpointId& accused);
     // The accused whose verdict is due, in order of ids.

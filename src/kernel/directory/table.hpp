@@ -38,11 +38,12 @@ struct Entry {
     SignedMessageRef signed_message;  // A digest.
     Source source = Source::gossip;
     base::TimePoint heard_at;
-    std::optional<base::TimePoint> stale_at;  // Never for this node itself, nor for a member that is kept by its links.
-    std::optional<base::TimePoint> cut_off_at;           // Since when (overlay.hpp).
-    std::optional<base::TimePoint> vouched_at;           // If it is or was linked only with a member that refreshes.
+    std::optional<base::TimePoint> stale_at;    // Unset for this node itself, and for a linked member.
+    std::optional<base::TimePoint> cut_off_at;  // When the member was cut off (overlay.hpp).
+    // Set if it is or was linked only through a member that refreshes.
+    std::optional<base::TimePoint> vouched_at;
     bool was_linked = false;                             // With this node, at any time.
-    base::TimePoint probed_at = base::TimePoint::min();  // Because it is cut off.
+    base::TimePoint probed_at = base::TimePoint::min();  // When it was last probed for being cut off.
     base::TokenBucket digests;                           // Rate limit on the member's digests.
     base::TokenBucket accusations;                       // Rate limit on the accusations it makes.
     std::size_t unverified_accusations = 0;              // Against this digest, by non-neighbours.

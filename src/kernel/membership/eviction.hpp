@@ -29,7 +29,7 @@
 
 namespace grapevine::membership {
 
-// All our own choice.
+// These values are our own choice.
 inline constexpr base::Duration kProtectedAfter = std::chrono::seconds(5);
 inline constexpr base::Duration kProtectedEvictionEvery = std::chrono::seconds(10);  // After a burst of two.
 inline constexpr std::size_t kAnchors = 4;

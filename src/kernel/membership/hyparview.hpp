@@ -87,7 +87,7 @@ enum class Asking : std::uint8_t {
 struct Config {
     Growth growth = Growth::by_walks;
     std::size_t active_view_capacity = 5;        // Paper, section 5.1. Below it we look for neighbours.
-    std::size_t active_view_max = 7;             // Ours: with former neighbours taken back. At least the capacity.
+    std::size_t active_view_max = 7;             // Ours: leaves room for former neighbours. At least the capacity.
     std::size_t passive_view_capacity = 30;      // Paper, section 5.1.
     wire::Ttl active_random_walk_length{6};      // Paper, section 5.1 (ARWL).
     wire::Ttl passive_random_walk_length{3};     // Paper, section 5.1 (PRWL).
@@ -177,7 +177,7 @@ struct Counters {
     std::uint64_t request_timeouts = 0;
     std::uint64_t evictions = 0;       // Peers evicted from the active view.
     std::uint64_t take_backs = 0;      // Requests to former neighbours.
-    std::uint64_t strangers_told = 0;  // Peers that took us for a neighbour.
+    std::uint64_t strangers_told = 0;  // Peers told that they are not our neighbours.
     std::uint64_t isolations = 0;
 };
 
@@ -185,7 +185,7 @@ class HyParView {
 public:
     HyParView(const EndpointId& self, const Config& config, base::Rng& rng, telemetry::Ledger& ledger);
 
-    // Our own data changed: it rides on every later message. Neighbours learn it with the next Neighbor or Shuffle.
+    // Sets the peer data that later messages carry. Neighbours learn it with the next Neighbor or Shuffle.
     void set_own_data(wire::PeerData data) { own_data_ = std::move(data); }
     void join(const std::vector<EndpointId>& peers, TimePoint now, Effects& out);
     // Asks a peer to become a neighbour even if its view is at capacity; nobody is evicted. On the wire it is a
@@ -209,7 +209,7 @@ public:
     [[nodiscard]] bool wants(const EndpointId& peer) const;
     // Whether this node has been in the swarm for walk_end_after, so that any initial mass join is over.
     [[nodiscard]] bool of_standing(TimePoint now) const;
-    // The network that floods this node with newcomers, if fewer than half of the places are held by others.
+    // Returns the network that is flooding this node with joins, if other networks hold fewer than half of the slots.
     [[nodiscard]] std::optional<base::SocketAddr> crowded_by(TimePoint now) const;
     [[nodiscard]] std::size_t requests() const { return requests_.size(); }
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -293,7 +293,7 @@ private:
     std::optional<TimePoint> shuffle_at_;
     std::optional<TimePoint> refill_at_;
     std::map<EndpointId, Tenure> tenures_;  // Of the active peers.
-    std::vector<Former> former_;            // Oldest first; welcome beyond the capacity when they answer.
+    std::vector<Former> former_;            // Oldest first. They are accepted beyond the capacity.
     EvictionPolicy evictions_;
     base::SourceBudget joins_{base::strangers::kJoins}, walks_{base::strangers::kWalks};
     Duration refill_backoff_;

@@ -11,7 +11,7 @@
 //     once is only refused.
 //  3. Beyond kAskersMax, the asker with the fullest budget is forgotten. Dials share kDialsForOthers, however many keys
 //     ask for them, except those for which a neighbour has passed on the request.
-//  4. A node keeps the same account of what it asks of each helper, and stays below the budget. So neither its own load
+//  4. A node also tracks its own requests to each helper, and stays below that helper's budget. So neither its own load
 //     nor a third node can make it an offender.
 //
 // The values are our own choice. A member that dials all others of a large mesh asks each helper a few times.

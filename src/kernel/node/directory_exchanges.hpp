@@ -1,16 +1,16 @@
 #pragma once
 
-// Runs anti-entropy (kernel/directory/reconcile.hpp) with peers of the own mesh, on streams of the mesh protocol. At
-// most kSyncsMax run at a time.
+// Runs anti-entropy (kernel/directory/reconcile.hpp) with peers of this mesh, on streams of the mesh protocol. At most
+// kSyncsMax run at a time.
 //
 // Rules
 //  1. A node syncs with a new neighbour: at once if it had none or the mesh is small. In a large mesh each sync would
 //     cost a handshake, so it syncs only if the neighbour seems to know more, or to learn its own public address.
 //     A failed attempt is repeated, because it may have gone to the connection of the peer's previous incarnation.
-//  2. While a node fetches its first directory, it answers other nodes' syncs only afterwards, or after kHoldMax. They
-//     would get a part only.
-//  3. A neighbour that keeps its link with us but sends elsewhere may be talking to another node with our key. We ask
-//     it what it has heard from us, until that ends.
+//  2. While a node fetches its first directory, it answers other nodes' syncs only afterwards, or after kHoldMax.
+//     Otherwise they would get an incomplete directory.
+//  3. A neighbour that keeps its link with us but sends elsewhere may be talking to another node with our key. We keep
+//     syncing with it until that ends, to get its digest of our key.
 
 #include <cstddef>
 #include <cstdint>
@@ -54,7 +54,7 @@ public:
     enum class Reach : std::uint8_t { is_public, unknown_or_nat };
     void on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::Now now, Work& work);
     void begin_once(const base::EndpointId& peer, Work& work) { begin(peer, kSyncAttemptsMax, work); }
-    // Syncs with each neighbour, after a pause in which more news may come.
+    // Syncs with each neighbour after a pause, during which more updates may arrive.
     void spread(const std::vector<base::EndpointId>& neighbors, base::Now now);
     void on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now);
     void on_sends_here(const base::EndpointId& neighbor, base::TimePoint now);
@@ -87,7 +87,7 @@ private:
     using Open = std::map<ExchangeId, Exchange>;
     struct Planned {
         base::TimePoint due;
-        bool is_certain = false;  // Else only if the peer seems to know more.
+        bool is_certain = false;  // If false, sync only if the peer seems to know more.
     };
     struct Elsewhere {
         base::TimePoint due;
@@ -108,9 +108,10 @@ private:
     telemetry::Ledger& ledger_;
     IsNeighbor is_neighbor_;
     Open open_;
-    std::map<base::EndpointId, Elsewhere> elsewhere_;        // Neighbours that send elsewhere (rule 3).
+    // Neighbours that may be talking to a duplicate of our key.
+    std::map<base::EndpointId, Elsewhere> elsewhere_;
     std::map<base::EndpointId, Planned> planned_;            // Scheduled syncs with neighbours.
-    std::map<base::EndpointId, base::TimePoint> new_since_;  // Neighbours that have not asked yet.
+    std::map<base::EndpointId, base::TimePoint> new_since_;  // When each neighbour was added, until it starts a sync.
     bool has_exchanged_ = false;                             // Since this node was a newcomer.
     bool leaving_ = false;
     DirectoryExchangeCounters counters_;

@@ -19,7 +19,7 @@ enum class PeerRole : std::uint8_t {
     member,
     visitor,
     host,      // A node of another mesh that we dialled. It may not send requests.
-    outsider,  // Not admitted: nothing is said to it.
+    outsider,  // Not admitted, and told nothing.
 };
 // The other side of an exchange.
 struct Peer {
@@ -62,13 +62,13 @@ struct SendFrame {
 enum class EndCause : std::uint8_t {
     finished,  // We have finished sending; the peer may continue.
     given_up,  // The answer is not awaited any more.
-    refused,   // What the peer asks for is not served.
+    refused,   // This node does not serve the peer's request.
     violated,  // The peer violated the protocol, so its session is closed.
 };
 struct EndExchange {
     ExchangeId exchange;
     EndCause cause = EndCause::finished;
-    std::string rule{};  // That was violated.
+    std::string rule{};  // The rule that the peer violated.
 };
 
 }  // namespace grapevine::node

@@ -48,7 +48,7 @@ class Gossip {
 public:
     Gossip(const base::EndpointId& self, const GossipConfig& config, base::Rng& rng, telemetry::Ledger& ledger);
 
-    // Our AddrInfo, as it rides on membership messages of every swarm, present and future.
+    // Sets our AddrInfo, which the membership messages of all current and future swarms carry.
     void set_own_data(const wire::PeerData& data);
     // Enters the swarm if need be and sends Join to the peers, which must be dialable. Also to join again after
     // Isolated. ErrorCode::exhausted beyond the limit of swarms.

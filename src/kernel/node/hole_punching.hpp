@@ -13,8 +13,8 @@
 // If hole punching fails, birthday-paradox traversal may follow (net/paths/birthday_traversal.hpp). The frame PunchMe
 // tells whether a side is ready for it.
 //
-// What a node does for another never makes it ask for the same help in turn, and assistance.hpp limits it.
-// Addresses from others are unverified and may belong to a third party, so each gets only one or two small datagrams.
+// Helping a peer never triggers another request for the same help, and assistance.hpp limits it. Addresses from others
+// are unverified and may belong to a third party, so each gets only one or two small datagrams.
 
 #include <cstddef>
 #include <cstdint>
@@ -49,7 +49,7 @@ public:
 
     void seek(const base::EndpointId& peer, SessionChoice session, const std::optional<base::SocketAddr>& fresh,
               Work& work);
-    // Connects to a member that cannot reach this node, as OpenNats has told.
+    // Dials the member of an OpenNats, which cannot reach this node itself.
     void dial_back(const OpenNats& waiting, base::TimePoint now, Work& work);
     void introduce(const base::EndpointId& via, const base::EndpointId& peer, base::TimePoint now, Work& work);
     void locate(const base::EndpointId& via, const base::EndpointId& who, base::TimePoint now, Work& work);

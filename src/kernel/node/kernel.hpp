@@ -65,7 +65,7 @@ private:
     virtual void end_input() = 0;
 };
 
-// All of it outlives the service.
+// All members outlive the service.
 struct Context {
     Kernel& kernel;
     Work& work;
@@ -86,7 +86,7 @@ public:
     // False: the gossip message is dropped.
     [[nodiscard]] virtual bool may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
                                            const wire::SwarmMessage& message) = 0;
-    // Removes from `to` those who may not get the message yet.
+    // Removes from `to` the peers that may not get the message yet.
     virtual void hold_back(std::vector<base::EndpointId>& to, const base::SwarmId& swarm,
                            const wire::SwarmMessage& message) = 0;
     // Called when Overlay::introduce() completes. `error` is empty if hellos were exchanged.
@@ -105,7 +105,7 @@ class Overlay {
 public:
     [[nodiscard]] virtual const Gossip& gossip() const = 0;
     [[nodiscard]] virtual const base::SwarmId& mesh_swarm() const = 0;
-    // Its messages and neighbours go to the service, and applications cannot use it.
+    // Routes the swarm's messages and neighbour events to `owner`. Applications cannot use the swarm.
     virtual void reserve_swarm(const ReservedSwarm& swarm, Service& owner) = 0;
     [[nodiscard]] virtual bool is_reserved(const base::SwarmId& swarm) const = 0;
 

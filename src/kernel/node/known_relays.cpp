@@ -21,7 +21,7 @@ void RelayCensus::add(const base::EndpointId& id, const std::vector<wire::Transp
     };
     for (Counted* one : named) {
         ++one->relay.users;
-        if (one->relay.server || !one->at) continue;  // Of two that claim to serve it, the first counts.
+        if (one->relay.server || !one->at) continue;  // If two nodes claim to serve a relay, the first wins.
         if (serves(one)) one->relay.server = id;
         for (const Counted* other : named) {
             if (!other->at || other->at->family == one->at->family) continue;

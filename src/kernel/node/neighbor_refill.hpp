@@ -1,6 +1,6 @@
 #pragma once
 
-// When a mesh node that is short of neighbours asks a member of its directory to become one.
+// Decides when a node with too few neighbours asks a member of its directory to become one.
 //
 // It asks one member at a time, with a jittered exponential backoff that begins again whenever its neighbours change.
 // The first wait grows with the mesh, so that the handshakes after a mass join or a mass failure are spread out. A

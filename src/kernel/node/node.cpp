@@ -132,7 +132,7 @@ void Node::on_silent(const paths::Silent& silent) {
     if (mesh_ && of_mesh) replace_neighbor(silent.peer);
 }
 
-// The peer is given up: its link is closed, and every swarm learns it.
+// Closes the peer's link, and reports it as disconnected to every swarm.
 void Node::abandon(const base::EndpointId& peer) {
     monitor_.link_down(peer);
     silent_until_.erase(peer);

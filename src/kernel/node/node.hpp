@@ -3,8 +3,9 @@
 // The kernel of a node at the level of messages: gossip swarms, the directory of its mesh, seeds, addresses and the
 // failure detector, with one queue of work (work.hpp). Everything else is a service (service.hpp).
 //
-// It does no input or output. Inputs take `now` and append effects to the vector that the constructor was given; one
-// deadline is pulled. A node without a mesh is a plain endpoint that only takes part in the application's swarms.
+// It does no input or output. Inputs take `now` and append effects to the vector that the constructor was given. The
+// owner polls next_deadline(). A node without a mesh is a plain endpoint that only takes part in the application's
+// swarms.
 //
 // Rules
 //  1. The mesh's swarm is BLAKE3(mesh name). It carries signed digests and accusations (kernel/wire/digest.hpp). A
@@ -14,10 +15,10 @@
 //     when the directory removes it, or kSilenceMax later. It is replaced by a random member of the directory, because
 //     HyParView's passive view is thin where nodes restart often.
 //  3. A join gives a newcomer one neighbour. It asks members for more (neighbor_refill.hpp). It also asks a member that
-//     was cut off and answers a probe, and members of other networks if one network has taken all its places.
+//     was cut off and answers a probe, and members of other networks if one network holds all its neighbour slots.
 //  4. Seeds and remembered peers are tried for ever.
-//  5. Gossip does not repeat what it has carried lately. So if anti-entropy brings back such a digest, as after a short
-//     partition, this node syncs with all its neighbours.
+//  5. Gossip suppresses recently seen messages. So if anti-entropy restores a recently gossiped digest, as after a
+//     short partition, this node syncs with all its neighbours.
 
 #include <functional>
 #include <map>
@@ -105,7 +106,7 @@ public:
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs);
     // Best first; those beyond kRelaysAnnouncedMax are not announced.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
-    // This machine has an address, or a relay, that it did not have before.
+    // Called when this machine gains an address or a relay.
     void on_new_address(base::TimePoint now);
     // Records the address at which a peer sees this node (net/paths/observed_addresses.hpp).
     void observe(const base::EndpointId& by, const base::SocketAddr& address, base::TimePoint now,
@@ -142,7 +143,7 @@ public:
     // `remote` is present if we dialled the peer. It is remembered as an address that works.
     void on_link_up(const base::EndpointId& peer, std::optional<base::SocketAddr> remote, base::TimePoint now);
     void on_link_lost(const base::EndpointId& peer, LinkEnd end, std::string_view reason, base::TimePoint now);
-    // The neighbour keeps its link with us, and sends elsewhere: perhaps to another node with our key.
+    // The neighbour keeps its link open but has stopped sending on it. It may be talking to another node with our key.
     void on_peer_elsewhere(const base::EndpointId& peer, base::TimePoint now);
     // The link uses an older connection again, which may lead to another node with the peer's key.
     void on_link_went_back(const base::EndpointId& peer, base::TimePoint now);
@@ -220,7 +221,7 @@ public:
     [[nodiscard]] bool is_seed(const base::EndpointId& id) const;
     // Members that were lost without a goodbye, or were known before a restart, and that are still sought.
     [[nodiscard]] std::size_t lost_members(base::TimePoint now) const;
-    // Members that are still listed, but have been cut off for some seconds; and all that are listed.
+    // The number of members that have been cut off for some seconds, and the total.
     struct Reach {
         std::size_t unheard = 0, members = 0;
     };
@@ -241,7 +242,7 @@ public:
     [[nodiscard]] Tracer& tracer() { return tracer_; }
     [[nodiscard]] const Tracer& tracer() const { return tracer_; }
     [[nodiscard]] const Pings* pings() const { return mesh_ ? &mesh_->pings : nullptr; }
-    // Hops of the deliveries on the mesh's swarm (the papers' last delivery hop is their largest).
+    // The hop counts of deliveries on the mesh's swarm. Their maximum is Plumtree's last delivery hop.
     [[nodiscard]] const telemetry::Histogram& delivery_hops() const { return delivery_hops_; }
 
 private:
@@ -406,7 +407,7 @@ private:
     // Cached until the directory changes, because even an idle node asks for the relays regularly.
     mutable KnownRelays known_relays_;
     mutable std::optional<std::uint64_t>
-        known_relays_version_;  // Of the directory; absent: nobody has named a relay yet.
+        known_relays_version_;  // The directory's version. Absent until a member names a relay.
     ExchangeId newest_theirs_{};
     base::TokenBucket strays_;
     Refusals refusals_;

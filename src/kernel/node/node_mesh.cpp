@@ -200,7 +200,7 @@ void Node::on_directory_effect(const directory::Effect& effect, const std::optio
                                             e.accuser.id, e.accuser.reason});
             },
             [&](const directory::Refused& e) {
-                // It has restarted with its clock behind. Its old digest tells it to raise its sequence number.
+                // The peer restarted with a slow clock. Sending it its old digest makes it raise its sequence number.
                 if (e.refusal == directory::Refusal::other_incarnation) echo_digest(e.from);
             },
         },
@@ -277,7 +277,7 @@ void Node::try_found(const wire::EndpointAddr& peer, base::TimePoint now) {
     join_via(mesh_->swarm, peer, paths::AddressSource::found);
 }
 
-// The address was unverified, and is not dialled again for any other reason.
+// Forgets the peer's unverified address, so that nothing dials it again.
 void Node::give_up_found(const base::EndpointId& peer, base::TimePoint now) {
     if (!mesh_ || left_) return;
     const Input input(*this, now);

@@ -1,4 +1,4 @@
-// Where this node can be reached, and where others can: addresses, relays, and who helps through a NAT.
+// Addresses and relays of this node and its peers, and the choice of helpers for NAT traversal.
 
 #include <algorithm>
 #include <set>

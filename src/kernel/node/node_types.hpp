@@ -1,7 +1,6 @@
 #pragma once
 
-// The vocabulary of a node at the level of messages: its configuration, what it asks the layer below to do, what it
-// reports to the layer above.
+// The types of a node: its configuration, its effects for the transport, and its events for the application.
 
 #include <cstdint>
 #include <functional>
@@ -47,7 +46,7 @@ struct KnownPeers {
 // The mesh's authorities and this node's credentials (services/admission/core/gatekeeper.hpp).
 struct AdmissionConfig {
     std::optional<base::EndpointId> authority{};  // Absent: the mesh is open.
-    // While the mesh changes its authority: the tickets of this one count as well.
+    // During a rotation: the other authority, whose tickets are accepted too.
     std::optional<base::EndpointId> second_authority{};
     base::Bytes ticket{};                         // This node's signed ticket; closed meshes only.
     std::map<std::string, base::Bytes> visits{};  // Tickets for other closed meshes, by their names.
@@ -91,7 +90,7 @@ struct MeshConfig {
 struct Judgement {
     PeerRole standing = PeerRole::outsider;
     std::string why{};        // The reason for a refusal, for the local log.
-    std::string words{};      // What the outsider is told.
+    std::string words{};      // The reason that is sent to the outsider.
     bool is_busy = false;     // The peer exceeded its hello rate and was not checked.
     base::Bytes detail{};     // Sent to the outsider as wire::Refused::detail.
     bool got_ticket = false;  // `detail` grants the outsider a ticket.
@@ -121,7 +120,7 @@ struct ProbePeer {  // Send an ack-eliciting packet over the link.
 };
 struct ProbeSession {  // Check the session: it may be with a former incarnation, or dialling an old address.
     base::EndpointId peer;
-    bool another_incarnation = false;  // Its digest shows a restart: use the connection that heard it last.
+    bool another_incarnation = false;  // The peer restarted: use the connection on which it was last heard.
 };
 struct CloseSessions {  // Close the sessions of a peer that is not admitted, or all sessions if `peer` is absent.
     std::optional<base::EndpointId> peer;
@@ -140,7 +139,7 @@ struct SuggestPaths {
     wire::OuterPorts ports = wire::OuterPorts::untold;
     std::optional<base::SocketAddr> fresh{};
 };
-// A peer asks where this node sees somebody: send wire::Located.
+// A peer asks at which address this node sees some node. Answer with wire::Located.
 struct TellWhere {
     ExchangeId exchange;
     base::EndpointId asker;
@@ -158,7 +157,7 @@ struct WasLocated {
 struct OpenNats {
     std::vector<base::SocketAddr> addresses;
     base::EndpointId who;
-    base::EndpointId via{};  // Who has passed the request on.
+    base::EndpointId via{};  // The node that forwarded the request.
 };
 
 // Events for the application.

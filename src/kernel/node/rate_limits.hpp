@@ -31,7 +31,7 @@ namespace grapevine::node {
 enum class FrameClass : std::uint8_t {
     hello,           // Each may cost a verification.
     probe,           // Ping and echo.
-    exchange,        // Turns of a directory exchange.
+    exchange,        // Turns of anti-entropy.
     signed_message,  // Of gossip, and of the backbone.
     ticket,          // Each may cost a verification, and honest peers send few.
     lookup,          // Name lookups.

@@ -38,7 +38,7 @@ namespace grapevine::node {
 class Tracer final : public directory::Contexts {
 public:
     static constexpr std::size_t kOpenMax = 64;         // Per table below; further spans are not recorded.
-    static constexpr std::size_t kSuspicionsMax = 256;  // Accused whose accusations are remembered, for links.
+    static constexpr std::size_t kSuspicionsMax = 256;  // Suspects whose accusation spans are kept, for span links.
     static constexpr std::size_t kLinksMax = directory::kAccusersMax;
 
     struct Label {  // Empty for an unknown peer.
@@ -163,7 +163,7 @@ public:
     void sync_over(ExchangeId exchange, const directory::SyncTally& tally, directory::Source source,
                    std::string_view error);
 
-    // Everything that is open ends, with this as its error.
+    // Ends all open spans, with `why` as their error.
     void end_all(std::string_view why);
     // peer_id, peer_name and peer_node_type, as far as they are known.
     void describe(telemetry::OpenSpan& span, const base::EndpointId& peer) const;

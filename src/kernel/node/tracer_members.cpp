@@ -98,7 +98,7 @@ void Tracer::signed_message_came(const base::EndpointId& from, base::ByteView en
     const bool direct = hops == 0 && from == origin->signer;
     const auto offset =
         direct ? offset_of(from, origin->context, now) : offset_of(origin->signer, base::TraceContext{}, now);
-    arrival_.emplace(Arrival{});  // Without it, clang asks for the default members before the class is whole.
+    arrival_.emplace(Arrival{});  // clang rejects a plain emplace() for this nested class.
     arrival_->author = origin->signer;
     arrival_->remote = origin->context.is_valid();
     OpenSpan& span = arrival_->span;

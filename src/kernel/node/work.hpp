@@ -1,7 +1,7 @@
 #pragma once
 
-// The node's queue of work (base/effect_queue.hpp). What a core or a service wants done becomes a step at its end, so
-// nothing calls back into what called it. With each step the queue keeps the span that it belongs to (tracer.hpp).
+// The node's queue of work (base/effect_queue.hpp). The effects of cores and services are queued as steps, so no
+// component is re-entered. Each step keeps the span that caused it (tracer.hpp).
 
 #include <cstdint>
 #include <deque>
@@ -28,7 +28,7 @@ struct SeedWork {
     base::SwarmId swarm;
     paths::SeedEffects effects;
 };
-// `told_by`: the peer whose message caused it, by gossip or in an exchange.
+// `told_by` is the peer whose gossip or sync caused these effects.
 struct DirectoryWork {
     directory::Effects effects;
     std::optional<base::EndpointId> told_by;

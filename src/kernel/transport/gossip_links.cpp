@@ -96,7 +96,7 @@ bool GossipLinks::try_send(Peer& peer, const base::SwarmId& swarm, const base::B
     return true;
 }
 
-// Our stream for the swarm on the current connection, opened with its header; null while there is none to be had.
+// Returns our stream for the swarm on the current connection, opening it if needed. Null if none can be opened.
 GossipLinks::Outgoing* GossipLinks::outgoing_for(Peer& peer, const base::SwarmId& swarm) {
     Link* link = peer.current ? find_link(*peer.current) : nullptr;
     if (link == nullptr || !link->connected) return nullptr;

@@ -75,8 +75,8 @@ struct LinkLost {
 struct PeerSendsElsewhere {
     base::EndpointId peer;
 };
-// An older connection is the current one again. If two nodes have the peer's key, it leads to the one that has not
-// heard what we have from the other.
+// The link has returned to an older connection. If two nodes share the peer's key, that connection leads to the other
+// one, which has not seen its duplicate's digests.
 struct LinkWentBack {
     base::EndpointId peer;
 };
@@ -156,7 +156,7 @@ public:
     [[nodiscard]] const LinkCounters& counters() const { return counters_; }
     // True while bytes wait to be sent or streams wait to be finished.
     [[nodiscard]] bool is_draining() const;
-    // Streams, ours and the peers', and connections to peers for which `wanted` holds: for the ledger's invariants.
+    // Counts, for the ledger's limits: streams in both directions, and connections to peers for which `wanted` holds.
     [[nodiscard]] std::size_t streams() const;
     [[nodiscard]] std::size_t links_to(const std::function<bool(const base::EndpointId&)>& wanted) const;
     // Connections that nobody needs any more, and that end within kDrainMax.
@@ -200,7 +200,7 @@ private:
             : queue(kQueueWhileDialingMax), ledger_entry(ledger, telemetry::Kind::send_queue) {}
         std::vector<quic::ConnectionRef> connections;  // Oldest first, retiring ones included.
         std::optional<quic::ConnectionRef> current;
-        base::BoundedQueue<Queued> queue;  // While no connection, or no stream, is at hand.
+        base::BoundedQueue<Queued> queue;  // Messages that wait for a connection or a stream.
         telemetry::LedgerEntry ledger_entry;
     };
 
@@ -244,7 +244,7 @@ private:
     std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Deadlines of retiring connections; usually empty.
     std::map<base::EndpointId, Peer> peers_;
     SwarmPacing pacing_;
-    std::set<base::SwarmId> refused_;  // Swarms whose application waits for room; as many as it has joined.
+    std::set<base::SwarmId> refused_;  // Joined swarms whose application waits for room.
     LinkCounters counters_;
 };
 

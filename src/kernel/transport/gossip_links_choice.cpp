@@ -1,4 +1,4 @@
-// Which of several connections with a peer we send on, and which connections are closed.
+// Chooses the connection on which a link sends, and closes the others.
 
 #include <algorithm>
 #include <vector>
@@ -20,7 +20,7 @@ void GossipLinks::choose_current(Peer& peer, quic::ConnectionRef fresh, base::Ti
     const Link& link = *find_link(fresh);
     if (!old->connected) return;  // Our own dial is still under way; it supersedes this one when it arrives.
     ++counters_.superseded;
-    const bool is_neighbor = is_neighbor_(link.peer);  // The connections of others are limited as unproven.
+    const bool is_neighbor = is_neighbor_(link.peer);  // unproven.hpp limits the connections of non-neighbours.
     const bool crossed = are_crossed(*old, link);
     const quic::Origin preferred = endpoint_.id() < link.peer ? quic::Origin::outgoing : quic::Origin::incoming;
     if (crossed && old->origin == preferred) peer.current = previous;

@@ -1,4 +1,4 @@
-// What happens on sessions of the mesh service: exchanges of ours and of peers, frame by frame.
+// Handles the frames of incoming and outgoing exchanges on mesh sessions.
 
 #include <algorithm>
 #include <utility>

@@ -26,9 +26,9 @@
 // 10. A stream that begins with a frame from a later release is reset, so that its sender knows. Later in a stream,
 //     such a frame is skipped. Both are counted, and the session continues.
 // 11. A silent session with isolated streams (streams.hpp) is not closed; QUIC waits for the end of the outage. If we
-//     dialled it, it is *parked*: for everything but these streams it has ended. Both sides keep dialling. A hello from
-//     another incarnation ends the session. One from the same makes it the current session again, so that outages do
-//     not leave ever more connections behind.
+//     dialled it, it is *parked*: it counts as ended, except for these streams. Both sides keep dialling. A hello from
+//     another incarnation ends the session. A hello from the same incarnation makes it the current session again, so
+//     that outages do not leave ever more connections behind.
 
 #include <cstdint>
 #include <functional>
@@ -80,7 +80,7 @@ public:
     // Pings our outgoing session; a peer that has lost it resets it at once. A dial in progress is abandoned instead,
     // so that the next one uses the peer's current address.
     void probe(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out);
-    // The session that we dialled does not answer: the next request dials anew.
+    // Gives up on our unresponsive outgoing session, so that the next request dials again.
     void give_up(const base::EndpointId& peer, base::TimePoint now, SessionEffects& out);
     // Checks whether the peer has restarted or moved, by sending a hello on a new connection.
     void check_on(quic::ConnectionRef connection, base::TimePoint now, SessionEffects& out);
@@ -142,14 +142,14 @@ private:
         std::string mesh, type;
         bool wanted = false;   // By us, for deliveries.
         bool told_up = false;  // SessionUp was emitted.
-        bool refused = false;  // By the peer, or the peer by us.
+        bool refused = false;  // One side refused the other.
         bool parked = false;
         bool turned_away = false;  // We refused its hello and accept nothing further.
         std::size_t users = 0;     // Streams of the peer that carry deliveries, and streams by name.
         base::TimePoint idle_since;
         std::optional<base::TimePoint> probe_at;  // While it is wanted and greeted.
         std::optional<base::TimePoint> probed_at;
-        std::uint64_t hello_sent_unix_ns = 0;  // Ours, if it was traced.
+        std::uint64_t hello_sent_unix_ns = 0;  // When our hello was sent, if it was traced.
         std::map<quic::StreamRef, Exchange> exchanges;
         std::vector<Request> waiting;
         telemetry::LedgerEntry ledger_entry;
@@ -193,10 +193,10 @@ private:
     void violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out);
     void end_session(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,
                      SessionEffects& out);
-    // Ends its exchanges, and its use for deliveries.
+    // Ends the session's exchanges, and its use for deliveries.
     void end_work(quic::ConnectionRef connection, Session& session, const std::string& error, base::TimePoint now,
                   SessionEffects& out);
-    // Closes or parks it.
+    // Closes or parks a session whose peer is silent.
     void on_silent(quic::ConnectionRef connection, const std::string& error, base::TimePoint now, SessionEffects& out);
     [[nodiscard]] bool has_isolated_streams(quic::ConnectionRef connection) const;
     // Returns the session that is the current one now.

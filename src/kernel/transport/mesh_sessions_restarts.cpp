@@ -86,7 +86,8 @@ void MeshSessions::check_on(quic::ConnectionRef connection, base::TimePoint now,
     if (session_to(peer, now, quic::TrafficClass::data, error, out) != nullptr) endpoint_.ping(by_peer_.at(peer));
 }
 
-// Pings the sessions with isolated streams. One with the old incarnation is reset by the peer or goes to check_on().
+// Pings the sessions with isolated streams. If one is with the old incarnation, the peer resets it, or check_on()
+// detects that.
 void MeshSessions::on_restarted(const base::EndpointId& peer) {
     for (const auto& [connection, session] : sessions_)
         if (session.peer == peer && has_isolated_streams(connection)) endpoint_.ping(connection);

@@ -22,8 +22,8 @@ public:
               const ConnectionSpans& connections)
         : recorder_(recorder), node_(node), endpoint_(endpoint), connections_(connections) {}
 
-    // The dialler's hello, and the answer to it. `ours_sent_unix_ns`: when the hello that is answered left; 0:
-    // untraced.
+    // Build the dialler's hello and the answer to it. `ours_sent_unix_ns` is when our hello was sent, or 0 if it was
+    // not traced.
     [[nodiscard]] wire::Hello hello(const wire::Hello& own, quic::ConnectionRef connection) const;
     telemetry::OpenSpan hello_came(quic::ConnectionRef connection, const base::EndpointId& peer,
                                    const wire::Hello& hello, std::uint64_t ours_sent_unix_ns, base::TimePoint now);

@@ -39,7 +39,7 @@ using node::PeerRole;
 // The node's admission callbacks.
 struct PeerPolicy {
     std::function<node::Judgement(const base::EndpointId&, const wire::Hello&, node::Caller, base::TimePoint)> judge;
-    std::function<base::Bytes(const base::EndpointId&)> ticket_for;  // What our hello to the peer shows.
+    std::function<base::Bytes(const base::EndpointId&)> ticket_for;  // Returns the admission ticket for our hello.
 };
 // Hellos were exchanged on an incoming or outgoing session.
 struct SessionBegan {
@@ -86,7 +86,7 @@ struct SessionDown {
     SessionEnd end = SessionEnd::lost;
     std::string error;
 };
-// Who has opened a stream.
+// The peer that opened a stream.
 struct Sender {
     base::EndpointId peer;
     std::uint64_t incarnation = 0;  // Random, and another one after each start of the peer.

@@ -65,7 +65,7 @@ public:
     virtual void on_data(const quic::StreamData& event) = 0;
     // After Streams::write() took less than it was given.
     virtual void on_writable(StreamId /*stream*/) {}
-    // The peer has aborted what it sends; or asks us to abort what we send. Our direction stays open until we end it.
+    // The peer has reset its direction, or asks us to stop sending. Our direction stays open until we end it.
     virtual void on_reset(const quic::StreamReset& /*event*/) {}
     virtual void on_stopped(const quic::StreamStopped& /*event*/) {}
     // Once for each stream: both directions have ended, or its session has.
@@ -109,7 +109,7 @@ public:
     void reset(StreamId id, std::uint64_t code);
     void stop(StreamId id, std::uint64_t code);
     [[nodiscard]] quic::SendState send_state(StreamId id) const;
-    // An open stream keeps its session from being closed as idle. From now on, this one does not.
+    // Stops this stream from keeping its session open, so that the session can be closed as idle.
     void let_idle(StreamId id);
 
 private:
@@ -119,7 +119,7 @@ private:
 
 class StreamTable {
 public:
-    // All outlive this. What the sessions have to report goes to `out`.
+    // The arguments must outlive this object. Session effects are appended to `out`.
     StreamTable(const node::Context& context, quic::Endpoint& endpoint, MeshSessions& sessions, SessionEffects& out);
 
     // Asserts that no other service takes one of its tags.

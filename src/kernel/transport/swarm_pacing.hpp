@@ -114,8 +114,8 @@ private:
         std::size_t messages = 0;
     };
     std::map<base::SwarmId, Burst> bursts_;  // Of swarms on which we broadcast lately.
-    std::map<SwarmStream, Full> full_;       // As a rule none.
-    Behind behind_;                          // Likewise; none of them in full_.
+    std::map<SwarmStream, Full> full_;       // Usually empty.
+    Behind behind_;                          // Usually empty; disjoint from full_.
     using HeldStreams = std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, std::size_t>;
     std::map<std::pair<base::SwarmId, base::EndpointId>, HeldStreams> held_;  // By sender.
     std::deque<SwarmFlow> reports_;

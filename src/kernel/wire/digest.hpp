@@ -70,7 +70,7 @@ enum class Presence : std::uint8_t { present = 0, leaving = 1 };
 // How peers know that the author is alive (kernel/directory/overlay.hpp). Unknown values decode as `by_links`.
 enum class Upkeep : std::uint8_t {
     refresh = 0,   // It repeats its digest.
-    by_links = 1,  // It sends a digest only after a change. Its neighbours name it for as long as they hear it.
+    by_links = 1,  // It sends a digest only after a change. Its neighbours list it while they hear from it.
 };
 
 struct Load {
@@ -95,10 +95,10 @@ struct Digest {
     Load load;
     base::TraceContext context{};
     base::Bytes ticket{};  // Unexamined, at most kAdmissionTicketMax; empty: none.
-    Release release{};     // That the author runs.
+    Release release{};     // The version that the author runs.
     Upkeep upkeep = Upkeep::refresh;
-    bool is_observed = false;  // Somebody follows the mesh through this node, and wants to see its members' loads.
-    std::vector<std::string> services{};  // That the author offers; see check_services().
+    bool is_observed = false;             // An observer, such as a console, wants the members to report their load.
+    std::vector<std::string> services{};  // The services that the author offers; see check_services().
     Holdings holdings{};
     friend bool operator==(const Digest&, const Digest&) = default;
 };
@@ -129,8 +129,8 @@ struct SignedMessage {
     friend bool operator==(const SignedMessage&, const SignedMessage&) = default;
 };
 
-// Signs a claim. Names must be valid (our own bug otherwise). A digest's addresses are sorted, and lists over their
-// limit are cut, in the envelope and in the claim returned.
+// Signs a claim. Its names must be valid. A digest's addresses are sorted and overlong lists are truncated, both in the
+// envelope and in the returned claim.
 SignedMessage sign(const base::SecretKey& key, Claim claim);
 
 enum class SignedMessageFault : std::uint8_t {
@@ -149,9 +149,8 @@ struct SignedMessageError {
     SignedMessageFault fault = SignedMessageFault::malformed;
     std::string message;
 };
-// Checks size, form, version and names first, because they are cheap, and the signature last; nothing is returned
-// unless all hold.
-// A signature that `memo` knows is not verified again; one that holds is added.
+// Validates a signed message. The cheap checks (size, form, version, names) come before the signature. A valid
+// signature is added to `memo`, and not verified again.
 tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView envelope,
                                                                     base::VerificationMemo* memo = nullptr);
 

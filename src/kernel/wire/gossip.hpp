@@ -125,9 +125,8 @@ inline constexpr std::size_t kFramePrefixBytes = 4;
 base::Bytes encode_frame(base::ByteView body);
 base::Bytes encode_stream_header(const base::SwarmId& swarm);
 
-// Splits a stream into frames. A caller that drains next() after each feed() makes it hold less than one frame and its
-// length; a length over the limit is refused before any byte of its body is waited for. After an error the stream is
-// dead: what is fed is dropped and next() goes on failing.
+// Splits a stream into frames. If the caller drains next() after each feed(), less than one frame is buffered. An
+// oversized frame is refused as soon as its length is read. After an error, input is dropped and next() keeps failing.
 class FrameReader {
 public:
     explicit FrameReader(std::size_t body_max = kGossipMessageMax) : body_max_(body_max) {}

@@ -112,11 +112,11 @@ struct KnownEntry {
 struct SyncRange {
     base::EndpointId from;
     std::variant<std::monostate, Fingerprint, std::vector<KnownEntry>>
-        content;  // Nothing to say, a summary, or all entries.
+        content;  // No difference, a fingerprint, or all entries.
     friend bool operator==(const SyncRange&, const SyncRange&) = default;
 };
-// One turn of the exchange: what remains open, what the peer lacks (signed messages), what the peer should send
-// (wanted). A turn with no ranges and no wanted ends the exchange.
+// One turn of a sync: the ranges that still differ, the signed messages that the peer lacks, and the ids that we want.
+// A turn without ranges and wanted ids ends the sync.
 struct SyncTurn {  // Tag 0x20.
     std::vector<SyncRange> ranges;
     std::vector<base::EndpointId> wanted;      // At most kSyncItemsMax.

@@ -34,7 +34,7 @@ inline constexpr std::size_t kResolveTextMax = 256;
 
 struct Resolve {
     std::string name;
-    std::uint8_t hops = 0;  // How many more gateways the query may pass, the one that reads this included.
+    std::uint8_t hops = 0;  // How many more gateways the query may visit, including the receiver.
     base::TraceContext context{};
     friend bool operator==(const Resolve&, const Resolve&) = default;
 };

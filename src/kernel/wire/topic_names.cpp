@@ -18,7 +18,7 @@ bool is_topic_character(char c) {
            std::string_view("-_.:@=+").find(c) != std::string_view::npos;
 }
 
-// The rule that it breaks, or nothing.
+// Returns the rule that the pattern breaks, or an empty string.
 std::string_view fault_of_pattern(std::string_view rest) {
     if (rest.size() > kTopicBytesMax) return "has more than 255 characters";
     if (rest.empty() || rest.ends_with('/')) return "has an empty part";

@@ -42,7 +42,7 @@ std::string_view take_part(std::string_view& rest);
 // The patterns that match topics of this tenant, narrowed to it: "**" becomes "acme/**".
 [[nodiscard]] Patterns within_tenant(std::span<const std::string> patterns, std::string_view tenant);
 
-// A Bloom filter of tenants, with two of 64 bits for each. It names none of them, but lets anybody test a guess.
+// A 64-bit Bloom filter of tenants, with two bits for each. It hides their names, but anybody can test a guess.
 struct TenantSet {
     std::uint64_t bits = 0;
 
@@ -56,13 +56,13 @@ struct TenantSet {
     friend bool operator==(const TenantSet&, const TenantSet&) = default;
 };
 
-// What a digest says of its node's event logs. It never has offsets, so it stays the same while events flow.
+// A digest's summary of its node's event logs. It has no offsets, so it does not change while events flow.
 struct Holdings {
     TenantSet publishes;
     TenantSet keeps;
     // Gateways only: changes whenever the holders in other meshes do, and is 0 if there are none.
     std::uint32_t elsewhere = 0;
-    TenantSet retired{};  // It serves copies of these from an earlier run, and takes no new ones.
+    TenantSet retired{};  // Tenants whose copies from an earlier run are served, but get no new events.
     TenantSet sole{};     // Retired tenants for which no keeper is known to have all of this node's copies.
     [[nodiscard]] TenantSet all() const { return {publishes.bits | keeps.bits | retired.bits}; }
     friend bool operator==(const Holdings&, const Holdings&) = default;

@@ -59,7 +59,7 @@ struct AddressLookupConfig {
     base::Duration ask_max = std::chrono::minutes(5);
 };
 
-// What this node knows of its mesh. Asked only when a hint is about to be tried.
+// This node's view of its mesh. It is queried only when a hint is about to be tried.
 struct MeshView {
     std::function<bool(const base::EndpointId&)> is_member;
     std::function<bool()> speaks;  // This node has the smallest id of all members.

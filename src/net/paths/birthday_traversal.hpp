@@ -14,8 +14,8 @@
 //     sides start within a round trip.
 //  2. The peer's IP address comes from a *witness*, a member that this node chose (Node::locate) and that is directly
 //     connected to the peer. The peer itself could otherwise aim a thousand datagrams at a third party. If witnesses
-//     disagree, nothing is sent. Witnesses are asked with the backoff of searches, which here outlasts the
-//     connection.
+//     disagree, nothing is sent. Queries to witnesses use the backoff of path_search.hpp, which is kept even after the
+//     connection closes.
 //  3. `batch` probes of 56 bytes are sent each `tick`: 400 a second, or 34 kB/s with headers. After each `window`, the
 //     peer must answer through the relay, so that a slow link is not flooded. There is one attempt at a time, and
 //     hourly_max an hour, however many keys an attacker has. A peer is retried after missed_wait, or at once after a
@@ -155,8 +155,8 @@ public:
     [[nodiscard]] std::optional<Route> kept_path(const base::EndpointId& peer) const;
     // Schedules unused side ports to be closed after kept_unused.
     void review(const std::function<bool(const base::EndpointId&, std::uint16_t)>& is_used, base::TimePoint now);
-    // fresh_port() returns the peer's fresh port (rule 7), which stays open for lent_for. open_fresh_port() replaces
-    // it.
+    // fresh_port() returns the port opened for the peer after a failed hole punch (rule 7). It stays open for lent_for.
+    // open_fresh_port() replaces it.
     [[nodiscard]] std::optional<std::uint16_t> fresh_port(const base::EndpointId& peer) const;
     std::optional<std::uint16_t> open_fresh_port(const base::EndpointId& peer, base::TimePoint now);
     [[nodiscard]] std::optional<std::uint16_t> lend_port(base::TimePoint now);

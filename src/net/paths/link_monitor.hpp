@@ -5,14 +5,13 @@
 //
 // Rules
 //  1. All links share one tick, so that a node wakes once for all of them. At a tick, each link that was quiet for half
-//     a period is probed. A peer's probe proves life as well as an answer does, so one of the two ends suffices.
+//     a period is probed. A probe from the peer also shows that it is alive, so only one end needs to probe.
 //  2. A link that stays quiet for the probe's timeout (base/timeout.hpp) is Silent. QUIC repeats a lost probe by itself
 //     (RFC 9002, section 6.2). If the link is heard again, it is Recovered. Each is reported once.
 //  3. An ICMP error for the peer starts a probe with a short timeout, so a dead process on a live host is noticed in a
 //     fraction of a second. The error alone decides nothing, because it can be forged.
 //
-// What was heard is pulled: before on_deadline, the owner reports for each link when a packet last came, so that the
-// arrival of a packet costs nothing here.
+// Before each on_deadline(), the owner reports when each link last received a packet. So there is no work per packet.
 
 #include <cstdint>
 #include <functional>

@@ -1,7 +1,6 @@
 #pragma once
 
-// A network address translator as a value, for simulations: what becomes of a datagram that leaves a private network,
-// and of one that wants in. In the words of RFC 4787:
+// A simulated NAT, which translates outgoing datagrams and filters incoming ones. It uses the terms of RFC 4787:
 //
 //   mapping (section 4.1)     which datagrams of one inner address leave by the same outer port
 //   filtering (section 5)     which datagrams from outside a mapping lets in
@@ -11,8 +10,8 @@
 // address_dependent}, port-restricted {endpoint_independent, address_and_port_dependent}, symmetric
 // {address_and_port_dependent, address_and_port_dependent}.
 //
-// A mapping ends when nothing left by it for `lifetime` (section 4.3). There is no hairpinning: what is sent to the
-// outer address from inside is lost, as with most home routers.
+// A mapping expires after `lifetime` without outgoing traffic (section 4.3). There is no hairpinning: datagrams from
+// inside to the outer address are lost, as with most home routers.
 
 #include <cstdint>
 #include <map>

@@ -7,14 +7,14 @@
 //  1. The newest report of each connected peer is kept, for each of its ports and IP versions. Reports are unverified,
 //     so the majority decides the IP address, and the newest report breaks a tie. There are only kObserversMax, so a
 //     new public address soon wins. A report from the same private network counts only if there is no other, and is
-//     dropped first. Reports from members of the own mesh count before those of others.
+//     dropped first. Reports from members of this mesh take precedence.
 //  2. The mapping is classified in the terms of RFC 4787 section 4.1. It is `none` if a peer sees one of this machine's
 //     own addresses, and endpoint_independent if all peers see the same address. Otherwise the NAT is symmetric, and
 //     allocates ports sequentially (`counted`) or at random (`random`).
 //  3. An address is announced to everybody if all reports agree on its port, even if there is only one. A peer that is
 //     about to punch a hole is also told the next kPredictedPorts ports, if the NAT is sequential or if a single report
 //     leaves that open.
-//  4. A report of a private address that this machine has lost was under way while it moved, and is ignored.
+//  4. A report of a private address that this machine no longer has is out of date, and is ignored.
 //  5. A port is *unsteady* from the moment at which another one is reported for the same IP address, until two reports
 //     agree, or after one peer has seen two unrelated ports. With one observer at a time, nothing else reveals it.
 
@@ -40,7 +40,7 @@ inline constexpr std::uint16_t kPredictedPorts = 4;
 inline constexpr std::size_t kPunchAddrsMax = 16;
 inline constexpr std::uint16_t kCountedStepMax = 16;  // Largest port step that counts as sequential allocation.
 
-// At which port of the peer this node was seen.
+// The port of the peer that observed this node's address.
 enum class Vantage : std::uint8_t { node_port, other_port };
 
 enum class NatMapping : std::uint8_t { unknown, none, endpoint_independent, counted, random };
@@ -71,7 +71,7 @@ public:
 
     [[nodiscard]] NatMapping mapping(base::IpFamily family = base::IpFamily::v4) const;
     [[nodiscard]] bool is_symmetric() const { return mapping() == NatMapping::random; }
-    // Returns the IPv4 address chosen by rule 1, without a port, or nullopt if none was reported.
+    // Returns the public IPv4 address that most peers report, without a port, or nullopt if none was reported.
     [[nodiscard]] std::optional<base::SocketAddr> outer_ip() const;
     // Returns the observed addresses to announce, excluding this machine's own.
     [[nodiscard]] std::vector<base::SocketAddr> to_announce() const;

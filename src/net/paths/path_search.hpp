@@ -4,7 +4,7 @@
 // connection that was made for a search never causes another one.
 //
 // Rules
-//  1. Nothing is sought for a connection that only serves the upkeep of the mesh for some seconds.
+//  1. There is no search for a short-lived connection that only carries the mesh's maintenance traffic.
 //  2. For a neighbour, and for any data of an application, the search is *light*: it involves only the peer.
 //  3. Once data has flowed for kSustainedAfter, the search is *thorough*: it may dial witnesses and guess ports.
 //  4. Searches are repeated while their reason lasts, with a backoff up to kSearchPauseMax. The backoff begins again

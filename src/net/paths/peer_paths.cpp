@@ -156,8 +156,8 @@ void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
         const std::size_t before = out.size();
         ask(peer, path, now, out);
         if (out.size() == before) return;
-        // The copies take the keys of the connections in turn. A direct probe can overtake the end of a relayed
-        // handshake, and the peer does not know the newest keys then.
+        // Each copy uses the key of the next connection. A direct probe can overtake the end of a relayed handshake, in
+        // which case the peer does not have the newest key yet.
         const auto offset = static_cast<std::uint64_t>((now - path.challenge->at).count());
         const wire::PathProbe probe{wire::ProbeKind::challenge, path.challenge->nonce + offset, {}};
         for (std::size_t copy = 1; copy < copies; ++copy) {

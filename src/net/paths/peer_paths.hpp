@@ -211,7 +211,7 @@ public:
     [[nodiscard]] base::TimePoint proven_at(const base::EndpointId& peer) const;
     // Creates an open challenge, replacing the previous one. Returns nullopt if the peer is not connected.
     [[nodiscard]] std::optional<base::Bytes> open_challenge(const base::EndpointId& peer, OpenUse use);
-    // Whether a path by this port of ours works, or did when it was used last.
+    // Whether a path through this local port works, or worked when it was last used.
     [[nodiscard]] bool uses_port(const base::EndpointId& peer, std::uint16_t port) const;
     void on_port_closed(const base::EndpointId& peer, std::uint16_t port);
     // Called when this machine's addresses change. Puts every path in doubt.
@@ -240,7 +240,7 @@ private:
         std::uint64_t nonce = 0;
         base::TimePoint at;
     };
-    // The nonce of a large challenge is `nonce` plus its size, so that a late answer tells its size, too.
+    // The nonce of a large challenge is `nonce` plus its size, so that even a late answer identifies the size.
     struct Measurement {
         std::uint64_t nonce = 0;
         std::optional<std::size_t> step;  // Which size is being tried.

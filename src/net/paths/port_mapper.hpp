@@ -75,13 +75,13 @@ public:
     // At the start, and whenever the addresses of this machine change.
     void on_network_change(base::TimePoint now, PortMapperEffects& out);
     void on_gateway(const std::optional<Gateway>& gateway, base::TimePoint now, PortMapperEffects& out);
-    // From the gateway's port wire::kRouterPort.
+    // Handles a datagram from the gateway's port wire::kRouterPort.
     void on_router_answer(base::ByteView datagram, base::TimePoint now, PortMapperEffects& out);
-    // From the gateway, to wire::kAnnouncementPort of all hosts.
+    // Handles a multicast from the gateway to wire::kAnnouncementPort.
     void on_announcement(base::ByteView datagram, base::TimePoint now);
     // Called on an ICMP port unreachable for wire::kRouterPort.
     void on_port_unreachable(base::TimePoint now, PortMapperEffects& out);
-    // From any port of the gateway.
+    // Handles an SSDP response from any port of the gateway.
     void on_search_answer(std::string_view datagram, base::TimePoint now, PortMapperEffects& out);
     void on_reply(const RouterReply& reply, base::TimePoint now, PortMapperEffects& out);
     void on_deadline(base::TimePoint now, PortMapperEffects& out);

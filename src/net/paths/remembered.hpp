@@ -2,7 +2,7 @@
 
 // Redials former members of the mesh. Gossip alone cannot reconnect a node in three situations:
 //
-// - a partition has ended, and each side holds the other for dead;
+// - a partition has ended, and each side considers the other dead;
 // - this node has restarted, and knows only the peers that it saved (known_peers.hpp);
 // - all others left or died, and some may be back at their old addresses.
 //
@@ -20,7 +20,7 @@
 //  5. Peers do not expire, because a mesh may be off for weeks. Beyond peers_max, the least recently alive is dropped.
 //  6. Nodes with neighbours share the search, as in Serf: each skips so many turns that about `seekers` members try a
 //     lost peer in each interval. An overloaded node skips more. Otherwise all would join a member that only seemed
-//     lost, and the evictions would make further members seem so.
+//     lost, and the neighbours that it evicts would seem lost in turn.
 
 #include <cstdint>
 #include <map>

@@ -58,8 +58,8 @@ struct RouterReply {
     std::string body;
 };
 
-// False for what cannot be reached from the internet: RFC 1918, 6598 (shared by carriers), 3927, 1122 and multicast.
-// The networks for documentation count as public, since they stand for public ones in tests.
+// False for addresses that are unreachable from the internet: RFC 1918, 6598 (carrier-grade NAT), 3927, 1122 and
+// multicast. Documentation ranges count as public, because tests use them as such.
 bool is_public(const wire::Ipv4& address);
 
 // "10.0.0.1"

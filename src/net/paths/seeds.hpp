@@ -87,7 +87,7 @@ public:
     void on_seed_lost(const base::EndpointId& id, std::string reason, base::TimePoint now, SeedEffects& out);
     void on_attempt_failed(const base::EndpointId& id, std::string reason, base::TimePoint now, SeedEffects& out);
     void set_connectivity(Connectivity connectivity, base::TimePoint now, SeedEffects& out);
-    // This machine has another address or relay: what failed before may work now. Seeds are tried again soon.
+    // Retries the seeds soon, because this machine's address or relay has changed.
     void on_new_address(base::TimePoint now, SeedEffects& out);
 
     void on_deadline(base::TimePoint now, SeedEffects& out);

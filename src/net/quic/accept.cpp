@@ -1,8 +1,8 @@
-// Packets that belong to no connection: new connections, and the answers that need none.
+// Handles packets that belong to no connection: accepts new connections, and sends stateless replies.
 //
 // Rules
-// - Nothing is ever sent that is larger than three times what came (RFC 9000 section 8.1); a stateless reset is smaller
-//   than its cause, so that two endpoints cannot reset each other for ever (section 10.3.3).
+// - A reply is at most three times as large as the packet that caused it (RFC 9000 section 8.1). A stateless reset is
+//   smaller than that packet, so that two endpoints cannot reset each other for ever (section 10.3.3).
 // - Every kind of answer has a rate limit of its own. Whatever is dropped is counted by cause.
 // - A new connection passes, in this order: shutdown, the limit of connections, the budget of its host, the token
 //   (Retry), the limit of handshakes (unproven.hpp). From Limits::retry_above_handshakes on, only a client that proved

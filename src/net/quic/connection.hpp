@@ -90,7 +90,7 @@ struct Ending {
     bool retry_dial = false;  // The candidate that answered was unusable, and others remain.
 };
 
-// What the first datagram of an incoming connection told the endpoint.
+// Information from the first datagram of an incoming connection.
 struct Accepting {
     ngtcp2_pkt_hd header;
     ngtcp2_cid original_dcid;
@@ -103,7 +103,7 @@ enum class Attempt : std::uint8_t { first, again };
 // address_discovery: the server is a relay that only reports the client's address. Neither side authenticates.
 enum class Purpose : std::uint8_t { peer, address_discovery };
 
-// What a dial needs; kept to start again with fewer candidates.
+// The parameters of a dial, kept so that it can restart with fewer candidates.
 struct Dialing {
     base::EndpointId peer;
     std::string alpn;
@@ -157,7 +157,7 @@ public:
     void ping() { ping_wanted_ = is_stirred_ = true; }
     void resume(base::TimePoint now);
     void probe(base::Now now);
-    // ngtcp2 may have something to send that must not wait.
+    // Signals that ngtcp2 may have something urgent to send.
     void stir() { is_stirred_ = true; }
     [[nodiscard]] bool is_unanswered_dial() const { return dialing_ && !answered_ && !ending_; }
     // Returns true if this attempt was ended so that the dial restarts with the new candidates included.
@@ -310,7 +310,7 @@ private:
     bool skip_stream(Stream& stream, ngtcp2_ssize rv);
     [[nodiscard]] bool early_data_must_wait() const;
     [[nodiscard]] ngtcp2_ssize fill_up_initial(std::span<std::uint8_t> room, std::size_t bytes) const;
-    // In place, since a Destination is large and each packet needs one.
+    // Fills `to` in place, because a Destination is large and each packet needs one.
     void fill_destination(Destination& to, const ngtcp2_path& path, std::uint8_t ecn) const;
     // Removes from `to` the unvalidated addresses for which this packet would exceed the amplification limit.
     void limit_amplification(Destination& to, std::size_t bytes, base::TimePoint now);
@@ -408,7 +408,7 @@ private:
     Purpose purpose_ = Purpose::peer;
     bool address_due_ = false;               // OBSERVED_ADDRESS still has to be sent.
     bool has_extensions_ = false;            // Frames are translated.
-    std::unique_ptr<Traversal> traversal_;   // Outgoing to an iroh endpoint, through a relay at first.
+    std::unique_ptr<Traversal> traversal_;   // Set when an iroh endpoint was dialled through a relay.
     std::optional<std::uint64_t> may_send_;  // Incoming: bytes that may be sent until remote_ is validated.
     std::uint64_t bytes_sent_ = 0;
     std::uint64_t bytes_received_ = 0;

@@ -8,11 +8,10 @@
 namespace grapevine::quic {
 namespace {
 
-// ngtcp2 does not tell which packets authenticate, and gives its decrypt callback no user data. So the callback leaves
-// a mark, which Connection::receive clears before and reads after the one call that may set it; nothing outlives that
-// call. The alignment is for mold 1.10: where thread-local data is aligned less than what follows it, one layout in
-// some hundreds makes a program that the dynamic loader refuses, since its RELRO segment begins on a page that is not
-// there.
+// ngtcp2 does not report which packets authenticate, and gives its decrypt callback no user data. So the callback sets
+// this flag, which Connection::receive clears before each packet and reads afterwards. The alignment works around mold
+// 1.10: if thread-local data is less aligned than the data after it, the RELRO segment can begin on an unmapped page,
+// and the dynamic loader then refuses the program.
 alignas(16) thread_local bool authenticated = false;
 
 // Set by Translation. Thread-local and aligned for the same reasons.
@@ -63,7 +62,7 @@ Translation::~Translation() {
     wrapped = {};
 }
 
-// A friend of Connection, so that the functions that C calls can be static and reach its parts.
+// Static callbacks for ngtcp2. A friend of Connection, so that they can reach its private members.
 struct Callbacks {
     static Connection& self(void* user) { return *static_cast<Connection*>(user); }
 

@@ -1,8 +1,8 @@
-// The server's side of QUIC address discovery (draft-ietf-quic-address-discovery), as iroh's relays have it.
+// The server's side of QUIC address discovery (draft-ietf-quic-address-discovery), as in iroh's relays.
 //
-// The client proves no key, and the owner of the endpoint hears nothing of the connection but Closed. The connection
-// counts as a handshake until the client has acknowledged its address, so it has the limits of a handshake
-// (unproven.hpp) and its timeout. Then the endpoint closes it. A stream or a datagram of the client ends it, too.
+// The client does not authenticate, and the only event for the connection is Closed. The connection counts as a
+// handshake, with its limits (unproven.hpp) and timeout, until the client has acknowledged its address. Then the
+// endpoint closes it. It is also closed if the client sends a stream or a datagram.
 
 #include "net/quic/connection.hpp"
 

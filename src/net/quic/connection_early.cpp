@@ -46,8 +46,8 @@ void Connection::open_again() {
     std::erase_if(streams_.ordinary(), [](const auto& entry) { return entry.second.closed; });
 }
 
-// Streams of each direction are numbered in the order in which they are opened, so the ids come out as before. A server
-// that now allows fewer streams than it did closes those beyond.
+// Reopens a stream after early data was rejected. Reopening in the original order gives the same ids. Streams beyond
+// the server's new limit are closed.
 void Connection::open_again(Stream& stream) {
     StreamRef ref;
     const int rv = stream.ref.is_bidirectional() ? ngtcp2_conn_open_bidi_stream(conn_, &ref.value, nullptr)

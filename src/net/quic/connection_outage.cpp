@@ -1,11 +1,10 @@
-// How a connection with isolated streams outlives an outage of its network.
+// Keeps a connection with isolated streams alive through a network outage.
 //
-// QUIC would end it after its idle timeout. A longer timeout alone would not do: the wait between two retransmissions
-// doubles, so it would stay silent for as long again as the outage had lasted, and the first acknowledgement would tell
-// of a round trip of a minute.
+// QUIC would end it after its idle timeout. A longer timeout is not enough. Retransmissions back off exponentially, so
+// recovery could take as long as the outage did, and the first acknowledgement would give an RTT sample of a minute.
 //
-// So a connection whose peer does not answer is *suspended*: ngtcp2's clock stands still, and nothing is sent but one
-// echo (echoes.hpp) a second. An answer or a packet resumes it, and to ngtcp2 the outage has lasted kDeafAfter.
+// So a connection whose peer does not answer is *suspended*: ngtcp2's clock stops, and only one echo (echoes.hpp) a
+// second is sent. An answer or a packet resumes it. To ngtcp2, the outage appears to have lasted kDeafAfter.
 
 #include "net/quic/connection.hpp"
 

@@ -1,17 +1,15 @@
-// How a connection is probed: by an echo (echoes.hpp) where that tells as much as a PING.
+// Probes a connection, with an echo (echoes.hpp) instead of a PING whenever an echo is sufficient.
 //
 // Rules
-// - An echo takes the path of the connection's packets, and counts only if it comes by that path. Whatever else
-//   happens, a lost packet or a peer that has moved, it is not answered within a probe timeout, and a PING follows. So
-//   QUIC alone repeats probes and follows peers.
-// - QUIC knows nothing of echoes, and would end the connection as idle. So a probe is a PING if QUIC has heard nothing
-//   for 0.3 of the idle timeout, and its own keep-alive waits for half of it.
-// - A challenge does not show that the peer hears us, nor when it was sent. It stands for that only as long as the
-//   peer's PINGs come as they should.
-// - QUIC's round trip is what users see. If that of two echoes in a row differs, the next probes are PINGs, which
-//   measure it.
-// - PINGs cost more than echoes, so load must not cause them. Under load (base/timeout.hpp), an echo has more time, and
-//   its round trip says nothing.
+// - An echo uses the connection's current path, and is ignored on any other. If it is not answered within a probe
+//   timeout, a PING follows. So retransmission and migration are left to QUIC.
+// - QUIC does not see echoes, and would close the connection as idle. So a probe is a PING if QUIC has received nothing
+//   for 0.3 of the idle timeout. QUIC's own keep-alive waits for half of the timeout.
+// - A challenge from the peer may be old, and does not prove that the peer hears us. So it counts as an answer only if
+//   a QUIC packet arrived within a third of the idle timeout.
+// - Users see QUIC's RTT estimate. If two echoes in a row disagree with it, the next probes are PINGs, which update it.
+// - PINGs cost more than echoes, so overload must not cause them. Under load (base/timeout.hpp), an echo gets more
+//   time, and its RTT is ignored.
 
 #include "net/quic/connection.hpp"
 

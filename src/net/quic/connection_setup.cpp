@@ -20,7 +20,7 @@ ngtcp2_settings Connection::make_settings(base::TimePoint now) const {
     settings.initial_rtt = to_native(std::clamp(shared_.recent_rtt, kInitialRtt, kInitialRttMax));
     settings.max_tx_udp_payload_size = kPacketBytesMax;
     settings.ack_thresh = 1;
-    // CUBIC takes each loss for congestion, and at 1 % and 100 ms carries 2 Mbit/s for all streams to a peer together.
+    // CUBIC treats every loss as congestion. At 1 % loss and 100 ms it carries only 2 Mbit/s per connection.
     settings.cc_algo = NGTCP2_CC_ALGO_BBR;
     settings.rand_ctx.native_handle = &shared_.secrets;
     const base::TimePoint started = dialing_ ? dialing_->started : now;

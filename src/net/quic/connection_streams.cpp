@@ -1,9 +1,8 @@
 // The application's side of streams and datagrams.
 //
-// Flow control: the peer gets credit for what the application has consumed, for no more. A stream that is over stays in
-// the table until its data is consumed, and only then may the peer open another in its place, so that short streams
-// cannot outrun the application either. Isolated streams (Endpoint::isolate) count against the endpoint's budget
-// instead.
+// Flow control: the peer gets credit only for data that the application has consumed. A closed stream stays in the
+// table until its data is consumed, and only then may the peer open another in its place, so that short streams cannot
+// outrun the application either. Isolated streams (Endpoint::isolate) count against the endpoint's budget instead.
 
 #include <algorithm>
 
@@ -223,7 +222,7 @@ void Connection::on_stream_credit(StreamRef ref) {
     offer_room(*stream);
 }
 
-// ngtcp2 does not report STOP_SENDING: it shows when the next bytes are refused, or when the stream is over with a code
+// ngtcp2 does not report STOP_SENDING. We infer it when a write is refused, or when the stream closes with a code
 // although we neither finished nor reset our side.
 void Connection::on_stream_stopped(Stream& stream, std::uint64_t code) {
     if (!stream.given_up) {

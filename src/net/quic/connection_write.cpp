@@ -1,8 +1,8 @@
-// What a connection sends: packets within congestion control and pacing, and when it wants to be called again.
+// Writes a connection's packets, within congestion control and pacing, and computes its next deadline.
 //
-// Deadlines: ngtcp2's own, with two corrections. Its pacing deadline is left out when there is nothing more to send, or
-// every single packet would cost a wake-up. And a deadline that is not after now, although everything due has been
-// done, is moved a little into the future, so that no caller can spin.
+// The deadline is ngtcp2's, with two corrections. The pacing deadline is omitted when there is nothing more to send, or
+// every packet would cost a wake-up. A deadline that is still due after all work is done is moved slightly into the
+// future, so that the caller cannot spin.
 
 #include <algorithm>
 
@@ -81,7 +81,7 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
     }
     ngtcp2_tstamp ts = stamp(now);
     if (ping) {
-        // A keep-alive that is due at once is ngtcp2's only way to be asked for a PING.
+        // ngtcp2 has no call to send a PING, so make its keep-alive due immediately.
         ngtcp2_conn_set_keep_alive_timeout(conn_, 1);
         ts = ++last_stamp_;
     }
@@ -239,9 +239,9 @@ ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstam
     }
 }
 
-// ngtcp2 pads an Initial in the 0-RTT packet that is to follow it, and sends a short datagram (which a server must
-// drop, RFC 9000 section 14.1) if the congestion window then has no room for that one. So early data waits when less is
-// left than both need.
+// ngtcp2 puts an Initial's padding in the 0-RTT packet that follows it. If the congestion window has no room for that
+// packet, the datagram is too short, and the server must drop it (RFC 9000 section 14.1). So early data waits until
+// both packets fit.
 bool Connection::early_data_must_wait() const {
     return early_offered_ && ngtcp2_conn_get_cwnd_left(conn_) < kPacketBytesMax;
 }

@@ -11,7 +11,7 @@
 
 namespace grapevine::quic {
 
-// When a connection is due. The holder keeps it and passes it in, so that a change needs no second look-up.
+// A connection's deadline. The caller stores it and passes it back, which saves a lookup on each change.
 using Armed = std::optional<base::TimePoint>;
 
 class Deadlines {

@@ -25,8 +25,8 @@ public:
         Trust trust = Trust::given;
     };
 
-    // Which of the targets get the next packet of a dial. `unverified_sent` is the dial's own record: one entry for
-    // each packet to unverified addresses, with the network that it went to.
+    // Returns the targets that may get a dial's next packet. `unverified_sent` is per-dial state: the destination
+    // network of each packet sent to an unverified address.
     std::vector<base::SocketAddr> choose(std::span<const Target> targets,
                                          std::vector<base::SocketAddr>& unverified_sent, base::TimePoint now);
     // A handshake with a peer that receives at this address is complete.

@@ -85,8 +85,8 @@ public:
     base::Result<StreamRef> open_stream(ConnectionRef connection, Direction direction, std::uint64_t reserve = 0);
     // Makes a bidirectional stream behave as a TCP connection of its own. The caller limits the number of these, and
     // the peer must be a grapevine endpoint.
-    // - It no longer counts against the connection's number of streams, nor, while Limits::stream_memory_bytes last,
-    //   against its window. So it holds up no other stream if nobody reads it.
+    // - It no longer counts against the connection's number of streams, nor against its window while
+    //   Limits::stream_memory_bytes has room. So it blocks no other stream if nobody reads it.
     // - Its window and its send buffer follow the bandwidth-delay product (flow_control.hpp).
     // - Its connection outlives an outage of Config::outage_max.
     void isolate(ConnectionRef connection, StreamRef stream);
@@ -143,7 +143,7 @@ public:
 
     // Records what the connection is used for (traffic.hpp). Call it for each use.
     void note_use(ConnectionRef connection, TrafficClass use);
-    // The peers with which TrafficClass::data has gone through a relay since the last call.
+    // Returns the peers that exchanged application data through a relay since the last call.
     [[nodiscard]] std::set<base::EndpointId> take_relayed_users();
     // Returns the totals since the endpoint was created. A connection counts only once it is used or ends. Visits all
     // connections.

@@ -49,7 +49,7 @@ public:
     void add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                         base::TimePoint now);
 
-    // The live connection, marked for flush() and stirred, or null.
+    // Returns the live connection or null. Marks it for flush() and calls its stir().
     [[nodiscard]] Connection* touch(ConnectionRef ref);
     // Like touch(), but leaves it to the connection to call stir() if needed.
     [[nodiscard]] Connection* visit(ConnectionRef ref);

@@ -30,7 +30,7 @@ namespace grapevine::quic {
 inline constexpr std::size_t kPeerAddressesMax = 32;     // Per peer; advertised in our transport parameters.
 inline constexpr std::size_t kReachOutAddressesMax = 8;  // Our addresses per round; they share one packet.
 
-// Which extensions a client offers; the last one is a server's.
+// The extensions that a client offers. The last value is for servers.
 enum class OfferedExtensions : std::uint8_t { nat_traversal, address_discovery, address_reports };
 
 // Transport parameters to append to ngtcp2's.
@@ -63,8 +63,8 @@ void translate_frames(std::span<std::uint8_t> packet, ExtensionNews& news);
 // This replaces the header of the last such frame with padding. Returns false if `frames` is not in the packet.
 bool unwrap_frames(std::span<std::uint8_t> packet, base::ByteView frames);
 
-// While it lives, the frames of 1-RTT packets that are decrypted are translated, and those that are encrypted have
-// `frames` taken out of their DATAGRAM frame.
+// A scope guard. While it exists, extension frames in decrypted 1-RTT packets are translated, and `frames` is unwrapped
+// from its DATAGRAM frame before encryption.
 class Translation {
 public:
     explicit Translation(ExtensionNews& news);

@@ -21,8 +21,8 @@ namespace grapevine::quic {
 inline constexpr std::uint64_t kFlightFirst = 6000;
 inline constexpr std::uint64_t kFlightMin = 2400;  // The smallest congestion window (RFC 9002 section 7.2).
 inline constexpr base::Duration kFlightQueueing = base::Duration(std::chrono::milliseconds(400));
-// The round trip by a geostationary satellite. Anything longer is taken for a queue that was there before the
-// connection began. Without this bound, the connection would keep that queue full, and never see a shorter round trip.
+// The RTT of a geostationary satellite link. A longer minimum RTT is assumed to come from a standing queue. Without
+// this cap, the connection would keep that queue full, and never see a shorter RTT.
 inline constexpr base::Duration kFlightRttMax = base::Duration(std::chrono::milliseconds(700));
 // The limit is reset after an idle time of this plus one RTT. The value is Linux TCP's minimum retransmission timeout.
 inline constexpr base::Duration kFlightPause = base::Duration(std::chrono::milliseconds(200));
@@ -46,7 +46,7 @@ private:
     base::Duration rtt_{};
     base::Duration rtt_min_ = kFlightRttMax;
     std::uint64_t bytes_ = kFlightFirst;
-    std::uint64_t may_grow_ = 0;    // What was in flight when data last had to wait, and is not acknowledged yet.
+    std::uint64_t may_grow_ = 0;    // Bytes still unacknowledged of those in flight when the limit last blocked.
     std::uint64_t slow_bytes_ = 0;  // Acknowledged while the path was slow.
     std::uint64_t tell_at_ = 0;     // The value of slow_bytes_ at which to report next.
 };

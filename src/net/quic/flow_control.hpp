@@ -47,7 +47,7 @@ public:
     // `bytes` must not exceed unconsumed().
     void on_consumed(std::uint64_t bytes, base::TimePoint now);
     [[nodiscard]] std::uint64_t unconsumed() const { return received_ - consumed_; }
-    // The window with which the reader would never have had to wait.
+    // The window size that would keep the reader from ever waiting.
     [[nodiscard]] std::uint64_t wanted() const { return wanted_; }
     // The new credit that gives the peer a window of this size. Zero while that is too little to be worth a frame.
     [[nodiscard]] std::uint64_t grant(std::uint64_t window);

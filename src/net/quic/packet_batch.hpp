@@ -37,7 +37,7 @@ struct Destination {
     }
 };
 
-// Has 66 KiB, and belongs on the stack: there all endpoints of a thread use the same memory, which stays in the cache.
+// Takes 66 KiB. Put it on the stack, so that all endpoints of a thread reuse the same cached memory.
 class PacketBatch {
 public:
     PacketBatch(const std::function<void(const Transmit&)>& sink, Counters& counters)

@@ -12,7 +12,8 @@ namespace grapevine::quic {
 
 class PeerHeap {
 public:
-    // `of_all` is the sum over an endpoint's connections above base::strangers::kGapBytesUsual, and outlives this.
+    // `of_all` sums the usage of the endpoint's connections that exceed base::strangers::kGapBytesUsual. It must
+    // outlive this object.
     explicit PeerHeap(std::size_t& of_all);
     PeerHeap(const PeerHeap&) = delete;
     PeerHeap& operator=(const PeerHeap&) = delete;

@@ -28,7 +28,7 @@ namespace grapevine::quic {
 inline constexpr std::string_view kAddressDiscoveryAlpn = "/iroh-qad/0";
 inline constexpr std::uint16_t kAddressDiscoveryPort = 7842;  // iroh's default.
 
-// A connection of this endpoint. Never reused, so a late holder finds nothing instead of somebody else's connection.
+// Identifies a connection of this endpoint. Never reused, so a stale ref cannot reach another connection.
 struct ConnectionRef {
     std::uint64_t value = 0;
     friend auto operator<=>(const ConnectionRef&, const ConnectionRef&) = default;
@@ -142,8 +142,8 @@ struct StreamStopped {
     StreamRef stream;
     std::uint64_t code = 0;
 };
-// Both directions are over and acknowledged; nothing more comes of this stream. Data of it that was not consumed still
-// counts against the connection's window and the peer's number of streams until consume().
+// Both directions have ended and are acknowledged. This is the stream's last event. Its unconsumed data counts against
+// the connection's window and the peer's stream limit until consume().
 struct StreamClosed {
     ConnectionRef connection;
     StreamRef stream;
@@ -204,7 +204,7 @@ struct Limits {
     std::size_t events_max = 65536;       // Undelivered events; beyond it reading stops (flow control).
 };
 
-// Who named an address that is dialled. It decides how much is sent there without an answer (dial_budget.hpp).
+// The source of a dialled address. It limits how much is sent there without an answer (dial_budget.hpp).
 enum class Trust : std::uint8_t {
     given,       // The user, or it has worked before.
     claimed,     // The peer itself, or a discovery mechanism.
@@ -245,7 +245,7 @@ base::Status check(const Config& config);
 // A secret shared by the two ends of a connection, from the TLS exporter (RFC 8446 section 7.5).
 using ExportedSecret = std::array<std::uint8_t, 32>;
 
-// Where the packets of a connection go, whatever QUIC thinks its path is.
+// Overrides the path on which a connection sends, without QUIC's knowledge.
 struct Steering {
     base::SocketAddr local;  // Unspecified: the kernel chooses.
     base::SocketAddr remote;

@@ -70,7 +70,7 @@ struct Stream {
     std::uint64_t losses = 0;     // Packets that are counted as lost already.
     bool isolated = false;
     bool writable = true;   // Our side: neither finished by write() nor reset.
-    bool given_up = false;  // Reset by us or stopped by the peer: what was not sent never will be.
+    bool given_up = false;  // Reset by us or stopped by the peer. Unsent data is discarded.
     bool fin_wanted = false;
     bool fin_sent = false;
     std::optional<StreamQueue> queue;

@@ -47,8 +47,8 @@ struct ReplayFilter {
     ReplayCheck verdict = ReplayCheck::replayed;
 };
 
-// What all sessions of an endpoint share: its key as credentials, the algorithms, the protocols served, and the key
-// that seals its tickets, which is drawn anew by every process.
+// State shared by an endpoint's TLS sessions: its credentials, algorithms and ALPNs, and the key that encrypts session
+// tickets. Each process generates a new ticket key.
 class TlsContext {
 public:
     // `alpns`: at most kAlpnsMax, each 1 to kAlpnBytesMax bytes; others are left out. `certificate`: see Config.

@@ -1,9 +1,9 @@
 #pragma once
 
-// What an endpoint's connections have cost, by what they were used for.
+// Counts an endpoint's traffic by purpose.
 //
-// QUIC mixes the streams of a connection in its packets, so bytes are attributed by connection. A connection counts for
-// the highest class for which it has been used so far, and its handshake for the first.
+// QUIC mixes the streams of a connection in its packets, so bytes are attributed by connection. They count for the
+// highest class that the connection has been used for so far. Its handshake counts for the class of its first use.
 
 #include <array>
 #include <cstddef>

@@ -42,7 +42,7 @@ struct RelayClientConfig {
     std::size_t outgoing_max = 512U * 1024U;
     enum class Probe : std::uint8_t { answers, forwards };
     Probe probe = Probe::forwards;                        // What a relay has to prove with each ping.
-    ClientVersions versions = ClientVersions::v3_and_v2;  // Only version 3 for relays that nobody trusts.
+    ClientVersions versions = ClientVersions::v3_and_v2;  // Use only version 3 with untrusted relays.
 };
 
 struct RelayAccepted {};  // Datagrams may be sent now.
@@ -74,11 +74,11 @@ public:
     static constexpr base::Duration kUnansweredFor = std::chrono::seconds(1);
     static constexpr std::size_t kUnansweredSends = 4;
 
-    // For a connection that is open. `key` and `rng`, which must be seeded by true randomness, outlive the client.
+    // The connection must be open. `key` and `rng` must outlive the client, and `rng` needs an unpredictable seed.
     RelayClient(const wire::RelayUrl& url, RelayClientConfig config, const base::SecretKey& key, base::Rng& rng,
                 base::TimePoint now);
 
-    // `input` is what the relay sent. It is changed, and must stay valid until next() returned nothing.
+    // Feeds bytes from the relay. `input` is modified in place, and must stay valid until next() returns nullopt.
     void put(std::span<std::uint8_t> input, base::TimePoint now);
     std::optional<RelayClientEvent> next();
     void on_deadline(base::TimePoint now);  // Any resulting event is returned by next().
@@ -146,12 +146,12 @@ private:
     RelayClientCounters counters_;
 };
 
-// The time from one attempt to the next: 10 ms, doubling up to a ceiling. Half of it is random, so that the clients of
-// one relay do not come back at the same moment.
+// The delay between connection attempts: 10 ms, doubling up to a ceiling. Half of it is random, so that the clients of
+// one relay do not reconnect at the same moment.
 //
-// An attempt at a relay that is away costs one TCP packet, so the ceiling is kAwayMin: a thousand clients send 700
-// packets a second. In a long outage the ceiling is a kAwayShare-th of the outage, up to kLast. An attempt that is
-// refused may cost both sides a TLS handshake, and has kLast as its ceiling from the start.
+// An attempt to reach a relay that is down costs one TCP packet, so the ceiling is low (kAwayMin): a thousand clients
+// send 700 packets a second. In a long outage it grows to the outage's length / kAwayShare, up to kLast. A refused
+// attempt may cost both sides a TLS handshake, so its ceiling is kLast from the start.
 class RelayBackoff {
 public:
     static constexpr base::Duration kFirst = std::chrono::milliseconds(10);

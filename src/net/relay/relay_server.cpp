@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::uint64_t kSlotMask = 0xffffffffU;
 constexpr std::size_t kOwnBytesMax = 8U * 1024U;  // More than the longest answer to an HTTP request.
-// With a restart, clients come back over a time that lets the new process verify all their signatures.
+// After a restart, clients reconnect gradually, so that the new process has time to verify their signatures.
 constexpr base::Duration kComeBackPerClient = std::chrono::microseconds(500);
 constexpr base::Duration kComeBackMax = std::chrono::seconds(10);
 constexpr std::uint32_t kTryForMs = 5000;
@@ -319,7 +319,7 @@ void RelayServer::leave_key(Client& client) {
     write(*client.older, wire::RelayStatus::healthy);
 }
 
-// The client reads why in the reason of the WebSocket close frame.
+// Sends `why` to the client as the reason of the WebSocket close frame.
 void RelayServer::fail(Client& client, const std::string& why) {
     ++(client.phase == Phase::member ? counters_.broken : counters_.greetings_failed);
     base::Bytes reason{0x03, 0xea};  // 1002: protocol error.

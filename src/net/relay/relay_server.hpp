@@ -104,7 +104,7 @@ struct RelayServerCounters {
     std::uint64_t notices_dropped = 0;  // Beyond kRecipientsMax, or for a client that does not read.
 };
 
-// What /healthz and /metrics say of the certificate that the owner serves.
+// The state of the server's TLS certificate, for /healthz and /metrics.
 struct ServedCertificateState {
     base::WallTime ends;
     bool is_near_end = false;
@@ -139,7 +139,7 @@ public:
     [[nodiscard]] bool lacks_room(RelayClientRef client) const;
     void settle();
 
-    // Clients with something to send. The caller takes the list, and remembers whose socket was full.
+    // Returns and clears the list of clients with data to send. The caller must remember which sockets were full.
     [[nodiscard]] std::vector<RelayClientRef> take_waiting() { return std::exchange(waiting_, {}); }
     [[nodiscard]] std::size_t waiting_bytes(RelayClientRef client) const;
     std::size_t gather(RelayClientRef client, std::span<base::ByteView> out) const;

@@ -39,7 +39,7 @@ public:
     WebSocketReader(WebSocketReads from, std::size_t payload_max) : from_(from), payload_max_(payload_max) {}
     void set_payload_max(std::size_t payload_max) { payload_max_ = payload_max; }
 
-    // `input` is what came next. It is changed, and must stay valid until finish().
+    // Feeds received bytes. `input` is modified in place, and must stay valid until finish().
     void put(std::span<std::uint8_t> input) { input_ = input; }
     // The next whole message, valid until finish(), or nothing. After an error the connection is over.
     base::Result<std::optional<WebSocketMessage>> next();
@@ -77,8 +77,7 @@ void apply_mask(std::span<std::uint8_t> bytes, const WebSocketMask& mask);
 // Writes the header of an unfragmented message and returns its size. A client passes `mask`.
 std::size_t write_websocket_head(WebSocketOpcode opcode, std::size_t payload_bytes, const WebSocketMask* mask,
                                  std::span<std::uint8_t, kWebSocketHeadMax> out);
-// Writes the head of a server's frame in front of the payload of a message that a WebSocketReader gave, and returns
-// both.
+// Writes an unmasked header in front of a payload that WebSocketReader returned, and returns the whole frame.
 base::ByteView frame_in_place(const WebSocketMessage& message);
 
 // Appends a message whose payload is `head` and `body`, masked.

@@ -18,7 +18,7 @@
 
 namespace grapevine::wire {
 
-// Items of one EndpointAddr that we accept. iroh lists every address of its host, and one with containers has dozens.
+// The most addresses accepted in one EndpointAddr. iroh lists all of its host's, and a host with containers has dozens.
 inline constexpr std::size_t kAddrsMax = 128;
 inline constexpr std::size_t kRelayUrlBytesMax = 512;
 inline constexpr std::size_t kCustomAddrBytesMax = 256;

@@ -19,7 +19,8 @@ base::SocketAddr read_socket_addr(Reader& in);
 void write(Writer& out, const TransportAddr& addr);
 TransportAddr read_transport_addr(Reader& in);
 
-// A count and the items. Reading refuses more than `limit`, sorts and removes duplicates; writing expects that done.
+// A count and the items. Reading refuses more than `limit` items, sorts them and removes duplicates. Writing expects a
+// sorted list without duplicates.
 void write(Writer& out, const std::vector<TransportAddr>& addrs);
 std::vector<TransportAddr> read_transport_addrs(Reader& in, std::size_t limit);
 

@@ -2,8 +2,8 @@
 
 // Bencoding (BEP 3), as far as messages of the BitTorrent DHT need it: integers, strings, lists and dictionaries.
 //
-// The decoder refuses what has a second form: leading zeros, "-0", keys out of order or twice, bytes after the end. So
-// a value that was decoded is encoded to the same bytes, and a signature over it stays good.
+// The decoder refuses non-canonical input: leading zeros, "-0", unsorted or duplicate keys, and trailing bytes. So a
+// value that was decoded is encoded to the same bytes, and a signature over it stays good.
 
 #include <cstddef>
 #include <cstdint>

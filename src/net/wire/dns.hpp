@@ -7,8 +7,8 @@
 //  1. Of the records, A, AAAA, PTR, SRV and TXT of class IN are kept. All others are checked for their length and
 //     passed over, and so is the authority section.
 //  2. Names are compared without case (RFC 4343), so they are kept in lower case.
-//  3. A compression pointer leads towards the beginning of the message, before the name or the pointer that led there,
-//     and a name has at most kDnsPointersMax of them. So decoding a name ends, and costs little.
+//  3. Each compression pointer must point further back in the message than the previous one, and a name has at most
+//     kDnsPointersMax of them. So decoding cannot loop.
 //  4. The counts in the header are checked against the limits before a record is read.
 //  5. Encoding compresses names, but not the target of an SRV record (RFC 2782).
 
@@ -43,7 +43,7 @@ struct DnsName {
     static base::Result<DnsName> parse(std::string_view text);
     // `label` in front of `rest`.
     static DnsName under(std::string_view label, const DnsName& rest);
-    // Without the root's dot; what is not visible ASCII, and dots inside of labels, are escaped as \xNN.
+    // Omits the trailing dot. Bytes that are not visible ASCII, and dots inside labels, are escaped as \xNN.
     [[nodiscard]] std::string text() const;
     // Whether this name is one label and then `parent`.
     [[nodiscard]] bool is_child_of(const DnsName& parent) const;

@@ -4,7 +4,7 @@
 
 namespace grapevine::wire {
 
-// How a node says that its NAT chooses outer ports, when it offers a hole punch.
+// How a node's NAT allocates external ports, as reported in an offer to punch a hole.
 enum class OuterPorts : std::uint8_t {
     untold = 0,
     fixed = 1,   // The NAT uses the same external port for all peers.

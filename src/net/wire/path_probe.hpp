@@ -6,11 +6,11 @@
 //   0x30 | kind · tag (8 bytes) · nonce (8 bytes, big-endian) · an answer: where its challenge came from, as postcard
 //   writes an address (addr_codec.hpp), or `02` for "through a relay" · zeros · MAC (16 bytes)
 //
-// Keys come from the TLS exporter of a connection between the two (RFC 8446 section 7.5), one for each direction: a
-// probe that is sent back to its author is no probe of the peer. The tag says which key it is. The MAC is the keyed
-// hash of BLAKE3 over all that is before it, cut to 16 bytes.
+// Keys come from the TLS exporter of a connection between the two (RFC 8446 section 7.5), one for each direction, so a
+// reflected probe is rejected. The tag identifies the key. The MAC is the keyed hash of BLAKE3 over all that is before
+// it, cut to 16 bytes.
 //
-// Challenges are at least as long as any answer, so that nobody gets more bytes than were sent to us.
+// Challenges are at least as long as any answer, which prevents amplification attacks.
 
 #include <array>
 #include <compare>

@@ -5,7 +5,7 @@
 //
 //   signature 64 bytes · timestamp u64 big-endian, microseconds of the Unix epoch · DNS message, at most 1000 bytes
 //
-// This is the body of HTTP requests and answers; the key is in their path. Signed are the bytes
+// This is the body of HTTP requests and answers; the key is in their path. The signature covers the bytes
 // "3:seqi<timestamp>e1:v<size>:" and the DNS message.
 
 #include <cstdint>

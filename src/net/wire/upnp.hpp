@@ -1,14 +1,14 @@
 #pragma once
 
-// UPnP, as far as it takes to have a home router forward a UDP port: the older and more widespread way.
+// The subset of UPnP that makes a home router forward a UDP port. It is older and more widespread than PCP.
 //
 //   1. A search by multicast (SSDP, UPnP Device Architecture 1.1, section 1.3.2). The router answers with the URL of
 //      its description.
 //   2. The description, an XML document over HTTP, names the services of the router and their URLs.
 //   3. Calls of a service: SOAP, that is XML over HTTP (WANIPConnection:1, sections 2.4.16, 2.4.17 and 2.4.18).
 //
-// Of the XML only the text between two tags is read, without entities but &amp;: nothing that is needed holds more.
-// URLs must have an IPv4 address as their host. The caller compares it with that of the router.
+// The XML parser reads only the text between two tags, and knows only the entity &amp;. URLs must have an IPv4 address
+// as their host. The caller compares it with that of the router.
 
 #include <cstddef>
 #include <cstdint>

@@ -21,7 +21,7 @@ base::Result<base::SecretKey> decode_key(std::string_view subject, std::string_v
 base::Result<base::SecretKey> read_key_file(const std::filesystem::path& path);
 // Written atomically and synced before this returns, so that an identity that was used is not lost.
 base::Status write_key_file(const std::filesystem::path& path, const base::SecretKey& key);
-// Reads the key, or mints one when there is no file.
+// Reads the key, or creates one if the file does not exist.
 base::Result<base::SecretKey> load_or_mint_key(const std::filesystem::path& path);
 
 }  // namespace grapevine::io

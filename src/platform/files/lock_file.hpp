@@ -11,7 +11,7 @@ namespace grapevine::io {
 // Makes the file if need be. Errors begin with `subject`; busy: another process or descriptor holds it.
 base::Result<Fd> take_lock(std::string_view subject, const std::filesystem::path& path,
                            std::optional<telemetry::Kind> counted_as = {});
-// Nothing: it is free. 0: the holder could not write its id.
+// Returns the holder's pid, 0 if it could not write its pid, or nullopt if the lock is free.
 std::optional<std::int64_t> lock_holder(const std::filesystem::path& path);
 // False if the file was removed or replaced after it was opened.
 [[nodiscard]] bool is_still_at(const Fd& file, const std::filesystem::path& path);

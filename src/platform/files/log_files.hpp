@@ -13,7 +13,7 @@ base::Status log_file_error(const std::filesystem::path& path, std::string_view 
 
 // Reads fewer bytes at the end of the file.
 base::Status read_log_file(const std::filesystem::path& path, std::uint64_t at, std::size_t size, base::Bytes& data);
-// At 0 it makes the file anew, and its folders. Errors: not_found, also if the file is shorter than `at`.
+// Offset 0 recreates the file and its folders. Errors: not_found, also if the file is shorter than `at`.
 base::Status write_log_file(const std::filesystem::path& home, const std::filesystem::path& name, std::uint64_t at,
                             base::ByteView data, Durability durability);
 base::Status rename_log_file(const std::filesystem::path& home, const std::filesystem::path& name,

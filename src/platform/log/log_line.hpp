@@ -1,11 +1,11 @@
 #pragma once
 
-// One record of the log as one line, for people or as JSON.
+// Formats a log record as one line, for people or as JSON.
 //
-// Whatever bytes a peer put into a text, the line is valid UTF-8 without control characters but its final newline, the
-// JSON one is valid JSON, and neither is longer than kLogLineBytesMax, which a pipe takes in one piece (PIPE_BUF).
-// Bytes that are no UTF-8 become U+FFFD; control characters are escaped. What does not fit is cut: the message at
-// kLogMessageBytesMax, attributes whole, and the line says so ("cut").
+// For any input, the line is valid UTF-8 (and valid JSON), has no control character but its final newline, and is at
+// most kLogLineBytesMax long, so that a pipe takes it atomically (PIPE_BUF). Invalid UTF-8 becomes U+FFFD, and control
+// characters are escaped. The message is truncated at kLogMessageBytesMax, attributes that do not fit are omitted, and
+// the line is then marked "cut".
 
 #include <cstddef>
 #include <cstdint>

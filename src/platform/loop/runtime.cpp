@@ -347,7 +347,7 @@ void Runtime::Impl::wait_signal() {
 
 namespace {
 
-// Asio wakes a thread that waits in its loop; one that waits on descriptor() needs an event of its own.
+// Asio wakes only a thread inside its own loop. A thread that polls descriptor() needs this eventfd.
 void wake_up(int event) {
     const std::uint64_t one = 1;
     if (event >= 0) static_cast<void>(::write(event, &one, sizeof one) > 0);
@@ -366,7 +366,7 @@ base::Result<int> Runtime::descriptor() {
         if (!watched) return tl::unexpected(watched.error());
         wake_ = std::move(event);
         wake_fd_.store(wake_.get());
-        wake_up(wake_.get());  // For what was posted before.
+        wake_up(wake_.get());  // Work may have been posted already.
     }
     if (!impl_->descriptor_) impl_->descriptor_ = epoll_descriptor_of(wake_.get());
     return impl_->descriptor_;

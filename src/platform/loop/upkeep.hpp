@@ -12,7 +12,8 @@ namespace grapevine::io {
 
 class Upkeep {
 public:
-    static constexpr base::Duration kEvery = base::Duration(std::chrono::seconds(5));  // At least; at most twice that.
+    // The actual interval is up to twice this.
+    static constexpr base::Duration kEvery = base::Duration(std::chrono::seconds(5));
 
     // `runtime` must outlive this object. `look` is first called after kEvery.
     Upkeep(Runtime& runtime, std::function<void()> look) : runtime_(runtime), look_(std::move(look)) { wait(); }

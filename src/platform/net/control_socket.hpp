@@ -33,7 +33,7 @@ struct SocketFile {
 };
 SocketFile socket_file(const std::filesystem::path& path);
 
-// Blocking for a moment at most: the kernel queues the connection or refuses. The result is non-blocking.
+// Does not wait for the server: the kernel queues or refuses the connection. The socket is non-blocking.
 base::Result<Fd> connect_control_socket(const std::filesystem::path& data_dir, ControlPeer peer = ControlPeer::node);
 
 // Whether the client runs as this process's user, or as root.

@@ -15,14 +15,15 @@
 
 namespace grapevine::io {
 
-// What an address is good for, best first. A digest carries eight addresses, and a host with containers has more.
+// The kind of an address's interface, best first. A digest carries eight addresses, and a host with containers has
+// more.
 //
-//  - default_route: the interface through which this machine reaches everybody, so it is where others reach it. Also a
-//    bridge or a veth can be that: on a host of virtual machines, and inside a container.
-//  - device: any other network card, or what stands for one (bond, VLAN).
-//  - tunnel: VPNs and TUN devices. Only who is in the same VPN gets there.
-//  - container: bridges and what hangs on them (docker0, br-*, virbr0, cni0, podman0, veth*, flannel). Such addresses
-//    exist on many machines at once, and lead from one to itself.
+//  - default_route: the interface with the default route, where others most likely reach this machine. On a VM host or
+//    inside a container, this can be a bridge or a veth.
+//  - device: any other network card, bond or VLAN.
+//  - tunnel: VPNs and TUN devices, reachable only from the same VPN.
+//  - container: bridges and their ports (docker0, br-*, virbr0, cni0, podman0, veth*, flannel). Many machines have the
+//    same addresses there, so they work only locally.
 enum class InterfaceUse : std::uint8_t { default_route, device, tunnel, container, loopback };
 
 // Classifies an interface by its kernel driver ("bridge", "veth", "tun"; empty if unknown), because interface names are

@@ -3,9 +3,9 @@
 // The socket of multicast DNS: group 224.0.0.251, port 5353, on all interfaces of this machine (RFC 6762). Others on
 // this machine may have the same port, such as Avahi and other nodes; each gets every datagram.
 //
-// It is bound to the group's address, so the kernel passes on nothing that was sent to this machine alone: nobody
-// beyond the local network can reach it (RFC 6762, section 11). The loopback interface is used only where there is no
-// other one, for tests on one machine.
+// It is bound to the group's address, so it receives no unicast datagrams, and nobody beyond the local network can
+// reach it (RFC 6762, section 11). The loopback interface is used only where there is no other one, for tests on one
+// machine.
 
 #include <cstdint>
 #include <functional>
@@ -35,7 +35,7 @@ public:
 
     // After a change of the machine's interfaces.
     void join_interfaces();
-    // To the group, on each interface. What cannot be sent is lost, as any datagram may be.
+    // Sends to the group on each interface. Errors are ignored.
     void send(base::ByteView message);
 
 private:
@@ -51,7 +51,7 @@ private:
 
 // Listens to the group 224.0.0.1 on the interface with this address, beside other processes. Invalid if that fails.
 Fd listen_to_all_hosts(std::span<const std::uint8_t, 4> interface, std::uint16_t port);
-// Returns the sender, and cuts `buffer` to the datagram. Nothing: none waits.
+// Returns the sender and shrinks `buffer` to the datagram, or returns nullopt if no datagram is waiting.
 std::optional<base::SocketAddr> receive_datagram(const Fd& socket, std::span<std::uint8_t>& buffer);
 
 }  // namespace grapevine::io

@@ -10,7 +10,7 @@ namespace grapevine::io {
 
 namespace {
 
-// Asked first, because the library writes its own complaint to stderr.
+// Checked first, because the library would print its own error to stderr.
 bool may_filter_packets() {
     __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
     std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};

@@ -1,8 +1,8 @@
 #pragma once
 
-// The health issue `cannot_send`: the kernel has refused datagrams and taken none for kRefusedFor. A single refusal is
-// no fault, since peers announce addresses to which this machine has no route. Nor is it one while the node has a
-// neighbour, which it then reaches through a relay.
+// Raises the health issue `cannot_send` when the kernel has refused every datagram for kRefusedFor. A single refusal is
+// normal, since peers announce unroutable addresses. The issue is not raised while the node has a neighbour, which it
+// then reaches through a relay.
 
 #include <cstdint>
 #include <optional>

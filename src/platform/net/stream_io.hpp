@@ -39,7 +39,8 @@ struct Awaited {
     bool to_read = true, to_write = false;
     bool is_ready = false;  // The result. A descriptor that has failed is ready too.
 };
-// Blocks until one is ready, a signal comes or the time has passed; a negative time never does. False: none is ready.
+// Blocks until a descriptor is ready, a signal arrives or `limit` has passed. A negative limit means none. Returns
+// false if none is ready.
 bool wait_for(std::span<Awaited> all, std::chrono::milliseconds limit = std::chrono::milliseconds(-1));
 bool wait_for(Awaited one, std::chrono::milliseconds limit = std::chrono::milliseconds(-1));
 

@@ -13,7 +13,7 @@ base::Result<Fd> bind_tcp(const base::SocketAddr& addr);
 base::Status listen_on(const Fd& socket);
 
 struct AcceptedSocket {
-    Fd socket;                // Invalid: nobody waits.
+    Fd socket;                // Invalid if no connection is pending.
     base::SocketAddr from{};  // Unspecified for a Unix socket.
 };
 // Fails if descriptors or memory are used up. The connection stays queued then, so pause before the next call.

@@ -13,8 +13,8 @@
 
 namespace grapevine::io {
 
-// Room for all that we ask for: packet info, traffic class, segment size, overflow count, or an extended error with its
-// offender's address.
+// Room for all ancillary data that we request: packet info, traffic class, segment size and overflow count, or an
+// extended error with its source address.
 struct ControlBuffer {
     alignas(cmsghdr) std::uint8_t bytes[256];
 };

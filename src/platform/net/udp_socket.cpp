@@ -40,7 +40,7 @@ base::Error bind_error(const base::SocketAddr& addr, int error) {
     const std::string subject = "address '" + addr.text() + "'";
     if (error == EADDRINUSE)
         return {base::ErrorCode::busy, subject + ": port " + std::to_string(addr.port) + " is in use"};
-    // Not `invalid`: at boot the address may still come, and a service manager has to try again.
+    // Not `invalid`, because at boot the address may appear later, and the service manager should retry.
     if (error == EADDRNOTAVAIL) return {base::ErrorCode::failed, subject + ": is not an address of this machine"};
     return system_error(subject, "cannot be bound", error);
 }
@@ -206,7 +206,7 @@ std::size_t UdpSocket::drain_errors(const UnreachableSink& unreachable) {
         if (::recvmsg(fd_.get(), &header, MSG_ERRQUEUE | MSG_DONTWAIT) < 0) return i;
         const auto addr = from_native(reinterpret_cast<const sockaddr&>(remote));
         const auto error = parse_socket_error(header);
-        // EMSGSIZE says that a packet was too large for the path, not that nobody is there.
+        // EMSGSIZE means that a packet was too large, not that the peer is unreachable.
         if (addr && error && *error != EMSGSIZE) {
             ++counters_.unreachable_hints;
             unreachable(*addr, *error == ECONNREFUSED ? quic::Unreachable::port : quic::Unreachable::host);

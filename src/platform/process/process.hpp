@@ -1,7 +1,7 @@
 #pragma once
 
-// This process, its threads and its signals. The library is a guest in its process, so only programs may call the
-// functions that change it.
+// This process, its threads and its signals. Only programs may call the functions that change process-wide state; the
+// library must not.
 
 #include <cstdint>
 #include <filesystem>

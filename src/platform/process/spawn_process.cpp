@@ -15,7 +15,7 @@
 namespace grapevine::io {
 namespace {
 
-constexpr int kExecFailed = 127;  // As shells say it.
+constexpr int kExecFailed = 127;  // The shell's convention.
 
 struct Pipe {
     Fd read_end;
@@ -60,7 +60,7 @@ std::vector<std::string> child_environment() {
     return out;
 }
 
-// From here to exec only what POSIX allows after fork. The signals are blocked until the parent's handlers are gone.
+// Between fork and exec, make only async-signal-safe calls. Signals stay blocked until the parent's handlers are reset.
 [[noreturn]] void become(char** command, char** environment, pid_t parent, int in, int out, int err,
                          const sigset_t& mask) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -11,7 +11,7 @@ namespace grapevine::io {
 inline constexpr int kStdin = 0, kStdout = 1, kStderr = 2;
 
 [[nodiscard]] bool is_terminal(int fd);
-// A service has none, so a hangup does not mean that its user has gone.
+// False for a service, where SIGHUP therefore does not mean that the user has left.
 [[nodiscard]] bool has_controlling_terminal();
 
 struct TerminalSize {

@@ -28,8 +28,8 @@ struct DecodeLimits {
     std::size_t decoded_bytes_max = 64U * 1024U * 1024U;
 };
 
-// Values as text; numbers and booleans as JSON writes them, arrays, maps and bytes as JSON (bytes as a string in
-// base64, nothing as null). What JSON has no number for is a text: NaN, Infinity, -Infinity.
+// An attribute with its value as text. Numbers, booleans, arrays and maps are JSON, bytes are a base64 JSON string, and
+// an empty value is null. Non-finite numbers are the strings NaN, Infinity and -Infinity.
 struct RowAttribute {
     std::string key;
     std::string value;
@@ -72,7 +72,7 @@ struct MetricRow {
 struct PointRow : MetricRow {
     std::uint64_t start_unix_ns = 0, unix_ns = 0;
     RowAttributes attributes;
-    double value = 0;  // Of a histogram its sum. Integers beyond 2^53 are rounded.
+    double value = 0;  // For a histogram, its sum. Integers beyond 2^53 are rounded.
     // Histograms only.
     std::uint64_t count = 0;
     std::optional<double> min, max;

@@ -23,7 +23,7 @@ public:
     [[nodiscard]] Problem& problem() { return problem_; }
     [[nodiscard]] const Problem& problem() const { return problem_; }
 
-    // Whether one more item may come; refuses it otherwise.
+    // Returns true if another item fits. Otherwise counts the item as refused.
     bool has_room();
     // Charges an item's memory against the limit. Returns false if it does not fit.
     bool admit(std::size_t bytes);
@@ -40,7 +40,7 @@ private:
     Losses losses_;
 };
 
-// `text` within limits.text_bytes_max.
+// Truncates `text` to limits.text_bytes_max.
 std::string limited(Intake& intake, std::string_view text);
 
 // In hex; empty if it has another length or is all zero.
@@ -58,7 +58,7 @@ std::size_t bytes_of(const RowAttributes& attributes);
 
 base::Status check_body(std::string_view signal, std::string_view body, const DecodeLimits& limits);
 
-// The items of one resource; read_item(Intake&, bytes, resource index, rows) appends what becomes of one of them.
+// Decodes the items of one resource. read_item(Intake&, bytes, resource index, rows) appends the rows of one item.
 template <typename Row, typename ReadItem>
 void read_resource_items(Intake& intake, std::string_view bytes, Decoded<Row>& out, const ReadItem& read_item) {
     ResourceRow resource;

@@ -12,7 +12,7 @@ namespace grapevine::otlp {
 
 namespace {
 
-// A metric before its points: fields come in any order, and the points need all of these.
+// The fields of a metric that its points need. They are read first, because fields may come in any order.
 struct MetricHead {
     std::string_view name, unit, description;
     MetricField kind{};  // 0: none.
@@ -85,7 +85,7 @@ void read_histogram_field(Intake& intake, Message& point, PointState& state, Poi
     }
 }
 
-// Why the point cannot be kept; empty: it can.
+// Returns why the point is invalid, or an empty string.
 std::string_view broken_rule(const PointState& state, const PointRow& row) {
     if (!state.has_value) return "a point without a value";
     if (!row.bounds.empty() && row.buckets.size() != row.bounds.size() + 1) return "buckets do not match the bounds";
@@ -176,7 +176,7 @@ MetricHead read_head(Intake& intake, std::string_view bytes) {
     return head;
 }
 
-// Empty: points of this kind are kept.
+// Returns why points of this kind are dropped, or an empty string.
 std::string_view not_kept(MetricField kind) {
     if (kind == MetricField::exponential_histogram) return "exponential histograms are not kept";
     return kind == MetricField::summary ? "summaries are not kept" : std::string_view{};

@@ -78,7 +78,7 @@ void read_field(Intake& intake, Message& span, SpanIds& ids, SpanRow& row) {
     }
 }
 
-// Why the span cannot be kept; empty: it can.
+// Returns why the span is invalid, or an empty string.
 std::string_view broken_rule(const SpanIds& ids, const SpanRow& row) {
     if (row.trace_id.empty()) return "trace_id is not 16 bytes, or zero";
     if (row.span_id.empty()) return "span_id is not 8 bytes, or zero";

@@ -18,7 +18,7 @@
 
 namespace grapevine::otlp {
 
-// Gives the next record, which stays until the next call; null after the last. They need not all be in memory at once.
+// Yields the next record, or null after the last. A record need only stay valid until the next call.
 template <typename Record>
 using NextRecord = std::function<const Record*()>;
 std::string encode_traces(const telemetry::Resource& resource, std::size_t count_expected,

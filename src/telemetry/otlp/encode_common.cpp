@@ -15,8 +15,7 @@ namespace {
 
 constexpr std::string_view kScopeName = "grapevine";
 
-// The bytes before a text, or instead of one: tags, lengths, numbers. Every field number here is below 16, so that a
-// tag takes one byte.
+// A small buffer for encoded tags, lengths and numbers. All field numbers here are below 16, so a tag takes one byte.
 class Piece {
 public:
     template <typename Field>

@@ -1,7 +1,7 @@
 #pragma once
 
 // What the encoders of the three signals share. Fields are written in the order of their numbers and defaults are left
-// out, so that the bytes are those that the official serialiser makes of the same message.
+// out, so that the output matches the official serialiser's byte for byte.
 
 #include <array>
 #include <cstddef>

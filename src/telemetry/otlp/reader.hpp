@@ -41,9 +41,9 @@ public:
     std::uint64_t fixed64(std::string_view field);
     std::uint64_t varint(std::string_view field);
     double real(std::string_view field);
-    std::string_view bytes(std::string_view field);  // Also of a message.
+    std::string_view bytes(std::string_view field);  // Also reads an embedded message.
     std::string_view text(std::string_view field);
-    // One element of a repeated fixed64 or double field, or, packed, all of them. Appends.
+    // Appends one element of a repeated fixed64 or double field, or all of them if it is packed.
     void fixed64_list(std::string_view field, std::vector<std::uint64_t>& out);
     void real_list(std::string_view field, std::vector<double>& out);
 

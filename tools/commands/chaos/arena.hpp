@@ -20,11 +20,12 @@ struct Arena {
 
 enum class Faults : std::uint8_t { needed, welcome };
 
-// Errors: those of ProcessCluster::open(); denied, where faults are needed and no node allows them; failed, while
-// another such command of this user is at work: two would judge each other's faults.
+// Errors: those of ProcessCluster::open(); denied if faults are needed and no node allows them; failed if this user is
+// running another such command, since they would disturb each other.
 base::Result<Arena> enter(const cli::Parsed& parsed, Faults faults = Faults::needed);
 
-// Not 0: SIGINT or SIGTERM came after end_on_signals(). The command ends its faults, says what it has, and ends.
+// Nonzero after SIGINT or SIGTERM, once end_on_signals() was called. The command then reverts its faults, reports its
+// results so far, and exits.
 extern volatile std::sig_atomic_t interrupted;
 void end_on_signals();
 

@@ -1,4 +1,4 @@
-// `grapevine chaos`: hurts the nodes of a running grapevine up, and judges whether the others notice and all heals.
+// `grapevine chaos`: injects faults into the nodes of a running `grapevine up`, and checks detection and recovery.
 
 #include <optional>
 
@@ -193,7 +193,7 @@ std::vector<SideLoad::Sender> senders_of(ProcessCluster& cluster) {
     std::vector<SideLoad::Sender> senders;
     for (auto mesh = dirs.begin(); mesh != dirs.end(); ++mesh) {
         const auto next = std::next(mesh) == dirs.end() ? dirs.begin() : std::next(mesh);
-        const auto& counts = types[next->first];  // The type that most have: one of them is there to answer.
+        const auto& counts = types[next->first];  // Send to the most common type, so that some instance survives.
         const auto most = std::max_element(counts.begin(), counts.end(),
                                            [](const auto& a, const auto& b) { return a.second < b.second; });
         senders.push_back({mesh->second, next->first + '.' + most->first});

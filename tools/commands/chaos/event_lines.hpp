@@ -25,7 +25,7 @@ public:
     void on_healed(base::Duration after) override;
     // The trial is over; what follows belongs to the next step.
     void judged(std::span<const chaos::Fault> faults, const chaos::TrialResult& result);
-    // `more` members are the caller's.
+    // `more` adds members to the event.
     void ended(boost::json::object more = {});
 
 private:

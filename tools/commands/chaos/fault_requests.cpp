@@ -13,7 +13,7 @@ using boost::json::object;
 using chaos::Parameter;
 using chaos::Primitive;
 
-constexpr std::int64_t kFlapCycles = 10'000;  // As many as a node takes; the fault ends before.
+constexpr std::int64_t kFlapCycles = 10'000;  // The most that a node accepts. The fault is reverted sooner.
 constexpr std::int64_t kSeed = 1;             // The same packets are lost each time.
 
 std::string serialized(object request) {

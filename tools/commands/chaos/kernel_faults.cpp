@@ -49,7 +49,7 @@ bool KernelFaults::covers(chaos::Primitive primitive) {
 }
 
 base::Status KernelFaults::add(const std::string& sets, const std::string& input, const std::string& output) {
-    // Before the kernel looks for the socket of a packet, so that a changed port counts.
+    // Prerouting runs before the socket lookup, so a rewritten port takes effect.
     auto done = nftables_->run(own_table() + " {\nflags owner\n" + sets +
                                "\nchain incoming {\ntype filter hook prerouting priority raw\n" + input +
                                "\n}\nchain outgoing {\ntype filter hook output priority raw\n" + output + "\n}\n}\n");
@@ -57,7 +57,8 @@ base::Status KernelFaults::add(const std::string& sets, const std::string& input
     return done;
 }
 
-// The kernel keeps the time: the first packet after a cycle begins the next one, with two entries that expire.
+// The kernel does the timing. The first packet of each cycle adds two expiring set entries: one for the cycle, and one
+// for its down time.
 base::Status KernelFaults::flap(const chaos::Fault& fault, const std::string& match) {
     const std::string cycle = "cycle" + std::to_string(added_), down = "down" + std::to_string(added_);
     const auto set = [](const std::string& name, std::int64_t ms) {

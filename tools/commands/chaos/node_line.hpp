@@ -32,8 +32,8 @@ class NodeLine {
 public:
     explicit NodeLine(std::string data_dir) : data_dir_(std::move(data_dir)) {}
 
-    // Absent: it does not answer. Asking ten times a second would cost a node ten times its idle CPU. So it is asked
-    // only if it has told of an event since, or if its last answer is older than kViewAgeMax.
+    // Returns nullopt if the node does not answer. Polling ten times a second would cost it ten times its idle CPU. So
+    // the answer is cached until the node reports an event, or for kViewAgeMax.
     std::optional<chaos::View> view(base::TimePoint now);
     // The UDP port that it is bound to.
     std::optional<std::uint16_t> port();

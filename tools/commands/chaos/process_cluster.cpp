@@ -94,7 +94,7 @@ std::vector<ProcessCluster::Process> ProcessCluster::registered() {
     return out;
 }
 
-// Who has ended and was not hurt by us is not part of the cluster any more; its name is, while it may come back.
+// Refreshes the list of processes, skipping those without an id or a type.
 void ProcessCluster::look() {
     processes_ = is_supervised_ ? supervised() : registered();
     std::erase_if(processes_, [](const Process& process) { return process.id.empty() || process.node.type.empty(); });
@@ -192,7 +192,7 @@ std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair>
             const auto reply = line ? read_reply(**line) : tl::unexpected(line.error());
             const bool is_sent = reply && reply->value.contains("ending");
             const std::string ending = is_sent ? text_in(reply->value, "ending") : "";
-            // A closed mesh refuses most nodes of others: that, too, is an answer.
+            // A refusal by a closed mesh also counts as an answer.
             out[i].is_answered = reply && (!is_sent || ending == "acknowledged" || ending == "refused");
             if (out[i].is_answered) {
                 out[i].took = std::chrono::microseconds(number_in(reply->value, is_sent ? "elapsed_us" : "rtt_us"));

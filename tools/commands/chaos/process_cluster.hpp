@@ -72,7 +72,7 @@ private:
     std::vector<Process> processes_;  // As of the last look().
     std::map<std::string, Line> lines_;
     std::map<std::string, bool> allows_;  // By name and process.
-    std::optional<Respondent> holding_;   // The supervisor undoes what it did when this is closed.
+    std::optional<Respondent> holding_;   // Closing this makes the supervisor revert our kills and pauses.
     std::vector<std::string> hurt_;       // Nodes with active in-process faults.
 };
 

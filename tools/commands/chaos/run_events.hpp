@@ -1,7 +1,7 @@
 #pragma once
 
 // Passes on the events of `grapevine chaos` and `grapevine test` as they happen (docs/reference/chaos.md lists them):
-// to stdout with --events, and to the supervisor of the nodes, so that the console shows a run whoever started it.
+// to stdout with --events, and to the supervisor of the nodes, so that the console shows every run.
 //
 // The run never waits for the supervisor, except briefly at its end. If there is none, or if it refuses because it has
 // started this command itself and reads its stdout, nothing more is sent.

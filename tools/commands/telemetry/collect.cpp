@@ -1,5 +1,5 @@
-// `grapevine telemetry collect`: receives OTLP/HTTP, keeps a bounded store, and answers what trace, boot, spans and
-// metrics ask.
+// `grapevine telemetry collect`: receives OTLP/HTTP into a bounded store, and serves the queries of the other telemetry
+// commands.
 
 #include <csignal>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The flags that `collect` and `console` share: where to listen, where to keep what comes, and how much of it.
+// The flags that `collect` and `console` share: the listen address, the store's directory, and its limits.
 
 #include <string_view>
 #include <vector>

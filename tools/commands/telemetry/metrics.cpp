@@ -1,5 +1,4 @@
-// `grapevine telemetry metrics`: which metrics a collector has, and one of them with its newest values and their
-// course.
+// `grapevine telemetry metrics`: lists a collector's metrics, or shows the latest values and history of one.
 
 #include <algorithm>
 #include <chrono>

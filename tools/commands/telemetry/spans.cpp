@@ -1,5 +1,4 @@
-// `grapevine telemetry spans`: how often each span comes. One that used to come and is gone is the cheapest early
-// warning.
+// `grapevine telemetry spans`: shows the rate of each span. A span that has stopped occurring is an early warning.
 
 #include <algorithm>
 #include <chrono>

@@ -181,7 +181,7 @@ void Waterfall::measure() {
     std::size_t node = 0;
     for (const std::string& place : places_)
         node = std::max(node, place.size());
-    // The node is worth a column where there are several, or where there is room for everything.
+    // Show the node column if there are several nodes, or if the terminal is wide.
     layout_.node = width_ >= kNarrow && (places_.size() > 1 || width_ >= 120) ? std::min(node, kNodeColumnsMax) : 0;
     if (layout_.node > 0 && width_ < 100) layout_.node = std::min<std::size_t>(layout_.node, 18);
     const std::size_t beside =
