@@ -96,7 +96,7 @@ def what_cannot_be_done_is_said_in_a_line(home):
                                   (("run", "kill-node", "mesh1.broker.000000"), 3, "mesh1.broker.000000"),
                                   (("run", "partition-pair", name), 2, "partition-pair"),
                                   (("run", "clock-skew"), 3, "record traces"),
-                                  (("soak", "--report", home / "none" / "x"), 2, "its folder is not there"),
+                                  (("soak", "--report", home / "none" / "x"), 2, "its folder does not exist"),
                                   (("soak", "--report", "/proc/x"), 2, "cannot be written"),
                                   (("soak", "--spare", "nobody"), 4, "--spare: no node 'nobody'"),
                                   (("soak", "--while", "delivery=many"), 2, "delivery=N/s")):

@@ -132,7 +132,7 @@ def bad_words_are_named(home):
             (("admit", "--authority", file, "--id", NODE, "--for", "1y"), "--for: '1y' is not a time"),
             (("admit", "--authority", file, "--id", NODE, "--until", "tomorrow"), "--until: 'tomorrow' is not a time"),
             (("admit", "--authority", file, "--id", NODE, "--until", "2001-01-01"), "ticket for node abababab"),
-            (("admit", "--authority", file, "--id", NODE, "--use", "guest", "--for", "1d"), "--use: 'guest' is none of"),
+            (("admit", "--authority", file, "--id", NODE, "--use", "guest", "--for", "1d"), "--use: 'guest' is not"),
             (("admit", "--authority", file, "--id", NODE, "--types", "a,B", "--for", "1d"), "ticket for node abababab"),
             (("admit", "--authority", file, "--id", NODE, "--mesh", "M", "--for", "1d"), "ticket for node abababab"),
             (("admit", "--authority", file, "--id", NODE, "--for", "105w"), "ticket for node abababab"),

@@ -64,7 +64,7 @@ BAD = [  # words, exit code, how the line begins after "grapevine: "
     (["iroh", "connect", ONLY_ID], 2, "ticket 'endpointa", "it names only the id 8a88e3dd"),
     (["iroh", "connect", "x" * 9000], 2, ""),
     (["iroh", "ticket", "endpointabc"], 2, ""),
-    (["completion", "csh"], 2, "SHELL: 'csh' is none of"),
+    (["completion", "csh"], 2, "SHELL: 'csh' is not bash"),
     (["ls", "--data-dir", "/nonexistent"], 4, ""),
     (["debug", "ping", "a", "--count", "0"], 2, "--count: '0' is not a number"),
     (["status", "--timeout", "x"], 2, "--timeout: 'x' is not a time"),

@@ -46,7 +46,7 @@ def listens_where_it_is_told_or_where_it_can(home):
         with cli.Program(home, *SMALL, "--console", address) as up:
             assert json.loads(up.line(90))["console"] is None
             assert up.end() == 0
-            assert "going on without" in up.errors(), up.errors()
+            assert "continuing without it" in up.errors(), up.errors()
     with cli.Program(home, *SMALL, "--console", address) as up:
         _, console = converged(up)
         assert console.host == address and console.ask("/healthz")[0] == 200

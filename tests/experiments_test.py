@@ -115,7 +115,7 @@ def what_cannot_be_done_is_refused_in_one_line(home):
         assert run["outcome"] == "skipped" and "applied" not in lab.events(run), run
         lab.begin(kind="chaos-soak", for_ms=60_000, primitives=["wedge-node"])
         second = lab.begin(503, kind="chaos-soak", for_ms=60_000)
-        assert "is at work" in second["error"]["message"], second
+        assert "is running" in second["error"]["message"], second
         code, out, err = cli.run(home, "chaos", "run", "kill-node", "--up", lab.run_dir())
         assert code == 1 and "another grapevine chaos" in err, (code, out, err)
         lab.until_told("applied")

@@ -90,7 +90,7 @@ def each_failure_is_a_reset_with_its_reason(home):
                                            ("private", 5, "not_allowed", f"no rule names {app.name}"),
                                            ("down", 1, "backend_refused", "Connection refused"),
                                            ("hangs", 1, "backend_refused", "timed out"),
-                                           ("loop", 1, "backend_refused", "could lead back")):
+                                           ("loop", 1, "backend_refused", "could cause a loop")):
             app.ask("forward", ports[name], f"m.db/{name}")
             assert is_reset(ports[name]), name
             failure = app.ask("debug", "connections")["failures"][-1]

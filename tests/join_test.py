@@ -67,7 +67,7 @@ def where_a_node_lives_nothing_changes(home):
         before = {**host.files(), lock: None}
         for words in (("init", "other"), ("join", hub.say("invite")), ("join", stranger.say("invite"))):
             code, _, err = host.run(*words, *LOOPBACK)
-            assert code == 1 and "lives there already" in err and {**host.files(), lock: None} == before, (words[0], code, err)
+            assert code == 1 and "already uses" in err and {**host.files(), lock: None} == before, (words[0], code, err)
         hub.program.end()
         assert host.start("join", token).name == name, "the same join starts it, also without its issuer"
 

@@ -181,9 +181,9 @@ def the_filter_changes_while_it_runs(home):
         assert level("info,sync=off") == (0, "info,sync=off\n", "")
         assert level() == (0, "info,sync=off\n", "")
         code, out, err = level("loud")
-        assert code == 2 and out == "" and "'loud': no level" in err, (code, out, err)
+        assert code == 2 and out == "" and "'loud': unknown level" in err, (code, out, err)
         code, out, err = level("info,gosip=debug")
-        assert code == 2 and "'gosip': no target" in err, (code, out, err)
+        assert code == 2 and "'gosip': unknown target" in err, (code, out, err)
         with Control(home / "d") as control:
             answer = control.ask(op="log-level", filter="info,,")
             assert answer["ok"] is False and answer["error"]["code"] == "invalid", answer

@@ -161,7 +161,7 @@ def a_certificate_near_its_end_is_a_warning(scene):
     assert "expires on" in node.issues("certificate_expiring")[0]["text"]
     assert "its certificate expires on" in node.ask("debug", "netcheck")
     assert "expires on" in relay.errors()
-    assert get(relay.url + "healthz") == (200, "ok\ncertificate_expiring: the certificate is near its end\n")
+    assert get(relay.url + "healthz") == (200, "ok\ncertificate_expiring: the certificate expires soon\n")
 
 
 def the_console_warns_of_its_certificate_and_takes_the_renewed_one(scene):

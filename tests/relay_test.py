@@ -193,7 +193,7 @@ def reads_who_may_use_it_again(home):
         port = port_of(program)
         access.write_text("nonsense\n")
         program.proc.send_signal(signal.SIGHUP)
-        cli.wait_until(lambda: "the former access stays" in program.errors(), 10, "the error is logged")
+        cli.wait_until(lambda: "previous access list" in program.errors(), 10, "the error is logged")
         assert ask(connect(port), "/healthz").endswith("ok\n")
         assert program.end() == 0
 

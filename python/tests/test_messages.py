@@ -168,7 +168,7 @@ async def test_a_node_without_its_seed_says_so():
     (lambda node: node.subscribe("t/**", cursor="junk"), ValueError, "cursor"),
     (lambda node: node.serve(echo, "thumbs"), ValueError, "served as '/thumbs'"),
     (lambda node: node.serve(None), TypeError, "handler: "),
-    (lambda node: grapevine.Node(type="t", sedes=["x"], **LOCAL).start(), ValueError, "sedes: is no setting"),
+    (lambda node: grapevine.Node(type="t", sedes=["x"], **LOCAL).start(), ValueError, "sedes: is not a setting"),
     (lambda node: grapevine.Node(type="t", seeds=[b"x"], **LOCAL).start(), TypeError, "seeds: must be str"),
     (lambda node: grapevine.Node(type="t", **LOCAL).send("a", b""), grapevine.ClosedError, "not started"),
 ])

@@ -58,7 +58,7 @@ Result<Bytes> decode32(const Alphabet32& alphabet, std::string_view text) {
         }
         buffer &= (1U << bits) - 1U;
     }
-    if (bits >= 5) return invalid(std::string(alphabet.name) + ": no byte string has this length");
+    if (bits >= 5) return invalid(std::string(alphabet.name) + ": invalid length");
     if (buffer != 0) return invalid(std::string(alphabet.name) + ": trailing bits are not zero");
     return out;
 }

@@ -156,7 +156,7 @@ int run_completion(const cli::Parsed& parsed, const std::vector<Command>& comman
     if (shell == "bash") return print(bash_script(commands));
     if (shell == "zsh") return print(zsh_script(commands));
     if (shell == "fish") return print(fish_script(commands));
-    return cli::fail_usage("SHELL: '" + shell + "' is none of bash, zsh, fish");
+    return cli::fail_usage("SHELL: '" + shell + "' is not bash, zsh or fish");
 }
 
 }  // namespace

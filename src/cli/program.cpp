@@ -134,7 +134,7 @@ std::vector<Command> other_commands() {
         netcheck_command(),
         log_level_command(),
         {.name = "telemetry collect",
-         .summary = "receive traces, metrics and logs (OTLP/HTTP) and keep them for trace, boot, spans, metrics"},
+         .summary = "receive traces, metrics and logs (OTLP/HTTP) and store them for the other telemetry commands"},
         {.name = "console", .summary = "serve the web console"},
         {.name = "top", .summary = "show all meshes in the terminal, problems first"},
         {.name = "telemetry traces", .summary = "list the traces that a collector has, the newest first"},
@@ -174,7 +174,7 @@ std::vector<Command> all_commands() {
 cli::CommandLine program_line(const std::vector<Command>& commands) {
     cli::CommandLine root;
     root.name = "grapevine";
-    root.summary = "a self-organizing peer-to-peer mesh on iroh's wire";
+    root.summary = "a self-organizing peer-to-peer mesh, compatible with iroh";
     root.closing = kClosing;
     root.sections = help_sections();
     root.version = cli::version_text();

@@ -28,7 +28,7 @@ std::string listed(const Names& names) {
 }
 
 tl::unexpected<base::Error> no_level(std::string_view word) {
-    return base::invalid("'" + base::printable(word) + "': no level; there are " + listed(kLevelNames));
+    return base::invalid("'" + base::printable(word) + "': unknown level; the levels are " + listed(kLevelNames));
 }
 
 // Collected before being applied, because the default and its exceptions may come in any order.
@@ -48,7 +48,9 @@ base::Status take(Words& words, std::string_view word) {
     }
     const std::string_view text = word.substr(0, equals);
     const auto target = parse_target(text);
-    if (!target) return base::invalid("'" + base::printable(text) + "': no target; there are " + listed(kTargetNames));
+    if (!target)
+        return base::invalid("'" + base::printable(text) + "': unknown target; the targets are " +
+                             listed(kTargetNames));
     auto& exception = words.exceptions[static_cast<std::size_t>(*target)];
     if (exception) return base::invalid("'" + base::printable(text) + "': comes twice");
     exception = level;

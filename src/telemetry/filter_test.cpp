@@ -27,9 +27,9 @@ TEST(Filter, ExceptionsComeInAnyOrder) {
 
 TEST(Filter, ErrorsNameTheWord) {
     const auto message = [](std::string_view text) { return Filter::parse(text).error().message; };
-    EXPECT_EQ(message("loud"), "'loud': no level; there are off, error, warn, info, debug, trace");
-    EXPECT_EQ(message("gossip=loud"), "'loud': no level; there are off, error, warn, info, debug, trace");
-    EXPECT_TRUE(message("info,talk=debug").starts_with("'talk': no target; there are node, peer, gossip"));
+    EXPECT_EQ(message("loud"), "'loud': unknown level; the levels are off, error, warn, info, debug, trace");
+    EXPECT_EQ(message("gossip=loud"), "'loud': unknown level; the levels are off, error, warn, info, debug, trace");
+    EXPECT_TRUE(message("info,talk=debug").starts_with("'talk': unknown target; the targets are node, peer, gossip"));
     EXPECT_EQ(message("info,debug"), "'debug': a second default level");
     EXPECT_EQ(message("gossip=debug,gossip=trace"), "'gossip': comes twice");
     EXPECT_FALSE(Filter::parse(""));

@@ -55,26 +55,27 @@ inline constexpr MetricSpec kBytesSent{"mesh.bytes_sent", "By", "Bytes of frames
 inline constexpr MetricSpec kBytesReceived{"mesh.bytes_received", "By", "Bytes of frames received."};
 inline constexpr MetricSpec kFramesSent{"mesh.frames_sent", "{frame}", "Frames sent, by kind of operation."};
 inline constexpr MetricSpec kFramesReceived{"mesh.frames_received", "{frame}", "Frames received."};
-inline constexpr MetricSpec kQueueDepth{"mesh.queue.depth", "{item}", "What waits in a queue now.", Instrument::gauge};
-inline constexpr MetricSpec kQueueSize{"mesh.queue.size", "By", "What a queue occupies now.", Instrument::gauge};
-inline constexpr MetricSpec kAdmissions{"mesh.admissions", "{event}", "What the gatekeeper of a mesh did."};
+inline constexpr MetricSpec kQueueDepth{"mesh.queue.depth", "{item}", "Items in a queue.", Instrument::gauge};
+inline constexpr MetricSpec kQueueSize{"mesh.queue.size", "By", "Memory used by a queue.", Instrument::gauge};
+inline constexpr MetricSpec kAdmissions{"mesh.admissions", "{event}", "Admission events, by kind."};
 
 // Metrics that are not derived from counters.
 inline constexpr MetricSpec kPeerRtt{"mesh.peer.rtt_ms", "ms", "Round trips of pings to mesh services.",
                                      Instrument::histogram};
 inline constexpr MetricSpec kPeerSmoothedRtt{"mesh.peer.srtt_ms", "ms",
                                              "Smoothed round trip of the link to a neighbour.", Instrument::gauge};
-inline constexpr MetricSpec kPeerSilence{"mesh.peer.silence_ms", "ms", "Since a neighbour was last heard.",
+inline constexpr MetricSpec kPeerSilence{"mesh.peer.silence_ms", "ms", "Time since a neighbour was last heard.",
                                          Instrument::gauge};
 inline constexpr MetricSpec kHealthIssues{"mesh.health.issues", "{issue}",
-                                          "What is wrong with the node now, by code and severity.", Instrument::gauge};
+                                          "Current health issues, by code and severity.", Instrument::gauge};
 inline constexpr MetricSpec kHops{"mesh.gossip.hops", "{hop}", "Hops of deliveries on the mesh's swarm.",
                                   Instrument::histogram};
-inline constexpr MetricSpec kCpuUsed{"mesh.node.cpu_used_cores", "{core}", "Cores used of late.", Instrument::gauge};
-inline constexpr MetricSpec kCpuBudget{"mesh.node.cpu_budget_cores", "{core}", "Cores that it may use.",
+inline constexpr MetricSpec kCpuUsed{"mesh.node.cpu_used_cores", "{core}", "Recent CPU use.", Instrument::gauge};
+inline constexpr MetricSpec kCpuBudget{"mesh.node.cpu_budget_cores", "{core}", "The node's CPU budget.",
                                        Instrument::gauge};
 inline constexpr MetricSpec kRamUsed{"mesh.node.ram_used_gb", "GBy", "Resident memory.", Instrument::gauge};
-inline constexpr MetricSpec kRamBudget{"mesh.node.ram_budget_gb", "GBy", "Memory that it may use.", Instrument::gauge};
+inline constexpr MetricSpec kRamBudget{"mesh.node.ram_budget_gb", "GBy", "The node's memory budget.",
+                                       Instrument::gauge};
 
 }  // namespace metrics
 

@@ -44,7 +44,7 @@ void ConsoleChild::begin() {
     timer_ = runtime_.at(runtime_.now() + kReadyWithin, base::Duration::zero(), [this] {
         timer_.reset();
         choice_ = Choice::made;
-        say_("console: is not ready in time; going on without");
+        say_("console: was not ready in time; continuing without it");
         process_->signal(SIGKILL);
         decide();
     });
@@ -105,7 +105,8 @@ void ConsoleChild::on_exit(int wait_status) {
     }
     const bool again = !url_.empty();
     say_("console: ended, " + io::describe_wait_status(wait_status) +
-         (again ? "; starting it again" : "; going on without, see " + (config_.directory / "console.log").string()));
+         (again ? "; starting it again"
+                : "; continuing without it, see " + (config_.directory / "console.log").string()));
     if (again) {
         again_ = runtime_.now() - process_->started() > kStable ? kAgainFirst : again_;
         start_again();

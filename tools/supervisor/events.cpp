@@ -159,17 +159,16 @@ int run_events(const cli::Parsed& parsed) {
 }  // namespace
 
 Command events_command() {
-    return {
-        .name = "lab events",
-        .details =
-            "What the supervisor does to nodes, and what one running node of each mesh says of its mesh: who "
-            "joined, left, "
-            "is suspected, or died, and who declared it. One line each, with its time and who says it, until Ctrl-C.",
-        .codes = kSupervisorCodes,
-        .flags =
-            joined_flags({{"--json", cli::Arity::none, "", "one JSON object a line, with its source; more of them"}},
-                         supervisor_flags()),
-        .run = run_events};
+    return {.name = "lab events",
+            .details =
+                "Prints the supervisor's actions, and the membership events that one running node of each mesh "
+                "reports: joins, leaves, suspicions, and deaths with their accusers. Each line has its time and "
+                "source. Runs until Ctrl-C.",
+            .codes = kSupervisorCodes,
+            .flags = joined_flags(
+                {{"--json", cli::Arity::none, "", "one JSON object a line, with its source; includes more events"}},
+                supervisor_flags()),
+            .run = run_events};
 }
 
 }  // namespace grapevine::apps

@@ -57,7 +57,7 @@ Experiments::~Experiments() {
 
 base::Status Experiments::check_idle() const {
     if (!is_busy()) return {};
-    return base::fail(base::ErrorCode::busy, runs_.back().command + " is at work; wait for its end, or stop it");
+    return base::fail(base::ErrorCode::busy, runs_.back().command + " is running; wait for it to end, or stop it");
 }
 
 void Experiments::add_run(ExperimentKind kind, std::string command) {
@@ -93,7 +93,7 @@ base::Status Experiments::report(io::ClientId client, const ExperimentEventReque
 void Experiments::on_gone(io::ClientId client) {
     if (reporter_ != client) return;
     reporter_.reset();
-    if (!summary_) log_ = "the command has ended without saying how it went";
+    if (!summary_) log_ = "the command has ended without reporting a result";
     const object* load = summary_ ? object_in(*summary_, "load") : nullptr;
     const bool has_lost = load != nullptr && number_in(*load, "lost") > 0;
     judge(runs_.back(), has_lost ? 1 : 0);
@@ -226,7 +226,7 @@ void Experiments::on_exit(int wait_status) {
 
 base::Status Experiments::stop(io::ClientId client) {
     if (!is_busy() || runs_.back().state == ExperimentRun::State::starting)
-        return base::fail(base::ErrorCode::not_found, "no experiment is at work");
+        return base::fail(base::ErrorCode::not_found, "no experiment is running");
     if (reporter_) return base::invalid(runs_.back().command + " was started in a terminal; end it there with Ctrl-C");
     stoppers_.push_back(client);
     if (std::exchange(runs_.back().state, ExperimentRun::State::stopping) != ExperimentRun::State::stopping) {

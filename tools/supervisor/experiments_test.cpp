@@ -121,7 +121,7 @@ TEST_F(ExperimentsTest, ThereIsOneAtATimeAndItCanBeStopped) {
     const auto second = experiments->start({2}, {});
     ASSERT_FALSE(second);
     EXPECT_EQ(second.error().code, base::ErrorCode::busy);
-    EXPECT_EQ(second.error().message, "grapevine chaos run kill-node is at work; wait for its end, or stop it");
+    EXPECT_EQ(second.error().message, "grapevine chaos run kill-node is running; wait for it to end, or stop it");
     ASSERT_TRUE(experiments->stop({3}));
     EXPECT_EQ(run_text(answer(), "outcome"), "stopped");
     EXPECT_FALSE(experiments->stop({3})) << "nothing is at work";

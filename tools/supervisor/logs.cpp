@@ -49,17 +49,17 @@ int run_logs(const cli::Parsed& parsed) {
 }  // namespace
 
 Command logs_command() {
-    return {
-        .name = "lab logs",
-        .arguments = {"NAME", 1, 1},
-        .details =
-            "NAME is a node's name or id, or MESH.TYPE if exactly one fits; also of one that has ended. At most the "
-            "last 64 KiB. Control characters are shown as \\xNN.",
-        .codes = kSupervisorCodes,
-        .flags = joined_flags({{"--lines", cli::Arity::one, "N", "the last N lines (default 100)", {}, {}, "-n"},
-                               {"--follow", cli::Arity::none, "", "then print what comes, until Ctrl-C", {}, {}, "-f"}},
-                              supervisor_flags()),
-        .run = run_logs};
+    return {.name = "lab logs",
+            .arguments = {"NAME", 1, 1},
+            .details =
+                "NAME is a node's name or id, or MESH.TYPE if exactly one matches. The node may have ended. Prints at "
+                "most the last 64 KiB. Control characters are shown as \\xNN.",
+            .codes = kSupervisorCodes,
+            .flags = joined_flags(
+                {{"--lines", cli::Arity::one, "N", "the last N lines (default 100)", {}, {}, "-n"},
+                 {"--follow", cli::Arity::none, "", "keep printing new lines, until Ctrl-C", {}, {}, "-f"}},
+                supervisor_flags()),
+            .run = run_logs};
 }
 
 }  // namespace grapevine::apps

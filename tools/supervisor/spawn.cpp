@@ -69,12 +69,12 @@ Command spawn_command() {
             .arguments = {"MESH.TYPE", 1, 1},
             .details =
                 "MESH may be new: its first node is then its own seed. Types are broker, gateway, compute, registry, "
-                "and those that the grapevine up was started with. Done when all are ready; if one ends before, the "
-                "end of its log says why.",
+                "and those that the grapevine up was started with. Done when all are ready; if one exits first, the "
+                "end of its log is shown.",
             .codes = kSupervisorCodes,
             .flags = joined_flags(
                 {{"--count", cli::Arity::one, "N", "how many (default 1)"},
-                 {"--cpu", cli::Arity::one, "MILLICORES", "the CPU budget that each states"},
+                 {"--cpu", cli::Arity::one, "MILLICORES", "the CPU budget that each announces"},
                  {"--memory", cli::Arity::one, "SIZE", "the memory budget that each announces, as in 64MiB"},
                  {"--json", cli::Arity::none, "", "one JSON object, as the supervisor gives it"}},
                 supervisor_flags()),

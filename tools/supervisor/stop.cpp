@@ -48,7 +48,7 @@ Command command_of(const std::string& details) {
     return {
         .name = "lab " + std::string(name(kAction)),
         .arguments = {"NAME...", 1, kNodesMax},
-        .details = "NAME is a node's name or id, or MESH.TYPE if exactly one fits. " + details,
+        .details = "NAME is a node's name or id, or MESH.TYPE if exactly one matches. " + details,
         .codes = kSupervisorCodes,
         .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object a node, as the supervisor gives it"}},
                               supervisor_flags()),
@@ -59,29 +59,29 @@ Command command_of(const std::string& details) {
 
 Command stop_command() {
     return command_of<Action::stop>(
-        "It finishes its current work and leaves the mesh; after 2 s it is killed. Done when it "
-        "has ended, and it stays so, also under --respawn.");
+        "It finishes its current work and leaves the mesh; after 2 s it is killed. Returns when it has ended. It stays "
+        "down, even with --respawn.");
 }
 
 Command kill_command() {
     return command_of<Action::kill>(
-        "It says nothing to anybody: its mesh has to find out. It stays dead, also under "
+        "The node sends no goodbye, so its mesh has to detect the failure. It stays dead, also under "
         "--respawn.");
 }
 
 Command restart_command() {
     return command_of<Action::restart>(
-        "With the same identity; one that has ended is started again. Done when it is ready.");
+        "The node keeps its identity, and may have ended already. Returns when it is ready.");
 }
 
 Command wedge_command() {
     return command_of<Action::wedge>(
-        "As a node that hangs: it keeps its sockets and answers nothing, until resume, "
+        "Simulates a node that hangs: it keeps its sockets and answers nothing, until resume, "
         "stop, restart or kill.");
 }
 
 Command resume_command() {
-    return command_of<Action::resume>("It then refutes any suspicion of it.");
+    return command_of<Action::resume>("The node then refutes any suspicion against it.");
 }
 
 }  // namespace grapevine::apps

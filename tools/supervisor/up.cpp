@@ -90,7 +90,7 @@ private:
             if (auto entry = ConsoleChild::admit(cluster.root, cluster.meshes, config.directory)) {
                 config.entry = std::move(*entry);
             } else {
-                say("console: " + entry.error().message + "; it is a node of no mesh");
+                say("console: " + entry.error().message + "; it does not join a mesh");
                 config.mesh.clear();
             }
         }

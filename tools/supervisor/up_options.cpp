@@ -91,9 +91,9 @@ std::vector<cli::Flag> up_flags() {
          "a gateway of mesh1 sends this many messages a second to mesh2.broker (with one mesh, to mesh1.broker)"},
         {"--events", cli::Arity::one, "RATE",
          "this many events a second flow from mesh1 to mesh2 on demo/orders; gateways keep demo/**"},
-        {"--respawn", cli::Arity::none, "", "start a node that died again, with the same identity"},
+        {"--respawn", cli::Arity::none, "", "restart a node that died, with the same identity"},
         {"--closed", cli::Arity::none, "",
-         "closed meshes: an authority of each in the data directory, and a ticket for each node"},
+         "close the meshes: create an authority for each, and a ticket for each node"},
         {"--relays", cli::Arity::none, "",
          "each gateway serves a relay, and the other nodes of its mesh connect to it"},
         {"--allow-faults", cli::Arity::none, "",
@@ -159,8 +159,9 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
         if (!listen) return base::invalid("--console: " + listen.error().message);
         if (!options.console) return base::invalid("--console: cannot be used with --no-console");
         if (!listen->is_loopback()) {
-            return base::invalid("--console: '" + listen->text() +
-                                 "' is not loopback: `grapevine console` beside it takes --tls-cert and --tls-key");
+            return base::invalid(
+                "--console: '" + listen->text() +
+                "' is not loopback: run `grapevine console` separately, with --tls-cert and --tls-key");
         }
         options.console_listen = *listen;
     }

@@ -103,7 +103,7 @@ TopLine pause_line(const TopModel& model, std::size_t columns) {
     const std::string when = clock_of(model.paused()->wall.unix_ms, *model.paused());
     return bar_of_parts({{" PAUSED at " + when, Look::loud},
                          {"p goes on", Look::loud},
-                         {model.is_stale() ? "this is old: more happened since" : "", Look::loud, 1}},
+                         {model.is_stale() ? "outdated: there are newer changes" : "", Look::loud, 1}},
                         columns, Look::loud);
 }
 

@@ -210,7 +210,7 @@ TEST_F(TopDrawTest, ThePauseIsLoud) {
     world_.on_source("supervisor", console::SourceState::up, "back", at_);
     observe();
     const std::vector<TopLine> lines = screen_of(model_, {80, 24});
-    EXPECT_EQ(plain_text(lines[1]), " PAUSED at 22:15:38  p goes on  this is old: more happened since");
+    EXPECT_EQ(plain_text(lines[1]), " PAUSED at 22:15:38  p goes on  outdated: there are newer changes");
     ASSERT_EQ(lines[1].size(), 1U);
     EXPECT_EQ(lines[1][0].look, Look::loud);
     EXPECT_EQ(width_of(lines[1]), 80U) << "the whole line";

@@ -50,7 +50,7 @@ std::string state_words(const TopPicture& picture, const TopNode& node) {
 
 std::string process_words(const TopNode& node) {
     const std::string_view word = console::name(node.row.process);
-    return word.empty() ? (node.row.here ? "runs on this machine" : "not on this machine, or nobody says")
+    return word.empty() ? (node.row.here ? "runs on this machine" : "not on this machine, or unknown")
                         : std::string(word);
 }
 
@@ -58,7 +58,7 @@ std::string digest_words(const TopPicture& picture, const TopNode& node) {
     const console::Digest& digest = node.row.digest;
     if (digest.sequence == 0) return "none was heard";
     return "sequence " + std::to_string(digest.sequence) + ", " + span_of(age_ms(digest, picture.at())) + " ago, by " +
-           std::string(console::name(digest.via)) + ", in the words of " + picture.name_of(digest.source);
+           std::string(console::name(digest.via)) + ", reported by " + picture.name_of(digest.source);
 }
 
 std::string messages_words(const TopNode& node) {
@@ -160,25 +160,25 @@ std::vector<TopLine> help_lines(std::size_t columns) {
         {"Enter", "details of the chosen node"},
         {"s, S", "next, previous column to sort by"},
         {"r", "reverse the order"},
-        {"/", "filter: words that all must hold"},
+        {"/", "filter: all terms must match"},
         {"", "  mesh:NAME, type:NAME"},
         {"", "  state:trouble, state:well, or one of dead,"},
         {"", "  suspected, wedged, over, unknown, ended,"},
-        {"", "  starting, left; its beginning is enough"},
+        {"", "  starting, left; a prefix is enough"},
         {"", "  a part of a name or address, an id"},
         {"m", "only one mesh, then the next"},
         {"t", "the timeline"},
         {"a", "all alerts"},
-        {"p", "pause: what is shown stands still"},
+        {"p", "pause the display"},
         {"Esc", "back; on the table show all nodes"},
         {"Ctrl-L", "draw all anew"},
         {"q", "back, or quit; Q quits"},
         {"", ""},
         {"!612/500m", "uses more than its budget"},
-        {"-", "nobody says: IN/S and OUT/S take two"},
+        {"-", "no data: IN/S and OUT/S need two"},
         {"", "  digests of a node"},
         {"AGE", "of the node's newest digest"},
-        {"unknown", "what cannot be known now: never well"},
+        {"unknown", "the state cannot be determined now"},
     }};
     std::vector<TopLine> out;
     for (const auto& [key, words] : kHelp) {

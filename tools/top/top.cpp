@@ -272,20 +272,17 @@ int run_top(const cli::Parsed& parsed) {
 Command top_command() {
     return {.name = "top",
             .details =
-                "Every node of this user that runs on this machine is asked, and so is the supervisor of `grapevine "
-                "up`; it "
-                "serves nothing and changes nothing. Above are meshes, sources that are down and alerts; then the "
-                "nodes, the "
-                "worst first; below what happened last. What cannot be known is shown as unknown, never as well. ? "
-                "shows the "
-                "keys: / filters, s sorts, Enter shows one node, p pauses, q quits.\n\n"
-                "--once prints all of it once, as soon as whatever runs here was heard, after 3 s at the latest.",
+                "Queries all your nodes on this machine, and the supervisor of `grapevine up`. It changes nothing. "
+                "From the top, the screen shows meshes, sources that are down, alerts, nodes (worst first) and recent "
+                "events. A state that cannot be determined is shown as unknown. Press ? for the keys: / filters, s "
+                "sorts, Enter shows one node, p pauses, q quits.\n\n"
+                "--once prints everything once, when all local nodes have answered or after 3 s.",
             .codes = "0 ended as asked, 1 failed, 2 usage, or no terminal",
             .flags = {{"--once", cli::Arity::none, "", "print one frame and end; needs no terminal"},
                       {"--json", cli::Arity::none, "",
                        "with --once: one JSON object, as the console's /api/world, and events"},
                       {"--filter", cli::Arity::one, "TEXT",
-                       "only nodes that pass: mesh:NAME, type:NAME, state:trouble, a part of a name"},
+                       "show only matching nodes: mesh:NAME, type:NAME, state:trouble, a part of a name"},
                       {"--fabric", cli::Arity::one, "FABRIC", "the fabric's name", "default"},
                       {"--up", cli::Arity::one, "DIR",
                        "the run directory of the `grapevine up` to ask (default: the only one)"}},

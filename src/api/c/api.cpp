@@ -196,7 +196,7 @@ grapevine_error* grapevine_answer(grapevine_node node, grapevine_handle message,
             refuse("data", "a reply of " + std::to_string(size) + " bytes is more than 60 KiB");
         if (!answer(find_node(node)->mailbox(), message, answer_of(code, data_of("data", data, size))))
             throw Failure{GRAPEVINE_CLOSED,
-                          "message " + std::to_string(message) + ": is answered already, or too late"};
+                          "message " + std::to_string(message) + ": was already answered, or its deadline has passed"};
     });
 }
 

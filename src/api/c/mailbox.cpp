@@ -57,7 +57,8 @@ void Mailbox::submit(Command command, const Charge& charge, const HandleUse& use
     const bool is_operation = charge.lane != Lane::none;
     if (is_closed_ || (is_stopped_ && is_operation)) throw Failure{GRAPEVINE_CLOSED, "node: has stopped"};
     OpenHandle* open = check(use, charge.lane);
-    if (!fits(charge)) throw Failure{GRAPEVINE_AGAIN, "node: too many operations are under way; receive some"};
+    if (!fits(charge))
+        throw Failure{GRAPEVINE_AGAIN, "node: too many operations are under way; call grapevine_receive()"};
     commands_.push_back(std::move(command));
     if (is_operation) {
         ++loads_[index_of(charge.lane)].count;

@@ -35,7 +35,7 @@ void add(cli::Parsed& flags, const std::string& key, const std::string& value) {
         std::string keys;
         for (const cli::Setting& known : table)
             keys += (keys.empty() ? "" : ", ") + std::string(known.key);
-        refuse(base::printable(key), "is no setting; there are " + keys);
+        refuse(base::printable(key), "is not a setting; the settings are " + keys);
     }
     if (setting->arity == cli::Setting::Arity::none && value == "false") return;
     if (setting->arity == cli::Setting::Arity::none && value != "true") refuse(key, "must be true or false");
@@ -90,7 +90,7 @@ ForwardingOptions read_forwarding(const char* const* rules) {
                      : key == "proxy_protocol" ? &options.proxy_protocol
                      : key == "forward"        ? &options.forward
                                                : nullptr;
-        if (list == nullptr) refuse(base::printable(key), "is none of expose, allow, proxy_protocol and forward");
+        if (list == nullptr) refuse(base::printable(key), "must be expose, allow, proxy_protocol or forward");
         list->push_back(value);
     }
     return options;

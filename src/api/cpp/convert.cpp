@@ -64,7 +64,7 @@ base::Result<base::SocketAddr> parse_advertised(std::string_view text) {
     if (has_port && addr->port == 0)
         return base::invalid(subject + "nobody can be reached at port 0; without a port, the bound one is announced");
     if (addr->is_unspecified())
-        return base::invalid(subject + "stands for any address; name one at which others reach this node");
+        return base::invalid(subject + "is a wildcard address; name one at which others reach this node");
     if (addr->is_multicast())
         return base::invalid(subject + "is a multicast or reserved address, at which no node can be reached");
     return addr;

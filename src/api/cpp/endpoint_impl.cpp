@@ -182,8 +182,8 @@ SwarmListener* Endpoint::Impl::listener_of(const base::SwarmId& swarm) const {
 
 Status Endpoint::Impl::serve(std::string_view alpn, Protocol& protocol) {
     if (std::find(alpns_.begin(), alpns_.end(), alpn) == alpns_.end()) {
-        return tl::unexpected(Error{Error::Code::invalid, "alpn '" + base::printable(alpn) +
-                                                              "': is not among those the endpoint was made with"});
+        return tl::unexpected(Error{Error::Code::invalid,
+                                    "alpn '" + base::printable(alpn) + "': is not in the endpoint's `alpns` option"});
     }
     served_.insert_or_assign(std::string(alpn), &protocol);
     return {};

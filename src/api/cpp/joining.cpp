@@ -223,7 +223,7 @@ base::Error lives_there(const fs::path& data_dir) {
     return {base::ErrorCode::busy,
             io::file_subject("data directory", data_dir) + ": a node" +
                 (ticket ? " of mesh " + ticket->value.mesh : "") +
-                " lives there already, so nothing was changed. 'grapevine node' starts it, and its settings are in " +
+                " already uses it, so nothing was changed. 'grapevine node' starts it, and its settings are in " +
                 cli::kKeptSettingsFile + " there. A second node needs another --data-dir"};
 }
 

@@ -155,7 +155,7 @@ void MeshPart::take_stream(const delivery::Handle& asked) {
     const auto handler = wire::find_handler(stream_handlers_, asked.name);
     std::unique_ptr<StreamListener> listener;
     const StreamHandler chosen = handler == stream_handlers_.end() ? nullptr : handler->second;
-    const auto thrown = run_user_code(host_.runtime(), "a handler of streams", [&] {
+    const auto thrown = run_user_code(host_.runtime(), "a stream handler", [&] {
         listener = chosen ? chosen({asked.from.hex(), asked.name, asked.time_left, caller_of(asked.from)}) : nullptr;
     });
     if (thrown || !listener) {

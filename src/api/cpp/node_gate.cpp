@@ -17,7 +17,7 @@ Status NodeGate::post(std::function<void(Node&)> work) {
     if (runtime_ == nullptr) return tl::unexpected(Error{Error::Code::not_found, "node: it has gone"});
     if (waiting_ >= kWaitingMax) {
         return tl::unexpected(Error{Error::Code::exhausted, "node: " + std::to_string(kWaitingMax) +
-                                                                " calls of other threads wait for its loop"});
+                                                                " calls from other threads are waiting for its loop"});
     }
     ++waiting_;
     runtime_->post([self = shared_from_this(), work = std::move(work)] { self->take(work); });

@@ -323,12 +323,12 @@ cli::CommandLine cli::node_command_line(const NodePreset& preset, std::string na
     line.arguments = preset.type.empty() ? "--mesh NAME --type NAME" : "--mesh NAME";
     line.summary = preset.type.empty() ? "run one node of a mesh" : "run one " + preset.type + " of a mesh";
     line.details =
-        "Prints one JSON line on stdout when it listens, and behind a router another one with a ticket that works from "
-        "other networks. SIGTERM or SIGINT leaves the mesh within 2 s; a "
-        "second one ends at once. SIGHUP leaves when the terminal is closed; without a terminal it reads the settings "
-        "again. After `grapevine init` or `join` it needs no option.";
+        "Prints one JSON line on stdout when it listens. Behind a NAT, a second line has a ticket that works from "
+        "other networks. On SIGTERM or SIGINT the node leaves the mesh within 2 s; a second signal ends it at once. On "
+        "SIGHUP it leaves if it has a terminal, and otherwise reloads its settings. After `grapevine init` or `join` "
+        "it needs no option.";
     line.closing =
-        "A flag wins over the environment [in brackets], that over the file, that over the default.\n\n"
+        "Order of precedence: flags, the environment [in brackets], the file, the defaults.\n\n"
         "Exit codes: 0 left as asked, 1 failed, 2 usage; with a token also " +
         std::string(kTokenCodes);
     line.flags = node_flags(preset.type);

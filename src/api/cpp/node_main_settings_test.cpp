@@ -73,8 +73,8 @@ TEST(Settings, AnAdvertisedAddressIsOneAtWhichSomebodyCanBeReached) {
     EXPECT_EQ(error_of(with("example.org:4000")),
               "--advertise: address 'example.org:4000': must be an IP address, IPV4:PORT or [IPV6]:PORT");
     const std::pair<const char*, const char*> bad[] = {
-        {"10.0.0.1:0", "port 0"}, {"10.0.0.1:70000", "must be"},   {"0.0.0.0:4000", "any address"},
-        {"::", "any address"},    {"224.0.0.1:4000", "multicast"}, {"ff02::1", "multicast"},
+        {"10.0.0.1:0", "port 0"}, {"10.0.0.1:70000", "must be"},   {"0.0.0.0:4000", "wildcard"},
+        {"::", "wildcard"},       {"224.0.0.1:4000", "multicast"}, {"ff02::1", "multicast"},
         {"[::1]", "must be"}};
     for (const auto& [address, word] : bad)
         EXPECT_NE(error_of(with(address)).find(word), std::string::npos) << error_of(with(address));
@@ -171,9 +171,11 @@ INSTANTIATE_TEST_SUITE_P(
         BadValue{{"--authority", "abc"}, {}, "--authority: "},
         BadValue{{"--ticket", ""}, {}, "--ticket: must not be empty"},
         BadValue{{}, {{"MESH_AUTHORITY", "abc"}}, "--authority: "},
-        BadValue{{"--log", "loud"}, {}, "--log: 'loud': no level; there are off, error, warn, info, debug, trace"},
-        BadValue{{"--log", "info,gosip=debug"}, {}, "--log: 'gosip': no target; there are node, peer, gossip"},
-        BadValue{{}, {{"MESH_LOG", "debug,"}}, "--log: '': no level"},
+        BadValue{
+            {"--log", "loud"}, {}, "--log: 'loud': unknown level; the levels are off, error, warn, info, debug, trace"},
+        BadValue{
+            {"--log", "info,gosip=debug"}, {}, "--log: 'gosip': unknown target; the targets are node, peer, gossip"},
+        BadValue{{}, {{"MESH_LOG", "debug,"}}, "--log: '': unknown level"},
         BadValue{{"--log-format", "xml"}, {}, "--log-format: 'xml' is none of human|json"},
         BadValue{{"--mdns", "yes"}, {}, "--mdns: 'yes' is none of true|false"},
         BadValue{{}, {{"MESH_MDNS_ENABLE", "on"}}, "--mdns: 'on' is none of true|false"},

@@ -23,7 +23,7 @@ std::optional<std::string> run_user_code(io::Runtime& runtime, std::string_view 
     } catch (const std::exception& e) {
         what = e.what();
     } catch (...) {
-        what = "something that is no std::exception";
+        what = "an exception not derived from std::exception";
     }
     runtime.note_exception(callback, what);
     return what;

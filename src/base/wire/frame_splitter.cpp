@@ -53,7 +53,7 @@ void FrameSplitter::feed(base::ByteView data) {
 }
 
 base::Result<std::optional<FrameSplitter::Whole>> FrameSplitter::peek() {
-    if (dead_) return base::invalid(std::string(family_->name) + " stream: dead after an error");
+    if (dead_) return base::invalid(std::string(family_->name) + " stream: unusable after an earlier error");
     const base::ByteView held = buffer_.view();
     if (held.empty()) return std::nullopt;
     const std::uint8_t tag = held.front();

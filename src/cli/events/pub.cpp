@@ -150,7 +150,7 @@ int run_pub(const cli::Parsed& parsed) {
                                     {"duplicates", publishing.duplicates()}}));
     else if (publishing.duplicates() > 0)
         cli::complain(std::to_string(publishing.duplicates()) +
-                      " events were not stored again: earlier ones had their ids");
+                      " events were not stored again: their ids were already used");
     if (done) return 0;
     if (done.error().code == base::ErrorCode::busy)
         done.error().message += parsed.text("--copies", "0") != "0"
@@ -172,14 +172,15 @@ Command pub_command() {
                 "while it is offline. The command ends when they are on that node's disk. A topic is "
                 "TENANT/PART/..., as in acme/orders/eu. --timeout is the longest wait without progress.",
             .codes = "0 on disk, 1 failed or disk full, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",
-            .flags = joined_flags({{"--copies", cli::Arity::one, "N",
-                                    "also wait until N keepers have them, and all before them, on disk", "0"},
-                                   {"--id", cli::Arity::one, "ID",
-                                    "take the event only once, so that the command can be repeated; line N gets ID:N"},
-                                   {"--header", cli::Arity::many, "NAME=VALUE", "a header for each event"},
-                                   {"--file", cli::Arity::one, "FILE", "one event of up to 16 MiB; - is all of stdin"},
-                                   {"--json", cli::Arity::none, "", "one JSON object: node, stored, duplicates"}},
-                                  query_flags()),
+            .flags = joined_flags(
+                {{"--copies", cli::Arity::one, "N",
+                  "also wait until N keepers have these and all earlier events on disk", "0"},
+                 {"--id", cli::Arity::one, "ID",
+                  "an id that makes the log ignore duplicates, so that the command can be repeated; line N gets ID:N"},
+                 {"--header", cli::Arity::many, "NAME=VALUE", "a header for each event"},
+                 {"--file", cli::Arity::one, "FILE", "one event of up to 16 MiB; - is all of stdin"},
+                 {"--json", cli::Arity::none, "", "one JSON object: node, stored, duplicates"}},
+                query_flags()),
             .run = run_pub};
 }
 

@@ -35,7 +35,7 @@ Command purge_command() {
             .summary = "delete the events of a tenant or a publisher from one node",
             .details =
                 "The running node deletes what it holds of them now, as if it had expired, and does not copy it "
-                "again. Later events are kept as usual. Other holders keep their copies, so type this on each.",
+                "again. Later events are kept as usual. Other holders keep their copies, so run this on each of them.",
             .codes = "0 deleted, 1 failed, 2 usage, 4 no such log or keeper, or no such node runs, 124 timed out",
             .flags = joined_flags({{"--publisher", cli::Arity::one, "NAME",
                                     "only the events of this node: its name, or the start of its id"},

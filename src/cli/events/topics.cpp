@@ -165,8 +165,7 @@ Command topics_command() {
                 "A running node asks all holders. They count the events of each topic since their own start. FIRST and "
                 "END are the offsets that a holder has; after a restore they repeat, so compare EVENTS too. Readers "
                 "are listed while they read. The last table shows the "
-                "node's own subscriptions, and whom "
-                "they are waiting for.",
+                "node's own subscriptions, and the holders that they wait for.",
             .codes = "0 listed, 1 failed, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",
             .flags = joined_flags(
                 {{"--cursor", cli::Arity::one, "FILE", "also show how far this cursor is behind"}, kJsonFlag},

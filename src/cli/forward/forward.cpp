@@ -79,8 +79,7 @@ int run_services(const cli::Parsed& parsed) {
         }
     });
     if (parsed.has("--json")) return print(boost::json::serialize(object{{"ok", true}, {"services", services}}) + '\n');
-    return print(
-        table_or("no node that this one knows offers a service", {{"SERVICE"}, {"OFFERED BY"}}, std::move(rows)));
+    return print(table_or("no known node offers a service", {{"SERVICE"}, {"OFFERED BY"}}, std::move(rows)));
 }
 
 int run_connections(const cli::Parsed& parsed) {
@@ -124,7 +123,7 @@ Command expose_command() {
         .codes = kForwardCodes,
         .flags = joined_flags(
             {{"--allow", cli::Arity::many, "WHO", "an id, MESH.TYPE or MESH that may use it; nobody else may"},
-             {"--proxy-protocol", cli::Arity::none, "", "tell the server who calls, by PROXY protocol v2"},
+             {"--proxy-protocol", cli::Arity::none, "", "send the caller's identity to the server (PROXY protocol v2)"},
              kRemoveFlag,
              kJsonFlag},
             query_flags()),

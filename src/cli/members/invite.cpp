@@ -40,8 +40,9 @@ int run_invite(const cli::Parsed& parsed) {
     add_topic_grants(parsed, request);
     const int code = show_reply(parsed, ask_issuer(parsed, request), token_line);
     if (code == 0 && parsed.has("--keep") && !parsed.has("--json"))
-        cli::complain("the token only allows it to keep events; to do so, it needs: grapevine join TOKEN --keep '" +
-                      parsed.list("--keep").front() + "'");
+        cli::complain(
+            "the token only allows the new node to keep events; to enable that, use: grapevine join TOKEN --keep '" +
+            parsed.list("--keep").front() + "'");
     return code;
 }
 
@@ -56,7 +57,7 @@ std::string invites_text(const boost::json::object& answer) {
                         {std::to_string(number_in(*row, "used")) + " of " + std::to_string(number_in(*row, "uses"))},
                         {when_cell(*row, "expires_unix_s")},
                         {topics_cell(*row)}});
-    if (rows.empty()) return text_in(answer, "node") + " has no tokens that have not expired\n";
+    if (rows.empty()) return text_in(answer, "node") + " has no unexpired tokens\n";
     return table_text(inspect_terminal(1), {{"ID"}, {"TYPE"}, {"STATE"}, {"USED"}, {"ENDS"}, {"TOPICS"}},
                       std::move(rows));
 }
@@ -65,7 +66,7 @@ std::string invites_text(const boost::json::object& answer) {
 std::string withdrawn_text(const boost::json::object& answer) {
     std::string text = "token " + text_in(answer, "id") + " is withdrawn\n";
     const auto admitted = objects_in(answer, "admitted");
-    if (!admitted.empty()) text += "those that it has admitted stay, unless you name them to 'grapevine remove':\n";
+    if (!admitted.empty()) text += "the nodes that it has admitted stay; use 'grapevine remove' to remove them:\n";
     for (const boost::json::object* node : admitted)
         text += "  " + admission::utc_text(number_in(*node, "joined_unix_s")) + "  " + text_in(*node, "name") + '\n';
     if (const std::uint64_t used = number_in(answer, "used"); used > admitted.size())
@@ -90,9 +91,9 @@ Command invite_command() {
     return {.name = "invite",
             .summary = "print a token with which a node can join this closed mesh",
             .details =
-                "Type it on the host of an issuer, such as that of `grapevine init`. Only this issuer takes the token, "
-                "so it must run when "
-                "the token is used. The token is a secret, and is shown only now. Without --publish, --subscribe, "
+                "Run it on the host of an issuer, such as the node of `grapevine init`. Only this issuer accepts the "
+                "token, so it must be running when the token is used. The token is a secret, and is shown only now. "
+                "Without --publish, --subscribe, "
                 "--keep or --no-topics, "
                 "the node may use all topics.",
             .codes = kIssuerCodes,
@@ -115,7 +116,8 @@ Command invites_command() {
             .summary = "list the tokens of this issuer, or withdraw one",
             .codes = kIssuerCodes,
             .flags = joined_flags(
-                {{"--withdraw", cli::Arity::one, "ID|TOKEN", "nobody can use this token any more"}, kJsonFlag},
+                {{"--withdraw", cli::Arity::one, "ID|TOKEN", "withdraw this token, so that it admits no more nodes"},
+                 kJsonFlag},
                 query_flags()),
             .run = run_invites};
 }

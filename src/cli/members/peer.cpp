@@ -62,7 +62,7 @@ Command peer_command() {
             .arguments = {"CARD|MESH", 1, 1},
             .summary = "let members of another closed mesh visit this one",
             .details =
-                "Type it on the host of an issuer in each of the two meshes, with the card that `grapevine peers "
+                "Run it on the host of an issuer in each of the two meshes, with the card that `grapevine peers "
                 "--card` prints in the other. "
                 "Each mesh needs a node of type gateway, and gateways may always visit. A visitor can send to members, "
                 "and use the services "

@@ -62,7 +62,8 @@ base::Result<std::uint64_t> since_of(const cli::Parsed& parsed) {
         base::parse_duration("--since", text, {std::chrono::seconds(1), std::chrono::seconds(wire::kIssuerPeriodMaxS)});
     if (ago) return now_s - static_cast<std::uint64_t>(*ago / std::chrono::seconds(1));
     return base::invalid(
-        "--since: is required for an issuer: when it was stolen, as 2027-01-15T08:00:00Z or as 3d for days ago; or "
+        "--since: is required for an issuer: when its key was stolen, as 2027-01-15T08:00:00Z or as 3d for days ago; "
+        "or "
         "'now' to keep all that it has admitted");
 }
 
@@ -115,10 +116,10 @@ SortedRecords sort_records(const boost::json::object& known, const std::vector<K
 // The revocation must come from another issuer. The stolen key cannot remove an issuer, so all members still accept it.
 base::Status check_witness(const boost::json::object& known, const KnownMember& issuer) {
     if (text_in(known, "id") == issuer.ticket.node.hex())
-        return base::invalid(issuer.name + ": cannot revoke itself; type this on another issuer's host");
+        return base::invalid(issuer.name + ": cannot revoke itself; run this on another issuer's host");
     if (flag_in(known, "is_issuer")) return {};
     return base::fail(base::ErrorCode::denied, text_in(known, "node") +
-                                                   " is not an issuer, so the thief can shut it out; first type "
+                                                   " is not an issuer, so the stolen key can remove it; first run "
                                                    "'grapevine mesh delegate --authority FILE'");
 }
 
@@ -161,7 +162,7 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
             return base::invalid(
                 "--since: " + member.name + " has known the mesh only since " +
                 admission::utc_text(member.first_seen_unix_s) +
-                "; type this on an older member's host, or name this one and all others that stay with --keep");
+                "; run this on an older member's host, or name this one and all others that stay with --keep");
         } else if (wire::rests_on(member.ticket, issuer.ticket.node)) {
             plan.names.push_back(member.name);
         }
@@ -210,9 +211,9 @@ int run_remove(const cli::Parsed& parsed) {
         warn_if_alone(answer);
         if (const std::uint64_t away = number_in(answer, "away"); away > 0)
             cli::complain(std::to_string(away) +
-                          " of the other members are away, and accept it until they meet one that knows");
+                          " of the other members are away, and accept the node until they learn of its removal");
         if (const auto tokens = texts_in(answer, "open_token_ids"); !tokens.empty())
-            cli::complain("tokens that are still good: " + joined(tokens) +
+            cli::complain("tokens that are still valid: " + joined(tokens) +
                           "; if its host had one: grapevine invites --withdraw ID");
         if (flag_in(answer, "was_keeper"))
             cli::complain(
@@ -229,7 +230,7 @@ Command remove_command() {
         .arguments = {"NAME", 1, 1},
         .summary = "remove a node from this closed mesh, also one that is away",
         .details =
-            "Type it on the host of an issuer, or with --authority on that of any member. Every connected member drops "
+            "Run it on the host of an issuer, or with --authority on any member's host. Every connected member drops "
             "the node within "
             "seconds, and the others when they are back. It needs a new token to return. An issuer can only be removed "
             "with --authority on another issuer's host, "
@@ -237,9 +238,9 @@ Command remove_command() {
         .codes = kIssuerCodes,
         .flags = joined_flags({{"--authority", cli::Arity::one, "FILE", "sign with the mesh's authority"},
                                {"--since", cli::Arity::one, "TIME",
-                                "of an issuer: when it was stolen, as 2027-01-15T08:00:00Z, 3d (ago) or now"},
+                                "for an issuer: when its key was stolen, as 2027-01-15T08:00:00Z, 3d (ago) or now"},
                                {"--keep", cli::Arity::many, "NAME",
-                                "of an issuer: keep this node, although it was admitted after --since"},
+                                "for an issuer: keep this node, although it was admitted after --since"},
                                {"--dry-run", cli::Arity::none, "", "with --authority: only say who would be removed"},
                                kJsonFlag},
                               query_flags()),

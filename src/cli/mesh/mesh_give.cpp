@@ -45,7 +45,7 @@ Holding judge_for(const wire::SignedTicket& ticket, const MeshNode& node, bool c
 int give(const wire::SignedTicket& ticket, const MeshNode& node, const cli::Parsed& parsed) {
     const bool close = parsed.has("--close");
     if (!node.trust.authority && !close && ticket.value.mesh == node.mesh)
-        return cli::fail_usage(node.name + ": its mesh is open; --close closes it by the authority of this ticket");
+        return cli::fail_usage(node.name + ": its mesh is open; add --close to close it under this ticket's authority");
     const Holding holding = judge_for(ticket, node, close);
     if (!holding.cause.empty()) return refuse(node.name + ": " + holding.text, holding.exit);
     object request{{"op", "admit"}, {"ticket", wire::admission_text(ticket)}};
@@ -119,7 +119,7 @@ Command mesh_give_command() {
             "0 given, 1 a ticket of another authority, 2 usage, cut off, altered or revoked, 3 expired, or for another "
             "node or type, 4 no such file or node, 5 denied, or a record of another authority, 124 no answer",
         .flags = {kToFlag,
-                  {"--close", cli::Arity::none, "", "the node's mesh is closed by the ticket's authority from now on"},
+                  {"--close", cli::Arity::none, "", "close the node's mesh under the ticket's authority"},
                   {"--json", cli::Arity::none, "", "one JSON object for each argument"}},
         .run = run_give};
 }

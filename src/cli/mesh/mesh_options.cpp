@@ -39,7 +39,8 @@ base::Result<std::uint64_t> expiry_of(const cli::Parsed& parsed, base::WallTime 
 }
 
 base::Result<io::Authority> authority_of(const cli::Parsed& parsed) {
-    if (!parsed.has("--authority")) return base::invalid("--authority: is required: the file of grapevine mesh create");
+    if (!parsed.has("--authority"))
+        return base::invalid("--authority: is required: the file that 'grapevine mesh create' wrote");
     auto authority = io::read_authority_file(parsed.text("--authority"));
     if (authority && parsed.has("--mesh")) authority->mesh = parsed.text("--mesh");
     return authority;
@@ -62,7 +63,7 @@ void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request) {
 // With these defaults, all issuers may be offline for two weeks, and a member for three and a half months.
 std::vector<cli::Flag> certificate_flags() {
     return {{"--ticket-life", cli::Arity::one, "TIME",
-             "the lifetime of the issuer's tickets, which are renewed before half of it", "30d"},
+             "the lifetime of the issuer's tickets, which are renewed before half of it has passed", "30d"},
             {"--grace", cli::Arity::one, "TIME", "how long an expired ticket can still be renewed", "90d"}};
 }
 

@@ -54,11 +54,11 @@ Command mesh_revoke_command() {
                 "Prints a signed record. It takes effect when 'grapevine mesh give' hands it to any member. With "
                 "--id it revokes all tickets that the node has now. With TICKET, a text or a file, it revokes "
                 "that ticket and the node's earlier ones. On a member's host, 'grapevine remove --authority' "
-                "signs and hands over a removal in one step. Only that command also takes an issuer's powers.",
+                "signs and hands over a removal in one step. Only that command can also revoke an issuer.",
             .codes = "0 signed, 1 the ticket is of another authority, 2 usage, 4 no such file, 5 its mode is not 0600",
             .flags = {kAuthorityFlag,
                       {"--id", cli::Arity::one, "ID", "the node: its id, or the endpoint ticket of its ready line"},
-                      {"--mesh", cli::Arity::one, "NAME", "another mesh than that of the authority file"},
+                      {"--mesh", cli::Arity::one, "NAME", "the mesh (default: the one in the authority file)"},
                       kJsonFlag},
             .run = run_revoke};
 }

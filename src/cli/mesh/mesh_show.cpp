@@ -164,7 +164,7 @@ Command mesh_show_command() {
             .summary = "show a ticket, record or authority, and whether it is valid now",
             .details =
                 "Checks it as a node would, by this machine's clock; options that are not given are taken from the "
-                "ticket. Of an authority only the public id is shown, never the secret. Works offline, so it does not "
+                "ticket. For an authority it shows only the public id, never the secret. Works offline, so it does not "
                 "know whether a ticket was revoked.",
             .codes =
                 "0 valid, 1 of another authority, 2 cut off, altered or something else, 3 not valid now, 4 no such "

@@ -42,7 +42,7 @@ int run_create(const cli::Parsed& parsed) {
 base::Result<wire::AdmissionUse> parse_use(const std::string& text) {
     if (text == "member") return wire::AdmissionUse::member;
     if (text == "visitor") return wire::AdmissionUse::visitor;
-    return base::invalid("--use: '" + base::printable(text) + "' is none of member|visitor");
+    return base::invalid("--use: '" + base::printable(text) + "' is not member or visitor");
 }
 
 // --id, else the running node of --to.
@@ -86,7 +86,7 @@ int run_admit(const cli::Parsed& parsed) {
         const auto node = ask_mesh_node(parsed.text("--to"));
         if (!node) return fail_query(node.error());
         if (!node->trust.authority && !parsed.has("--close") && ticket->value.mesh == node->mesh)
-            return cli::fail_usage(node->name + ": its mesh is open; --close closes it by this authority");
+            return cli::fail_usage(node->name + ": its mesh is open; add --close to close it under this authority");
         object request{{"op", "admit"}, {"ticket", text}};
         if (parsed.has("--close")) request["authority"] = ticket->authority.hex();
         if (const auto told = tell_mesh_node(parsed.text("--to"), request); !told) return fail_query(told.error());
@@ -129,21 +129,22 @@ Command mesh_admit_command() {
         .codes =
             "0 signed, 1 failed, 2 usage or no authority file, 4 no such file or node, 5 its mode is not 0600, 124 no "
             "answer",
-        .flags =
-            {kAuthorityFlag,
-             {"--id", cli::Arity::one, "ID", "the node: its id, or the endpoint ticket of its ready line; required"},
-             {"--mesh", cli::Arity::one, "NAME", "another mesh than that of the authority file"},
-             {"--use", cli::Arity::one, "member|visitor", "what the node may be", "member"},
-             {"--types", cli::Arity::one, "LIST", "types a member may have, TYPE,...; at most 8 (default: any)"},
-             {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**' (default: none)"},
-             {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to (default: none)"},
-             {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others (default: none)"},
-             {"--for", cli::Arity::one, "TIME", "how long it is valid: 90m, 12h, 30d, 52w; at most two years"},
-             {"--until", cli::Arity::one, "DATE", "or until when: 2027-01-15, or 2027-01-15T08:00:00Z (UTC)"},
-             {"--out", cli::Arity::one, "FILE", "write the ticket here, not to stdout"},
-             {"--to", cli::Arity::one, "NODE", "give it to this running node, which uses and keeps it; replaces --id"},
-             {"--close", cli::Arity::none, "", "with --to: the node's mesh is closed by this authority from now on"},
-             kJsonFlag},
+        .flags = {kAuthorityFlag,
+                  {"--id", cli::Arity::one, "ID",
+                   "the node: its id, or the endpoint ticket of its ready line; required"},
+                  {"--mesh", cli::Arity::one, "NAME", "the mesh (default: the one in the authority file)"},
+                  {"--use", cli::Arity::one, "member|visitor", "the node's role", "member"},
+                  {"--types", cli::Arity::one, "LIST", "types a member may have, TYPE,...; at most 8 (default: any)"},
+                  {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**' (default: none)"},
+                  {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to (default: none)"},
+                  {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others (default: none)"},
+                  {"--for", cli::Arity::one, "TIME", "how long it is valid: 90m, 12h, 30d, 52w; at most two years"},
+                  {"--until", cli::Arity::one, "DATE", "or until when: 2027-01-15, or 2027-01-15T08:00:00Z (UTC)"},
+                  {"--out", cli::Arity::one, "FILE", "write the ticket here, not to stdout"},
+                  {"--to", cli::Arity::one, "NODE",
+                   "give it to this running node, which uses and keeps it; replaces --id"},
+                  {"--close", cli::Arity::none, "", "with --to: close the node's mesh under this authority"},
+                  kJsonFlag},
         .run = run_admit};
 }
 

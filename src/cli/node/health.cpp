@@ -190,7 +190,7 @@ Command health_command() {
             .codes =
                 "0 no node has a critical issue, 1 one has, 2 usage, 3 one still looks "
                 "for its mesh, 4 no such node runs, 5 denied, 124 a node does not answer",
-            .flags = joined_flags({{"--strict", cli::Arity::none, "", "exit with 1 for a warning, too"},
+            .flags = joined_flags({{"--strict", cli::Arity::none, "", "also exit with 1 on a warning"},
                                    {"--json", cli::Arity::none, "", "one JSON object: {\"nodes\": [...]}"}},
                                   query_flags()),
             .run = run_health};

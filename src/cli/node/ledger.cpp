@@ -126,7 +126,7 @@ Command ledger_command() {
                 "Connections, streams, timers, descriptors and so on: how many were created, have ended and are alive, "
                 "the age of the oldest, the limits on their number and age, and whether one is exceeded.",
             .codes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out",
-            .flags = joined_flags({{"--watch", cli::Arity::none, "", "again once a second, until interrupted"},
+            .flags = joined_flags({{"--watch", cli::Arity::none, "", "refresh once a second, until interrupted"},
                                    {"--json", cli::Arity::none, "", "one JSON object a line"}},
                                   query_flags()),
             .run = run_ledger};

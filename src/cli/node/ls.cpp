@@ -322,9 +322,8 @@ Command ls_command() {
     return {.name = "ls",
             .summary = "list the nodes that are present",
             .details =
-                "Every node of yours that runs here is asked for its directory; the table has each node that any of "
-                "them knows once. With --node or --data-dir it is the directory of that node, with --node MESH that of "
-                "the mesh's nodes.",
+                "Asks all your nodes on this machine for their directories, and merges them into one table. With "
+                "--node or --data-dir it asks only that node, and with --node MESH only that mesh's nodes.",
             .codes = "0 done, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
             .flags = joined_flags(
                 {{"--json", cli::Arity::none, "", "one JSON object; with --watch then one for each change"},

@@ -59,7 +59,7 @@ std::string nat_text(const object& answer) {
     if (nat == "none" && answer.contains("port_mapping")) return "forwards a port to this node";
     if (nat == "none") return "none: others see an address of this machine";
     if (nat == "endpoint-independent") return "the same port for everybody: hole punching works";
-    if (nat == "counted") return "another port for each peer, counted up: a direct path can be found to most";
+    if (nat == "counted") return "another port for each peer, in sequence: most peers can be reached directly";
     if (nat == "random")
         return "another port for each peer, at random (symmetric NAT): some peers are reached only through a relay";
     return "unknown: fewer than two peers outside see this node by IPv4";
@@ -125,8 +125,8 @@ Command netcheck_command() {
             .arguments = {"[NODE]", 0, 1},
             .summary = "say what the network around a running node allows: UDP, NAT, relays",
             .details =
-                "Ten lines for a bug report. All of it is what the node has learned from its peers and relays; "
-                "nothing is sent for it.",
+                "Ten lines for a bug report. It shows what the node has already learned from its peers and relays, and "
+                "sends no probes.",
             .codes = "0 shown, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
             .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}},
                                   query_flags()),

@@ -15,7 +15,7 @@ Command node_command() {
             .arguments = {line.arguments},
             .summary = line.summary,
             .details = line.details +
-                       " It answers a request with the request's own text, and sends back what comes on a stream, as "
+                       " It echoes requests and streams, as "
                        "the programs broker, gateway, compute and registry do; `grapevine serve` gives other "
                        "answers.",
             .closing = line.closing,

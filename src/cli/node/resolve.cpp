@@ -26,7 +26,7 @@ constexpr Ending kVerdicts[] = {
     {"no_such_node", "no such node", cli::Exit::not_found},
     {"ambiguous", "fits several nodes", cli::Exit::usage},
     {"refused", "refused", cli::Exit::denied},
-    {"busy", "too much is asked already", cli::Exit::not_ready},
+    {"busy", "too many lookups are in progress", cli::Exit::not_ready},
     {"unreachable", "no gateway of that mesh answered", cli::Exit::not_ready},
     {"deadline", "no answer in time", cli::Exit::timed_out},
 };
@@ -89,20 +89,21 @@ int run_resolve(const cli::Parsed& parsed) {
 }  // namespace
 
 Command resolve_command() {
-    return {.name = "debug resolve",
-            .arguments = {"NAME", 1, 1},
-            .summary = "find out where a name is, in any mesh",
-            .details =
-                "NAME is a node (office.db.239dc9), any of a type (office.db), or an id in this mesh. A "
-                "running node answers for its own mesh from its directory; for another one it asks gateways, and "
-                "remembers what they said for 30 s.",
-            .codes =
-                "0 found, 1 failed, 2 usage or fits several, 3 unreachable or busy, 4 not found, 5 refused, 124 no "
-                "answer in time",
-            .flags = joined_flags({{"--trace", cli::Arity::none, "", "tell who was asked, when, and what each said"},
-                                   {"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}},
-                                  query_flags()),
-            .run = run_resolve};
+    return {
+        .name = "debug resolve",
+        .arguments = {"NAME", 1, 1},
+        .summary = "find out where a name is, in any mesh",
+        .details =
+            "NAME is a node (office.db.239dc9), any of a type (office.db), or an id in this mesh. A "
+            "running node answers for its own mesh from its directory; for another one it asks gateways, and "
+            "remembers what they said for 30 s.",
+        .codes =
+            "0 found, 1 failed, 2 usage or ambiguous, 3 unreachable or busy, 4 not found, 5 refused, 124 no "
+            "answer in time",
+        .flags = joined_flags({{"--trace", cli::Arity::none, "", "show each node that was asked, when, and its answer"},
+                               {"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}},
+                              query_flags()),
+        .run = run_resolve};
 }
 
 }  // namespace grapevine::apps

@@ -137,18 +137,18 @@ Command serve_command() {
         .arguments = {line.arguments},
         .summary = "run one node that answers messages, for trying things",
         .details =
-            "A node as `grapevine node` runs it, that handles whatever is sent to it. --echo answers a request with "
+            "Runs a node like `grapevine node`, and handles all messages sent to it. --echo answers a request with "
             "its own text. --exec gives each message to a command of the shell: the payload is its stdin, its stdout "
             "the reply; any exit code but 0 fails the message, with the last line of its stderr as the text. "
             "$GRAPEVINE_FROM is the sender's id, $GRAPEVINE_NAME the name as addressed, $GRAPEVINE_KIND send or "
-            "request. --record and --count write down each message before it is answered; alone they echo.",
+            "request. --record and --count log each message before it is answered; used alone, they imply --echo.",
         .closing =
             "Exit codes: 0 left as asked, 1 failed, 2 usage, 4 and 5 the file of --record or --count cannot be opened",
         .flags = joined_flags(
             {{"--echo", cli::Arity::none, "", "answer a request with its own payload, acknowledge the rest"},
              {"--exec", cli::Arity::one, "CMD", "answer each message by running this command in /bin/sh"},
              {"--exec-timeout", cli::Arity::one, "TIME", "kill a command that takes longer", "10s"},
-             {"--at-once", cli::Arity::one, "N", "messages worked on at once (default 64, with --exec 4)"},
+             {"--at-once", cli::Arity::one, "N", "messages handled concurrently (default 64, with --exec 4)"},
              {"--delay", cli::Arity::one, "TIME", "wait this long before each answer: a slow consumer"},
              {"--record", cli::Arity::one, "FILE", "append a line for each message: sender, incarnation, sequence"},
              {"--count", cli::Arity::one, "FILE", "the same in 48 bytes: id, incarnation, sequence, big endian"}},

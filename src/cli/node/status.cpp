@@ -161,10 +161,10 @@ Command ping_command() {
             .arguments = {"NAME", 1, 1},
             .summary = "measure a round trip from a running node to another",
             .details =
-                "NAME is a node's whole name (home.db.239dc9) or its id. The time is that of a frame to the other "
-                "node's mesh service and back.",
+                "NAME is a node's whole name (home.db.239dc9) or its id. It measures the round trip of one frame of "
+                "the mesh protocol.",
             .codes = kQueryCodes,
-            .flags = joined_flags({{"--count", cli::Arity::one, "N", "how often, one after the other (default 1)"},
+            .flags = joined_flags({{"--count", cli::Arity::one, "N", "the number of pings (default 1)"},
                                    {"--json", cli::Arity::none, "", "one JSON object a line"}},
                                   query_flags()),
             .run = run_ping};

@@ -91,7 +91,7 @@ std::string guess_text(const object& row) {
     if (state == "running") return "being guessed, " + tried;
     if (state == "hit") return "guessed, " + tried;
     if (state == "missed") return "no answer, " + tried;
-    return "not guessed, since the router of this node draws random ports, too";
+    return "not guessed, because this node's NAT also uses random ports";
 }
 
 std::string path_text(const object& row) {
@@ -232,13 +232,13 @@ Command why_command() {
             .arguments = {"NAME [NAME]", 1, 2},
             .summary = "say why a node or a name is gone, unreachable or relayed",
             .details =
-                "Since when a node is known and from whom, its last digest, how it is connected, which addresses were "
-                "tried and what came of them, who suspects it, why it was declared dead, and why messages to it "
-                "failed. With one NAME (or an id, or its beginning), another node of its mesh is asked, unless --node "
-                "says which; with two, each that runs here is asked about the other. A service (home.db/pg) is tried "
+                "Shows when and how a node was discovered, its last digest, how it is connected, which addresses were "
+                "tried and with what result, who suspects it, why it was declared dead, and why messages to it "
+                "failed. With one NAME (or an id, or its prefix), it asks another node of that mesh, or the one in "
+                "--node. With two, it asks each that runs here about the other. A service (home.db/pg) is tried "
                 "with one connection.",
             .codes =
-                "0 shown, 1 failed, 2 usage or fits several, 4 never heard of, or no such node runs, 5 denied, 124 "
+                "0 shown, 1 failed, 2 usage or ambiguous, 4 never heard of, or no such node runs, 5 denied, 124 "
                 "timed out",
             .flags = joined_flags(
                 {{"--json", cli::Arity::none, "", "one JSON object a line, as the control socket gives it"}},

@@ -164,7 +164,8 @@ void reload_access(const cli::Parsed& parsed, io::RelayHost& host, io::Log& log)
     if (access)
         host.set_access(std::move(*access));
     else
-        log.write(io::LogLevel::error, "io.relay", "the former access stays: %s", access.error().message.c_str());
+        log.write(io::LogLevel::error, "io.relay", "the previous access list still applies: %s",
+                  access.error().message.c_str());
 }
 
 int run_relay(const cli::Parsed& parsed) {
@@ -207,7 +208,7 @@ Command relay_command() {
         .details =
             "Serves until SIGTERM or Ctrl-C, and then tells its clients to come back. Everyone who reaches it may "
             "use it unless --access names a file. Each line of that file is the public key of a node, or `token "
-            "WORD` for clients that bring this word; SIGHUP reads the file again. A new certificate is noticed "
+            "WORD` for clients that present this token; SIGHUP reads the file again. A new certificate is noticed "
             "without a signal. /metrics has the counters, /healthz says ok while the certificate is valid.",
         .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
         .flags =
@@ -221,7 +222,7 @@ Command relay_command() {
              {"--tls-cert", cli::Arity::one, "FILE", "speak TLS with this certificate chain, PEM; needs --tls-key"},
              {"--tls-key", cli::Arity::one, "FILE", "its key, PEM, readable by its owner alone (0600)"},
              {"--access", cli::Arity::one, "FILE", "who may use it, readable by its owner alone (default: everyone)"},
-             {"--clients", cli::Arity::one, "N", "at most so many connections", "16384"},
+             {"--clients", cli::Arity::one, "N", "the maximum number of connections", "16384"},
              {"--client-rate", cli::Arity::one, "SIZE", "bytes that one client may send in a second (default: any)"},
              {"--total-rate", cli::Arity::one, "SIZE", "bytes that all may send in a second (default: any)"},
              {"--queue-memory", cli::Arity::one, "SIZE", "total buffer space for clients that read slowly", "64MiB"},

@@ -127,13 +127,13 @@ Command bench_command() {
         .summary = "send at a rate from a running node, and show latency and outcomes",
         .details =
             "NAME as for send. The loop is open: the rate says when each message is due, and latency counts from that "
-            "moment to the acknowledgement, so that a stall is not hidden by what was held back meanwhile. (Above "
-            "1,000 a second, those of a millisecond are due together.) With --max the loop is closed: as many are "
-            "under way as --unanswered says, and latency counts from the submission. At the end every message has "
+            "moment to the acknowledgement, so that a stall is not hidden (no coordinated omission). (Above "
+            "1,000 a second, those of a millisecond are due together.) With --max the loop is closed: --unanswered "
+            "messages are always in flight, and latency counts from the submission. At the end every message has "
             "exactly one outcome; one without is shown as lost.",
         .codes =
             "0 all that was due was submitted and acknowledged, 1 not all or failed, 2 usage, 4 no such running node, "
-            "5 denied, 124 the node says nothing",
+            "5 denied, 124 the node does not answer",
         .flags = joined_flags(
             {{"--rate", cli::Arity::one, "N", "messages a second", "1000"},
              {"--max", cli::Arity::none, "", "as fast as answers come, instead of a rate"},
@@ -141,7 +141,8 @@ Command bench_command() {
              {"--size", cli::Arity::one, "SIZE", "of each message", "200B"},
              {"--request", cli::Arity::none, "", "requests, with a reply, instead of sends"},
              {"--ordered", cli::Arity::none, "", "in order with the node's other ordered messages to NAME"},
-             {"--idempotent", cli::Arity::none, "", "may be handled twice: try other instances where it is in doubt"},
+             {"--idempotent", cli::Arity::none, "",
+              "may be handled twice: retry at other instances if the outcome is in doubt"},
              {"--unanswered", cli::Arity::one, "N", "the most messages in flight (default 2048, with --max 256)"},
              {"--outcomes", cli::Arity::one, "FILE",
               "append 18 bytes for each: incarnation, sequence (big endian), outcome, handled"},

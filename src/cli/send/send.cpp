@@ -25,10 +25,10 @@ constexpr Ending kEndings[] = {
     {"unreachable", "cannot be reached", cli::Exit::not_ready},
     {"refused", "refused: nobody there handles it, or this node is not admitted", cli::Exit::denied},
     {"handler_failed", "its handler failed", cli::Exit::failed},
-    {"too_large", "larger than its handler takes", cli::Exit::usage},
+    {"too_large", "the message is too large for its handler", cli::Exit::usage},
     {"peer_busy", "too busy to take it", cli::Exit::not_ready},
     {"deadline", "no answer in time", cli::Exit::timed_out},
-    {"in_doubt", "lost while it worked on the message: it may have been handled", cli::Exit::failed},
+    {"in_doubt", "the receiver was lost while it had the message: it may have been handled", cli::Exit::failed},
     {"cancelled", "cancelled", cli::Exit::failed},
 };
 
@@ -77,21 +77,21 @@ int run_send(const cli::Parsed& parsed) {
 }
 
 Command delivery_command(std::string name, std::string summary, std::string details) {
-    return {
-        .name = std::move(name),
-        .arguments = {"NAME [TEXT|-]", 1, 2},
-        .summary = std::move(summary),
-        .details = std::move(details),
-        .codes =
-            "0 acknowledged, 1 failed or in doubt, 2 usage, 3 unreachable or busy, 4 not found, 5 refused, 124 no "
-            "answer in time",
-        .flags = joined_flags(
-            {{"--ordered", cli::Arity::none, "", "in order with the node's other ordered messages to NAME"},
-             {"--idempotent", cli::Arity::none, "", "may be handled twice: try other instances where it is in doubt"},
-             {"--quiet", cli::Arity::none, "", "say nothing when all went well"},
-             {"--json", cli::Arity::none, "", "one JSON object: ending, peer, attempts, time, reply"}},
-            query_flags()),
-        .run = run_send};
+    return {.name = std::move(name),
+            .arguments = {"NAME [TEXT|-]", 1, 2},
+            .summary = std::move(summary),
+            .details = std::move(details),
+            .codes =
+                "0 acknowledged, 1 failed or in doubt, 2 usage, 3 unreachable or busy, 4 not found, 5 refused, 124 no "
+                "answer in time",
+            .flags = joined_flags(
+                {{"--ordered", cli::Arity::none, "", "in order with the node's other ordered messages to NAME"},
+                 {"--idempotent", cli::Arity::none, "",
+                  "may be handled twice: retry at other instances if the outcome is in doubt"},
+                 {"--quiet", cli::Arity::none, "", "print nothing on success"},
+                 {"--json", cli::Arity::none, "", "one JSON object: ending, peer, attempts, time, reply"}},
+                query_flags()),
+            .run = run_send};
 }
 
 }  // namespace
@@ -99,8 +99,8 @@ Command delivery_command(std::string name, std::string summary, std::string deta
 Command send_command() {
     return delivery_command(
         "send", "deliver a message from a running node to another",
-        "NAME is a node (home.db.239dc9), any of a type (home.db), or an id. Without TEXT, or with -, the "
-        "message is what stdin holds, up to 60 KiB. Done means that the application at the other end said so.");
+        "NAME is a node (home.db.239dc9), any of a type (home.db), or an id. Without TEXT, or with -, the message is "
+        "read from stdin, up to 60 KiB. Success means that the receiving application acknowledged it.");
 }
 
 Command request_command() {

@@ -15,8 +15,8 @@ using Records = std::vector<io::NodeRecord>;
 
 constexpr std::size_t kNamesShown = 4;
 constexpr const char* kHowToStart =
-    "`grapevine node` starts the one that has joined here, and `grapevine init` or `join` a new one. A node in a "
-    "program is found only if it has a data directory";
+    "`grapevine node` starts the one that has joined here, and `grapevine init` or `join` creates a new one. A node "
+    "embedded in a program is found only if it has a data directory";
 
 bool is_observer(const io::NodeRecord& node) {
     return node.type == kObserverType;

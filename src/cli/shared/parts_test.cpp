@@ -103,8 +103,9 @@ TEST(WaitStatus, IsDescribed) {
 TEST(Query, ANodeOfAnotherReleaseIsNamed) {
     const base::Error refusal{base::ErrorCode::invalid, "request: unknown op 'health'; ls and stop exist"};
     const std::string own = cli::version_number();
-    EXPECT_EQ(refused_by({{"name", "m.broker.239dc9"}, {"version", "99.0.0"}}, refusal).message,
-              "m.broker.239dc9 runs grapevine 99.0.0, which does not know 'health'; this command is of " + own);
+    EXPECT_EQ(
+        refused_by({{"name", "m.broker.239dc9"}, {"version", "99.0.0"}}, refusal).message,
+        "m.broker.239dc9 runs grapevine 99.0.0, which does not know 'health'; this command is from grapevine " + own);
     EXPECT_EQ(refused_by({{"name", "m.broker.239dc9"}, {"version", own}}, refusal), refusal);
 }
 

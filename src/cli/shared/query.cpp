@@ -231,7 +231,8 @@ base::Error refused_by(const boost::json::object& status, base::Error error) {
     if (version == own || end == std::string::npos) return error;
     return {base::ErrorCode::failed, base::string_member(status, "name").value_or("the node") + " runs grapevine " +
                                          version + ", which does not know " +
-                                         error.message.substr(begin, end + 1 - begin) + "; this command is of " + own};
+                                         error.message.substr(begin, end + 1 - begin) +
+                                         "; this command is from grapevine " + own};
 }
 
 base::Error refused_by(io::ControlClient& client, base::Error error, base::Duration timeout) {

@@ -29,7 +29,8 @@ std::vector<cli::Flag> endpoint_flags() {
     return {{"--key", cli::Arity::one, "FILE", "the key file, created if missing (default: a fresh one, not kept)"},
             {"--bind", cli::Arity::many, "ADDR", "IP:PORT or [IP6]:PORT (default 0.0.0.0:0 and [::]:0)"},
             {"--relay", cli::Arity::many, "URL", "a relay through which others reach this endpoint"},
-            {"--relay-ca", cli::Arity::one, "FILE", "PEM; who certifies relays (default: the system's authorities)"}};
+            {"--relay-ca", cli::Arity::one, "FILE",
+             "CA certificates for relays, in PEM (default: the system's authorities)"}};
 }
 
 std::vector<cli::Flag> app_flags() {

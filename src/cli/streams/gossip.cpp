@@ -198,9 +198,9 @@ Command gossip_command() {
             .summary = "broadcast each line of stdin on a swarm and print its events",
             .details =
                 "Prints JSON lines: ready (with ticket), neighbor_up, neighbor_down, received (with content and from), "
-                "lagged (so many events were lost because nobody read them here), neighbor_behind and neighbor_missed "
-                "(a neighbour takes too little, and has lost so many messages). Input waits until the swarm has a "
-                "neighbour, and while the neighbours have not taken what was sent before. It keeps running after the "
+                "lagged (the number of events dropped because stdout was not read), neighbor_behind (a neighbour is "
+                "too slow) and neighbor_missed (the number of messages that it lost). Input is paused while the swarm "
+                "has no neighbour, or earlier messages are backed up. It keeps running after the "
                 "end of input, until SIGTERM or SIGINT.",
             .codes = "0 left as asked, 1 failed, 2 usage",
             .flags = joined_flags(

@@ -339,8 +339,7 @@ Command listen_command() {
                 "until SIGTERM; without, it ends with its one connection. Each connection that ends gives a line "
                 "`closed` on stderr.",
             .codes = "0 ended as asked, 1 failed, 2 usage",
-            .flags = joined_flags({{"--echo", cli::Arity::none, "", "send back whatever comes, on every stream"}},
-                                  app_flags()),
+            .flags = joined_flags({{"--echo", cli::Arity::none, "", "echo the data of every stream"}}, app_flags()),
             .run = run_listen};
 }
 

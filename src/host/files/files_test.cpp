@@ -87,7 +87,7 @@ TEST(KeyFile, DirectoriesAndLinksToNothingAreRefused) {
     const TempDir dir;
     EXPECT_NE(read_key_file(dir.path()).error().message.find("is a directory"), std::string::npos);
     std::filesystem::create_symlink(dir.path() / "later", dir.path() / "link");
-    EXPECT_NE(load_or_mint_key(dir.path() / "link").error().message.find("leads nowhere"), std::string::npos);
+    EXPECT_NE(load_or_mint_key(dir.path() / "link").error().message.find("to a missing file"), std::string::npos);
     EXPECT_FALSE(std::filesystem::exists(dir.path() / "later")) << "a new identity was made up";
     EXPECT_EQ(read_key_file(dir.path() / "none").error().code, base::ErrorCode::not_found);
 }

@@ -14,7 +14,7 @@ using Speaks = HomeNetwork::Speaks;
 using std::chrono::milliseconds;
 
 constexpr std::uint16_t kPort = 7421;
-constexpr std::string_view kSpeaksNone = "the router speaks none of PCP, NAT-PMP, UPnP";
+constexpr std::string_view kSpeaksNone = "the router does not support PCP, NAT-PMP or UPnP";
 const SocketAddr kForwarded = SocketAddr::v4(5, 6, 7, 8, kPort);
 
 // As the real one, in a hurry.

@@ -101,7 +101,7 @@ void MeshSessions::open(quic::ConnectionRef connection, Session& session, Reques
                         SessionEffects& out) {
     node::BeginExchange& begin = request.begin;
     if (begin.members_only && session.standing != node::PeerRole::member)
-        return fail(request, "the peer is of another mesh", out);
+        return fail(request, "the peer belongs to another mesh", out);
     const auto stream = endpoint_.open_stream(connection, quic::Direction::bidirectional);
     if (!stream) return fail(request, stream.error().message, out);
     Exchange& exchange = add_exchange(session, *stream);

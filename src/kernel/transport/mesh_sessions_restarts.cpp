@@ -21,7 +21,7 @@ void MeshSessions::end_former_incarnations(const Session& session, base::TimePoi
             former.push_back(connection);
     for (const auto connection : former) {
         endpoint_.close(connection, kCloseOver, "another incarnation", now);
-        end_session(connection, "the peer has started again", now, out);
+        end_session(connection, "the peer has restarted", now, out);
     }
 }
 

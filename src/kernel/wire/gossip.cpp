@@ -233,7 +233,7 @@ void FrameReader::feed(base::ByteView data) {
 }
 
 base::Result<std::optional<base::Bytes>> FrameReader::next() {
-    if (dead_) return base::invalid("gossip stream: dead after an error");
+    if (dead_) return base::invalid("gossip stream: unusable after an earlier error");
     const base::ByteView held = buffer_.view();
     if (held.size() < kFramePrefixBytes) return std::nullopt;
     const std::size_t length = read_length(held);

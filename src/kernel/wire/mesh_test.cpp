@@ -361,7 +361,7 @@ TEST(MeshFrameReader, ADeadStreamStaysDead) {
     reader.feed(hex("10 8108"));
     EXPECT_FALSE(reader.next());
     reader.feed(hex("10 01 00"));
-    EXPECT_EQ(reader.next().error().message, "mesh stream: dead after an error");
+    EXPECT_EQ(reader.next().error().message, "mesh stream: unusable after an earlier error");
     EXPECT_FALSE(reader.at_boundary());
 }
 

@@ -8,7 +8,7 @@ namespace grapevine::paths {
 
 namespace {
 
-constexpr std::string_view kSpeaksNone = "the router speaks none of PCP, NAT-PMP, UPnP";
+constexpr std::string_view kSpeaksNone = "the router does not support PCP, NAT-PMP or UPnP";
 
 }  // namespace
 

@@ -93,7 +93,7 @@ TEST_F(PortMapperTest, ASilentRouterCostsSevenDatagramsAndTenSeconds) {
     }
     EXPECT_EQ(datagrams, 7U);
     EXPECT_LE(now_, at(10100ms));
-    EXPECT_EQ(mapper_.why_not(), "the router speaks none of PCP, NAT-PMP, UPnP");
+    EXPECT_EQ(mapper_.why_not(), "the router does not support PCP, NAT-PMP or UPnP");
     EXPECT_EQ(mapper_.next_deadline(), now_ + 1h);
     wait();
     EXPECT_EQ(asked(), kPcp);

@@ -344,7 +344,7 @@ void Connection::fail_tls(base::TimePoint now) {
     ngtcp2_ccerr error{};
     ngtcp2_ccerr_set_tls_alert(&error, alert, nullptr, 0);
     const CloseCause cause = wrong ? CloseCause::wrong_peer : CloseCause::tls;
-    const char* text = wrong ? "another key answered than the id that was dialled" : "the TLS handshake failed";
+    const char* text = wrong ? "the peer's key is not the id that was dialled" : "the TLS handshake failed";
     end_with_packet({cause, error.error_code, text}, error, now);
     shared_.counters.wrong_peer += wrong ? 1 : 0;
     blame_candidate();

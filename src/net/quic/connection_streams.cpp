@@ -172,7 +172,8 @@ base::Status Connection::send_datagram(base::ByteView data) {
         return base::fail("connection " + std::to_string(ref_.value) + ": not connected");
     const ngtcp2_transport_params* remote = ngtcp2_conn_get_remote_transport_params(conn_);
     const std::size_t path = ngtcp2_conn_get_path_max_tx_udp_payload_size(conn_);
-    if (remote == nullptr || remote->max_datagram_frame_size == 0) return base::fail("the peer takes no datagrams");
+    if (remote == nullptr || remote->max_datagram_frame_size == 0)
+        return base::fail("the peer does not accept datagrams");
     const std::uint64_t frame = data.size() + 3;  // Type and length.
     if (data.size() + kDatagramOverhead > path || frame > remote->max_datagram_frame_size)
         return base::invalid("datagram of " + std::to_string(data.size()) + " bytes: larger than the path carries");

@@ -133,7 +133,8 @@ std::optional<RelayClientEvent> RelayClient::take_greeting(const wire::RelayFram
                    ", or a node that serves it with --advertise";
         return refused(std::move(why));
     }
-    if (!std::holds_alternative<wire::RelayConfirmed>(frame)) return fail("sends something before it accepted us");
+    if (!std::holds_alternative<wire::RelayConfirmed>(frame))
+        return fail("sent a frame before it accepted this client");
     state_ = State::accepted;
     ping();
     return RelayAccepted{};
@@ -166,7 +167,7 @@ std::optional<RelayClientEvent> RelayClient::take_frame(const wire::RelayFrame& 
 std::optional<RelayClientEvent> RelayClient::take_datagrams(const wire::RelayDatagrams& datagrams) {
     if (is_echo(datagrams.payload)) {
         const bool ours = ping_ && base::as_text(datagrams.payload) == base::as_text(echo_of(ping_->frame));
-        if (ours && datagrams.peer != key_.id()) return fail("says that our datagrams are from somebody else");
+        if (ours && datagrams.peer != key_.id()) return fail("forwards our datagrams with a wrong sender");
         if (ours) ping_->forwards = true;
         if (datagrams.peer == key_.id()) return std::nullopt;
     }

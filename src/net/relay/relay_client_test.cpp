@@ -123,7 +123,7 @@ TEST(RelayClientTest, ARelayThatLiesAboutSendersIsGivenUp) {
         });
     };
     relay.advance(16s);
-    EXPECT_EQ(peer.failure, "says that our datagrams are from somebody else");
+    EXPECT_EQ(peer.failure, "forwards our datagrams with a wrong sender");
 }
 
 TEST(RelayClientTest, AKeyThatConnectedElsewhereNeedsNoProof) {

@@ -68,7 +68,7 @@ std::string RelayServer::health_answer() const {
                            "certificate_expiring: the certificate has expired, or is not valid yet\n");
     const bool warns = certificate_ && certificate_->is_near_end;
     return http_answer("200 OK", kPlainText,
-                       warns ? "ok\ncertificate_expiring: the certificate is near its end\n" : "ok\n");
+                       warns ? "ok\ncertificate_expiring: the certificate expires soon\n" : "ok\n");
 }
 
 void RelayServer::take_request(Client& client, const wire::HttpHead& head) {
@@ -180,11 +180,11 @@ std::string RelayServer::metrics() const {
     line("gauge", "connections", "Open connections.", connections_);
     line("gauge", "clients", "Keys with a connection.", by_id_.size());
     line("gauge", "queued_bytes", "Bytes that wait for clients that read slowly.", queued_bytes_);
-    line("gauge", "unfinished_bytes", "Memory for messages of which only a part came.", unfinished_bytes_);
+    line("gauge", "unfinished_bytes", "Memory for partly received messages.", unfinished_bytes_);
     if (certificate_) {
         line("gauge", "certificate_expiry_timestamp_seconds", "When the certificate expires, in Unix time.",
              certificate_->ends.unix_ms / 1000);
-        line("gauge", "certificate_expiring", "1: the certificate is near its end, or not valid.",
+        line("gauge", "certificate_expiring", "1: the certificate expires soon, or not valid.",
              certificate_->is_near_end || certificate_->is_invalid ? 1 : 0);
     }
     line("counter", "connections_accepted", "Connections that began.", c.connections);
@@ -194,7 +194,7 @@ std::string RelayServer::metrics() const {
     line("counter", "clients_silent", "Clients that did not answer a ping.", c.silent);
     line("counter", "clients_broken", "Clients that broke the protocol.", c.broken);
     line("counter", "clients_stuck", "Clients that did not read while all memory was taken.", c.stuck);
-    line("counter", "clients_unfinished", "Clients that did not end a message, or not soon enough.", c.unfinished);
+    line("counter", "clients_unfinished", "Clients that did not complete a message in time.", c.unfinished);
     line("counter", "greetings_failed", "Connections that ended before authentication.", c.greetings_failed);
     line("counter", "greetings_dropped", "Unauthenticated connections that were evicted.", c.greetings_dropped);
     line("counter", "refused_full", "Connections beyond the limit.", c.refused_full);
@@ -202,10 +202,10 @@ std::string RelayServer::metrics() const {
     line("counter", "pauses", "Times that a client was paused by a rate limit.", c.pauses);
     line("counter", "received_bytes", "Bytes from clients.", c.bytes_in);
     line("counter", "frames_forwarded", "Frames of datagrams for clients.", c.frames_forwarded);
-    line("counter", "forwarded_bytes", "Bytes of these frames.", c.bytes_forwarded);
+    line("counter", "forwarded_bytes", "Bytes of forwarded frames.", c.bytes_forwarded);
     line("counter", "dropped_unknown", "Frames for a key without a connection.", c.dropped_unknown);
     line("counter", "dropped_full", "Frames for clients that read too slowly.", c.dropped_full);
-    line("counter", "notices_dropped", "Frames of the relay itself that had no room.", c.notices_dropped);
+    line("counter", "notices_dropped", "Control frames dropped for lack of room.", c.notices_dropped);
     return text + "# EOF\n";
 }
 

@@ -404,7 +404,7 @@ TEST(RelayServerTest, WhoBreaksTheProtocolIsToldAndPutOut) {
     relay.server.put(peer.ref, frame, relay.now);
     relay.server.settle();
     relay.pump();
-    EXPECT_EQ(peer.failure, "closes the connection: relay frame: type 12 is none that a client sends");
+    EXPECT_EQ(peer.failure, "closes the connection: relay frame: type 12 is not one that a client sends");
     EXPECT_FALSE(peer.open);
     EXPECT_EQ(relay.server.counters().broken, 1U);
 }

@@ -68,7 +68,7 @@ base::Status WebSocketReader::check(const Head& head) const {
     }
     if (head.opcode == WebSocketOpcode::text) return broken("has text, and only binary messages are taken");
     if ((head.opcode == WebSocketOpcode::continuation) != fragmented_)
-        return broken(fragmented_ ? "a message begins within another" : "continues no message");
+        return broken(fragmented_ ? "a message begins within another" : "a continuation frame without a message");
     const std::size_t before = fragmented_ ? fragments_.size() - kWebSocketHeadMax : 0;
     if (head.payload > payload_max_ - before)
         return broken("a message has more than " + std::to_string(payload_max_) + " bytes");

@@ -56,7 +56,7 @@ TEST(WebSocket, RefusesWhatIsNotAllowed) {
     EXPECT_EQ(error("8100"), "error: WebSocket frame: has text, and only binary messages are taken");
     EXPECT_EQ(error("c200"), "error: WebSocket frame: uses an extension");
     EXPECT_EQ(error("8300"), "error: WebSocket frame: opcode 3 is unknown");
-    EXPECT_EQ(error("8000"), "error: WebSocket frame: continues no message");
+    EXPECT_EQ(error("8000"), "error: WebSocket frame: a continuation frame without a message");
     EXPECT_EQ(error("02006200"), "error: WebSocket frame: uses an extension");
     EXPECT_EQ(error("02008200"), "error: WebSocket frame: a message begins within another");
     EXPECT_EQ(error("0900"), "error: WebSocket frame: a control frame is fragmented or too long");

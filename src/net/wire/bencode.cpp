@@ -43,7 +43,7 @@ private:
         const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), number);
         if (size == std::string_view::npos) return fail("truncated"), 0;
         if (parsed.ec != std::errc() || parsed.ptr != digits.data() + size || std::to_string(number) != digits)
-            return fail("'" + std::string(digits.substr(0, 20)) + "' is no number in its shortest form"), 0;
+            return fail("'" + std::string(digits.substr(0, 20)) + "' is not a number in its shortest form"), 0;
         text_.remove_prefix(size + 1);
         return number;
     }

@@ -150,7 +150,7 @@ void read_record(Reader& in, NameReader& names, std::vector<DnsRecord>* out) {
         }
     }
     if (!is_known) (void)in.raw("data", size);
-    if (in.ok() && in.offset() != end) in.fail("data", "has another size than its record says");
+    if (in.ok() && in.offset() != end) in.fail("data", "does not match the record's length");
     if (in.ok() && is_known && out != nullptr) out->push_back(std::move(record));
 }
 

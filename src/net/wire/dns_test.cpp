@@ -108,9 +108,9 @@ TEST(DnsMessage, HostileOnesAreRefused) {
     EXPECT_EQ(error("0000 8400 0000 2710 0000 0000"), "DNS message: records: more than 256");
     EXPECT_EQ(error("0000 0000 ffff 0000 0000 0000"), "DNS message: questions: more than 32");
     EXPECT_EQ(error("0000 8400 0000 0001 0000 0000 00 0001 0001 00000000 0005 0102030405"),
-              "DNS message: data: has another size than its record says");
+              "DNS message: data: does not match the record's length");
     EXPECT_EQ(error("0000 8400 0000 0001 0000 0000 00 0010 0001 00000000 0002 05 0102030405"),
-              "DNS message: data: has another size than its record says");
+              "DNS message: data: does not match the record's length");
 }
 
 // Names that point to a pointer, which points to a pointer, and so on to the root at 23.

@@ -147,7 +147,7 @@ base::Result<RelayFrame> decode_relay_frame(base::ByteView frame, RelaySide from
     if (!in.ok()) return tl::unexpected(in.error());
     const auto decoded = read_relay_frame(in, static_cast<FrameType>(type), from);
     if (!decoded)
-        return base::invalid("relay frame: type " + std::to_string(type) + " is none that a " +
+        return base::invalid("relay frame: type " + std::to_string(type) + " is not one that a " +
                              (from == RelaySide::client ? "client" : "relay") + " sends");
     return in.finish(*decoded);
 }

@@ -81,9 +81,10 @@ TEST(Relay, RefusesWhatTheOtherSideWrites) {
         const auto frame = decode_relay_frame(raw, from);
         return frame ? std::string() : frame.error().message;
     };
-    EXPECT_EQ(error("02", RelaySide::client), "relay frame: type 2 is none that a client sends");
-    EXPECT_EQ(error(concat({"04", kId2a, "03"}), RelaySide::relay), "relay frame: type 4 is none that a relay sends");
-    EXPECT_EQ(error("0b 00", RelaySide::relay), "relay frame: type 11 is none that a relay sends");  // Version 1.
+    EXPECT_EQ(error("02", RelaySide::client), "relay frame: type 2 is not one that a client sends");
+    EXPECT_EQ(error(concat({"04", kId2a, "03"}), RelaySide::relay),
+              "relay frame: type 4 is not one that a relay sends");
+    EXPECT_EQ(error("0b 00", RelaySide::relay), "relay frame: type 11 is not one that a relay sends");  // Version 1.
     EXPECT_NE(error(concat({"05", kId2a, "03 0000 00"}), RelaySide::client), "");
     EXPECT_NE(error("09 010203040506070809", RelaySide::client), "");
     EXPECT_EQ(std::get<RelayStatus>(*decode_relay_frame(hex("0d 07"), RelaySide::relay)), RelayStatus::unknown);

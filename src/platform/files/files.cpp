@@ -118,7 +118,7 @@ base::Result<std::string> read_file(std::string_view what, const std::filesystem
         if (error == ELOOP)
             return refuse(subject, "is a symbolic link, must be a regular file", base::ErrorCode::invalid);
         if (error == ENOENT && ::lstat(path.c_str(), &link) == 0)
-            return refuse(subject, "is a symbolic link that leads nowhere", base::ErrorCode::failed);
+            return refuse(subject, "is a symbolic link to a missing file", base::ErrorCode::failed);
         return tl::unexpected(system_error(subject, "cannot be opened", error));
     }
     struct stat info{};

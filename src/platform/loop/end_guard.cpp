@@ -65,7 +65,8 @@ void end_now(std::string_view words) {
 void on_clock() {
     if (is_end_asked && ++strikes >= 2) {
         end_now(
-            "grapevine: asked to end, but its event loop has been stuck for 5 s: killed, without leaving in order\n");
+            "grapevine: asked to end, but its event loop has been stuck for 5 s: killed, without a graceful "
+            "shutdown\n");
     }
 }
 

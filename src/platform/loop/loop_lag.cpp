@@ -60,7 +60,7 @@ std::string LoopLag::describe_slow_turn() const {
 std::string LoopLag::describe_pause() const {
     return !pauses_.harmful ? std::string()
                             : "this process did not run for " + milliseconds_text(pauses_.harmful->length) +
-                                  ": it was stopped, or the machine had no processor for it";
+                                  ": it was stopped, or got no CPU time";
 }
 
 }  // namespace grapevine::io

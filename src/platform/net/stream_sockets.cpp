@@ -192,7 +192,7 @@ BackendDial::~BackendDial() {
 void BackendDial::connect() {
     if (left_.empty()) return finish(base::fail("its host name is not known"));
     const NativeAddr& addr = left_.front();
-    if (is_forward(addr)) return finish(base::fail("it is a forward, which could lead back here"));
+    if (is_forward(addr)) return finish(base::fail("it is the listener of a forward, which could cause a loop"));
     socket_ = new_socket(addr.storage.ss_family);
     if (!socket_.valid()) return on_result(errno);
     if (!prepare_connection(socket_)) return on_result(EMFILE);

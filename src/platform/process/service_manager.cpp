@@ -39,8 +39,9 @@ ServiceManager::ServiceManager(const Environment& environment, std::int64_t pid,
 void ServiceManager::open(std::string_view address, std::vector<std::string>& warnings) {
     const bool abstract = address.front() == '@' && address.size() > 1;
     if ((!abstract && address.front() != '/') || address.size() >= sizeof(sockaddr_un::sun_path)) {
-        warnings.push_back("NOTIFY_SOCKET: '" + base::printable(address) +
-                           "' is neither an absolute path nor an abstract socket; the service manager is told nothing");
+        warnings.push_back(
+            "NOTIFY_SOCKET: '" + base::printable(address) +
+            "' is neither an absolute path nor an abstract socket; the service manager gets no notifications");
         return;
     }
     Fd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));

@@ -16,7 +16,7 @@ base::Result<io::Fd> only_one() {
     if (!dir) return tl::unexpected(dir.error());
     auto lock = io::take_lock((*dir / "chaos.lock").string(), *dir / "chaos.lock");
     if (!lock && lock.error().code == base::ErrorCode::busy)
-        return base::fail("another grapevine chaos or test is at work on nodes of this user; wait for its end");
+        return base::fail("another grapevine chaos or test is running on this user's nodes; wait for it to end");
     return lock;
 }
 

@@ -123,7 +123,7 @@ std::string trial_text(const chaos::Fault& fault, const chaos::TrialResult& resu
                         {time_or_dash(notice.after), notice.after ? Tint::plain : Tint::bad}});
     if (!rows.empty())
         text += table_text(terminal, {{"WHO"}, {"NOTICED WHAT HAPPENED TO"}, {"AFTER", Align::right}}, std::move(rows));
-    if (result.healed_after) text += "all was right again " + time_or_dash(result.healed_after) + " after its end\n";
+    if (result.healed_after) text += "the mesh recovered " + time_or_dash(result.healed_after) + " after its end\n";
     return text;
 }
 
@@ -267,7 +267,7 @@ base::Status check_report_path(const std::filesystem::path& path) {
     if (std::filesystem::exists(path, error) && !std::filesystem::is_regular_file(path, error))
         return base::invalid(subject + ": is not a regular file");
     const std::filesystem::path probe = path.string() + ".probe-" + std::to_string(io::process_id());
-    if (!write_report(probe, "{}")) return base::invalid(subject + ": its folder is not there, or cannot be written");
+    if (!write_report(probe, "{}")) return base::invalid(subject + ": its folder does not exist, or cannot be written");
     std::filesystem::remove(probe, error);
     return {};
 }
@@ -332,7 +332,8 @@ constexpr cli::Flag kUpFlag{"--up", cli::Arity::one, "DIR",
 constexpr cli::Flag kSeedFlag{"--seed", cli::Arity::one, "N", "of every choice", "1"};
 constexpr cli::Flag kWhileFlag{"--while", cli::Arity::one, "delivery=N/s",
                                "send this many messages a second between the meshes meanwhile"};
-constexpr cli::Flag kControlFlag{"--control", cli::Arity::none, "", "do nothing, and see that nobody notices anything"};
+constexpr cli::Flag kControlFlag{"--control", cli::Arity::none, "",
+                                 "inject no fault, and check that no node reports one"};
 constexpr cli::Flag kKernelFlag{"--kernel", cli::Arity::none, "", "inject network faults with nftables (root)"};
 constexpr cli::Flag kEventsFlag{"--events", cli::Arity::none, "", "one JSON object for each event, as it happens"};
 constexpr cli::Flag kReportFlag{"--report", cli::Arity::one, "FILE", "write what happened as JSON"};
@@ -342,8 +343,8 @@ constexpr cli::Flag kReportFlag{"--report", cli::Arity::one, "FILE", "write what
 Command chaos_ls_command() {
     return {.name = "chaos ls",
             .details =
-                "NOTICED is when every survivor who should has found out, and HEALED when all is right again "
-                "after the end of the fault, at the latest.",
+                "NOTICED is the time limit for the survivors to detect the fault. HEALED is the time limit for "
+                "recovery after the fault has ended.",
             .codes = "0 done",
             .flags = {kJsonFlag},
             .run = run_chaos_ls};
@@ -361,24 +362,24 @@ Command chaos_run_command() {
 }
 
 Command chaos_soak_command() {
-    return {
-        .name = "chaos soak",
-        .details = "The same seed does the same to the same nodes. One step that does not pass makes the soak fail.",
-        .codes = kCodes,
-        .flags = {{"--for", cli::Arity::one, "TIME", "how long: 30s, 5m, 2h", "5m"},
-                  kSeedFlag,
-                  {"--at-once", cli::Arity::one, "N", "the most faults at once", "1"},
-                  {"--primitives", cli::Arity::one, "NAME,...", "only these primitives (default: all)"},
-                  {"--spare", cli::Arity::one, "NODE,...",
-                   "nodes that are never targeted, so that a leak would show in them"},
-                  kControlFlag,
-                  kKernelFlag,
-                  kWhileFlag,
-                  kReportFlag,
-                  kUpFlag,
-                  kJsonFlag,
-                  kEventsFlag},
-        .run = run_soak};
+    return {.name = "chaos soak",
+            .details =
+                "The same seed injects the same faults into the same nodes. The soak fails if any step does not pass.",
+            .codes = kCodes,
+            .flags = {{"--for", cli::Arity::one, "TIME", "how long: 30s, 5m, 2h", "5m"},
+                      kSeedFlag,
+                      {"--at-once", cli::Arity::one, "N", "the most faults at once", "1"},
+                      {"--primitives", cli::Arity::one, "NAME,...", "only these primitives (default: all)"},
+                      {"--spare", cli::Arity::one, "NODE,...",
+                       "nodes that are never targeted, so that a leak would show in them"},
+                      kControlFlag,
+                      kKernelFlag,
+                      kWhileFlag,
+                      kReportFlag,
+                      kUpFlag,
+                      kJsonFlag,
+                      kEventsFlag},
+            .run = run_soak};
 }
 
 Command chaos_replay_command() {

@@ -83,7 +83,8 @@ base::Status KernelFaults::shift(std::uint16_t port) {
 
 base::Status KernelFaults::apply(const chaos::Fault& fault, const NodePorts& ports) {
     for (const std::string& target : fault.targets)
-        if (!ports.contains(target)) return base::fail(base::ErrorCode::not_found, target + ": does not tell its port");
+        if (!ports.contains(target))
+            return base::fail(base::ErrorCode::not_found, target + ": does not report its port");
     std::vector<std::uint16_t> hit, others;
     for (const auto& [name, port] : ports)
         (std::count(fault.targets.begin(), fault.targets.end(), name) > 0 ? hit : others).push_back(port);

@@ -125,12 +125,12 @@ base::Result<std::vector<std::string>> hosts_of(const cli::Parsed& parsed, const
     for (const std::string& host : hosts) {
         if (!is_plain_host(host)) {
             return base::invalid("--host: '" + base::printable(host) +
-                                 "' is not a name or address of IPv4 without a port");
+                                 "' is not a host name or an IPv4 address without a port");
         }
     }
     if (hosts.empty() && listen.is_unspecified()) {
         return base::invalid("--listen: '" + listen.text() +
-                             "' is every address: --host must say by which names it is reached");
+                             "' is a wildcard address: --host must give the console's host names");
     }
     return hosts;
 }
@@ -211,7 +211,7 @@ std::string ready_line(const cli::Parsed& parsed, const console::CollectorRecord
                                {"store", cli::json_text(record.store)},
                                {"pid", record.pid}});
     }
-    return "console at " + link + "\nkeeps what it is told in " + record.store +
+    return "console at " + link + "\nstores its data in " + record.store +
            "\nnodes export to it with OTEL_EXPORTER_OTLP_ENDPOINT=" + record.url + "\n";
 }
 
@@ -262,35 +262,29 @@ Command console_command() {
         {"--authority", cli::Arity::one, "ID",
          "its mesh is closed: its authority's public id, or file; needs a ticket"},
         {"--ticket", cli::Arity::many, "FILE",
-         "admission to its closed mesh, or for a visit to another that it shall watch"},
+         "an admission ticket for its closed mesh, or a visitor ticket for a mesh to watch"},
         {"--fabric", cli::Arity::one, "FABRIC", "the fabric's name", "default"},
         {"--up", cli::Arity::one, "DIR", "the run directory of the `grapevine up` to ask (default: the only one)"},
         {"--tls-cert", cli::Arity::one, "FILE", "speak HTTPS with this certificate chain, PEM; needs --tls-key"},
         {"--tls-key", cli::Arity::one, "FILE", "its key, PEM, readable by its owner alone (0600)"},
         {"--host", cli::Arity::many, "NAME", "a name by which it is reached; the first is in the link"},
-        {"--jaeger", cli::Arity::one, "URL", "the Jaeger that has the same traces: each links there (default: none)"},
+        {"--jaeger", cli::Arity::one, "URL", "link each trace to this Jaeger instance (default: none)"},
         {"--read-only", cli::Arity::none, "", "nothing can be changed, with or without the token"},
         {"--assets", cli::Arity::one, "DIR", "the pages (default: those that came with the program)"},
         {"--json", cli::Arity::none, "", "the ready line as one JSON object"}};
-    return {
-        .name = "console",
-        .details =
-            "Shows every node of this user that runs on this machine and what its mesh says, asks the supervisor of "
-            "`grapevine up` to start and end nodes, and collects telemetry as `grapevine telemetry collect` does, on "
-            "the same "
-            "port. "
-            "The link that it prints carries the token that is needed for changes; without it the pages are read-only. "
-            "With --mesh "
-            "it "
-            "is a node of that mesh itself, and watches the other meshes of its fabric through one gateway each. It "
-            "owns "
-            "no node and may end at any time. `grapevine up` starts one by itself.\n\n"
-            "On another address than loopback it needs --tls-cert and --tls-key, and then the token for looking too.",
-        .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
-        .flags = joined_flags(
-            joined_flags(store_flags(kListen, "where to keep it (default: 'console' in the state directory)"), own),
-            alert_flags()),
-        .run = run_console};
+    return {.name = "console",
+            .details =
+                "Shows all your nodes on this machine and their meshes. It starts and stops nodes through the "
+                "supervisor of `grapevine up`, and collects telemetry on the same port, like `grapevine telemetry "
+                "collect`. The printed link has the token for making changes; without it the pages are read-only. With "
+                "--mesh the console joins that mesh, and watches the other meshes of its fabric through one gateway "
+                "each. Stopping it does not affect other nodes. `grapevine up` starts one by itself.\n\n"
+                "On a non-loopback address it needs --tls-cert and --tls-key, and viewing also requires the token.",
+            .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
+            .flags = joined_flags(
+                joined_flags(store_flags(kListen, "where to keep it (default: 'console' in the state directory)"), own),
+                alert_flags()),
+            .run = run_console};
 }
 
 }  // namespace grapevine::apps

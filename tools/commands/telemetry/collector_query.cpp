@@ -30,7 +30,7 @@ base::Result<io::HttpServer> parse_url(std::string_view url) {
     const bool plain = (url.starts_with("http://") || url.starts_with("https://")) &&
                        url.find_first_of(" \t\r\n#") == std::string_view::npos;
     if (!parsed || !plain || parsed->has_path || parsed->host.find_first_of("[]") != std::string::npos)
-        return base::invalid("collector '" + base::printable(url) + "': is no URL like " + std::string(kDefaultUrl));
+        return base::invalid("collector '" + base::printable(url) + "': is not a URL like " + std::string(kDefaultUrl));
     return io::HttpServer{parsed->https, parsed->host, parsed->port, {}};
 }
 
@@ -41,7 +41,7 @@ Where choose(const cli::Parsed& parsed) {
     const auto registry = console::CollectorRegistry::open();
     const auto running = registry ? registry->list() : std::vector<console::CollectorRecord>{};
     if (running.size() > 1) {
-        cli::complain("several collectors run; asking the youngest, " + running.front().url +
+        cli::complain("several collectors run; asking the newest, " + running.front().url +
                       " (--collector chooses another)");
     }
     return running.empty() ? Where{std::string(kDefaultUrl), false} : Where{running.front().url, true};
@@ -60,7 +60,7 @@ base::Result<Reply> reply_of(const io::HttpAnswer& answer, const std::string& ur
     boost::json::error_code error;
     boost::json::value value = boost::json::parse(answer.body, error);
     if (error || !value.is_object())
-        return base::fail("collector: " + base::printable(url) + " answers, but is no grapevine collector");
+        return base::fail("collector: " + base::printable(url) + " answers, but is not a grapevine collector");
     if (answer.status != 200) return tl::unexpected(error_in(value.get_object(), "collector"));
     return Reply{boost::json::serialize(value), std::move(value.get_object())};
 }
@@ -76,7 +76,7 @@ std::vector<cli::Flag> collector_flags() {
     return {{"--collector",
              cli::Arity::one,
              "URL",
-             "ask this collector (default: the youngest of yours that runs here, else http://127.0.0.1:4318)",
+             "ask this collector (default: your newest one on this machine, else http://127.0.0.1:4318)",
              {},
              "GRAPEVINE_COLLECTOR"},
             {"--timeout", cli::Arity::one, "TIME", "give up after this long, as in 5s", "10s"},

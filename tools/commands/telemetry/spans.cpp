@@ -61,11 +61,11 @@ std::vector<std::string> lines_of(const object& answer) {
                                       {"STATE"}};
     std::vector<std::string> lines = table_lines(terminal, columns, rows);
     lines.push_back(
-        silent == 0 ? tinted(terminal, Tint::dim,
-                             "the last " + short_number(real_in(answer, "window_s") / 60) +
-                                 " min; none that used to come is silent")
-                    : tinted(terminal, Tint::bad,
-                             std::to_string(silent) + " used to come and " + (silent == 1 ? "is" : "are") + " silent"));
+        silent == 0
+            ? tinted(terminal, Tint::dim,
+                     "the last " + short_number(real_in(answer, "window_s") / 60) + " min; no span has gone silent")
+            : tinted(terminal, Tint::bad,
+                     std::to_string(silent) + " used to come and " + (silent == 1 ? "is" : "are") + " silent"));
     return lines;
 }
 
@@ -84,9 +84,8 @@ int run_spans(const cli::Parsed& parsed) {
 Command spans_command() {
     return {.name = "telemetry spans",
             .details =
-                "Rates are those of the window; USUAL is the mean of the twelve windows before it. A span is silent "
-                "when it "
-                "came in at least three of those and has now been away for longer than between any two of them.",
+                "Rates are those of the window; USUAL is the mean of the twelve windows before it. A span is silent if "
+                "it occurred in at least three of those, and has now been absent for longer than any gap between them.",
             .codes = kCollectorCodes,
             .flags = joined_flags({{"--window", cli::Arity::one, "TIME", "the time to examine, 1s to 24h", "5m"},
                                    {"--watch", cli::Arity::none, "", "look again every two seconds, until Ctrl-C"}},

@@ -238,7 +238,7 @@ TEST(DeliveryFrameReader, ADeadStreamStaysDead) {
     reader.feed(hex("32 8108"));
     EXPECT_FALSE(reader.next());
     reader.feed(hex("32 02 00 00"));
-    EXPECT_EQ(reader.next().error().message, "delivery stream: dead after an error");
+    EXPECT_EQ(reader.next().error().message, "delivery stream: unusable after an earlier error");
     EXPECT_FALSE(reader.at_boundary());
 }
 
