@@ -18,7 +18,7 @@ namespace grapevine::apps {
 namespace {
 
 constexpr const char* kLabFolder = "tests/nat_lab";
-constexpr const char* kInstalledLabFolder = "../share/grapevine/nat_lab";  // Seen from the program's folder.
+constexpr const char* kInstalledLabFolder = "../share/grapevine/nat_lab";  // Relative to the program's folder.
 constexpr base::DurationRange kShowFor{std::chrono::seconds(1), std::chrono::hours(24)};
 
 base::Result<std::filesystem::path> lab_folder(const std::filesystem::path& programs) {

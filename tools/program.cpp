@@ -28,7 +28,7 @@ std::vector<Command> commands_with_tools() {
         tool.summary = listed->summary;
         *listed = std::move(tool);
     }
-    // Else this program would hand a command over to itself for ever.
+    // A command without a handler would make this program exec itself for ever.
     GRAPEVINE_ASSERT(std::ranges::all_of(commands, [](const Command& command) { return bool(command.run); }),
                      "the second program has each command that the first hands over");
     return commands;

@@ -1,7 +1,7 @@
 #pragma once
 
-// The commands of grapevine-tools. Their summaries are in all_commands(), because the first program lists them in its
-// help even where this one is not installed.
+// The commands of grapevine-tools. Their summaries are in all_commands(), because `grapevine` lists them in its help
+// even if grapevine-tools is not installed.
 
 #include <vector>
 
@@ -36,7 +36,7 @@ Command test_ls_command();
 Command test_run_command();  // These two in battery/test.cpp.
 Command sim_command();
 
-// all_commands(), in which those above have their options and their functions.
+// Returns all_commands(), with the options and handlers of the commands above filled in.
 std::vector<Command> commands_with_tools();
 
 }  // namespace grapevine::apps

@@ -35,7 +35,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* kFolder = "scenarios";
-constexpr const char* kInstalledFolder = "../share/grapevine/scenarios";  // Seen from the program's folder.
+constexpr const char* kInstalledFolder = "../share/grapevine/scenarios";  // Relative to the program's folder.
 
 // Returns --scenarios, else the folder in the working directory, else the installed one.
 std::string folder_of(const cli::Parsed& parsed) {
@@ -52,7 +52,7 @@ struct Listed {
     std::string title;
 };
 
-// Every scenario must be readable; the first that is not is the error.
+// Fails at the first scenario that cannot be read.
 base::Result<std::vector<Listed>> scenarios_in(sim::CommandOptions options) {
     const auto names = sim::list_scenarios(options.folder);
     if (!names) {

@@ -16,7 +16,7 @@ forward::SocketPtr forwarded_socket(Runtime& runtime, Fd socket);
 
 class ForwardPort final : private forward::Port {
 public:
-    // `host` has its stack, with a mesh, and outlives this.
+    // `host` must already have a stack with a mesh, and must outlive this.
     ForwardPort(Host& host, const HostConfig& config);
     [[nodiscard]] forward::Forwarder& forwarder() { return forwarder_; }
 

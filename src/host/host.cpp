@@ -120,7 +120,7 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
     return opened;
 }
 
-// From here on datagrams are read, and so connections accepted.
+// Starts reading datagrams, and thus accepting connections.
 base::Status Host::watch_sockets(telemetry::Steps* boot) {
     telemetry::OpenSpan span = begin_step(boot, telemetry::spans::kAcceptLoopStarted);
     for (Socket& entry : sockets_) {

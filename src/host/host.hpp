@@ -64,9 +64,9 @@ struct HostConfig {
     // The nearest of these becomes the home relay. If empty, a node behind a NAT picks a relay that its mesh uses.
     std::vector<wire::RelayUrl> relays;
     RelayLinksConfig relay;
-    bool serve_relay = false;          // For others.
+    bool serve_relay = false;          // Whether to run a relay for other nodes.
     bool dumbpipe = false;             // Set by speak_dumbpipe() (forward_port.hpp).
-    std::filesystem::path events_dir;  // Of the event logs, if `stack.topics` has a disk.
+    std::filesystem::path events_dir;  // Holds the event logs, if `stack.topics` stores them on disk.
     // Outlives the host; null: nothing is recorded.
     NodeTelemetry* telemetry = nullptr;
     // The startup trace to which the host adds its steps, or null. Used only in start().
@@ -76,11 +76,11 @@ struct HostConfig {
 class HostListener {
 public:
     virtual ~HostListener() = default;
-    // In a turn of the host. May call the stack, but must not destroy the host.
+    // Called during a turn of the host. May call the stack, but must not destroy the host.
     virtual void on_event(stack::Event& event) = 0;  // May move data out of `event`.
     // A health issue began, persists or ended. It has already been logged. The rules of on_event() apply.
     virtual void on_health(const telemetry::HealthNews& /*news*/) {}
-    // Host::addrs() may have changed. As on_event().
+    // Host::addrs() may have changed. The rules of on_event() apply.
     virtual void on_moved() {}
 };
 
@@ -112,11 +112,11 @@ public:
     [[nodiscard]] const std::vector<base::SocketAddr>& addrs() const { return announced_; }
     // Mesh nodes only: the budgets and last measured usage. The digest may carry an older value.
     [[nodiscard]] const std::optional<wire::Load>& load() const { return load_; }
-    // Where the sockets are bound: HostConfig::former of the next incarnation.
+    // The sockets' bound addresses, to be passed as HostConfig::former after a restart.
     [[nodiscard]] std::vector<base::SocketAddr> bound() const;
     // Counters of the sockets and the loop ("udp.datagrams_sent", "loop.turns"), then those of the stack.
     [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
-    // Without those of the stack.
+    // Like named_counters(), without the stack's counters.
     [[nodiscard]] std::vector<stack::NamedCounter> own_counters() const;
     [[nodiscard]] telemetry::Ledger& ledger() { return ledger_; }
     [[nodiscard]] const LeakWatch& leak_watch() const { return leak_watch_; }
@@ -124,9 +124,9 @@ public:
     // changes and notifies its listener.
     [[nodiscard]] telemetry::HealthBoard& health() { return health_; }
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
-    // Only of a node of a mesh.
+    // Mesh nodes only.
     [[nodiscard]] services::forward::Forwarder& forwarder() const;
-    [[nodiscard]] EventDesk& events() const { return *events_; }  // Likewise.
+    [[nodiscard]] EventDesk& events() const { return *events_; }  // Mesh nodes only.
     [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
     // The router's port mapping, if any. One is requested when peers see this node behind a NAT.
     [[nodiscard]] const std::optional<PortMapped>& port_mapped() const;
@@ -140,7 +140,7 @@ public:
     base::Status shift_ports();
     [[nodiscard]] bool serves_relay() const { return relays_->serves(); }
     void set_relay_fault(RelayFault fault) { relays_->set_fault(fault); }
-    // Whether it is in its mesh.
+    // Whether this node has joined its mesh.
     [[nodiscard]] stack::JoinState join_state() const { return mesh_health_.join_state(*stack_); }
 
 private:
@@ -185,7 +185,7 @@ private:
     LoopShare::Ref share_;
     HostListener& listener_;
     NodeTelemetry* telemetry_;
-    std::optional<wire::Load> load_;  // Of a mesh node.
+    std::optional<wire::Load> load_;  // Mesh nodes only.
     base::Duration load_interval_{};
     telemetry::Ledger ledger_;
     LeakWatch leak_watch_;
@@ -197,7 +197,7 @@ private:
     SideSockets side_sockets_;
     std::vector<base::SocketAddr> advertise_;
     std::vector<base::SocketAddr> announced_;
-    std::vector<base::SocketAddr> sources_;  // announced_addrs.hpp
+    std::vector<base::SocketAddr> sources_;  // See announced_addrs.hpp.
     std::unique_ptr<stack::Stack> stack_;
     std::unique_ptr<NodeRelays> relays_;
     std::unique_ptr<stack::StackView> view_;
@@ -218,7 +218,7 @@ private:
     bool in_turn_ = false;
     std::uint64_t turns_ = 0;
     std::uint64_t unroutable_ = 0;
-    std::uint64_t relayed_sources_ = 0;      // Datagrams from an address that stands for a relayed peer here.
+    std::uint64_t relayed_sources_ = 0;      // Datagrams whose source is in the range reserved for relayed peers.
     std::optional<base::TimePoint> lagged_;  // End of the slow turn reported on the health board.
     bool is_overloaded_ = false;
 };

@@ -1,4 +1,4 @@
-// The sockets of a host: how they are bound, which addresses they stand for, and which one sends a datagram.
+// A host's sockets: binding them, computing the addresses to announce, and choosing the socket for a datagram.
 
 #include <algorithm>
 #include <utility>
@@ -37,7 +37,7 @@ base::Status Host::open_sockets(const HostConfig& config) {
     return {};
 }
 
-// IPv6 is optional, preferably at its former port, else at the port that IPv4 got.
+// The IPv6 socket is optional. It prefers its previous port, and otherwise takes the IPv4 socket's port.
 base::Status Host::open_default_sockets(const HostConfig& config) {
     if (auto status = open_socket(base::SocketAddr::v4(0, 0, 0, 0, 0), config); !status) return status;
     const base::SocketAddr any = base::SocketAddr::v6({}, 0);
@@ -59,7 +59,7 @@ base::Status Host::open_socket(const base::SocketAddr& addr, const HostConfig& c
             const base::Status bound_again = bind_socket(former);
             if (bound_again) return {};
             if (bound_again.error().code != base::ErrorCode::busy)
-                continue;  // There is no such address, or no IPv6, any more.
+                continue;  // The address, or IPv6 itself, is no longer available.
         }
         runtime_.log().write(LogLevel::warn, "host",
                              "%s, where this node listened before, is taken: it gets another port, which older tickets "

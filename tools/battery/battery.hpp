@@ -51,9 +51,9 @@ struct TestSpec {
     Finding (*run)(Ground& ground) = nullptr;
 };
 
-// In the order in which they are done.
+// Returns all tests, in the order in which they run.
 [[nodiscard]] std::span<const TestSpec> battery();
-// Errors: invalid, with the nearest name.
+// Errors: invalid, suggesting the most similar name.
 base::Result<const TestSpec*> find_test(std::string_view name);
 
 inline constexpr std::size_t kFaultsMeanwhile = 3;
@@ -69,7 +69,7 @@ struct TestResult {
 // With State::hurt, runs the test under kFaultsMeanwhile random faults and then requires the cluster to recover.
 [[nodiscard]] TestResult run_test(const TestSpec& test, Ground& ground, Ground::State state);
 
-// frame_tests.cpp: what a node makes of frames.
+// frame_tests.cpp: how a node handles frames.
 Finding framer_roundtrip(Ground& ground);
 Finding framer_truncation(Ground& ground);
 Finding traced_frame_roundtrip(Ground& ground);
@@ -77,7 +77,7 @@ Finding unknown_tag_refused(Ground& ground);
 // stream_tests.cpp
 Finding stream_echo(Ground& ground);
 Finding stream_flood(Ground& ground);
-// mesh_tests.cpp: what the nodes make of each other.
+// mesh_tests.cpp: membership and connectivity.
 Finding all_types_present(Ground& ground);
 Finding swarm_forms(Ground& ground);
 Finding mesh_to_mesh(Ground& ground);

@@ -1,4 +1,4 @@
-// What becomes of a cluster that is hurt: of nodes that come and are killed, and of one fault after another.
+// Tests of recovery: nodes are added and killed, and faults are injected one after another.
 
 #include <algorithm>
 #include <string>
@@ -22,7 +22,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kJoining = 6, kRemoved = 3;
-constexpr base::Duration kSupervisorTime = 35s;  // It gives up after 30.
+constexpr base::Duration kSupervisorTime = 35s;  // The supervisor times out after 30 s.
 constexpr base::Duration kJoinMax = 30s;
 
 // Temporary nodes that last for one test.
@@ -42,7 +42,7 @@ public:
                      [&](const boost::json::object& row) { names_.push_back(text_in(row, "name")); });
         return {};
     }
-    // The last `count` of them.
+    // Ends the last `count` temporary nodes.
     base::Status end(Action action, std::size_t count) {
         if (count == 0) return {};
         ActionRequest request{action, {names_.end() - static_cast<std::ptrdiff_t>(count), names_.end()}, true};

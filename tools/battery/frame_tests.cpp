@@ -1,4 +1,4 @@
-// What a node makes of frames: of whole ones, of parts, of those in a trace, and of those that it does not know.
+// Tests how a node handles complete, truncated, traced and unknown frames.
 
 #include <algorithm>
 #include <string>
@@ -98,7 +98,7 @@ base::Status check_cuts(Ground& ground, const Place& place, std::size_t& cuts) {
     return (*visitor)->check();
 }
 
-// False: the node records no traces.
+// Returns false if the node records no traces.
 base::Result<bool> continues_trace(Ground& ground, const Place& place) {
     const auto visitor = ground.visit(place);
     if (!visitor) return tl::unexpected(visitor.error());
@@ -120,7 +120,7 @@ base::Status check_unknown(Ground& ground, const Place& place) {
     const auto visitor = ground.visit(place);
     if (!visitor) return tl::unexpected(visitor.error());
     base::Bytes frame = wire::encode(wire::Ping{ground.rng().next()});
-    frame.front() = kUnknownTag;  // All else is as it should be.
+    frame.front() = kUnknownTag;  // The rest of the frame is valid.
     const auto stream = (*visitor)->open(frame, node::Last::no);
     if (!stream) return tl::unexpected(stream.error());
     const Visitor::Heard& heard = (*visitor)->heard(*stream);

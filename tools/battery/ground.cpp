@@ -25,7 +25,7 @@ using namespace std::chrono_literals;
 
 // Timeouts for one answer. Under faults some nodes never answer, and the test moves on to the next.
 constexpr base::Duration kPatienceCalm = 10s, kPatienceHurt = 3s;
-constexpr std::uint64_t kVisitSeconds = 3600;  // How long a ticket holds.
+constexpr std::uint64_t kVisitSeconds = 3600;  // Lifetime of a visitor ticket.
 
 }  // namespace
 

@@ -1,4 +1,4 @@
-// What the nodes make of each other: who knows whom, who is connected, and what passes between meshes.
+// Tests of directories, connectivity, and messages between meshes.
 
 #include <algorithm>
 #include <map>
@@ -21,7 +21,7 @@ namespace {
 using namespace std::chrono_literals;
 using boost::json::object;
 
-constexpr std::uint64_t kFreshMs = 30'000;  // What is older is not kept: MESH_STALENESS_MS.
+constexpr std::uint64_t kFreshMs = 30'000;  // Older entries are dropped (MESH_STALENESS_MS).
 constexpr base::Duration kFormMax = 30s;    // For a mesh whose nodes have just started.
 constexpr base::Duration kRequestMax = 5s;
 constexpr std::size_t kRequestBytesMax = 16U << 10U;
@@ -38,7 +38,7 @@ std::string missing_type(const Ground& ground) {
     return "";
 }
 
-// The directory of one node has all of its mesh, and nobody of another one.
+// Checks that a node's directory lists all members of its mesh, and none of another.
 base::Status check_directory(const Ground& ground, const Place& observer, const object& answer) {
     std::map<std::string, const object*> rows;
     for_each_row(answer, "nodes", [&](const object& row) { rows[text_in(row, "name")] = &row; });

@@ -1,4 +1,4 @@
-// Streams of bytes by name: what comes back on them, and whether one that nobody reads holds up others.
+// Tests that named byte streams echo correctly, and that an unread stream does not block others.
 
 #include <algorithm>
 #include <array>
@@ -21,8 +21,8 @@ constexpr std::size_t kEchoedLeast = 64U << 10U, kEchoedMost = 1U << 20U;
 constexpr std::size_t kFloodStreams = 8;  // Of each visitor.
 constexpr std::size_t kFloodVisitors = 4;
 constexpr base::Duration kFlood = 10s;
-constexpr std::size_t kFloodBytes = 1024;        // There and back, again and again.
-constexpr base::Duration kHeldUp = 5s;           // Without an answer for so long, a stream is held up.
+constexpr std::size_t kFloodBytes = 1024;        // Echoed per round.
+constexpr base::Duration kHeldUp = 5s;           // A stream without an answer for this long counts as blocked.
 constexpr std::size_t kUnreadBytes = 8U << 20U;  // More than the buffers and windows on the way hold together.
 
 base::Status check_stream(Ground& ground, const Place& place, std::size_t& bytes) {

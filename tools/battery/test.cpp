@@ -160,7 +160,7 @@ struct TestRun {
     Ground::State state;
 };
 
-// Each test once, in the order of the battery; and then again those that --with-faults means.
+// Returns each selected test once, in the battery's order, followed by the reruns for --with-faults.
 base::Result<std::vector<TestRun>> chosen_runs(const cli::Parsed& parsed) {
     if (parsed.has("--all") == !parsed.positionals.empty())
         return base::invalid("NAME, --all: one of them is required; grapevine test ls lists the names");

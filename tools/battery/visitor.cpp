@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr const char* kOwnMesh = "battery";  // It names a mesh that is not there, and is a visitor everywhere.
+constexpr const char* kOwnMesh = "battery";  // No such mesh exists, so this client is a visitor everywhere.
 constexpr std::uint32_t kTimeLeftMs = 5000;  // Of a message.
 
 base::TimePoint visitor_clock() {

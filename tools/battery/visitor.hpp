@@ -34,10 +34,10 @@ namespace grapevine::apps {
 class Visitor {
 public:
     struct Host {
-        std::string name;  // In errors.
+        std::string name;  // Used in errors.
         wire::EndpointAddr addr;
     };
-    // The ticket for a closed mesh, if it is one, made for this id.
+    // Returns an admission ticket for this id, if the mesh is closed.
     using IssueAdmissionTicket = std::function<base::Result<base::Bytes>(const base::EndpointId&)>;
 
     // Dials the node, and both say hello.
@@ -49,13 +49,13 @@ public:
 
     // An exchange of the mesh service: one frame, and the one that answers it.
     base::Result<wire::MeshFrame> ask(const wire::MeshFrame& frame);
-    // Whether the session lives: the node answers a ping on it.
+    // Pings the node to check that the session is alive.
     base::Status check();
     // Assigns a sequence number, delivers the message and returns its outcome.
     base::Result<wire::Outcome> deliver(wire::Deliver message);
     // Like deliver(), for a message too large for one frame.
     base::Result<wire::Outcome> deliver_large(wire::Deliver message);
-    // A stream of bytes by name, open.
+    // Opens a named byte stream.
     base::Result<quic::StreamRef> open_bytes(const std::string& name);
 
     // The receive state of a stream.
@@ -74,7 +74,7 @@ public:
     void stop_reading(quic::StreamRef stream) { streams_[stream].is_read = false; }
     void forget(quic::StreamRef stream) { streams_.erase(stream); }
 
-    // Serves all of them until `is_done`, which may write. False: the time is over, or a connection is lost.
+    // Runs all visitors until `is_done`, which may write. Returns false on a timeout or a lost connection.
     static bool serve(std::span<Visitor* const> visitors, base::Duration most, const std::function<bool()>& is_done);
     // Runs only this visitor until `is_done`. Errors: the connection is lost, or the wait times out.
     base::Status wait(const std::function<bool()>& is_done);
@@ -84,7 +84,7 @@ public:
 private:
     struct Stream {
         base::Bytes unsent;
-        bool finishes = false;  // After what is unsent.
+        bool finishes = false;  // Send FIN after the unsent data.
         bool is_read = true;
         Heard heard;
     };

@@ -23,7 +23,7 @@
 
 namespace grapevine::chaos {
 
-// The truth about one node. Its name is its own for as long as it keeps its key.
+// The ground truth about one node. Its name stays the same as long as its key does.
 struct Node {
     std::string name, mesh, type;
     bool is_running = false;  // And not stopped.
@@ -50,16 +50,16 @@ struct View {
     std::vector<Member> members;  // Of its own mesh, with itself.
     std::vector<Neighbor> neighbors;
     std::vector<std::string> issues;  // Codes, as docs/reference/health.md has them.
-    std::vector<std::string> buried;  // Whom it declared dead since it started, once for each time.
+    std::vector<std::string> buried;  // Members declared dead since startup, one entry per death.
 };
 
 // An answer to a small request from one node to another, over the path that messages take.
 struct Contact {
     bool is_answered = false;
-    base::Duration took{};                      // Also where no answer came.
-    std::optional<base::Duration> clock_ahead;  // The other one's clock, if it said what time it is there.
+    base::Duration took{};                      // Set even without an answer.
+    std::optional<base::Duration> clock_ahead;  // How far the peer's clock is ahead, if it reported its time.
 };
-using Pair = std::pair<std::string, std::string>;  // Who asks whom.
+using Pair = std::pair<std::string, std::string>;  // Sender and receiver.
 
 struct Usage {
     std::uint64_t memory_bytes = 0;
@@ -76,16 +76,16 @@ public:
 
     [[nodiscard]] virtual std::vector<Node> nodes() = 0;
     [[nodiscard]] virtual std::vector<std::string> relays() = 0;
-    // Errors: what this kind of cluster cannot have, what its nodes do not allow, targets that are not there or do not
-    // run. Each names the offender.
+    // Fails if this kind of cluster does not support the fault, its nodes do not allow it, or a target is missing or
+    // not running. The error names the offender.
     virtual base::Status apply(const Fault& fault) = 0;
     virtual base::Status revert() = 0;
 
-    // Absent: the node does not answer.
+    // Returns nullopt if the node does not answer.
     virtual std::optional<View> ask(const std::string& node) = 0;
-    // All at one time; each ends within kContactMax. In the order of the pairs.
+    // Contacts all pairs concurrently, each for at most kContactMax. The results are in the order of `pairs`.
     virtual std::vector<Contact> contact(std::span<const Pair> pairs) = 0;
-    // Absent where nothing is known, as of simulated nodes.
+    // Returns nullopt if usage is not measured, as for simulated nodes.
     virtual std::optional<Usage> usage(const std::string& /*node*/) { return std::nullopt; }
 };
 

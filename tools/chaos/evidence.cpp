@@ -9,15 +9,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A lost packet is repeated after 25 ms or more, the delay of acknowledgements that QUIC adds to every probe timeout. A
-// busy machine makes answers late, too, but not a sixth of them.
+// A lost packet is retransmitted after at least 25 ms, the acknowledgement delay that QUIC adds to every probe timeout.
+// A busy machine delays answers too, but fewer than one in six.
 constexpr base::Duration kRepeated = 20ms;
 constexpr std::uint32_t kRecentContacts = 0xff'ffff;  // 24 bits.
 constexpr int kRecentLate = 4;
 // Thresholds for treating a symptom as recurring or constant.
 constexpr std::size_t kLateMin = 3;
 constexpr std::size_t kInARow = 3;
-// A clock that is off by less cannot be told from the error of the measurement.
+// A smaller clock offset is within the measurement error.
 constexpr base::Duration kClockMin = 100ms;
 
 bool contains(const std::vector<std::string>& names, std::string_view name) {
@@ -36,7 +36,7 @@ std::string_view mesh_of(const std::vector<Node>& nodes, std::string_view name) 
 }
 
 base::Duration threshold(const Fault& fault, Evidence evidence) {
-    if (evidence == Evidence::slower) return fault.time(Parameter::delay);  // Half of what both ways add.
+    if (evidence == Evidence::slower) return fault.time(Parameter::delay);  // Half of the added round-trip delay.
     if (evidence == Evidence::unsteady) return fault.time(Parameter::down) / 2;
     if (evidence != Evidence::clock) return {};
     const base::Duration offset = fault.time(Parameter::offset);
@@ -57,7 +57,7 @@ bool has_address(const View& view, std::string_view node, std::string_view addre
 
 }  // namespace
 
-// A URL names the node that serves the relay by one of its own addresses.
+// The served relay is the one whose URL contains one of the member's own addresses.
 std::string served_relay(const Member& member) {
     for (const std::string& url : member.addresses) {
         const std::size_t scheme = url.find("://");

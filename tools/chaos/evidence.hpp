@@ -30,17 +30,17 @@ struct Check {
 [[nodiscard]] std::vector<Check> checks_for(const Fault& fault, const std::vector<Node>& nodes,
                                             const std::vector<std::pair<std::string, View>>& views);
 
-// Whether it takes contacts to decide the check; else a view is enough.
+// Whether the check needs contacts (test requests), rather than just a view.
 [[nodiscard]] bool needs_contact(Evidence evidence);
 
 inline constexpr std::size_t kContactsBefore = 10;  // Contacts used to measure the baseline.
 
-// Collects what one observer says, and decides.
+// Evaluates one check from one observer's reports.
 class Detector {
 public:
     Detector(Check check, const View& before, const std::vector<Contact>& contacts_before);
 
-    // True from the first time on at which the evidence is there. `contact` is null where needs_contact() is false.
+    // Returns true once the evidence has been seen. `contact` is null if needs_contact() is false.
     bool look(const View& view, const Contact* contact);
     [[nodiscard]] bool has_noticed() const { return noticed_; }
     [[nodiscard]] const Check& check() const { return check_; }
@@ -67,9 +67,9 @@ private:
     bool noticed_ = false;
 };
 
-// Whether the node cannot be asked while the fault is at work: it is not there, or hears nothing.
+// Whether the node cannot be queried while the fault is active, because it is down or receives nothing.
 [[nodiscard]] bool is_silenced(const Fault& fault, const std::string& node);
-// Whether `observer` may truly lose sight of `subject` while the fault is at work, and until it has healed.
+// Whether `observer` may legitimately lose `subject`, from the start of the fault until recovery.
 [[nodiscard]] bool may_lose(const Fault& fault, const std::string& observer, const std::string& subject);
 
 }  // namespace grapevine::chaos

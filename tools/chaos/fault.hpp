@@ -22,7 +22,7 @@ inline constexpr std::size_t kFaultBytesMax = 20'000;
 struct Fault {
     Primitive primitive = Primitive::count_;
     std::vector<std::string> targets;  // Names of nodes or URLs of relays, each once. Empty: to be chosen.
-    std::array<std::int64_t, kParameters> values{};  // In the unit of the table; 0 where it is not taken.
+    std::array<std::int64_t, kParameters> values{};  // In the unit of the ParameterSpec; 0 if unused.
 
     [[nodiscard]] std::int64_t value(Parameter parameter) const { return values[static_cast<std::size_t>(parameter)]; }
     [[nodiscard]] base::Duration time(Parameter parameter) const { return std::chrono::milliseconds(value(parameter)); }
@@ -33,8 +33,8 @@ struct Fault {
 // Returns a fault with default parameters and no targets.
 [[nodiscard]] Fault usual(Primitive primitive);
 
-// Errors: invalid, naming the word and the rule: an unknown primitive or parameter, a value out of range, a number of
-// targets that the primitive does not take. Whether targets exist is for the cluster to say.
+// Errors: invalid, for an unknown primitive or parameter, a value out of range, or a wrong number of targets. The error
+// names the word and the rule. The cluster checks whether the targets exist.
 base::Result<Fault> parse_fault(std::string_view line);
 [[nodiscard]] std::string to_text(const Fault& fault);
 

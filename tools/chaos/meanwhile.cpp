@@ -14,10 +14,10 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kRightMax = 60s;  // Time allowed to become consistent before faults are injected.
-constexpr std::size_t kStepsTried = 1000;  // Drawn, until one has so many faults.
-constexpr std::size_t kStepsRefused = 20;  // By the cluster.
+constexpr std::size_t kStepsTried = 1000;  // Steps to draw in search of one with enough faults.
+constexpr std::size_t kStepsRefused = 20;  // Steps that the cluster may refuse.
 
-// Empty: there is none.
+// Draws a step with `count` faults. Returns an empty list if none is found.
 std::vector<Fault> draw(Plan& plan, std::size_t count) {
     for (std::size_t i = 0; i < kStepsTried; ++i) {
         Step step = plan.next();
@@ -28,7 +28,7 @@ std::vector<Fault> draw(Plan& plan, std::size_t count) {
     return {};
 }
 
-// All of them, or none.
+// Applies all faults or none.
 base::Status apply_all(Cluster& cluster, const std::vector<Fault>& faults) {
     for (const Fault& fault : faults)
         if (auto applied = cluster.apply(fault); !applied) {

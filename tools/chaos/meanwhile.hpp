@@ -24,7 +24,7 @@ namespace grapevine::chaos {
 struct Meanwhile {
     Verdict verdict = Verdict::skipped;  // Else passed, or not_healed.
     std::string why;                     // Empty if passed.
-    std::vector<Fault> faults;           // That were at work.
+    std::vector<Fault> faults;           // The faults that were active.
     std::optional<base::Duration> healed_after;
 };
 

@@ -66,7 +66,7 @@ Step Plan::next() {
     Step step;
     step.pause = options_.pause_min;
     if (options_.pause_max > options_.pause_min) step.pause = rng_.between(options_.pause_min, options_.pause_max);
-    step.pause = std::chrono::duration_cast<std::chrono::milliseconds>(step.pause);  // As reports have it.
+    step.pause = std::chrono::duration_cast<std::chrono::milliseconds>(step.pause);  // Reports store milliseconds.
     const std::size_t count = 1 + rng_.index(options_.at_once);
     std::vector<std::string> taken;
     while (step.faults.size() < count) {

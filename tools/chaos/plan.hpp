@@ -21,7 +21,7 @@ namespace grapevine::chaos {
 inline constexpr std::size_t kAtOnceMax = 8;
 
 struct Step {
-    base::Duration pause{};  // Before it.
+    base::Duration pause{};  // The pause before this step.
     std::vector<Fault> faults;
     friend bool operator==(const Step&, const Step&) = default;
 };

@@ -45,8 +45,8 @@ enum class Parameter : std::uint8_t {
     count,   // How many targets are chosen where none is named.
     delay,   // Added to each packet, in each direction.
     loss,    // Of the packets, in each direction.
-    up,      // How long a flapping link works, and
-    down,    // how long it does not.
+    up,      // How long a flapping link is up.
+    down,    // How long a flapping link is down.
     offset,  // Of a clock; positive: ahead.
     count_,
 };
@@ -64,15 +64,15 @@ enum class TargetKind : std::uint8_t { node, relay };
 
 // The change that an observer must detect.
 enum class Evidence : std::uint8_t {
-    gone,         // The target is not in its directory.
+    gone,         // The target is not in the observer's directory.
     restarted,    // The target is there with another start time.
-    unreachable,  // The target does not answer it.
+    unreachable,  // The target does not answer the observer.
     slower,       // Answers take longer, by the delay both ways.
     unsteady,     // Some answers are late or missing.
     clock,        // The target's clock is off by at least half of the offset.
     moved,        // The target's packets come from another address.
-    relay_left,   // It is not reached by the relay any more.
-    issue,        // It has an issue that it did not have.
+    relay_left,   // The observer is no longer reached through the relay.
+    issue,        // The observer has a new health issue.
 };
 
 enum class Observers : std::uint8_t {
@@ -102,14 +102,14 @@ struct PrimitiveSpec {
     Limit heal;
 };
 
-// All of them, in the order of the enumeration.
+// Returns all primitives, in the order of the enumeration.
 [[nodiscard]] std::span<const PrimitiveSpec, kPrimitives> primitives();
 [[nodiscard]] const PrimitiveSpec& spec(Primitive primitive);
 [[nodiscard]] std::string_view name(Parameter parameter);
-// Null where the primitive does not take it.
+// Returns null if the primitive has no such parameter.
 [[nodiscard]] const ParameterSpec* find(const PrimitiveSpec& spec, Parameter parameter);
 
-// "kill-node". Errors: invalid, with the nearest name.
+// Parses a name such as "kill-node". Errors: invalid, suggesting the most similar name.
 base::Result<Primitive> parse_primitive(std::string_view text);
 
 }  // namespace grapevine::chaos

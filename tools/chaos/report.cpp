@@ -75,7 +75,7 @@ json::object counts_of(const SoakReport& report) {
     return out;
 }
 
-// Reads members; remembers the first error, after which everything is empty.
+// Reads JSON members. After the first error, which it keeps, it returns empty values.
 class Reader {
 public:
     [[nodiscard]] const std::string& error() const { return error_; }

@@ -15,7 +15,7 @@ public:
         if (is_done_) return;
         try {
             (void)cluster_.revert();
-        } catch (...) {  // An exception is under way already, and faults of a dead process end by themselves.
+        } catch (...) {  // An exception is already in flight, and a dead process's faults end by themselves.
         }
     }
     base::Status now() {

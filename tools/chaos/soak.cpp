@@ -34,7 +34,7 @@ public:
         StepResult done;
         done.at = age();
         done.result.verdict = Verdict::not_healed;
-        done.result.why = crashed_since(cluster_, before, {});  // In the pause.
+        done.result.why = crashed_since(cluster_, before, {});  // A node may have crashed during the pause.
         if (done.result.why.empty()) done.result = run_trial(cluster_, step.faults, options_.trial);
         is_deserted_ = std::ranges::none_of(cluster_.nodes(), &Node::is_running);
         done.step = std::move(step);

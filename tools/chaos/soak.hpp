@@ -28,10 +28,10 @@ struct UsageSample {
 };
 
 struct SoakReport {
-    std::string build;  // Of the program, as its caller says.
+    std::string build;  // The program's build, as given by the caller.
     PlanOptions plan;
     Deed deed = Deed::apply;
-    std::vector<Node> nodes;  // When it began, by name.
+    std::vector<Node> nodes;  // The nodes at the start, sorted by name.
     std::vector<std::string> relays;
     std::vector<StepResult> steps;
     std::vector<UsageSample> usage;  // Of each node, after each step.
@@ -39,7 +39,7 @@ struct SoakReport {
     bool is_interrupted = false;  // It was cancelled before its end.
 
     [[nodiscard]] std::size_t count(Verdict verdict) const;
-    // Something was done, all of it passed, and it was not interrupted.
+    // Whether at least one trial passed, none failed, and the soak was not interrupted.
     [[nodiscard]] bool passed() const;
 };
 
@@ -49,7 +49,7 @@ struct SoakOptions {
     std::function<bool()> is_cancelled{};  // Asked between two steps.
 };
 
-// Ends with the first step that is over after `length`.
+// Runs until a step ends after `length` has passed.
 [[nodiscard]] SoakReport run_soak(Cluster& cluster, const PlanOptions& plan, base::Duration length,
                                   const SoakOptions& options = {});
 

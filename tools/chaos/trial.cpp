@@ -68,7 +68,7 @@ private:
         Detector detector;
         Primitive primitive;
         std::optional<base::Duration> after{};
-        bool was_overloaded = false;  // The observer, by its own report.
+        bool was_overloaded = false;  // The observer reported that it was overloaded.
     };
     static base::Duration limit_of(const Watched& watched) { return spec(watched.primitive).notice.within; }
     static bool is_in_time(const Watched& watched) { return watched.after && *watched.after <= limit_of(watched); }
@@ -82,7 +82,7 @@ private:
         result_.running_after = running(cluster_.nodes());
         return std::move(result_);
     }
-    // The first verdict stays.
+    // Keeps only the first verdict.
     void judge(Verdict verdict, std::string why) {
         if (is_judged_) return;
         is_judged_ = true;
@@ -108,17 +108,17 @@ private:
     const TrialOptions& options_;
     TrialObserver nobody_;
     TrialObserver& observer_;
-    std::vector<Node> nodes_;  // Before.
+    std::vector<Node> nodes_;  // The nodes before the fault.
     std::map<std::string, std::multiset<std::string>> buried_before_;
     std::vector<Watched> detectors_;
     std::vector<std::string> nearby_;
     base::TimePoint began_{};
     bool is_judged_ = false;
-    std::string overloaded_;  // Who has missed the limit, if all of them were overloaded.
+    std::string overloaded_;  // The observers that missed the limit, if all of them were overloaded.
     TrialResult result_;
 };
 
-// Why there can be no trial.
+// Returns the reason why the trial cannot run, or an empty string.
 std::string Trial::unfit() {
     nodes_ = cluster_.nodes();
     result_.running_before = running(nodes_);
@@ -168,7 +168,7 @@ void Trial::prepare() {
     for (const Check& check : asked)
         if (needs_contact(check.evidence)) pairs.emplace_back(check.observer, check.subject);
     std::map<Pair, std::vector<Contact>> usual;
-    if (!pairs.empty()) (void)cluster_.contact(pairs);  // The first one also connects.
+    if (!pairs.empty()) (void)cluster_.contact(pairs);  // Warm up, since the first contact also connects.
     for (std::size_t round = 0; round < kContactsBefore && !pairs.empty(); ++round) {
         const std::vector<Contact> contacts = cluster_.contact(pairs);
         for (std::size_t i = 0; i < contacts.size(); ++i)
@@ -176,7 +176,7 @@ void Trial::prepare() {
     }
     for (std::size_t i = 0; i < asked.size(); ++i) {
         const Pair pair{asked[i].observer, asked[i].subject};
-        // A node that records no traces, as that of the console, does not compare clocks.
+        // A node that records no traces, such as the console's, does not compare clocks.
         const auto has_clock = [](const Contact& contact) { return contact.clock_ahead.has_value(); };
         if (asked[i].evidence == Evidence::clock && std::ranges::none_of(usual[pair], has_clock)) continue;
         const View& view = views.at(asked[i].observer);
@@ -184,7 +184,7 @@ void Trial::prepare() {
     }
 }
 
-// Somebody else may have ended a node, so a loss is checked against who runs now.
+// Something else may have stopped a node, so a loss is checked against the nodes that are running now.
 void Trial::check_losses(const Views& views) {
     if (false_loss(views, nodes_).empty()) return;
     if (std::string loss = false_loss(views, cluster_.nodes()); !loss.empty())
@@ -239,7 +239,7 @@ void Trial::look() {
     }
     if (pairs.empty()) return;
     const std::vector<Contact> contacts = cluster_.contact(pairs);
-    if (is_cancelled()) return;  // Whoever was asked may have had no time to answer.
+    if (is_cancelled()) return;  // The queried nodes may not have had time to answer.
     for (std::size_t i = 0; i < contacts.size(); ++i)
         note(*asking[i], views.at(pairs[i].first), &contacts[i]);
 }
@@ -288,7 +288,7 @@ void Trial::watch() {
         judge(Verdict::not_noticed, names);
 }
 
-// A health issue or a wrong clock must end with its fault. No directory would show that it has not.
+// Reports a health issue or clock offset that outlasts its fault. The directory checks would not detect that.
 std::string Trial::lasting_sign() {
     for (const Watched& watched : detectors_) {
         const Check& check = watched.detector.check();
@@ -330,7 +330,7 @@ void Trial::heal(Revert& revert) {
         result_.healed_after = cluster_.now() - reverted;
         observer_.on_healed(*result_.healed_after);
     } else if (std::string crash = crashed_since(cluster_, nodes_, faults_); !crash.empty()) {
-        is_judged_ = false;  // This explains whatever else was found.
+        is_judged_ = false;  // The crash explains any earlier failure, so it replaces the verdict.
         judge(Verdict::not_healed, std::move(crash));
     } else {
         judge(Verdict::not_healed, wrong);

@@ -36,17 +36,17 @@ struct Notice {
     std::string observer;
     std::string subject;
     Primitive primitive = Primitive::count_;
-    std::optional<base::Duration> after;  // Absent: it did not notice in time.
+    std::optional<base::Duration> after;  // Absent if the observer did not notice in time.
 };
 
 struct TrialResult {
     Verdict verdict = Verdict::skipped;
-    std::string why;  // Names who or what; empty if passed.
+    std::string why;  // The reason for the verdict; empty if passed.
     std::vector<Notice> notices;
     std::optional<base::Duration> healed_after;  // Since everything was reverted.
     std::vector<std::string> running_before, running_after;
 
-    // Until the last one had noticed.
+    // The time until the last observer noticed.
     [[nodiscard]] std::optional<base::Duration> noticed_after() const;
 };
 
@@ -54,7 +54,7 @@ struct TrialResult {
 class TrialObserver {
 public:
     virtual ~TrialObserver() = default;
-    // All faults are at work; with Deed::nothing, would be.
+    // All faults are now active, except with Deed::nothing, which injects none.
     virtual void on_applied(std::span<const Fault> /*faults*/, Deed /*deed*/) {}
     // `notice.after` is present.
     virtual void on_noticed(const Notice& /*notice*/) {}
@@ -66,10 +66,10 @@ struct TrialOptions {
     Deed deed = Deed::apply;
     base::Duration look_every = std::chrono::milliseconds(100);  // The polling interval.
     TrialObserver* observer = nullptr;                           // Outlives the trial.
-    std::function<bool()> is_cancelled{};                        // Asked each time before it looks.
+    std::function<bool()> is_cancelled{};                        // Called before each poll.
 };
 
-// Several faults are at work at the same time. Each has targets.
+// Applies all faults at the same time. Each must have targets.
 [[nodiscard]] TrialResult run_trial(Cluster& cluster, std::span<const Fault> faults, const TrialOptions& options = {});
 
 }  // namespace grapevine::chaos

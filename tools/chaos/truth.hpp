@@ -31,8 +31,8 @@ using Views = std::map<std::string, View>;
                                       base::Duration look_every = std::chrono::milliseconds(100),
                                       const std::function<bool()>& is_cancelled = {});
 
-// Names a node that ran `before` and does not run now, or was started again though none of `faults` ends it. Empty:
-// there is none. The others heal around a node that has crashed, so nothing else would tell.
+// Names a node that ran `before` and has since stopped or restarted, though none of `faults` explains that. Empty if
+// there is none. The mesh heals around a crashed node, so no other check would notice.
 [[nodiscard]] std::string crashed_since(Cluster& cluster, const std::vector<Node>& before,
                                         std::span<const Fault> faults);
 

@@ -38,7 +38,7 @@ private:
     httpd::HttpResponse see(const httpd::HttpRequest& request);
     httpd::HttpResponse experiment(const httpd::HttpRequest& request);
     httpd::HttpResponse stop_experiment(const httpd::HttpRequest& request);
-    // What was asked for: as text for the timeline, in detail for the audit log.
+    // Describes a request: as text for the timeline, and in detail for the audit log.
     struct Intent {
         std::string what;
         std::string words;

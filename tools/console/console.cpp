@@ -27,7 +27,7 @@ namespace {
 
 constexpr Version kVersionsAMillisecond = 1000;  // Exceeds the number of changes per millisecond.
 
-// A counter of the console itself; one with a cause is a sample of a family that has several.
+// One of the console's own counters. If it has a cause, it is one sample of a metric family.
 struct NamedCounter {
     OpenMetrics::Family family;
     std::uint64_t value = 0;
@@ -350,7 +350,7 @@ private:
                     store.traces_evicted_size + store.traces_evicted_age)};
     }
 
-    // The console's own counters, those of the nodes as it sees them, and what they sent lately.
+    // Exports the console's own counters, its view of the nodes, and the metrics that they sent recently.
     std::string metrics() {
         OpenMetrics out;
         for (const NamedCounter& counter : named_counters())

@@ -31,7 +31,7 @@ struct ConsoleConfig {
     std::string token;
     std::string fabric = "default";
     std::string jaeger;                      // Base URL of a Jaeger with the same traces, for links there; empty: none.
-    std::string certificate_file, key_file;  // Of TLS, which is needed on another address than loopback.
+    std::string certificate_file, key_file;  // For TLS, which is required unless listening on loopback.
     std::vector<std::string> hosts;          // Names that a request's Host may have.
     httpd::StaticFiles pages = httpd::StaticFiles::absent("the pages are not here");
 };
@@ -41,8 +41,8 @@ public:
     static constexpr base::Duration kFlushAfter = std::chrono::milliseconds(200);
     static constexpr base::Duration kFlushAgain = std::chrono::seconds(5);  // Retry delay after a store error.
 
-    // Opens the store and listens. `runtime` and `supervisor` outlive it. Errors: another address than loopback without
-    // TLS or without a token; as Collector::start().
+    // Opens the store and listens. `runtime` and `supervisor` outlive the console. Fails if a non-loopback address
+    // lacks TLS or a token, and as Collector::start() does.
     static base::Result<std::unique_ptr<Console>> start(io::Runtime& runtime, ConsoleConfig config,
                                                         SupervisorClient& supervisor);
     // Saves pending state and shuts down.

@@ -218,7 +218,7 @@ httpd::HttpResponse ConsoleApi::node_log(const base::EndpointId& id, const httpd
     return response;
 }
 
-// Only `from` is asked: what a third node says of `to` tells nothing about the path between the two.
+// Queries only `from`, because a third node knows nothing about the path between `from` and `to`.
 httpd::HttpResponse ConsoleApi::pair(const httpd::HttpRequest& request) {
     const auto from = base::EndpointId::parse(request.parameter("from"));
     const auto to = base::EndpointId::parse(request.parameter("to"));
@@ -247,7 +247,7 @@ httpd::HttpResponse ConsoleApi::pair(const httpd::HttpRequest& request) {
     return response;
 }
 
-// After the ping, so that `why` has what the node tried for it.
+// Runs after the ping, so that the answer to `why` includes the ping's attempts.
 void ConsoleApi::explain_ping(httpd::HttpExchange exchange, const NodeAsker::Query& why, json::object body) {
     const auto explained = [this, exchange, body = std::move(body)](const json::object& answers,
                                                                     const json::object& errors) {

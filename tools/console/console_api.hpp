@@ -41,7 +41,7 @@ public:
         std::function<void()> flush_timeline;  // Writes pending events to the store.
         std::function<void(httpd::HttpExchange, std::optional<Version>, Overlay)> open_live;
         std::function<std::string()> metrics;        // OpenMetrics.
-        std::function<std::string()> why_not_ready;  // Empty if it is.
+        std::function<std::string()> why_not_ready;  // Returns an empty string if ready.
         Reply reply;
     };
 

@@ -30,16 +30,17 @@
 
 namespace grapevine::console {
 
-// A row of `list`, or a line of `watch`, as a process of the world; nothing if it is neither.
+// Decodes a row of `list` or a line of `watch`. Returns nullopt if it does not describe a process.
 std::optional<ProcessFact> decode_process(const boost::json::object& object);
-// A line of `watch` about a fault, a soak or tests; nothing if it is none.
+// Decodes a line of `watch` about a fault, a soak or tests. Returns nullopt for any other line.
 std::optional<ExperimentFact> decode_experiment_news(const boost::json::object& object);
 
 class SupervisorSocket : public SupervisorClient {
 public:
     static constexpr base::Duration kRetryFirst = std::chrono::milliseconds(250);
     static constexpr base::Duration kRetryMax = std::chrono::seconds(5);
-    static constexpr base::Duration kRetryMaxGiven = std::chrono::seconds(1);  // It is about to come, or has ended.
+    // If a directory was given; its supervisor may be starting.
+    static constexpr base::Duration kRetryMaxGiven = std::chrono::seconds(1);
     static constexpr base::Duration kAnswerWithin = std::chrono::seconds(35);
     static constexpr std::size_t kAsksMax = 32;
 

@@ -1,5 +1,5 @@
-// One valid frame of each kind, about nodes that exist, and changed a little: for the attack `garble`, and for the
-// fuzzer of the whole node.
+// Builds valid frames of each kind about existing nodes, and mutates them slightly. Used by the `garble` attack and by
+// the whole-node fuzzer.
 
 #include <algorithm>
 
@@ -46,7 +46,7 @@ public:
         peer_.ask(link_, altered_frame(wire::encode(frame)), rng_.chance(0.8));
     }
 
-    // RFC 9000 section 19: any type, with small numbers behind it.
+    // A QUIC frame (RFC 9000 section 19) of any type, followed by small numbers.
     void of_quic() {
         base::Bytes frames{static_cast<std::uint8_t>(rng_.below(0x1f))};
         for (std::size_t field = rng_.index(6); field > 0; --field)
@@ -70,7 +70,7 @@ private:
         }
         return bytes;
     }
-    // Tag and length stay right.
+    // Mutates the payload, but keeps the tag and length valid.
     base::Bytes altered_frame(const base::Bytes& frame) {
         const auto payload = std::find_if(frame.begin() + 1, frame.end(), [](auto byte) { return byte < 0x80; }) + 1;
         return wire::frame_bytes(frame[0], altered({payload, frame.end()}));

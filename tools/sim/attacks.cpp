@@ -60,7 +60,7 @@ void ask_for_dials(HostilePeer& peer, HostileLink& link) {
     peer.ask(link, wire::encode(frames[campaign.rng.index(frames.size())]));
 }
 
-// A node's sequence begins as the time of its start, so the time is always ahead of it.
+// A node's sequence number starts at its start time, so the current time always exceeds it.
 void accuse(HostilePeer& peer, HostileLink& link) {
     Campaign& campaign = peer.campaign;
     if (campaign.rng.chance(0.01)) return introduce(peer, link);
@@ -79,7 +79,7 @@ void forge(HostilePeer& peer, HostileLink& link) {
     peer.say(link, gossip_of(envelope));
 }
 
-// Says that it publishes and keeps all swarms, and has restarted. It serves nothing.
+// Claims to have restarted, and to publish and keep all topics, but serves nothing.
 void announce(HostilePeer& peer, HostileLink& link) {
     wire::Digest digest = std::get<wire::Digest>(wire::open_signed_message(digest_of(peer))->claim);
     digest.started_unix_ms = peer.unix_ms();
@@ -142,7 +142,7 @@ void ask_for_echoes(HostilePeer& peer, HostileLink& link) {
         peer.ask(link, wire::encode(wire::Echo{base::Bytes(wire::kEchoMax, 'x')}));
 }
 
-// For the node's own log of the tenant "test", from its start.
+// Requests the node's own log of the tenant "test", from the beginning.
 void ask_for_events(HostilePeer& peer, HostileLink& link) {
     base::Bytes frames;
     wire::append_frame(frames, wire::OpenLogs{wire::ReaderRole::subscriber, {"**"}});
@@ -150,7 +150,7 @@ void ask_for_events(HostilePeer& peer, HostileLink& link) {
     peer.ask(link, frames, false);
 }
 
-// Asks a neighbour again and again for a large message that it gave to it.
+// Sends a neighbour a large message, and then requests it back repeatedly.
 void graft(HostilePeer& peer, HostileLink& link) {
     const base::Bytes content(4000, 'x');
     if (link.messages++ == 0) peer.say(link, gossip_of(content));

@@ -67,13 +67,13 @@ public:
     void start(std::size_t node);
     // Starts a stranger's process and joins it to the swarm.
     void admit_stranger(std::size_t node);
-    // Any bytes, by a stranger, or by a gateway that lies. Nothing happens while the node is not in the swarm.
+    // Broadcasts arbitrary bytes as a stranger or a malicious gateway. Does nothing unless the node is in the swarm.
     void broadcast(std::size_t node, base::Bytes content);
     // The first kHeardMax messages that a stranger received.
     [[nodiscard]] const std::vector<base::Bytes>& heard(std::size_t node) const { return gateways_[node].heard; }
     [[nodiscard]] const base::SecretKey& key(std::size_t node) const { return *gateways_[node].key; }
     [[nodiscard]] const wire::EndpointAddr& addr(std::size_t node) const { return gateways_[node].addr; }
-    // As fabric::Backbone::route; not for a stranger nor for a gateway that does not run.
+    // Calls fabric::Backbone::route. The node must be a running gateway.
     std::vector<fabric::Side> route(std::size_t node, std::size_t mesh);
 
     // Nodes are numbered mesh by mesh.
@@ -86,11 +86,11 @@ public:
     [[nodiscard]] const SwarmNetwork& network() const { return network_; }
     // Totals over all backbones, including stopped ones.
     [[nodiscard]] fabric::Counters counters() const;
-    // Summaries, or what pretends to be one, that the swarm delivered to backbones.
+    // The number of messages, valid summaries or not, that the swarm delivered to backbones.
     [[nodiscard]] std::uint64_t delivered() const { return delivered_; }
     // Counts (gateway, other mesh) pairs where the gateway does not know the mesh. A stopped gateway knows none.
     [[nodiscard]] std::size_t unknown() const;
-    // Runs until nothing is unknown; nothing if that takes longer than `limit`.
+    // Runs until unknown() is zero. Returns nullopt if that takes longer than `limit`.
     std::optional<base::Duration> time_until_all_known(base::Duration limit);
 
 private:
@@ -98,7 +98,7 @@ private:
         std::size_t mesh = 0;
         std::optional<base::SecretKey> key;
         wire::EndpointAddr addr;
-        bool noticed = false;  // By the directory of its mesh.
+        bool noticed = false;  // Its mesh's directory lists it.
         std::unique_ptr<base::Rng> rng;
         std::unique_ptr<fabric::Backbone> backbone;
         fabric::Effects out;

@@ -80,7 +80,7 @@ private:
     void read_clocks(std::size_t node);
 
     StackWorld world_;
-    Host host_;  // What becomes of packets to a dead process: half of the seeds each.
+    Host host_;  // Whether a dead process's host answers; each for half of the seeds.
     std::vector<Member> members_;
     std::map<std::string, std::size_t> by_name_;
     std::vector<std::pair<std::size_t, delivery::HandleId>> unanswered_;

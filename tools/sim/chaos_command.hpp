@@ -43,7 +43,7 @@ struct ChaosCommand {
     std::optional<std::string> trace;  // A file for the event log of the first run.
 };
 
-// 0: every run passed or was skipped. 1: one failed, and its command was printed.
+// Returns 0 if every run passed or was skipped. Returns 1 if one failed, after printing the command to replay it.
 int run_chaos_command(const ChaosCommand& command, std::ostream& out);
 
 }  // namespace grapevine::sim

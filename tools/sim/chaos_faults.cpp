@@ -1,4 +1,4 @@
-// How the simulated nodes of a chaos cluster are hurt, and how that ends: by name.
+// Applies and reverts faults on the simulated nodes of a chaos cluster, identified by name.
 
 #include <algorithm>
 

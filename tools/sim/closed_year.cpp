@@ -24,11 +24,11 @@ private:
     static constexpr std::size_t kRemovedTries = 14 * 24;  // Hours; its removal is kept for ten days.
 
     struct Member {
-        std::size_t good_hours = 0;  // Since it woke.
+        std::size_t good_hours = 0;  // Hours with an issuer available since the node woke.
         std::size_t back_at = 0;     // The hour at which it runs again.
         std::size_t missed_hours = 0;
         std::optional<std::size_t> removed_at{};
-        std::size_t told_hours = 0;  // For which the issuer that removed it has been settled since.
+        std::size_t told_hours = 0;  // Hours since the removal in which its issuer was settled.
         std::size_t remover = 0;
     };
 

@@ -1,16 +1,17 @@
 #pragma once
 
-// The life of a closed mesh with tickets of a day, on whole nodes. Ten virtual seconds are an hour by the wall clocks.
+// Simulates the long-term operation of a closed mesh with one-day tickets, on whole nodes. Ten virtual seconds are one
+// hour of wall time.
 //
-// Two issuers are away for up to six hours, also together. Members sleep for up to six days, or are off; they restart,
-// join and are removed. Clocks are wrong by up to two hours. A removed node goes on trying for longer than its removal
-// is kept, and forgets at each restart that it was removed.
+// Two issuers go offline for up to six hours, sometimes together. Members are suspended or off for up to six days; they
+// restart, join and are removed. Clocks are wrong by up to two hours. A removed node keeps trying to join after its
+// removal record has expired, and forgets at each restart that it was removed.
 //
-// A node is *settled* if it has been running for three hours during which an issuer was there. Each hour it is checked:
+// A node is *settled* once it has run for three hours with an issuer available. These invariants are checked hourly:
 //  1. The ticket of each settled member is valid by every clock.
 //  2. No settled member was expelled by another.
 //  3. Settled members have each other in their directories, or miss each other for less than half a day.
-//  4. No settled member has a node in its directory whose removal is three hours old, once an issuer could tell of it.
+//  4. No settled member lists a removed node, once the issuer that removed it has been settled for three hours.
 
 #include <cstdint>
 #include <functional>

@@ -18,8 +18,7 @@ constexpr std::uintmax_t kFileBytesMax = 1U << 20U;
 constexpr int kExitFailed = 1;
 constexpr int kExitUsage = 2;
 
-// The one place of the simulator that reads the real clock: for the ratio of simulated to real time, which decides
-// nothing.
+// Measures real time, only to report the simulation's speed. It never affects a run.
 class Stopwatch {
 public:
     [[nodiscard]] double seconds() const {

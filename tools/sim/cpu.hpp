@@ -13,8 +13,8 @@
 
 namespace grapevine::sim {
 
-// What a node's work costs: roughly that of a release build on a server core. The cost of received bytes stands for
-// signatures, so a digest takes 60 µs and a handshake half a millisecond at each end.
+// The CPU cost of a node's work, roughly that of a release build on a server core. The cost per received byte models
+// signature checks, so a digest takes 60 µs and a handshake half a millisecond at each end.
 inline constexpr base::Duration kCostOfTurn = std::chrono::microseconds(20);
 inline constexpr base::Duration kCostOfPacket = std::chrono::microseconds(10);  // Received or sent.
 inline constexpr base::Duration kCostOfByte = std::chrono::nanoseconds(150);    // Received.

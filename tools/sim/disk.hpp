@@ -1,7 +1,7 @@
 #pragma once
 
-// The data directory of a simulated machine. It outlives the process, and a copy of it is a backup. The node's key is
-// not on it: the machine has that.
+// The data directory of a simulated machine. It outlives the process, and copying it makes a backup. The node's key is
+// stored in the machine, not here.
 
 #include <cstdint>
 #include <set>

@@ -28,7 +28,7 @@ struct EclipseOptions {
 // The measurements at one sampling time.
 struct EclipseFigures {
     double reached = 0;          // Share of the other honest nodes that a broadcast reaches; the mean of twenty.
-    double hostile_places = 0;   // Share of the places in the active views of honest nodes.
+    double hostile_places = 0;   // Share of hostile keys in the active views of honest nodes.
     std::uint16_t last_hop = 0;  // The most hops that one of the broadcasts took.
 };
 

@@ -1,8 +1,8 @@
 #pragma once
 
-// The faults of the product that the workload finds and that are not mended yet. A run that meets one counts as an
-// *expected failure*, so that new faults stand out. Each has a case in tools/sim/cases/expected, and a test fails when
-// that case passes: then remove the entry, and move the case to tools/sim/cases.
+// Known bugs that the workload finds. A run that hits one counts as an *expected failure*, so that new bugs stand out.
+// Each has a case in tools/sim/cases/expected. A test fails when that case starts to pass; then remove the entry, and
+// move the case to tools/sim/cases.
 
 #include <span>
 #include <string_view>
@@ -14,11 +14,11 @@ namespace grapevine::sim {
 struct ExpectedFailure {
     std::string_view name;       // Of its case.
     std::string_view operation;  // A regular expression that a line of WorkloadReport::done must contain.
-    std::string_view finding;    // The same for the first finding.
+    std::string_view finding;    // A regular expression for the first finding.
 };
 
 std::span<const ExpectedFailure> expected_failures();
-// Null: the run has found nothing, or something new.
+// Returns null if the run passed, or failed in a new way.
 const ExpectedFailure* expected_failure(const WorkloadReport& report);
 
 }  // namespace grapevine::sim

@@ -46,7 +46,7 @@ private:
         base::EndpointId id;
         std::unique_ptr<base::Rng> rng;
         std::unique_ptr<node::Swarm> swarm;
-        std::optional<base::TimePoint> wake_at;  // The wake event that counts; others are stale.
+        std::optional<base::TimePoint> wake_at;  // The current wake-up; others are stale.
     };
     struct Wake {};
     struct Lost {

@@ -100,8 +100,8 @@ struct ScenarioFigures {
 SeedFigures run_gossip_seed(const GossipScenario& scenario, std::uint64_t seed);
 // Requires at least one seed.
 ScenarioFigures summarize(std::vector<SeedFigures> seeds);
-// What the original reaches in this scenario over baseline_seeds, with standard errors (interop/baseline/). Absent for
-// a scenario that is not one of the eight.
+// iroh-gossip's results for this scenario over baseline_seeds, with standard errors (interop/baseline/). Absent for a
+// scenario that is not one of the eight.
 struct GossipBaseline {
     Spread ldh;
     Spread rmr;

@@ -42,7 +42,7 @@ struct RelayConnection {
     base::TimePoint used_at, answered_at, admitted_at;
     bool has_worked = false;
     relay::RelayBackoff backoff;
-    std::deque<std::pair<base::TimePoint, std::function<void()>>> waiting;  // Datagrams, until it is connected.
+    std::deque<std::pair<base::TimePoint, std::function<void()>>> waiting;  // Datagrams queued while connecting.
 };
 
 struct HostProcess {

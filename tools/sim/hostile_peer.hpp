@@ -50,7 +50,7 @@ struct Attack {
     void (*act)(HostilePeer&, HostileLink&);
 };
 std::span<const Attack> attacks();
-// Null: there is none of that name.
+// Returns null for an unknown name.
 const Attack* find_attack(std::string_view name);
 
 // What all keys of one attack share.
@@ -74,7 +74,7 @@ public:
     HostilePeer(Campaign& all, const base::SecretKey& own_key, const base::SocketAddr& own_address,
                 telemetry::Ledger& ledger);
 
-    // Dials a node if this key has no connection with it, and otherwise does what the attack is about.
+    // Dials a node if this key has no connection to it, and otherwise performs one step of the attack.
     void act(base::TimePoint now);
     void on_datagram(const base::SocketAddr& from, base::ByteView payload, base::TimePoint now);
     // Call after every input, including direct calls on `endpoint`.

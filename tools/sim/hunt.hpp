@@ -32,7 +32,7 @@ inline constexpr base::Duration kTotalsEvery = std::chrono::seconds(10);
 struct HuntTotals {
     std::uint64_t seeds = 0, operations = 0, faults = 0;
     std::uint64_t failed = 0;   // Of the seeds.
-    std::uint64_t node_ms = 0;  // Virtual time times the nodes that lived in it.
+    std::uint64_t node_ms = 0;  // Virtual time multiplied by the number of nodes.
     std::uint64_t next_seed = 1;
     void add(const HuntTotals& more);
     friend bool operator==(const HuntTotals&, const HuntTotals&) = default;
@@ -53,7 +53,7 @@ struct HuntCommand {
     RunWorkload run = run_workload_apart;
 };
 
-// 0: nothing was found. 1: something was, or the folder cannot be used.
+// Returns 0 if no seed failed, and 1 if one did or the folder is unusable.
 int run_hunt(const HuntCommand& command, std::ostream& out, std::ostream& err);
 
 }  // namespace grapevine::sim

@@ -22,7 +22,7 @@ struct NodeCost {
 };
 
 struct IdleReport {
-    NodeCost hub;                // With what it relays.
+    NodeCost hub;                // Includes relayed traffic.
     NodeCost member;             // The mean of those that run.
     std::uint64_t searches = 0;  // Path challenges of all nodes.
     std::uint64_t digests = 0;   // Broadcast by all nodes.

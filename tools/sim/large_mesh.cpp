@@ -64,7 +64,7 @@ std::optional<base::Duration> LargeMesh::heal(base::Duration limit) {
     const std::uint64_t before = false_removals_;
     apart_ = 0;
     const auto took = wait_until_whole(limit);
-    false_removals_ = before;  // Each side goes on with what it had begun.
+    false_removals_ = before;  // Ignore removals that began during the partition.
     return took;
 }
 
@@ -83,7 +83,7 @@ std::vector<std::size_t> LargeMesh::running() const {
     return nodes;
 }
 
-// The sizes first, since they are cheap to compare.
+// Compares sizes first, because that is cheap.
 bool LargeMesh::is_whole() {
     const std::vector<std::size_t> nodes = running();
     const auto apart = static_cast<std::size_t>(std::ranges::count_if(nodes, [&](auto n) { return n < apart_; }));

@@ -38,8 +38,8 @@ public:
     std::optional<base::Duration> split(std::size_t count, base::Duration limit);
     std::optional<base::Duration> heal(base::Duration limit);
     std::optional<base::Duration> wait_until_whole(base::Duration limit);
-    // Each node publishes an event to each of so many topics of its own. Returns how long it took until the first
-    // `subscribers` nodes had them all. They stay subscribed.
+    // Each node publishes one event to each of `topics_each` topics of its own. Returns the time until the first
+    // `subscribers` nodes have received them all. They stay subscribed.
     std::optional<base::Duration> fill_topics(std::size_t topics_each, std::size_t subscribers, base::Duration limit);
 
     IdleCost idle(base::Duration time);

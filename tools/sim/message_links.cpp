@@ -160,7 +160,7 @@ void MessageWorld::link_up(std::size_t node, std::size_t peer, Role role) {
 void MessageWorld::on_gossip(std::size_t node, std::size_t peer, LinkId id_of_link, GossipMessage& message) {
     Link* link = find_link(node, peer, id_of_link);
     if (link == nullptr) return answer_stranger(node, peer, id_of_link);
-    // A message from the peer proves that it accepted, should its answer have been lost or late.
+    // A message from the peer proves that it accepted the dial, even if its answer was lost or is late.
     if (link->state == LinkState::dialling) link_up(node, peer, Role::dialler);
     link->heard = now();
     if (message.sequence < link->next_in) return;
@@ -186,7 +186,7 @@ void MessageWorld::deliver_in_order(std::size_t node, std::size_t peer, LinkId i
 // Answers a packet for an unknown link with a reset, unless this side closed or replaced the link.
 void MessageWorld::answer_stranger(std::size_t node, std::size_t peer, LinkId link) {
     if (processes_[node].closed.contains(link)) return;
-    if (find_link(node, peer) != nullptr) return;  // Of a link that was superseded.
+    if (find_link(node, peer) != nullptr) return;  // The packet belongs to a replaced link.
     post(node, peer, {link, ResetMessage{}}, kOverheadBytes);
 }
 
@@ -246,7 +246,7 @@ void MessageWorld::check_idle(std::size_t node, std::size_t peer, LinkId id_of_l
     if (link == nullptr) return;
     const bool hears = power(peer) == Power::running && network().is_open(peer, node) &&
                        network().is_open(node, peer) && find_link(peer, node, id_of_link) != nullptr;
-    if (hears) link->heard = now();  // By the keep-alive.
+    if (hears) link->heard = now();  // Models the keep-alive.
     if (now() - link->heard >= kIdleTimeout) return lose(node, peer, id_of_link, node::LinkEnd::lost, "idle timeout");
     schedule(link->heard + kIdleTimeout, {node, peer, 0, IdleCheck{id_of_link}});
 }

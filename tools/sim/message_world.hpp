@@ -109,7 +109,7 @@ private:
     void link_up(std::size_t node, std::size_t peer, Role role);
     void lose(std::size_t node, std::size_t peer, LinkId link, node::LinkEnd end, std::string_view reason);
     void check_idle(std::size_t node, std::size_t peer, LinkId link);
-    // A link of that id, or the only one to the peer.
+    // Return the link to the peer, or null. The second overload also requires a matching id.
     Link* find_link(std::size_t node, std::size_t peer);
     Link* find_link(std::size_t node, std::size_t peer, LinkId link);
     [[nodiscard]] base::Duration retransmission(std::size_t a, std::size_t b, std::uint32_t attempt) const;

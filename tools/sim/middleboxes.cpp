@@ -159,7 +159,7 @@ std::optional<Middleboxes::Arrival> Middleboxes::arrive(std::size_t nat, base::S
     }
     while (true) {
         const paths::Nat& box = nats_[nat].nat;
-        if (without_port(to) != box.outer()) return std::nullopt;  // It has another address by now.
+        if (without_port(to) != box.outer()) return std::nullopt;  // The router's address has changed.
         const auto inner = box.enter(to, from, now);
         if (!inner) return std::nullopt;
         if (const auto machine = find_machine_(*inner); machine && nat_of(*machine) == nat)

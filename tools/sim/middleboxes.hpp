@@ -52,7 +52,7 @@ public:
     // Call before the machine's process sends anything.
     void put_behind(std::size_t node, std::size_t nat);
     [[nodiscard]] std::optional<std::size_t> nat_of(std::size_t node) const;
-    // Its mappings are lost.
+    // Restarts the router, which loses its mappings.
     void restart_router(std::size_t nat, RouterAddress address);
 
     void block_udp(std::size_t node) { without_udp_.insert(node); }
@@ -64,11 +64,11 @@ public:
     // Whether the firewalls of both let such a datagram through.
     [[nodiscard]] bool passes(std::size_t from, std::size_t to, std::size_t bytes) const;
 
-    // The address that a user would name to others.
+    // The public address that a user would give to others.
     [[nodiscard]] base::SocketAddr outer_addr(std::size_t node, base::SocketAddr own) const;
     // The machine that accepts a TCP connection of this node to the address.
     [[nodiscard]] std::optional<std::size_t> connects(std::size_t node, const base::SocketAddr& to) const;
-    // Changes when a router forgets the TCP connections between the two.
+    // A counter that changes whenever a router between the two nodes restarts and drops their TCP connections.
     [[nodiscard]] std::size_t restarts_between(std::size_t node, std::size_t other) const;
 
     struct Departure {
@@ -76,14 +76,14 @@ public:
         std::size_t to = 0;              // The likely receiver, whose latency counts.
         std::optional<std::size_t> nat;  // The NAT that handles it on arrival, if any.
     };
-    // A datagram of a node to an address; absent: it leads nowhere.
+    // Routes a node's outgoing datagram. Returns nullopt if the address is unreachable.
     std::optional<Departure> depart(std::size_t node, const base::SocketAddr& own, const base::SocketAddr& to,
                                     base::TimePoint now);
     struct Arrival {
         std::size_t node = 0;
         base::SocketAddr at;
     };
-    // Absent: a NAT drops it.
+    // Returns nullopt if a NAT drops the datagram.
     [[nodiscard]] std::optional<Arrival> arrive(std::size_t nat, base::SocketAddr to, const base::SocketAddr& from,
                                                 base::TimePoint now) const;
 

@@ -7,7 +7,7 @@ namespace grapevine::sim {
 namespace {
 
 constexpr std::uint64_t kPairStride = 0x9e3779b97f4a7c15ULL;
-constexpr std::size_t kUdpHeaders = 28, kRelayHeaders = 90;  // The latter: IP, TCP, WebSocket and the relay's frame.
+constexpr std::size_t kUdpHeaders = 28, kRelayHeaders = 90;  // A relay adds IP, TCP, WebSocket and its frame.
 
 }  // namespace
 

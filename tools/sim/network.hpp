@@ -1,23 +1,22 @@
 #pragma once
 
-// The network between simulated nodes: decides for each packet whether and when it arrives.
+// The network between simulated nodes. It decides for each packet whether and when it arrives.
 //
 // Rules, applied in this order:
 //  1. A partition separates nodes of different groups; a blocked pair loses packets in one direction only.
 //  2. A packet larger than the MTU vanishes, as with the don't-fragment bit.
 //  3. Loss: independent, with the given probability. Duplication: a second copy with a delay of its own.
-//  4. Latency of a pair is constant: uniform in [latency_min, latency_max), a function of the seed and the pair alone,
-//     so that it does not depend on what was sent before.
+//  4. A pair's latency is constant, and uniform in [latency_min, latency_max). It depends only on the seed and the
+//     pair, not on earlier traffic.
 //  5. Jitter: uniform in [0, jitter) on top of it, so packets overtake each other. Reordering: with the given
 //     probability a packet is held back by another reorder_delay.
-//  6. A slow node adds its delay to each packet in and out and serialises those that come in at its rate; beyond
-//     kSlowQueueMax of waiting a packet is dropped, as by the queue of a router.
-//  7. What goes through a relay takes the latency of both legs. Of the other rules, only partitions (a relay that is no
-//     node is in each part) and slow nodes apply: the relay's connections are TCP.
-//  8. A hurt link adds its delay to what passes between two nodes, in both directions, and loses packets with its own
-//     probability; this holds for every path between them, also through relays.
+//  6. A slow node delays each packet in and out, and receives at a limited rate. A packet that would wait longer than
+//     kSlowQueueMax is dropped, as in a router's queue.
+//  7. A relayed packet takes the latency of both legs. Relays use TCP, so of the rules above only partitions and slow
+//     nodes apply. A standalone relay is reachable from every side of a partition.
+//  8. A link fault adds delay and loss between two nodes, in both directions and on every path, including relays.
 //  9. A thin uplink serialises what a node sends. It drops datagrams beyond kThinQueueBytes.
-// Nodes are numbered from 0 in the order in which they were added. Not the network's business: whether a node is up.
+// Nodes are numbered from 0 in the order in which they were added. The network does not know whether a node is up.
 
 #include <algorithm>
 #include <cstddef>
@@ -54,7 +53,7 @@ struct NetworkConfig {
 // Why a packet was lost.
 enum class Drop : std::uint8_t { none, partition, blocked, mtu, loss, slow_queue };
 
-// What becomes of one packet: nothing (and why), or one or two arrivals after these delays.
+// The result for one packet: the reason it was dropped, or the delays of its one or two arrivals.
 struct Fate {
     Drop drop = Drop::none;
     std::optional<base::Duration> arrival;

@@ -50,7 +50,7 @@ public:
 
     [[nodiscard]] const Tracker& tracker() const { return tracker_; }
     [[nodiscard]] const std::vector<base::Duration>& times(Change change) const;
-    // Changes that not everybody had learned when the next change of the same node came, or the run ended.
+    // Changes that had not reached all nodes when the same node changed again, or when the run ended.
     [[nodiscard]] std::size_t pending() const { return watches_.size(); }
     [[nodiscard]] std::string describe_pending() const;
     [[nodiscard]] std::uint64_t false_deaths() const { return false_deaths_; }
@@ -63,7 +63,7 @@ public:
 private:
     struct Watch {
         Change change = Change::boot;
-        std::optional<std::size_t> node;  // Absent: of the whole world.
+        std::optional<std::size_t> node;  // Absent for a change of the whole world.
         base::TimePoint since;
     };
     struct Round {

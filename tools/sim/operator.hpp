@@ -1,7 +1,7 @@
 #pragma once
 
-// Does in a StackWorld what the owner of closed meshes does with `init`, `invite`, `join` and `mesh delegate`. It holds
-// the keys of the authorities. Each of its nodes has a disk.
+// Simulates the operator of closed meshes in a StackWorld: `init`, `invite`, `join` and `mesh delegate`. It holds the
+// authorities' keys. Each of its nodes has a disk.
 
 #include <cstddef>
 #include <functional>
@@ -19,7 +19,7 @@ public:
     // The world outlives this.
     explicit Operator(StackWorld& world) : world_(world) {}
 
-    // For all types and topics, and ten years from now.
+    // Returns limits that allow all types and topics, and expire in ten years.
     [[nodiscard]] wire::IssuerCertificate usual_limits(std::chrono::seconds ticket_life = std::chrono::days(1),
                                                        std::chrono::seconds grace = std::chrono::days(7)) const;
 
@@ -38,7 +38,7 @@ public:
     std::size_t join(const wire::JoinToken& token);
     void crash(std::size_t node) { world_.crash(node, Host::silent); }
 
-    // Calls `work` with the node's services and the time, and sends what follows from it.
+    // Calls `work` with the node's services and the time, and then sends the resulting packets.
     template <typename Work>
     auto on(std::size_t node, Work work) {
         auto result = work(services(node), world_.now());
@@ -52,7 +52,7 @@ public:
     [[nodiscard]] StackWorld& world() { return world_; }
     [[nodiscard]] stack::Services& services(std::size_t node) { return *world_.stack(node).services(); }
     [[nodiscard]] Disk& disk(std::size_t node) { return *world_.installed(node).disk; }
-    // Empty: its disk has none.
+    // Empty if the node's disk has no ticket.
     [[nodiscard]] base::Bytes saved_ticket(std::size_t node);
     [[nodiscard]] const base::SecretKey& authority_of(std::size_t node) const;
     // Whether `other` is in the directory of `node`.

@@ -60,7 +60,7 @@ struct DatagramBody {
     quic::Ecn ecn = quic::Ecn::not_ect;
     base::Bytes payload;
     std::optional<std::size_t> nat;    // The NAT that picks the receiver on arrival.
-    std::optional<std::size_t> relay;  // The host by which it comes; then there are no addresses.
+    std::optional<std::size_t> relay;  // The relay host, if relayed; the addresses are then unset.
 };
 
 struct Packet {

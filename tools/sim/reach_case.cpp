@@ -56,7 +56,7 @@ void cover(const std::vector<std::uint64_t>& pool, std::set<ValuePair>& covered,
     }
 }
 
-// Who can reach whom, and why not.
+// Computes the expected reachability between nodes, and the causes of unreachability.
 class Truth {
 public:
     Truth(const ReachCase& reach, Phase phase) : reach_(reach), phase_(phase) {}
@@ -67,7 +67,7 @@ public:
         if (reach_.meshes == Meshes::two) have_joined = joins(kGatewayB) && have_joined;
         const bool forth = dials(kWorkerA, kWorkerB, knows_v4(kWorkerB));
         const bool back = dials(kWorkerB, kWorkerA, knows_v4(kWorkerA));
-        // Within a mesh, a common neighbour asks the one that cannot be dialled to connect.
+        // Within a mesh, a common neighbour asks the unreachable node to dial back.
         const bool both = (reach_.meshes == Meshes::one && (forth || back)) ||
                           (uses_relay(kWorkerA, relay_knows_v4()) && uses_relay(kWorkerB, relay_knows_v4()));
         return {have_joined && (forth || both), have_joined && (back || both), causes_};
@@ -125,7 +125,7 @@ private:
         const Role seed = seed_of(reach_, role);
         if (dials(role, seed, reach_.seed != SeedForm::ticket)) return true;
         if (reach_.relay == RelayPlace::apart) return true;
-        // A relay takes only clients that use a URL which it knows, and of a seed's addresses IPv4 is tried.
+        // A relay accepts only clients that use a URL it knows, and clients try a seed's IPv4 address.
         const bool is_unknown_url = reach_.seed == SeedForm::address && spec(role).has_v4() && spec(seed).has_v4() &&
                                     spec(seed).router == Router::one_to_one;
         return relay_server_of(reach_) == seed && !is_unknown_url &&
@@ -165,7 +165,7 @@ std::vector<std::uint64_t> seeds_for_all_pairs() {
     }
     std::set<ValuePair> covered;
     cover(delivering, covered, chosen);
-    // Then each router, version and size once more where something is in the way.
+    // Cover the pairs with relay=none again, this time with cases in which messages need not arrive.
     std::erase_if(covered, [](const ValuePair& pair) { return pair.second == FeatureValue{"relay", "none"}; });
     cover(others, covered, chosen);
     return chosen;

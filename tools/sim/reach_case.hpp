@@ -23,11 +23,11 @@ enum class IpVersions : std::uint8_t { v4, v6, both };
 enum class Access : std::uint8_t { open, closed };  // In a closed case, each node may visit the other mesh.
 enum class Meshes : std::uint8_t { one, two };
 enum class GatewayPlace : std::uint8_t { internet, cloud, inside };  // Of b's gateway. inside: in b's site.
-// gateway: b's gateway serves it. first_gateway: a's does. apart: it is a program of its own, named to the gateways,
-// and also to the workers if they have no ticket that names it.
+// gateway: b's gateway serves the relay. first_gateway: a's does. apart: a standalone relay, configured on the
+// gateways, and also on the workers unless their ticket names it.
 enum class RelayPlace : std::uint8_t { none, gateway, first_gateway, apart };
-// ticket: as the seed prints it at its start. address: its id and its public address. advertised: a ticket of a seed
-// that was told its public address.
+// ticket: as the seed prints it at startup. address: the seed's id and public address. advertised: the ticket of a seed
+// that was configured with its public address.
 enum class SeedForm : std::uint8_t { ticket, address, advertised };
 enum class Mtu : std::uint8_t { ethernet, tunnel, narrow };  // Site a's largest UDP payload: 1,472, 1,232, 1,152.
 enum class Uplink : std::uint8_t { fast, thin, far };        // Of a's site. thin: 64 kbit/s, 64 KB queue. far: 200 ms.
@@ -36,7 +36,7 @@ enum class Midway : std::uint8_t {
     b_forgets,     // The router of b loses its mappings.
     a_renumbered,  // The router of a gets a new address.
     b_blocks_udp,
-    mtu_shrinks,  // To that of a tunnel.
+    mtu_shrinks,  // To Mtu::tunnel.
     mtu_narrows,
     relay_away,  // For 30 s; the node that serves it is restarted.
 };
@@ -60,8 +60,8 @@ struct FeatureValue {
 };
 std::vector<FeatureValue> features_of(const ReachCase& reach);
 ReachCase random_case(std::uint64_t seed);
-// Seeds among whose cases each pair of values of two features occurs (Cohen and others, "The AETG system", 1997). Pairs
-// are first covered by cases in which messages must arrive, since the others say little about them.
+// Returns seeds whose cases cover every pair of feature values (Cohen and others, "The AETG system", 1997). Cases in
+// which messages must arrive are preferred, since the others test little.
 std::vector<std::uint64_t> seeds_for_all_pairs();
 
 enum Role : std::uint8_t { kWorkerA, kWorkerB, kGatewayA, kGatewayB, kRoles };
@@ -86,7 +86,7 @@ bool names_relay(const ReachCase& reach, Role role);
 // The reachability that the network's configuration implies.
 struct Expectation {
     bool a_reaches_b = false, b_reaches_a = false;  // True: required. False: allowed but not required.
-    std::set<std::string_view> causes;              // Those of kCauses that are true.
+    std::set<std::string_view> causes;              // The entries of kCauses that apply.
 };
 // Phrases that identify a cause in a node's diagnosis. The first is too general ever to count as wrong.
 inline constexpr std::array<std::string_view, 3> kCauses{"firewall", "IP version", "1,200 bytes"};

@@ -101,7 +101,7 @@ private:
             report_.recovered_after = std::max(*errands_[0].answered_at, *errands_[1].answered_at) - since;
     }
 
-    // Until all that are `awaited` are done.
+    // Runs until all `awaited` transfers are done, at most until `until`.
     void run_errands(base::TimePoint until, std::array<bool, 2> awaited) {
         const auto waits = [&](Role worker) { return awaited[worker] && errands_[worker].step != Errand::done; };
         for (; world_.now() < until && (waits(kWorkerA) || waits(kWorkerB)); world_.run_for(kTick))

@@ -31,14 +31,14 @@ inline constexpr base::Duration kNamedWithin = std::chrono::seconds(10);
 struct ReachReport {
     std::vector<std::string> findings;
     std::vector<std::string> log;          // What happened, and what the nodes said.
-    std::size_t through = 0, stopped = 0;  // Directions, before and after.
+    std::size_t through = 0, stopped = 0;  // Directions that worked and that failed, over both phases.
     // From the change, or from the return of the relay, until a small request was answered both ways.
     std::optional<base::Duration> recovered_after;
     bool is_direct = false;  // At the end, the workers reach each other without a relay.
 };
 ReachReport run_reach(const ReachCase& reach, std::uint64_t seed);
 
-// The command `grapevine lab sim reach`. 0: nothing was found. 1: something was.
+// The command `grapevine lab sim reach`. It exits with 0 if all cases pass, and otherwise with 1.
 struct ReachCommand {
     std::optional<SeedRange> seeds;  // Absent: seeds_for_all_pairs().
     Output output = Output::text;    // JSON has a line for each case, with what is expected of it.

@@ -10,7 +10,7 @@
 
 namespace grapevine::sim {
 
-// `real_seconds` is what the run took on the clock on the wall; 0 when nobody measured.
+// `real_seconds` is the run's wall-clock duration, or 0 if it was not measured.
 std::string text_report(const Scenario& scenario, const RunFigures& figures, double real_seconds);
 std::string json_report(const Scenario& scenario, const RunFigures& figures, double real_seconds);
 std::string text_report(const GossipScenario& scenario, const SeedFigures& figures, double real_seconds);

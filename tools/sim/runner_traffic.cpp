@@ -1,5 +1,4 @@
-// What the applications of a scenario say to each other: requests and events. Every node answers each request
-// with "done".
+// The application traffic of a scenario: requests and events. Every node answers each request with "done".
 
 #include <algorithm>
 #include <utility>
@@ -56,7 +55,7 @@ void Runner::end_request(const AskedKey& key) {
         fail("(request) node " + std::to_string(asked.to) + " did not answer node " + std::to_string(key.first));
 }
 
-// All other nodes of its mesh subscribe to the event's swarm, until they have had their time.
+// A random node publishes an event. All other nodes of its mesh subscribe to the topic for `step.within`.
 void Runner::act(const PublishStep& step, std::size_t) {
     const auto nodes = running();
     if (nodes.empty()) return;

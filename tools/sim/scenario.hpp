@@ -25,7 +25,7 @@ inline constexpr std::size_t kScenarioNodesMax = 10'000;
 inline constexpr std::size_t kScenarioStepsMax = 1'000;
 inline constexpr std::size_t kStepTimesMax = 100'000;
 inline constexpr std::size_t kScenarioNatsMax = 100;
-// No duration is longer, and nothing is planned for later.
+// The limit on every duration and scheduled time.
 inline constexpr base::Duration kScenarioTimeMax = std::chrono::hours(1000 * 24);
 
 enum class Mode : std::uint8_t {
@@ -63,7 +63,7 @@ struct CrashStep {
     Host host = Host::silent;
     std::optional<base::Duration> restart_after;
 };
-struct RestartStep {  // All that crashed or left, or the named ones.
+struct RestartStep {  // Restarts the named nodes, or all that crashed or left.
     std::vector<std::size_t> nodes;
 };
 struct LeaveStep {
@@ -89,7 +89,7 @@ struct SlowStep {
     base::Duration delay{};
     std::uint64_t rate_bytes = 0;
 };
-struct BroadcastStep {  // One message of a random node; missed where it has not come within `within`.
+struct BroadcastStep {  // A random node broadcasts. Arrival after `within` counts as missed.
     base::Duration within = std::chrono::seconds(5);
 };
 struct JoinStep {
@@ -115,7 +115,7 @@ struct UdpStep {  // A firewall drops all UDP of these nodes for a while.
 struct RequestStep {  // Each running node asks another one of its mesh, at random.
     base::Duration within = std::chrono::seconds(5);
 };
-struct PublishStep {  // One event of a random node; unheard where it has not come within `within`.
+struct PublishStep {  // A random node publishes. Arrival after `within` counts as unheard.
     base::Duration within = std::chrono::seconds(5);
 };
 using Action =
@@ -134,9 +134,9 @@ struct Expectations {
     std::optional<base::Duration> converged_within;   // From the last initial start until all directories are correct.
     std::optional<base::Duration> dead_known_within;  // From a crash to the last survivor that knows it.
     std::optional<base::Duration> left_known_within;
-    std::optional<base::Duration> back_within;  // From a restart to all directories right about it.
+    std::optional<base::Duration> back_within;  // From a restart until all directories show it.
     std::optional<base::Duration> joined_within;
-    std::optional<base::Duration> reconciled_within;  // From a heal to all directories right.
+    std::optional<base::Duration> reconciled_within;  // From a heal until all directories are correct.
     std::optional<std::uint64_t> missed_max;
     std::optional<std::uint64_t> unheard_max;         // Nodes that did not hear an event.
     std::optional<std::uint64_t> unacknowledged_max;  // Requests.

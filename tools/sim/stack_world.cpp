@@ -66,7 +66,7 @@ void StackWorld::take_deadline(std::size_t node) {
 
 void StackWorld::take(std::size_t node, Packet& packet) {
     const auto& body = std::get<DatagramBody>(packet.body);
-    // An address that the machine no longer has.
+    // Drop packets for an address that the machine no longer has.
     if (!body.relay && listener_at(body.to) != node) return;
     if (HostilePeer* peer = hostile(node)) {
         if (!body.relay) peer->on_datagram(body.from, body.payload, now());
@@ -130,7 +130,7 @@ std::optional<std::size_t> StackWorld::listener_at(const base::SocketAddr& addr)
     return is_open ? node : std::nullopt;
 }
 
-// The packet leaves, and arrives nowhere.
+// Sends a packet that never arrives.
 void StackWorld::lose(std::size_t node, std::size_t bytes) {
     ++machine(node).counters.sent;
     machine(node).counters.bytes_sent += bytes;

@@ -45,20 +45,20 @@ public:
     base::Status broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) override;
     [[nodiscard]] std::vector<node::DirectoryRow> directory(std::size_t node) const override;
     [[nodiscard]] std::vector<node::NamedCounter> named_counters(std::size_t node) const override;
-    // With the first relay that its user has named, or the one that it serves.
+    // Includes the node's first configured relay, or the relay that it serves.
     [[nodiscard]] wire::EndpointAddr addr(std::size_t node) const override;
     // NATs and relays are added before nodes start.
     [[nodiscard]] Middleboxes& middleboxes() { return middleboxes_; }
     void set_relay(std::size_t relay, RelayState state);
-    // For what only a whole node can do.
+    // Direct access to the node's stack.
     [[nodiscard]] stack::Stack& stack(std::size_t node) { return processes_[node]->stack; }
     [[nodiscard]] const HostProcess& process(std::size_t node) const { return *processes_[node]; }
     [[nodiscard]] Installation& installed(std::size_t node) { return installations_[node]; }
-    // To be called after calls on a stack from outside.
+    // Call after using a stack directly.
     void turn(std::size_t node);
-    // May change the configuration of each process before that is made.
+    // `change` may modify each process's configuration before the process is created.
     void on_configure(std::function<void(std::size_t node, stack::Config&)> change) { configure_ = std::move(change); }
-    // Hears everything that a node reports to its application. It may call that node's stack.
+    // `listener` receives all events that nodes report to their applications. It may call that node's stack.
     void on_event(std::function<void(std::size_t node, const stack::Event&)> listener) {
         listen_ = std::move(listener);
     }
@@ -121,7 +121,7 @@ private:
         std::size_t node = 0;
         wire::RelayUrl url;
     };
-    // Null: no connection of this key works.
+    // Returns null if this key has no working connection.
     [[nodiscard]] const RelayClient* relay_client(std::size_t host, const base::EndpointId& key) const;
 
     Middleboxes middleboxes_;

@@ -1,4 +1,4 @@
-// The life of a node's process in a StackWorld, in the order of NodeStart and io::Host.
+// The lifecycle of a node's process in a StackWorld. It follows the same order as NodeStart and io::Host.
 
 #include <utility>
 
@@ -83,7 +83,7 @@ void StackWorld::boot(std::size_t node) {
     settle(node);
 }
 
-// A process that has left waits for its disk. One that crashes tears the write that is under way.
+// After a graceful leave, pending disk writes complete. A crash tears the write in progress.
 void StackWorld::destroy(std::size_t node) {
     if (hostiles_.contains(node)) hostiles_[node].process.reset();
     const std::unique_ptr<HostProcess> process = std::move(processes_[node]);

@@ -39,7 +39,7 @@
 
 namespace grapevine::sim {
 
-inline constexpr std::size_t kDatagramPayload = 1200;  // Bytes of stream data; RFC 9000 has every path carry them.
+inline constexpr std::size_t kDatagramPayload = 1200;  // Stream bytes per datagram; RFC 9000's minimum size.
 
 struct SwarmNetworkConfig {
     NetworkConfig network;  // Its latencies.
@@ -82,7 +82,7 @@ public:
     // A node that does not run yet. Nodes are numbered from 0.
     std::size_t add(const base::EndpointId& id, wire::PeerData own);
     void start(std::size_t node);
-    // The process is gone at once, and its swarm with it.
+    // Kills the node's process immediately.
     void stop(std::size_t node);
 
     // Enters the swarm if need be, and joins through the peers.
@@ -90,7 +90,7 @@ public:
     void leave(std::size_t node);
     // The node must be in the swarm.
     base::Result<broadcast::Receipt> broadcast(std::size_t node, base::Bytes content);
-    // For the owner of a node that runs and is not in the swarm.
+    // Lets the owner send for a node that is running but has not joined the swarm.
     void send(std::size_t from, const base::EndpointId& peer, const wire::SwarmMessage& message);
     // Call when the owner's deadline may have changed.
     void reschedule(std::size_t node);
@@ -124,7 +124,7 @@ private:
         base::TimePoint started;
         std::unique_ptr<base::Rng> rng;
         std::unique_ptr<node::Swarm> swarm;
-        std::optional<base::TimePoint> wake_at;  // The wake that counts; others are stale.
+        std::optional<base::TimePoint> wake_at;  // The current wake-up; others are stale.
         std::set<std::size_t> connected;
         std::uint64_t bytes_sent = 0;
         std::uint64_t bytes_received = 0;

@@ -1,7 +1,6 @@
 #pragma once
 
-// Reads a TOML table key by key and keeps the first error: "FILE:LINE: key 'x' ...". finish() finds the keys that
-// nobody asked for.
+// Reads a TOML table key by key and keeps the first error: "FILE:LINE: key 'x' ...". finish() reports unknown keys.
 
 #include <cstdint>
 #include <optional>

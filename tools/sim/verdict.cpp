@@ -1,4 +1,4 @@
-// What a run amounted to: figures, and whether it passes.
+// Computes a run's results, and checks whether it passed.
 
 #include <algorithm>
 #include <numeric>
@@ -18,7 +18,7 @@ std::string in_ms(base::Duration duration) {
     return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()) + " ms";
 }
 
-// Tables of one node that a peer feeds, and their bounds for each swarm that the node is in.
+// A table that peers can fill, and its limit per swarm that the node has joined.
 struct Bound {
     telemetry::Kind kind;
     std::uint64_t max;
@@ -106,7 +106,7 @@ void Runner::judge_end() {
     judge_expectations();
 }
 
-// Every running node has a neighbour, none holds a dead one, and following neighbours reaches every node of the mesh.
+// Checks that every running node has a neighbour, none has a dead one, and each mesh's overlay is connected.
 void Runner::judge_overlay() {
     const auto nodes = running();
     for (const std::size_t node : nodes) {

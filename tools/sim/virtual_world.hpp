@@ -79,7 +79,7 @@ public:
     World(const World&) = delete;
     World& operator=(const World&) = delete;
 
-    // Makes a machine, switched off, and gives its number.
+    // Adds a powered-off machine and returns its number.
     std::size_t add(NodeSpec spec);
     void start(std::size_t node);
     void crash(std::size_t node, Host host);
@@ -93,7 +93,7 @@ public:
     // Ends all processes that still run.
     void stop_all();
     void run_until(base::TimePoint end);
-    // Runs until `done` says so after an event, at most until `end`. True if it did.
+    // Runs until `done` returns true after an event, or until `end`. Returns whether `done` did.
     bool run_until(base::TimePoint end, const std::function<bool()>& done);
 
     virtual base::Status broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) = 0;
@@ -126,7 +126,7 @@ public:
     // What the nodes did wrong, one line each.
     [[nodiscard]] const std::vector<std::string>& faults() const { return faults_; }
 
-    // The node's wall clock is set to be this far ahead of the true time; it learns nothing of that.
+    // Sets the node's wall clock `skew` ahead of the true time, without notifying the node.
     void set_clock(std::size_t node, base::Duration skew);
 
     // The true time, and what a node's clock says.
@@ -143,7 +143,7 @@ public:
     void on_report(OnReport handler) { on_report_ = std::move(handler); }
     // One readable line for each event.
     void on_trace(std::function<void(const std::string&)> sink) { trace_ = std::move(sink); }
-    // A line of the scenario in the trace and the hash.
+    // Adds a line of text to the trace and to its hash.
     void note(std::string_view what);
 
 protected:
@@ -167,7 +167,7 @@ protected:
         std::unique_ptr<base::Rng> rng;
         std::unique_ptr<Clock> clock;
         std::unique_ptr<telemetry::Recorder> recorder;
-        std::optional<base::TimePoint> wake_at;  // The wake-up that counts; others are void.
+        std::optional<base::TimePoint> wake_at;  // The current wake-up; others are stale.
         std::optional<base::TimePoint> ends_at;  // Of a leaving process.
         std::uint32_t spins = 0;
         std::vector<Packet> socket_buffer;
@@ -186,12 +186,12 @@ protected:
     [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t node) const = 0;
     // Lets middleboxes redirect an arriving packet. Returns false to drop it.
     virtual bool let_in(Packet& /*packet*/) { return true; }
-    // A packet came to a machine where nobody listens, and its kernel says so.
+    // Called when a packet reaches a closed port on a machine whose kernel reports that.
     virtual void nobody_there(const Packet& packet) = 0;
-    // Anything else that a world scheduled for itself.
+    // Handles any other event that the subclass has scheduled.
     virtual void take_own(OwnEvent& event) = 0;
 
-    // Sends what the network lets through. True unless the network lost it.
+    // Sends a packet through the network. Returns false if it was dropped.
     bool transmit(Packet packet, std::size_t bytes);
     // Like the above, with a precomputed fate.
     bool transmit(Packet packet, std::size_t bytes, const Fate& fate);

@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kFirstOperation = 1500ms;
 constexpr std::uint64_t kTicketLifeS = 365 * 86'400;  // Of those signed by hand.
-constexpr std::size_t kEarlyReaders = 4;              // Most subscribers run long before anything happens.
+constexpr std::size_t kEarlyReaders = 4;              // Most real subscribers start long before any fault.
 constexpr std::size_t kMobileNodes = 14;              // So that most are not neighbours.
 
 // Derives the network's quality from the seed.
@@ -61,7 +61,7 @@ std::uint64_t choices_for(std::size_t node, std::size_t nodes, base::Rng& rng) {
         if (const std::uint64_t choices = rng.next() >> 1U; base::Rng(choices).index(nodes) == node) return choices;
 }
 
-// Each operation has its own draw, so that a new one changes few seeds.
+// Each operation has its own random draw, so that adding an operation changes few seeds.
 bool is_enabled(const Operation& operation, std::uint64_t seed) {
     base::Rng rng(mix(seed, base::siphash({}, base::as_bytes(operation.name))));
     return operation.name == "look" || rng.chance(operation.purpose == Purpose::wear ? 0.25 : 0.65);
@@ -168,7 +168,7 @@ base::Bytes Workload::revocation(std::size_t node, std::uint64_t serial) const {
     return wire::sign_record(authority_, {"mesh2", kWallClockStart / 1000 + kTicketLifeS, {}, removal})->envelope;
 }
 
-// Some seeds do much at a time, others leave nodes time to notice what happened.
+// Some seeds run operations in quick succession; others leave the nodes time to react.
 std::vector<WorkloadStep> plan_workload(const WorkloadOptions& options) {
     const auto& only = options.only;
     const auto is_left_out = [&](const WorkloadStep& step) {

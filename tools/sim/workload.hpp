@@ -75,10 +75,10 @@ struct WorkloadReport {
     std::size_t nodes = 0;       // That were there.
     std::uint64_t trace_hash = 0;
     base::Duration simulated{};
-    base::Duration healed{};  // From the end of the faults until the first rule of the calm held.
+    base::Duration healed{};  // From the end of the faults until directories and overlays were correct.
     Effort hardest;
     std::vector<std::string> done{};      // One line each, by number.
-    std::vector<std::string> findings{};  // Empty: everything held.
+    std::vector<std::string> findings{};  // Empty if all checks passed.
 };
 
 struct WorkloadHooks {

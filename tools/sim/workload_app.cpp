@@ -1,4 +1,4 @@
-// What the applications of a workload do about what they hear, and what the judge is told of it.
+// The event handlers of a workload's applications. They also report the events to the judge.
 
 #include <algorithm>
 
@@ -92,7 +92,7 @@ void Workload::hear(std::size_t node, const stack::DeliveryReport& report) {
     later({}, node, [this, node, stream] { say(node, stream); });
 }
 
-// The node decides by what it knows of the caller, and the judge by who the caller is.
+// The node decides from its own view of the caller. The judge checks that against the caller's true identity.
 bool Workload::is_allowed(std::size_t node, const delivery::Handle& handle) {
     if (!handle.name.ends_with(kWorkloadService)) return true;
     const auto rule = members_[node].allowed.value_or(std::vector<std::string>());

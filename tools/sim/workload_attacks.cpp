@@ -1,8 +1,8 @@
-// Hostile peers of a workload, and what honest nodes must still achieve beside them.
+// The hostile peers of a workload, and the guarantees that honest nodes must keep meanwhile.
 //
 // All attackers share one network, the only case that docs/security.md covers. They are strangers, members of the open
-// mesh, or members of the closed one, with tickets. Most attacks end before the calm. One may go on to the end, so that
-// all checks of the calm are made under it.
+// mesh, or members of the closed one, with tickets. Most attacks end before the fault-free phase. One may last until
+// the end, so that all checks of that phase run under attack.
 
 #include <algorithm>
 
@@ -88,7 +88,7 @@ std::string operation::attack(Workload& w, std::size_t node, base::Rng& rng) {
     Assault how;
     how.attack = &attacks()[rng.index(attacks().size())];
     how.keys = 1 + rng.index(8);
-    // An act that is not read is hundreds of packets.
+    // An attack that never reads causes hundreds of packets per step.
     how.acts_per_second = 1 + rng.index(how.attack->reads == Reads::no_streams ? 3 : 40);
     how.has_tickets = w.member(node).mesh == "mesh2" && rng.chance(0.7);
     if (how.attack->endured == Endured::afterwards || rng.chance(0.8)) how.length = rng.between(1s, 15s);

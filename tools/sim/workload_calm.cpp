@@ -1,4 +1,4 @@
-// The calm after a workload's faults: what must hold then, and how its nodes end.
+// The *calm* is the fault-free phase that ends a workload. This file has its checks, and the final shutdown.
 
 #include <algorithm>
 #include <set>
@@ -19,8 +19,8 @@ constexpr base::Duration kServiceMax = 15s;  // For a request in a healed mesh.
 constexpr base::Duration kWatchMax = 45s;
 // An impostor gateway that was heard first holds the mesh's name until its summary goes stale and a refresh follows.
 constexpr base::Duration kWatchAfterLiesMax = 5min;
-constexpr base::Duration kSilence = 8s;           // Ends a session.
-constexpr base::Duration kLostMax = 40s;          // For a message of which nothing is heard so long.
+constexpr base::Duration kSilence = 8s;           // Long enough to end a session.
+constexpr base::Duration kLostMax = 40s;          // Deadline of a message that must outlast that silence.
 constexpr base::Duration kPromisesMax = 62s;      // Covers the longest deadline of any operation.
 constexpr base::Duration kConversationsMax = 9s;  // Of the application's own connections.
 
@@ -55,7 +55,7 @@ std::string Workload::wrong_in_directory(std::size_t node) {
     return "";
 }
 
-// Every running node reaches all others of its mesh by way of neighbours.
+// Checks that each mesh's overlay connects all its running nodes.
 std::string Workload::wrong_in_overlay() {
     std::map<std::size_t, std::set<std::size_t>> links;
     for (std::size_t node = 0; node < size(); ++node) {
@@ -129,7 +129,7 @@ void Workload::calm() {
     end_faults();
     if (!judge_.findings().empty()) return;
     const base::TimePoint began = now();
-    // A node that has met its clone keeps out of the mesh for a while.
+    // A node that has detected its clone stays out of the mesh for a while.
     const bool was_cloned = std::ranges::any_of(members_, &Member::was_cloned);
     const base::Duration limit = kHealMax + (was_cloned ? 3 * stack::DuplicateKeySilence::kSilenceFirst : 0s);
     std::string wrong;
@@ -157,8 +157,7 @@ std::uint64_t Workload::request(std::size_t node, const std::string& name, base:
     letter.size = 100;
     letter.pattern = new_content();
     letter.options.deadline = deadline;
-    letter.options.repetition = delivery::Repetition::idempotent;  // Its receiver may have been started again since it
-                                                                   // was last heard of.
+    letter.options.repetition = delivery::Repetition::idempotent;  // The receiver may have restarted unnoticed.
     const auto id = stack(node).services()->delivery.submit(
         {{letter.name}, letter.kind, pattern_bytes(letter.pattern, letter.size), letter.options, {}}, now());
     if (!id) {

@@ -24,7 +24,7 @@ struct WorkloadCommand {
 // "3,19,44"; "0" is none of them.
 base::Result<std::vector<std::size_t>> parse_numbers(std::string_view text);
 
-// 0: nothing was found. 1: something was.
+// Returns 0 if all workloads passed, and otherwise 1.
 int run_workload_command(const WorkloadCommand& command, std::ostream& out);
 
 }  // namespace grapevine::sim

@@ -1,4 +1,4 @@
-// The publishers, keepers and readers of a workload, and what is promised to them.
+// The publishers, keepers and readers of a workload, and the checks of their guarantees.
 
 #include "tools/sim/workload_impl.hpp"
 #include "tools/sim/workload_operations_impl.hpp"
@@ -102,8 +102,8 @@ void Workload::take_event(std::size_t node, const topics::Event& event) {
         judge_.find(who + " is not what was published");
 }
 
-// Acknowledged, published in this mesh, and intact on the disk of one of its running members. Liars are shunned, so
-// neither their events nor their disks count.
+// Returns the acknowledged events of this mesh that are intact on the disk of one of its running members. Lying nodes
+// are shunned, so neither their events nor their disks count.
 std::set<EventId> Workload::events_held(const std::string& mesh) {
     std::set<EventId> held;
     for (std::size_t node = 0; node < size(); ++node)

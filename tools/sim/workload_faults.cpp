@@ -1,4 +1,4 @@
-// Operations of a workload: processes that end and begin, machines that move, links that fail.
+// Operations of a workload: crashes, restarts, address changes and link failures.
 
 #include <algorithm>
 
@@ -85,7 +85,7 @@ namespace operation {
 
 namespace {
 
-// The same key comes back after a while, at the same address, another port, or never.
+// Restarts the node after a while, at the same address or at another port, or leaves it off.
 std::string come_back(Workload& w, std::size_t node, base::Rng& rng, base::Duration not_before = {}) {
     if (!w.member(node).is_fixed && !w.member(node).is_issuer && rng.chance(0.2)) {
         if (w.member(node).standing == Standing::member) w.member(node).standing = Standing::retired;

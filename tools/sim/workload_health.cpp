@@ -1,4 +1,4 @@
-// What a workload's nodes spend at rest, and whether their health tells the truth.
+// Checks the idle traffic of a workload's nodes, and that their health reports are accurate.
 
 #include "services/topics/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
@@ -83,7 +83,7 @@ bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) {
     if (issue.subject.starts_with("keeper "))
         return !is_member(*world_.find(*base::EndpointId::parse(issue.subject.substr(7))));
     if (issue.subject.starts_with("holes ") && members_[node].has_lost_data) {
-        // It waits for a keeper that is away, and may have them.
+        // The node is waiting for an absent keeper that may have the missing events.
         const auto names_keeper = [](const auto& other) { return other.subject.starts_with("keeper "); };
         if (std::ranges::any_of(world_.process(node).health.issues(), names_keeper)) return true;
     }

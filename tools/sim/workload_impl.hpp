@@ -42,7 +42,7 @@ struct Pipe {
     [[nodiscard]] bool is_whole() const { return finished_saying && finished_hearing; }
 };
 
-// What the application of one incarnation has under way.
+// The application's pending operations in one incarnation.
 struct App {
     std::map<stack::ByteStreamRef, Pipe> streams;
     std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, Pipe> flows;
@@ -87,14 +87,14 @@ struct Member {
     bool has_token_mesh = false;
     bool is_issuer = false;  // It is never retired: it may be the only one to know of a removal.
     bool is_keeper = false;
-    bool lies = false;           // About the logs of others.
+    bool lies = false;           // Serves forged copies of other nodes' logs.
     bool has_lost_data = false;  // Its disk was damaged or restored.
     bool was_cloned = false;
     std::optional<EventReader> reader;
     std::optional<std::vector<std::string>> allowed;  // Callers of its service, if it exposes one.
     base::TimePoint seemed_well_at;                   // When it last had no problem, or reported the one it had.
     bool paused = false;
-    bool lacks_udp = false;  // Its network lets nothing through but to relays.
+    bool lacks_udp = false;  // Its network allows only connections to relays.
     App app;
 };
 
@@ -118,7 +118,7 @@ public:
     [[nodiscard]] bool has(Feature feature) const { return features_.contains(feature); }
     // Delays the fault-free phase until at least `time` from now.
     void hold_faults(base::Duration time) { calm_at_ = std::max(calm_at_, now() + time); }
-    // It runs, and belongs to its mesh.
+    // Whether the node is running and belongs to its mesh.
     [[nodiscard]] bool is_member(std::size_t node) const {
         return is_running(node) && members_[node].standing == Standing::member;
     }
@@ -133,7 +133,7 @@ public:
     [[nodiscard]] base::TimePoint now() const { return world_.now(); }
     [[nodiscard]] bool is_running(std::size_t node) const { return world_.power(node) == Power::running; }
     [[nodiscard]] std::vector<std::string> meshes() const;
-    // Whether it takes part: it runs, and is not about to leave.
+    // Whether the node is running and not about to leave.
     [[nodiscard]] bool is_active(std::size_t node) const {
         return is_running(node) && !judge_.awaits(Promise::goodbye, life(node), 0);
     }
@@ -167,7 +167,7 @@ public:
     // A number that no other content has.
     std::uint64_t new_content() { return ++contents_ << 20U; }
     base::Result<wire::Position> publish(std::size_t node, std::size_t size, std::uint32_t copies);
-    // Begins to read all that the workload publishes, in place of the reader before.
+    // Subscribes to all of the workload's topics, replacing any previous reader.
     void begin_reading(std::size_t node, const wire::ReadStart& from);
     void open_pipe(std::size_t node, const stack::ByteStreamRef& stream, std::uint64_t number, bool ours);
     void say(std::size_t node, const stack::ByteStreamRef& stream);
@@ -274,7 +274,7 @@ private:
     std::uint64_t serials_ = 0;
     std::uint64_t contents_ = 0;
     std::map<EventId, PublishedEvent> published_;
-    std::set<std::string> peered_;  // Meshes that have let the other one with tokens in.
+    std::set<std::string> peered_;  // Token meshes that have peered with the other one.
     std::chrono::days days_passed_{};
     std::size_t doing_ = 0;
     base::TimePoint calm_at_;

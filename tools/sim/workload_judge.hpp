@@ -42,7 +42,7 @@ struct NodeRun {
 };
 std::string to_text(const NodeRun& life);
 
-// What an application waits for.
+// The kinds of operation whose outcome an application awaits.
 enum class Promise : std::uint8_t { message, query, ping, stream, connection, goodbye };
 std::string_view name(Promise promise);
 

@@ -1,5 +1,5 @@
-// A member that lies about the logs of others. It runs the ordinary program as a keeper, on files that it has made up.
-// Whatever its ticket grants, readers must get every event that an honest disk holds, and no other.
+// A malicious member that runs the ordinary program as a keeper, on forged files of other nodes' logs. Whatever its
+// ticket grants, readers must get every event that an honest disk holds, and no other.
 
 #include "services/topics/wire/event_files.hpp"
 #include "tools/sim/workload_impl.hpp"

@@ -1,4 +1,4 @@
-// What the owners of a workload's meshes do: install nodes, invite and remove them, make issuers, and peer.
+// Operations of a workload's operators: installing, inviting and removing nodes, creating issuers, and peering.
 
 #include "tools/sim/workload_impl.hpp"
 #include "tools/sim/workload_operations_impl.hpp"
@@ -81,7 +81,7 @@ std::string outcome_of(const base::Status& status, const std::string& what) {
 
 }  // namespace
 
-// Without a newcomer, the token is withdrawn.
+// Invites a node that has not joined yet. If there is none, creates a token and withdraws it.
 std::string invite(Workload& w, std::size_t node, base::Rng& rng) {
     const auto issuer = issuer_for(w, node, rng);
     if (!issuer) return "";

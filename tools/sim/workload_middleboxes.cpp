@@ -1,7 +1,7 @@
 // NATs, relays and firewalls of a workload, and operations that break them.
 //
-// The first node of each mesh is always in the public network, so that the others find somebody. Nodes that can reach
-// each other in no way are not drawn: without a relay there are only NATs that can be overcome by hole punching.
+// The first node of each mesh is always public, so that the others can join. All nodes can reach each other somehow:
+// without a relay, only NATs that hole punching can traverse are used.
 
 #include <array>
 

@@ -25,12 +25,12 @@ struct Operation {
     std::string_view name;
     unsigned weight = 1;  // Relative frequency.
     Perform perform = nullptr;
-    // The public operations that it exercises, by class and name; of an overload, with the first parameter's type.
+    // The public methods that it exercises, as Class::name. An overload also has its first parameter's type.
     std::string_view covers;
     Purpose purpose = Purpose::use;
 };
 std::span<const Operation> operations();
-// Null: there is none of that name.
+// Returns null for an unknown name.
 const Operation* find_operation(std::string_view name);
 
 // Public members that are read-only or called by the world itself, and what exercises them.

@@ -15,8 +15,8 @@ inline constexpr std::uint64_t kTwiceEvery = 2 * kLargeEvery;
 // Replaceable for tests of the search.
 using RunWorkload = std::function<WorkloadReport(const WorkloadOptions& options, Memory memory)>;
 
-// One run in a process of its own. Every kTwiceEvery-th seed runs twice, with memory at other addresses, and must be
-// the same run.
+// Runs a workload in a child process. Every kTwiceEvery-th seed runs twice with different memory layouts, and both runs
+// must be identical.
 WorkloadReport try_workload(const WorkloadOptions& options, const RunWorkload& run = run_workload_apart);
 WorkloadReport run_workload_twice(const WorkloadOptions& options, const RunWorkload& run = run_workload_apart);
 // Normalizes a finding, so that findings that differ only in numbers compare equal.

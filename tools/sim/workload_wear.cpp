@@ -1,4 +1,4 @@
-// The faults of months: hosts that are away for weeks, wrong clocks, and what happens to disks.
+// The faults of long-term operation: hosts that are offline for weeks, wrong clocks, and disk failures.
 
 #include <array>
 
@@ -39,8 +39,7 @@ std::string for_so_long(base::Duration length) {
 
 }  // namespace
 
-// A week passes in one step, which leaves the others time to renew their tickets. A host without network goes on
-// working.
+// Switches a node off or unplugs it for weeks. Time advances a week per step, so the others can renew their tickets.
 std::string away(Workload& w, std::size_t node, base::Rng& rng) {
     const int weeks = 1 + static_cast<int>(rng.below(8));
     const base::Duration step = rng.between(1s, 6s);
@@ -54,7 +53,7 @@ std::string away(Workload& w, std::size_t node, base::Rng& rng) {
            for_so_long(step * weeks);
 }
 
-// A host without network cannot ask for the time.
+// Sets a wrong clock for a while. The host may also be offline, as when it cannot reach a time server.
 std::string wrong_clock(Workload& w, std::size_t node, base::Rng& rng) {
     constexpr std::array<std::chrono::hours, 4> kErrors{1h, std::chrono::weeks(1), std::chrono::days(400),
                                                         std::chrono::days(20 * 365)};
@@ -124,7 +123,7 @@ std::string wipe_events(Workload& w, std::size_t node, base::Rng& rng) {
     return "at a restart";
 }
 
-// What it has copied meanwhile must stay readable.
+// Makes a node a keeper temporarily. Its copies must stay readable afterwards.
 std::string keep_for_a_while(Workload& w, std::size_t node, base::Rng& rng) {
     if (w.member(node).is_fixed || w.member(node).is_keeper || !w.world().installed(node).application.empty())
         return "";

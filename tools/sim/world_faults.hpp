@@ -29,8 +29,8 @@ public:
 
     // Identifies an applied fault for revert().
     using Number = std::size_t;
-    // `targets`: the numbers of nodes that run, or of relays, as many as the primitive takes. Their names in the fault
-    // are not read.
+    // `targets` has the numbers of running nodes or of relays, as many as the primitive takes. The names in
+    // `fault.targets` are ignored.
     Number apply(const chaos::Fault& fault, std::vector<std::size_t> targets);
     void revert(Number number);
     void revert_all();

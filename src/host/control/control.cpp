@@ -38,7 +38,7 @@ base::Result<ControlClient> ControlClient::connect_patiently(const std::filesyst
     const base::TimePoint until = monotonic_now() + deadline;
     auto client = connect(data_dir, deadline, peer);
     while (!client && client.error().code == base::ErrorCode::busy && monotonic_now() < until) {
-        // style: allow sleep, because the kernel does not tell when there is room, and nothing else runs here.
+        // style: allow sleep, because the kernel does not signal when the backlog has room, and nothing else runs here.
         std::this_thread::sleep_for(kQueueFullPause);
         client = connect(data_dir, until - monotonic_now(), peer);
     }

@@ -33,12 +33,12 @@ public:
     static base::Result<ControlClient> connect_patiently(const std::filesystem::path& data_dir, base::Duration deadline,
                                                          ControlPeer peer = ControlPeer::node);
 
-    // Sends a request, one JSON object without a newline. Succeeds also when the peer has closed the socket: the next
-    // line says why (it has too many clients), or that it is closed.
+    // Sends a request, one JSON object without a newline. Succeeds even if the server has closed the socket;
+    // next_line() then returns the server's reason (too many clients) or an error.
     base::Status send(std::string_view request, base::Duration deadline);
     // The next line, without its newline. Errors: the node closed the socket, or the deadline passed (code busy).
     base::Result<std::string> next_line(base::Duration deadline);
-    // As next_line() but never waits: nothing if there is no whole line yet.
+    // Like next_line(), but never waits. Returns nullopt if no complete line has arrived.
     base::Result<std::optional<std::string>> try_line();
     // send(), then next_line().
     base::Result<std::string> ask(std::string_view request, base::Duration deadline);

@@ -12,9 +12,9 @@ namespace grapevine::io {
 std::span<const services::Operation> operations();
 std::vector<services::Operation> node_operations();
 
-// The error names the nearest operation, or else all.
+// The error suggests the most similar operation, or else lists all of them.
 base::Result<const services::Operation*> find_operation(std::string_view name);
-// One line of the control socket, without its newline: the arguments, and the operation as "op".
+// Decodes a request line, given without its newline. Its member "op" names the operation; the rest are arguments.
 base::Result<services::Arguments> decode_control_request(std::string_view line);
 
 }  // namespace grapevine::io

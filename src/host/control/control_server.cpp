@@ -82,7 +82,7 @@ void ControlServer::on_acceptable() {
             continue;
         }
         if (!client) {
-            // The connection stays in the queue; asking again at once would spin.
+            // The connection stays in the backlog, so retrying at once would spin.
             runtime_.pause_reading(watch_);
             retry_ = runtime_.at(runtime_.now() + std::chrono::seconds(1), base::Duration(0), [this] {
                 retry_.reset();

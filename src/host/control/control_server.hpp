@@ -50,7 +50,7 @@ public:
     [[nodiscard]] virtual bool may_take_long(std::string_view) const { return false; }
 };
 
-// What a watcher gets: every published line, or lines of its own (tell()).
+// A watcher receives either every published line, or only the lines sent to it with tell().
 enum class Feed : std::uint8_t { published, own };
 
 struct ControlCounters {
@@ -66,7 +66,7 @@ public:
     static constexpr std::size_t kWatchBacklogMax = 256U * 1024U;
     static constexpr base::Duration kIdle = base::Duration(std::chrono::seconds(30));
 
-    // Errors name the socket. All references outlive the server. `idle` is kIdle but for tests.
+    // Errors name the socket. All references outlive the server. Only tests change `idle`.
     static base::Result<std::unique_ptr<ControlServer>> listen(Runtime& runtime, const std::filesystem::path& data_dir,
                                                                LineHandler& handler, telemetry::Ledger& ledger,
                                                                base::Duration idle = kIdle,
@@ -92,7 +92,7 @@ public:
     // Sends `line` as the answer, then subscribes the client to `feed`.
     void start_watching(ClientId client, std::string_view line, Feed feed = Feed::published);
     void publish(std::string_view line);
-    // A line to one watcher, unless it is too far behind.
+    // Sends a line to one watcher, unless that watcher is too far behind.
     void tell(ClientId client, std::string_view line);
 
     [[nodiscard]] std::size_t clients() const { return clients_.size(); }
@@ -147,7 +147,7 @@ private:
     ControlCounters counters_;
 };
 
-// The member `control` of `status`.
+// Returns the `control` member of the answer to `status`.
 boost::json::object control_object(const ControlServer& server);
 
 }  // namespace grapevine::io

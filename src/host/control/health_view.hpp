@@ -12,10 +12,10 @@
 
 namespace grapevine::io {
 
-// The severity of the worst issue; without any "healthy". "joining" while the node still looks for its mesh, unless an
-// issue is critical: a warning must not make it seem ready.
+// Returns the severity of the worst issue, or "healthy" if there is none. Returns "joining" while the node is still
+// looking for its mesh, unless an issue is critical, so that a warning does not make the node seem ready.
 std::string_view health_state(const Host& host);
-// One line: "healthy, 5 neighbours", or what the worst issue says, and how many more there are.
+// Returns one line: "healthy, 5 neighbours", or the text of the worst issue and the number of other issues.
 std::string health_line(const Host& host);
 // {"state","text","issues":[...],"refused","seeds":[...]}
 boost::json::object health_object(const Host& host);

@@ -13,7 +13,7 @@ namespace grapevine::io {
 
 // The answer of `ledger`.
 boost::json::object ledger_result(const Host& host);
-// The member `ledger` of `status`: by kind.
+// Returns the `ledger` member of the answer to `status`, keyed by kind of object.
 boost::json::object ledger_object(const telemetry::Census& census);
 
 }  // namespace grapevine::io

@@ -65,7 +65,7 @@ void NodeControl::call(std::string_view operation, std::string_view arguments, s
     defer([reply = std::move(reply), error = checked.error()] { reply(tl::unexpected(error)); });
 }
 
-// The host's turn comes before the reply, so a change has been saved when the caller hears of it.
+// The host's turn runs before the reply is sent, so a change has been saved by the time the caller gets the reply.
 void NodeControl::run(services::Arguments arguments, ClientId client, services::Reply reply) {
     const services::Call call(std::move(arguments), components_, host_.now(), client.value);
     if (call.operation().access == services::Operation::Access::changes || waits(call.operation())) host_.touch();

@@ -31,12 +31,11 @@ class NodeControl final : private LineHandler,
                           private services::EventSessions,
                           private services::forward::ClientSockets {
 public:
-    // `host` and `loads` outlive this. `record` is what the node says about itself; `stop` asks the node's owner to
-    // leave the mesh.
+    // `host` and `loads` outlive this. `record` describes the node; `stop` asks the node's owner to leave the mesh.
     NodeControl(Host& host, NodeRecord record, LoadRunner& loads, std::function<void()> stop);
     ~NodeControl() override;
 
-    // Opens the control socket in the record's data directory, or again if its file was removed.
+    // Opens the control socket in the record's data directory. Reopens it if its file was removed.
     base::Status listen();
     void allow_faults() { faults_.emplace(host_); }
     // Name and addresses can change while the node runs.
@@ -46,7 +45,7 @@ public:
     void call(std::string_view operation, std::string_view arguments, services::Reply reply);
     // Sends a line ahead of the answer.
     void say(ClientId client, std::string_view line);
-    // Tells watchers, and answers pings.
+    // Forwards the event to watchers, and completes pending pings.
     void on_event(const stack::Event& event);
     void on_health(const telemetry::HealthNews& news);
 
@@ -79,8 +78,9 @@ private:
     LoadRunner& loads_;
     std::function<void()> stop_;
     services::Components components_;
-    std::unique_ptr<ControlServer> server_;                                      // Null until listen() succeeds.
-    std::optional<NodeFaults> faults_;                                           // Absent: they are not allowed.
+    std::unique_ptr<ControlServer> server_;  // Null until listen() succeeds.
+    // Absent if fault injection is not allowed.
+    std::optional<NodeFaults> faults_;
     std::map<stack::RequestId, std::pair<std::string, services::Reply>> pings_;  // With the name that was asked for.
     std::unique_ptr<EventClients> event_clients_;
 };

@@ -11,7 +11,7 @@
 
 namespace grapevine::io {
 
-// What a running node says about itself: the content of <data dir>/node.json and of its file in the registry.
+// Describes a running node. It is stored in <data dir>/node.json and in the registry.
 struct NodeRecord {
     std::string name;
     std::string id;

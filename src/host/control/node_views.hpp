@@ -14,7 +14,7 @@
 namespace grapevine::io {
 
 boost::json::object directory_result(const Host& host);
-// `server` is null without a control socket, and `faults` where they are not allowed.
+// `server` is null without a control socket. `faults` is null if fault injection is not allowed.
 boost::json::object status_result(Host& host, const NodeRecord& record, const ControlServer* server,
                                   const NodeFaults* faults);
 services::CallResult ping_result(const stack::PingDone& done, const std::string& name);

@@ -39,10 +39,10 @@ struct RecordMember {
 using RecordMembers = std::vector<RecordMember>;
 
 inline constexpr std::size_t kRecordBytesMax = 64U * 1024U;
-inline constexpr std::size_t kRecordsMax = 65536;  // Files looked at.
+inline constexpr std::size_t kRecordsMax = 65536;  // The most files that are examined.
 
 std::string encode_members(const RecordMembers& members);
-// Unknown members are ignored, numbers are not negative.
+// Ignores unknown members. Numbers must not be negative.
 base::Status decode_members(std::string_view subject, std::string_view text, const RecordMembers& members);
 
 template <typename Record>
@@ -59,7 +59,7 @@ base::Result<Record> decode_record(std::string_view text) {
 
 inline constexpr std::chrono::hours kRecordAgeMax{24};
 
-// The registry's directory, or a folder in it, made 0700 if absent. Refused unless it is ours alone.
+// Returns the registry's directory or a subfolder, created with mode 0700 if absent. Fails unless it is private.
 base::Result<std::filesystem::path> registry_dir(std::string_view folder = {});
 
 template <typename Record>
@@ -70,7 +70,7 @@ public:
         auto dir = registry_dir(Record::kFolder);
         return dir ? base::Result<Registry>(Registry(std::move(*dir))) : tl::unexpected(dir.error());
     }
-    // `dir` exists.
+    // `dir` must exist.
     explicit Registry(std::filesystem::path dir) : dir_(std::move(dir)) {}
 
     base::Status add(const Record& record) const {

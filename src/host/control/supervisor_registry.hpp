@@ -29,7 +29,7 @@ struct SupervisorRecord {
 };
 using SupervisorRegistry = Registry<SupervisorRecord>;
 
-// The only one there is. Errors: not_found; invalid when there are several, naming their directories.
+// Returns the only running supervisor. Errors: not_found; invalid if there are several (lists their directories).
 base::Result<SupervisorRecord> only_supervisor(
     const base::Result<SupervisorRegistry>& registry = SupervisorRegistry::open());
 

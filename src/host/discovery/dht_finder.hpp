@@ -1,8 +1,8 @@
 #pragma once
 
-// Publishes this node in the BitTorrent DHT, and finds others there by their ids: pkarr packets as signed items
-// (BEP 44), as iroh and pkarr have them. The nodes of the DHT forget an item after about two hours, so it is stored
-// again every kRepublish. The work is done by paths::DhtSearch.
+// Publishes this node in the BitTorrent DHT, and looks up other nodes there by id. Like iroh and pkarr, it stores pkarr
+// packets as signed items (BEP 44). The DHT forgets an item after about two hours, so the item is stored again every
+// kRepublish. paths::DhtSearch implements the protocol.
 
 #include <functional>
 #include <memory>
@@ -26,7 +26,7 @@ public:
     static constexpr base::Duration kRepublish = std::chrono::hours(1);
     static constexpr base::Duration kRetry = std::chrono::seconds(30);  // While no DHT node stores the item.
 
-    // `runtime` outlives it. `own` says what to publish.
+    // `runtime` outlives the finder. `own` supplies the data to publish.
     static base::Result<std::unique_ptr<DhtFinder>> open(Runtime& runtime, std::vector<HostPort> bootstrap,
                                                          const base::SecretKey& key,
                                                          std::function<wire::EndpointAddr()> own, Found found);

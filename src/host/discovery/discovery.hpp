@@ -27,14 +27,14 @@ struct DiscoveryConfig {
     std::string mesh;
     Mdns mdns = Mdns::off;
     std::vector<NamedSeed> named_seeds{};
-    std::optional<wire::DnsName> dns_origin{};  // Of iroh's records in the DNS.
-    std::optional<HttpPlace> pkarr{};           // A server where this node is published, too.
+    std::optional<wire::DnsName> dns_origin{};  // The domain under which iroh's DNS records are looked up.
+    std::optional<HttpPlace> pkarr{};           // A pkarr server, for both lookups and publishing.
     std::vector<HostPort> dht_bootstrap{};      // Bootstrap nodes of the BitTorrent DHT.
 };
 
 class Discovery {
 public:
-    // `host` outlives it, and has a mesh.
+    // `host` must have a mesh, and must outlive this.
     Discovery(Host& host, const base::SecretKey& key, const DiscoveryConfig& config);
     ~Discovery();
     Discovery(const Discovery&) = delete;

@@ -13,11 +13,11 @@ namespace grapevine::io {
 
 class Finder {
 public:
-    // Called in a turn of the loop for what was found, whether it was asked for or not.
+    // Called on the loop for each result, including unsolicited ones.
     using Found = std::function<void(const paths::Hint&)>;
 
     virtual ~Finder() = default;
-    // Asks for this node, once. The caller repeats the query at growing intervals while it needs the node.
+    // Looks up `id` once. The caller repeats the lookup at growing intervals while it needs that node.
     virtual void look_up(const base::EndpointId& id) = 0;
     // Publishes this node's addresses. Called at startup and after each change. Lookup-only mechanisms ignore it.
     virtual void publish(const std::vector<base::SocketAddr>& /*addrs*/) {}

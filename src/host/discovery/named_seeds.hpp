@@ -47,7 +47,7 @@ private:
 
     Runtime& runtime_;
     Resolved resolved_;
-    std::map<base::EndpointId, Seed> seeds_;  // As many as were given.
+    std::map<base::EndpointId, Seed> seeds_;  // Bounded by the configuration.
 };
 
 }  // namespace grapevine::io

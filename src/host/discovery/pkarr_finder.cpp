@@ -17,7 +17,7 @@ constexpr base::Duration kPutDelay = std::chrono::milliseconds(200);
 
 }  // namespace
 
-// The normal form of a relay's URL is what is needed here: scheme, host, and a path that is never empty.
+// Reuses the parser for relay URLs, whose normal form has a scheme, a host and a non-empty path.
 base::Result<HttpPlace> parse_http_url(std::string_view text) {
     const auto url = wire::RelayUrl::parse(text);
     if (!url) return tl::unexpected(url.error());

@@ -30,7 +30,7 @@ public:
     static constexpr base::Duration kRepublish = std::chrono::minutes(5);
     static constexpr base::Duration kRetry = std::chrono::seconds(30);
 
-    // `runtime` outlives it. `own` says what to publish.
+    // `runtime` outlives the finder. `own` supplies the data to publish.
     PkarrFinder(Runtime& runtime, const HttpPlace& place, const base::SecretKey& key,
                 std::function<wire::EndpointAddr()> own, Found found);
     ~PkarrFinder() override;
@@ -58,7 +58,7 @@ private:
     std::uint64_t last_timestamp_us_ = 0;
     std::string failure_;  // The last failure logged.
     std::optional<TaskId> timer_;
-    HttpClient client_;  // Last: its callbacks use the others.
+    HttpClient client_;  // Declared last, because its callbacks use the other members.
 };
 
 }  // namespace grapevine::io

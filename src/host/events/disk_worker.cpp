@@ -19,7 +19,7 @@ namespace fs = std::filesystem;
 using services::topics::DiskOp;
 using services::topics::DiskResult;
 
-constexpr int kLogFolderDepth = 2;  // The tenant, the publisher.
+constexpr int kLogFolderDepth = 2;  // Logs are in <tenant>/<publisher>.
 
 // Relative to the folder that contains the root.
 fs::path place_of(const fs::path& root, const std::string& path) {

@@ -16,7 +16,7 @@
 
 namespace grapevine::io {
 
-// Blocks until it is done. `root` is made by the first write; its parent must exist.
+// Runs the operation synchronously. The first write creates `root`, whose parent must exist.
 services::topics::DiskResult execute(const std::filesystem::path& root, const services::topics::DiskOp& op);
 
 class DiskWorker {
@@ -31,7 +31,7 @@ public:
 
     // `done` is called on the loop, in submission order, even if this object has been destroyed.
     void submit(std::filesystem::path root, services::topics::DiskOp op, Done done);
-    // Blocks until all that was submitted is done.
+    // Blocks until all submitted operations have finished.
     void wait();
 
 private:

@@ -1,8 +1,8 @@
 #pragma once
 
-// The clients of the control socket that publish or subscribe (docs/reference/control-socket.md). Each has a socket of
-// its own. It sends *frames*: a length of four bytes, big-endian, and as many bytes. It gets lines of JSON, and after
-// that of an event its payload and a newline.
+// Serves the control socket's clients that publish or subscribe (docs/reference/control-socket.md). Each has its own
+// socket. A client sends *frames*: a four-byte big-endian length, then that many bytes. It receives lines of JSON; the
+// line for an event is followed by the payload and a newline.
 //
 // Nothing is dropped. A publisher's socket is not read while its log is busy, and a subscriber's events are not taken
 // while its socket is full.
@@ -22,7 +22,7 @@
 
 namespace grapevine::io {
 
-// The first frame in `buffer`; nothing while it is not whole. Errors: it is larger than an event.
+// Returns the first frame in `buffer`, or nullopt if it is incomplete. Fails if it exceeds the size limit for events.
 base::Result<std::optional<base::ByteView>> peek_client_frame(base::ByteView buffer);
 inline constexpr std::size_t kClientFrameHeadBytes = 4;
 
@@ -52,7 +52,7 @@ private:
         wire::StreamBuffer in{};
         std::string out{};
         std::size_t written = 0;  // Bytes of `out` already written.
-        bool is_blocked = false;  // It waits for its socket.
+        bool is_blocked = false;  // Waiting for the socket to become writable.
         bool has_ended = false;   // Its input has ended, or is no longer read.
         bool is_over = false;     // It is closed when `out` is written.
 

@@ -1,8 +1,8 @@
 #pragma once
 
-// The event streams of one node on the loop. It gives their disk operations to the DiskWorker, and passes what the
-// service reports to whoever has asked: the application, or a client of the control socket. Callbacks come in a turn of
-// the host, and may call this.
+// Runs one node's event streams on the loop. It submits their disk operations to the DiskWorker, and passes the
+// service's reports to the requester: the application, or a client of the control socket. Callbacks run in a turn of
+// the host, and may call this object.
 
 #include <cstdint>
 #include <filesystem>
@@ -44,7 +44,7 @@ public:
                                          base::ByteView payload, std::uint32_t copies, Stored stored,
                                          std::uint64_t client = 0);
     void withdraw(std::uint64_t client);
-    // `room` is called once, when publishing that was `busy` may be tried again.
+    // Calls `room` once, when a publish that failed with `busy` can be retried.
     void await_room(std::function<void()> room) { awaiting_room_.push_back(std::move(room)); }
     base::Result<topics::SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role,
                                                    std::function<void()> readable);
@@ -61,7 +61,7 @@ private:
     std::filesystem::path root_;
     bool has_submitted_ = false;
     std::uint64_t last_token_ = 0;
-    std::unordered_map<std::uint64_t, Stored> stored_;  // The publisher limits them.
+    std::unordered_map<std::uint64_t, Stored> stored_;  // Bounded by the publisher.
     std::vector<std::function<void()>> awaiting_room_;
     std::map<topics::SubscriptionId, std::function<void()>> readable_;
     // Owned here and, weakly, by operations under way, which may outlive this.

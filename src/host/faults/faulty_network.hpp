@@ -14,7 +14,7 @@
 
 namespace grapevine::io {
 
-// Every direct address that is known to lead to a peer, also one in use that nobody has announced.
+// Returns all known direct addresses of a peer, including one that is in use but was never announced.
 std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::EndpointId& peer, base::TimePoint now);
 
 class FaultyNetwork {

@@ -20,7 +20,7 @@
 namespace grapevine::io {
 
 struct ActiveFault {
-    PacketFaults::Id id = 0;  // Counts the faults of this node: 1, 2, ...
+    PacketFaults::Id id = 0;  // Numbered from 1 on each node.
     std::uint64_t holder = 0;
     FaultSpec spec;
     base::TimePoint since;
@@ -32,7 +32,7 @@ public:
 
     // `host` outlives this.
     explicit NodeFaults(Host& host) : host_(host) {}
-    // Ends all.
+    // Ends all faults.
     ~NodeFaults();
     NodeFaults(const NodeFaults&) = delete;
     NodeFaults& operator=(const NodeFaults&) = delete;

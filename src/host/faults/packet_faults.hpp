@@ -65,7 +65,8 @@ struct PacketFaultCounters {
 
 class PacketFaults {
 public:
-    static constexpr base::Duration kFlowLifetime = std::chrono::seconds(30);  // RFC 4787 has 2 min; many have less.
+    // RFC 4787 says 2 min; many NATs use less.
+    static constexpr base::Duration kFlowLifetime = std::chrono::seconds(30);
     static constexpr std::size_t kFlowsMax = 4096;  // The least recently used flow is evicted.
     static constexpr std::size_t kAddrsMax = 4096;  // Of named peers; later ones are not learned.
     static constexpr std::size_t kWaitingBytesMax = 4U * 1024U * 1024U;
@@ -77,7 +78,7 @@ public:
     // `counters` outlives this.
     explicit PacketFaults(PacketFaultCounters& counters) : counters_(counters) {}
 
-    // `id` is larger than all before.
+    // `id` must exceed all earlier ids.
     void add(Id id, PacketRule rule, base::TimePoint now);
     void remove(Id id);
     [[nodiscard]] bool has_rules() const { return !rules_.empty(); }
@@ -126,7 +127,7 @@ private:
     std::map<Id, Rule> rules_;
     base::BoundedMap<base::SocketAddr, base::EndpointId> owners_{kAddrsMax};
     base::BoundedMap<base::SocketAddr, base::TimePoint> flows_{kFlowsMax};  // Last send time per address.
-    std::multimap<base::TimePoint, Late> waiting_;                          // Of equal times, in the order of arrival.
+    std::multimap<base::TimePoint, Late> waiting_;                          // Equal times keep their order of arrival.
     std::size_t waiting_bytes_ = 0;
 };
 

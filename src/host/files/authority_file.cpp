@@ -16,7 +16,7 @@ constexpr std::string_view kMeshWord = "mesh ";
 constexpr std::string_view kSecretWord = "secret ";
 constexpr std::size_t kSeedDigits = 64;
 
-// Takes "<word><value>\n" from the front of `text`; nothing if it does not begin so.
+// Consumes "<word><value>\n" from the front of `text` and returns the value; empty if `text` does not match.
 std::string_view take_line(std::string_view& text, std::string_view word) {
     const std::size_t end = text.find('\n');
     if (!text.starts_with(word) || end == std::string_view::npos) return {};

@@ -57,7 +57,7 @@ private:
 base::Status check_data_format(const std::filesystem::path& path);
 // Returns the pid of the lock's holder (0 if it could not be recorded), or nullopt if unlocked. Does not take the lock.
 std::optional<std::int64_t> data_dir_holder(const std::filesystem::path& path);
-// Whether a node's record is there: of one that runs, or that has crashed.
+// Whether node.json exists, which means that a node is running or has crashed.
 bool has_node_record(const std::filesystem::path& path);
 // Whether process `pid` may be the lock's holder.
 bool is_held_by(const std::filesystem::path& path, std::int64_t pid);

@@ -126,7 +126,7 @@ void ClientStream::on_event() {
     if (state_ == State::handshaking) shake_hands();
 }
 
-// False if this address is not connected, or not yet.
+// Returns false if the connect failed or is still in progress.
 bool ClientStream::finish_connect() {
     const int error = connect_result(fd_.get());
     if (error == EINPROGRESS) return false;
@@ -145,7 +145,7 @@ bool ClientStream::finish_connect() {
     return true;
 }
 
-// False if there is no tunnel, or not yet.
+// Returns false if the tunnel failed or is not ready yet.
 bool ClientStream::make_tunnel() {
     StreamStep step{StreamStep::State::done, 0, {}};
     while (!to_proxy_.empty() && step.state == StreamStep::State::done) {

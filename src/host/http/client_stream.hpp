@@ -1,9 +1,9 @@
 #pragma once
 
-// A byte stream to a server by name: looks up its addresses, tries them in turn, and does the TLS handshake if the
-// server has one. Each address gets its share of the time until the deadline.
+// A byte stream to a named server. It resolves the name, tries the addresses in turn, and does the TLS handshake if the
+// server uses TLS. Each address gets its share of the time until the deadline.
 //
-// With a proxy it is the proxy that is looked up and connected, and asked for a tunnel to the server.
+// With a proxy, it resolves and connects to the proxy instead, and requests a tunnel to the server.
 //
 //   closed -> resolving -> connecting -> (tunnelling) -> handshaking -> open
 //
@@ -29,16 +29,16 @@ namespace grapevine::io {
 
 class ClientStream {
 public:
-    // Called in turns of the runtime, as the last thing that the stream does: each may close or destroy it.
+    // The callbacks run on the loop, as the stream's last action, so they may close or destroy the stream.
     struct Listener {
         std::function<void()> opened;
         std::function<void()> ready;                  // The stream is readable, or writable after await_writable().
-        std::function<void(HttpError error)> failed;  // Before it was open; the stream is closed.
+        std::function<void(HttpError error)> failed;  // Opening failed, and the stream is closed.
     };
     struct Options {
         ResolverOptions resolver = {};
         AddressFilter refuses = {};                      // Not applied to a proxy.
-        std::optional<telemetry::Kind> counted_as = {};  // Its descriptor, in the ledger.
+        std::optional<telemetry::Kind> counted_as = {};  // The ledger kind of the stream's descriptor.
         // TCP connect timeout per address, if shorter than the address's share of the deadline.
         base::Duration connect_within = base::Duration::max();
         // How a proxy is used for a server without TLS. With `forwarding` the stream ends at the proxy.
@@ -51,7 +51,7 @@ public:
     ClientStream(const ClientStream&) = delete;
     ClientStream& operator=(const ClientStream&) = delete;
 
-    // Another stream with the same server and options, closed.
+    // Returns a new, closed stream with the same server and options.
     [[nodiscard]] std::unique_ptr<ClientStream> to_same_server(Listener listener) const;
 
     void open(base::TimePoint deadline, std::optional<Proxy> proxy = std::nullopt);
@@ -69,7 +69,7 @@ public:
     // The proxy that the last open() used.
     [[nodiscard]] const std::optional<Proxy>& proxy() const { return proxy_; }
 
-    // Only while it is open.
+    // Requires an open stream.
     StreamStep read(std::span<std::uint8_t> out) { return stream_->read(out); }
     StreamStep write(std::string_view data, ByteStream::More more = ByteStream::More::no) {
         return stream_->write(data, more);
@@ -103,11 +103,11 @@ private:
     base::TimePoint deadline_;
     std::optional<Proxy> proxy_;
     bool has_small_segments_ = false;
-    std::string to_proxy_, from_proxy_;  // While tunnelling: what is left of the request, and the answer so far.
+    std::string to_proxy_, from_proxy_;  // While tunnelling: the unsent request, and the response so far.
     std::vector<base::SocketAddr> addresses_;
     std::size_t next_address_ = 0;
     HttpError error_;              // From the attempt that got furthest; the latest on a tie.
-    bool was_taken_ = false;       // An address took the connection.
+    bool was_taken_ = false;       // Some address accepted the TCP connection.
     std::optional<TaskId> timer_;  // Timeout for the current address.
     Fd fd_;
     std::optional<WatchId> watch_;

@@ -32,7 +32,7 @@ std::string authority(const HttpServer& server) {
     return text;
 }
 
-// The head of a request, or why there is none.
+// Returns the head of a request, or an error message.
 tl::expected<std::string, std::string> make_head(const HttpServer& server, const std::optional<Proxy>& proxy,
                                                  const HttpRequest& request) {
     if (!is_token(request.method)) return tl::unexpected<std::string>("the method is no token");
@@ -135,7 +135,7 @@ void HttpClient::cancel(HttpRequestId id) {
     schedule();
 }
 
-// In a turn of its own, so that no caller is called back from within its call.
+// Defers the work to a later turn, so that no callback runs inside the caller's own call.
 void HttpClient::schedule() {
     if (busy_ || scheduled_ || queue_.empty()) return;
     scheduled_ = true;

@@ -3,14 +3,14 @@
 // A small asynchronous HTTP/1.1 client: one server, one connection that is kept alive, one request at a time.
 //
 // Rules
-//  1. Requests are served in order; at most kQueueMax wait. A request's timeout counts from the moment it is its turn
-//     and covers everything: name, connection, TLS, sending, the whole answer.
-//  2. A kept connection that the server closed before it said anything to a request is replaced once and the request
-//     sent again: servers drop idle connections at the very moment of the next request (RFC 9110, section 9.2.2). So a
-//     request may, rarely, arrive twice.
+//  1. Requests are served in order; at most kQueueMax wait. A request's timeout starts when its turn comes, and covers
+//     name resolution, connecting, TLS, sending and the whole response.
+//  2. If the server closes a reused connection before responding, the request is retried once on a new connection: a
+//     server may drop an idle connection just as a request arrives (RFC 9110, section 9.2.2). So a request may, rarely,
+//     arrive twice.
 //  3. Addresses of the server are tried in turn, each with its share of the time that is left (client_stream.hpp).
-//  4. The answer is bounded (http_client_answer.hpp). Redirects are answers like any other and are not followed.
-//  5. An idle connection costs nothing but itself; when the server ends it, it is closed.
+//  4. The response size is bounded (http_client_answer.hpp). Redirects are returned, not followed.
+//  5. An idle connection has no timer. It is closed when the server closes it.
 //  6. The proxy of the environment is used (proxy.hpp), except for servers on loopback. A malformed variable is logged
 //     and ignored.
 
@@ -58,19 +58,19 @@ enum class HttpFailure : std::uint8_t {
     invalid,  // The request breaks a rule: a control character in a header, an empty method.
     busy,     // kQueueMax requests wait.
     resolve,  // The host has no address, or no name server answered.
-    connect,  // No address of it took the connection.
+    connect,  // No address accepted the connection.
     proxy,    // The proxy refuses, or wants a password.
-    tls,      // Its certificate, or the handshake.
+    tls,      // The certificate was rejected, or the handshake failed.
     closed,   // The connection broke before the answer was complete.
     timeout,
-    broken,     // What came is not HTTP.
-    too_large,  // The answer passed its limit.
+    broken,     // The response is not HTTP.
+    too_large,  // The response exceeded its size limit.
 };
 std::string_view name(HttpFailure failure);
 
-// Whether they can be a header of a request: a token, and no control characters (RFC 9110, section 5).
+// Whether `key` is a token and `value` has no control characters, as a header requires (RFC 9110, section 5).
 bool is_http_header(std::string_view key, std::string_view value);
-// Host, Content-Length, Transfer-Encoding and Connection, in any case.
+// Whether the client sets this header itself: Host, Content-Length, Transfer-Encoding or Connection. Ignores case.
 bool is_http_client_header(std::string_view key);
 
 struct HttpError {

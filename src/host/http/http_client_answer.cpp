@@ -102,7 +102,7 @@ std::size_t HttpAnswerParser::bytes_needed() const {
     return chunks ? kLastChunkMin : 1;
 }
 
-// An interim answer is followed by another (RFC 9110, section 15.2); 101 would change the protocol, which nobody asked.
+// An interim response is followed by another (RFC 9110, section 15.2). 101 is an error: we never request an upgrade.
 HttpAnswerParser::State HttpAnswerParser::finish() {
     const unsigned status = parser_->beast.get().result_int();
     if (status >= 200) {

@@ -1,11 +1,13 @@
 #pragma once
 
-// An HTTP/1.1 answer, parsed as its bytes arrive (RFC 9112), within limits: a hostile server costs a bounded amount of
-// memory and is refused with a reason. The parser is Boost.Beast's, which only this unit's source sees.
+// Parses an HTTP/1.1 response incrementally (RFC 9112). A hostile server costs a bounded amount of memory, and its
+// response is rejected with a reason. The parser is Boost.Beast's, which only the source file includes.
 //
-// Limits: kHeadBytesMax for the status line and headers, also for one chunk's line with its extensions; the body as the
-// caller says; eight times that and 64 KiB for all bytes together, so that tiny chunks do not go on for ever;
-// kInterimMax answers of the 1xx kind, which are skipped.
+// Limits:
+//  - kHeadBytesMax for the status line and headers, and for each chunk's size line with its extensions;
+//  - the caller's limit for the body;
+//  - eight times that plus 64 KiB for all bytes together, so that tiny chunks cannot go on for ever;
+//  - kInterimMax 1xx responses, which are skipped.
 
 #include <cstddef>
 #include <cstdint>
@@ -36,7 +38,7 @@ public:
         too_large,  // A limit was passed.
         broken,     // Not HTTP, or it ended in the middle.
     };
-    // To HEAD there is no body, whatever the headers say.
+    // A response to HEAD has no body, whatever its headers say.
     enum class Expect : std::uint8_t { body, no_body };
 
     HttpAnswerParser(std::size_t body_bytes_max, Expect expect);
@@ -44,9 +46,9 @@ public:
     HttpAnswerParser(const HttpAnswerParser&) = delete;
     HttpAnswerParser& operator=(const HttpAnswerParser&) = delete;
 
-    // Once it is not `more`, further bytes change nothing but keep_alive().
+    // Once the state is no longer `more`, further bytes affect only keep_alive().
     State put(std::string_view bytes);
-    // The stream ended: the end of a body without length, or an error.
+    // Call at end of stream. That completes a body without a length, and is an error otherwise.
     State end();
 
     [[nodiscard]] const std::string& error() const { return error_; }

@@ -66,7 +66,7 @@ void HttpConnection::begin_sending() {
     on_event();
 }
 
-// False if the exchange is over. What cannot be sent now waits for the socket.
+// Returns false if the exchange has ended. Unsent bytes wait until the socket is writable.
 bool HttpConnection::send() {
     const std::size_t total = exchange_.head.size() + exchange_.body.size();
     while (sent_ < total) {

@@ -79,7 +79,7 @@ bool exempts(std::string_view entry, std::string_view host, std::uint16_t port) 
     return !domain.empty() && (name == domain || name.ends_with('.' + domain));
 }
 
-// The first of them that is not empty, and its value.
+// Returns the name and value of the first non-empty variable.
 std::pair<std::string_view, std::string_view> first_set(const ProxyVariables& variables,
                                                         const std::vector<const char*>& names) {
     for (const char* name : names)
@@ -139,7 +139,7 @@ base::Result<std::optional<Proxy>> find_proxy(const ProxyVariables& variables, P
     std::vector<const char*> names;
     if (protocol != ProxiedProtocol::https) names = {"http_proxy", "HTTP_PROXY"};
     if (protocol != ProxiedProtocol::http) names.insert(names.end(), {"https_proxy", "HTTPS_PROXY"});
-    // In a CGI program, the client of the web server sets this one by a header `Proxy` (CVE-2016-5385).
+    // In a CGI program, a client can set HTTP_PROXY by sending a `Proxy` header (CVE-2016-5385).
     if (variables("REQUEST_METHOD") != nullptr) std::erase(names, std::string_view("HTTP_PROXY"));
     const auto [name, url] = first_set(variables, names);
     if (url.empty() || is_exempt(first_set(variables, {"no_proxy", "NO_PROXY"}).second, host, port))

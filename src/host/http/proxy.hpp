@@ -31,7 +31,7 @@ struct Proxy {
 
     // "proxy host:3128 (HTTPS_PROXY)"
     [[nodiscard]] std::string text() const;
-    // The line `Proxy-Authorization` with its end; empty without credentials.
+    // Returns the `Proxy-Authorization` header with its line ending; empty without credentials.
     [[nodiscard]] std::string authorization() const;
 };
 
@@ -43,7 +43,7 @@ bool is_loopback_host(std::string_view host);
 
 enum class ProxiedProtocol : std::uint8_t { http, https, plain_websocket };
 using ProxyVariables = std::function<const char*(const char*)>;  // As getenv.
-// Nothing: the server is reached directly. Errors: as parse_proxy().
+// Returns nullopt if the server is reached directly. Errors: as parse_proxy().
 base::Result<std::optional<Proxy>> find_proxy(const ProxyVariables& variables, ProxiedProtocol protocol,
                                               std::string_view host, std::uint16_t port);
 // This overload reads the environment of the process.
@@ -55,11 +55,11 @@ struct ConnectAnswer {
     enum class State : std::uint8_t {
         incomplete,
         open,         // All further bytes are the server's.
-        server_away,  // The proxy is willing, but does not reach the server.
+        server_away,  // The proxy accepted the request, but cannot reach the server.
         refused,
     };
     State state = State::incomplete;
-    std::string why{};  // To follow Proxy::text().
+    std::string why{};  // A phrase to append to Proxy::text().
 };
 // `input` is all that the proxy has sent. After wire::kHttpHeadMax bytes the answer is never incomplete.
 ConnectAnswer read_connect_answer(const Proxy& proxy, std::string_view input);

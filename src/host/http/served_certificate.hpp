@@ -35,7 +35,7 @@ public:
     ServedCertificate(const ServedCertificate&) = delete;
     ServedCertificate& operator=(const ServedCertificate&) = delete;
 
-    // Looks at the files and the clock now.
+    // Rechecks the files and the expiry date now.
     void refresh();
 
     [[nodiscard]] const TlsIdentity& identity() const { return identity_; }
@@ -46,7 +46,7 @@ public:
     [[nodiscard]] bool is_invalid() const;
 
 private:
-    // Differs after a file was written or replaced, or got other permissions.
+    // Changes when a file is written or replaced, or its permissions change.
     using Stamp = std::pair<FileStamp, FileStamp>;
 
     ServedCertificate(Runtime& runtime, std::string certificate_file, std::string key_file);

@@ -26,7 +26,7 @@ public:
     static constexpr std::size_t kRecordBytes = 16U * 1024U;  // RFC 8446, section 5.1.
     static constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
 
-    // `fd` and `spare` outlive the stream. `spare` is memory for what is written; all streams of a thread may share it.
+    // `fd` and `spare` outlive the stream. `spare` is a scratch buffer for writes, which a thread's streams may share.
     TlsServerStream(int fd, const TlsIdentity& identity, base::Bytes& spare);
     ~TlsServerStream();
     TlsServerStream(const TlsServerStream&) = delete;
@@ -36,12 +36,12 @@ public:
     // Reads the socket once, into `sealed`, and decrypts that into `out`, which is at least 2 * kRecordBytes long.
     // `bytes` may be more than zero in every state.
     StreamStep read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out);
-    // Takes at most kWriteBytes from the beginning of `pieces`; nothing while has_unsent().
+    // Consumes at most kWriteBytes from the front of `pieces`, and nothing while has_unsent() is true.
     StreamStep write(std::span<const base::ByteView> pieces);
     [[nodiscard]] bool has_unsent() const { return !unsent_.empty(); }
     // Whether the client has ended the handshake because of our certificate.
     [[nodiscard]] bool was_certificate_refused() const;
-    // done, want_write or failed.
+    // Returns done, want_write or failed.
     StreamStep::State flush();
     // Shuts down gracefully as far as possible without blocking. Does not close the socket.
     void close();
@@ -56,8 +56,8 @@ private:
     const TlsIdentity identity_;
     gnutls_session_int* session_ = nullptr;
     base::Bytes& spare_;
-    base::Bytes unsent_;      // Records.
-    base::ByteView arrived_;  // What GnuTLS has not taken yet; only during read().
+    base::Bytes unsent_;      // Encrypted records.
+    base::ByteView arrived_;  // Input that GnuTLS has not consumed yet; only during read().
     bool shaking_hands_ = true;
 };
 

@@ -145,7 +145,7 @@ bool is_no_record(int error) {
            error == GNUTLS_E_RECORD_OVERFLOW || error == GNUTLS_E_UNSUPPORTED_VERSION_PACKET;
 }
 
-// Never changed, and 8 KB: all connections share it.
+// All connections share one priority cache, because it is immutable and takes 8 KB.
 gnutls_priority_t shared_priority() {
     static const gnutls_priority_t shared = [] {
         gnutls_priority_t made = nullptr;

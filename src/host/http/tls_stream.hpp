@@ -32,13 +32,13 @@ struct TlsFiles {                            // PEM.
 // Whether the files can be read and used. The error names the file.
 base::Status check_tls_files(const TlsFiles& files);
 
-// A certificate's chain and its key. Its owners are a server, and the connections that began before a renewal.
+// A certificate chain and its key. Owned by the server, and by connections that began before a renewal.
 using TlsIdentity = std::shared_ptr<gnutls_certificate_credentials_st>;
 
 // Loads a server's identity from PEM files, following symlinks. The key file must be accessible only to its owner (such
 // as mode 0600). Errors name the file.
 base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certificate, const std::filesystem::path& key);
-// A new key and a certificate that it has signed itself, for a server whose clients check neither.
+// Returns a new key with a self-signed certificate, for a server whose clients do not verify it.
 TlsIdentity self_signed_identity();
 // Returns the validity of the first certificate in the chain.
 CertificateValidity validity_of(const TlsIdentity& identity);

@@ -28,8 +28,8 @@ bool has_ip(const base::SocketAddr& addr, const wire::Ipv4& ip) {
     return addr.family == base::IpFamily::v4 && std::equal(ip.begin(), ip.end(), addr.ip.begin());
 }
 
-// The same after a restart of the node, and not to be guessed by other hosts: derived from the secret that each machine
-// has (machine-id(5)), or random where there is none.
+// The nonce must survive a restart and be unguessable for other hosts, so it is derived from the secret machine-id(5).
+// It is random if the machine has no id.
 wire::MappingNonce mapping_nonce(std::uint16_t local_port) {
     std::ifstream file("/etc/machine-id");
     std::string machine;

@@ -39,10 +39,11 @@ bool can_be_mapped(const base::SocketAddr& bound);
 
 class PortMapping {
 public:
-    static constexpr base::Duration kEndMax = std::chrono::milliseconds(1400);  // As long as a node takes to leave.
+    // Matches the time a node takes to leave.
+    static constexpr base::Duration kEndMax = std::chrono::milliseconds(1400);
 
-    // For the IPv4 socket of a node. `changed` is called on the loop, at the end of a turn, when the mapping comes,
-    // changes or goes; it may destroy this object.
+    // Maps a node's IPv4 port. `changed` is called on the loop, at the end of a turn, when the mapping is created,
+    // changed or lost. It may destroy this object.
     PortMapping(Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
                 const paths::PortMapperConfig& config = {});
     // Deletes the mapping, except with UPnP, which needs a round trip; see end().
@@ -73,7 +74,7 @@ private:
     void on_datagram(const base::SocketAddr& from, base::ByteView datagram);
     void listen();
     void hear();
-    // At the end of a turn: closes what is not needed any more, opens what is, sets the timer.
+    // Runs at the end of a turn. Opens and closes sockets as needed, and sets the timer.
     void settle();
     void close_socket();
     void close_announcements();
@@ -86,9 +87,9 @@ private:
     std::optional<PortMapped> mapped_;
     std::unique_ptr<UdpSocket> socket_;  // Open while a request is pending.
     WatchId socket_watch_;
-    Fd announcements_;  // While it is mapped by PCP or NAT-PMP.
+    Fd announcements_;  // Open while a PCP or NAT-PMP mapping exists.
     WatchId announcements_watch_;
-    std::deque<std::string> calls_;  // The bodies of those under way, which the client serves in order.
+    std::deque<std::string> calls_;  // The bodies of pending UPnP requests, in the order they are served.
     std::unique_ptr<HttpClient> client_;
     TaskId timer_, settling_, giving_up_;
     bool has_ended_ = false;

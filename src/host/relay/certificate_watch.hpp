@@ -1,10 +1,10 @@
 #pragma once
 
-// Whether the certificate of a relay is near its end, as a client sees it.
+// Detects, on the client's side, that a relay's certificate expires soon.
 //
-// A connection may last for months, and shows the certificate of its first day. So before this class says that the
-// certificate is near its end, it opens another connection to see the present one. It looks again every kLookAgain
-// until the certificate is renewed. It has no timer: the link asks it after each ping.
+// A connection may last for months, during which the certificate may have been renewed. So before reporting a problem,
+// this class opens another connection to fetch the current certificate. It rechecks every kLookAgain until the
+// certificate is renewed. It has no timer: the link calls it after each ping.
 
 #include <functional>
 #include <memory>

@@ -30,7 +30,7 @@ public:
 
     // Errors: as UdpSocket::bind().
     base::Status listen(const base::SocketAddr& addr);
-    // Handshakes that are under way are lost; their clients ask again.
+    // Aborts handshakes in progress. Their clients retry.
     void set_identity(TlsIdentity identity);
     [[nodiscard]] std::vector<base::SocketAddr> bound() const;
 

@@ -27,17 +27,17 @@ namespace grapevine::io {
 class NodeRelays final : public RelayListener {
 public:
     struct RelayedPath {
-        std::function<void(const quic::ReceivedDatagram&)> received;  // Gives it to the stack.
-        std::function<void()> came;                                   // Something was given to the stack.
+        std::function<void(const quic::ReceivedDatagram&)> received;  // Passes a datagram to the stack.
+        std::function<void()> came;                                   // Called after input was passed to the stack.
     };
     // Runtime, ledger and stack outlive this object.
     NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
                std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
                RelayedPath relayed);
 
-    // `bound`: where the node's sockets are. Errors: as RelayHost::start.
+    // Starts this node's relay. `bound` has the addresses of the node's sockets. Errors: as RelayHost::start.
     base::Status serve(const std::vector<base::SocketAddr>& bound);
-    // Where the node is announced, best first.
+    // Sets the node's announced addresses, best first.
     void set_addrs(const std::vector<base::SocketAddr>& announced);
     // Call refresh() every few seconds, and on_directory_changed() when members join or move. The latter has an
     // immediate effect only on a node without a relay.
@@ -52,7 +52,7 @@ public:
         if (served_) served_->set_fault(fault);
     }
     [[nodiscard]] std::vector<RelayRow> rows() const;
-    // "relay.*": as a client, and of the relay that it serves.
+    // Returns the "relay.*" counters of the relay client and of this node's relay server.
     [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
 
     void on_relayed(const RelayedBatch& batch) override;

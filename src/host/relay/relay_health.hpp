@@ -1,13 +1,11 @@
 #pragma once
 
-// The health issues of one relay that a node uses: `relay_unreachable` and `certificate_expiring`
-// (docs/reference/health.md). Their subject is the relay's URL. This class has no timer: RelayLinks asks it whenever a
-// link has changed.
+// Raises the health issues `relay_unreachable` and `certificate_expiring` for one relay (docs/reference/health.md).
+// Their subject is the relay's URL. This class has no timer: RelayLinks calls it whenever a link changes.
 //
 // Rules
-//  1. A relay that the node needs is an issue while its link says that it is unreachable. Of another relay, such as
-//     that of a peer, the log alone tells.
-//  2. Each cause is logged once in an outage, however often the link tries again; at most kCausesMax of them.
+//  1. An unreachable relay is a health issue if the node needs it. Any other relay, such as a peer's, is only logged.
+//  2. Each cause is logged once per outage, however often the link retries. At most kCausesMax causes are logged.
 
 #include <cstddef>
 #include <cstdint>

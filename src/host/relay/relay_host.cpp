@@ -20,16 +20,16 @@ using State = StreamStep::State;
 constexpr std::uint64_t kSlotMask = 0xffffffffU;
 constexpr int kAcceptsMax = 64;  // In one turn.
 constexpr std::size_t kOtherDescriptors =
-    64 + kAcceptsMax;  // Besides those of clients, who may make room a turn later.
+    64 + kAcceptsMax;  // Reserve for non-clients, and for evicted clients that close a turn later.
 constexpr base::Duration kAcceptPause = std::chrono::milliseconds(500);
 constexpr base::Duration kDeadlineSlack = std::chrono::milliseconds(500);
 
-// How many of these clients the process's limit of open files leaves room for.
+// Returns `clients`, capped to fit the process's limit on open files.
 std::size_t clients_that_fit(std::size_t clients) {
     return std::min<std::size_t>(clients, std::max(descriptor_limit(), kOtherDescriptors + 1) - kOtherDescriptors);
 }
 
-// The key of a listener is its index. Those of clients are larger.
+// A listener's key in the SocketSet is its index. Clients have larger keys.
 base::Status begin_listening(SocketSet& events, const Fd& socket, std::size_t listener) {
     base::Status listening = listen_on(socket);
     if (listening) events.add(socket, listener);
@@ -162,7 +162,7 @@ void RelayHost::accept_from(std::size_t listener) {
     }
 }
 
-// The kernel would report the waiting connection again and again.
+// Without a pause, the kernel would keep reporting the pending connection, and the loop would spin.
 void RelayHost::pause_accepting(const base::Error& cause) {
     runtime_.log().write(LogLevel::error, "io.relay", "cannot accept connections: %s", cause.message.c_str());
     if (accept_task_) return;

@@ -39,7 +39,7 @@ struct RelayHostConfig {
     relay::RelayServerConfig server;
 };
 
-// Another program has this TCP port.
+// Whether another program is using this TCP port.
 [[nodiscard]] bool is_taken_for_relay(const base::SocketAddr& addr);
 
 class DiscoveryHost;
@@ -53,7 +53,7 @@ public:
     // Limit on unsent bytes in the kernel per client. The rest is buffered here, under a limit shared by all clients.
     static constexpr int kKernelBytesMax = 256 * 1024;
 
-    // `runtime` outlives the host. May lower server.clients_max to what the process may open.
+    // `runtime` outlives the host. May lower server.clients_max to fit the process's limit on open files.
     static base::Result<std::unique_ptr<RelayHost>> start(Runtime& runtime, RelayHostConfig config);
     ~RelayHost();
     RelayHost(const RelayHost&) = delete;
@@ -66,14 +66,14 @@ public:
     // Also serves QUIC address discovery at `addr` (discovery_host.hpp). Errors: as UdpSocket::bind().
     base::Status serve_discovery(const base::SocketAddr& addr);
     [[nodiscard]] std::vector<base::SocketAddr> discovery_bound() const;
-    // Looks at the certificate's files now.
+    // Rechecks the certificate's files now.
     void refresh_certificate();
 
     // Injects a fault until set to `none`. The ports stay bound. Clients reconnect when the fault ends.
     void set_fault(RelayFault fault);
 
     [[nodiscard]] const std::vector<base::SocketAddr>& bound() const { return bound_; }
-    // Disconnects those who may not use the relay any more.
+    // Sets the access policy, and disconnects the clients that it excludes.
     void set_access(relay::RelayAccess access) {
         server_.set_access(std::move(access));
         finish();
@@ -108,7 +108,7 @@ private:
     void put(Socket& socket, std::span<std::uint8_t> input);
     void write(Socket& socket);
     void want(Socket& socket);
-    void close(Ref ref) { closing_.push_back(ref); }  // At the end of the turn: the socket may be in use.
+    void close(Ref ref) { closing_.push_back(ref); }  // Deferred, because the socket may be in use.
     void drop(Ref ref);
     void close_all();
     StreamStep write_pieces(Socket& socket, std::span<const base::ByteView> pieces);
@@ -121,7 +121,7 @@ private:
     std::vector<Fd> listeners_;
     std::vector<base::SocketAddr> bound_;
     std::unique_ptr<ServedCertificate> certificate_;  // Null for plain TCP.
-    std::unique_ptr<DiscoveryHost> discovery_;        // Null until it is served.
+    std::unique_ptr<DiscoveryHost> discovery_;        // Null until serve_discovery().
     std::uint64_t certificates_refused_ = 0;
     Advice about_url_, about_upgrade_, about_certificate_;
     base::TimePoint files_seen_;
@@ -129,12 +129,12 @@ private:
     std::optional<WatchId> watch_;
     std::vector<std::unique_ptr<Socket>> sockets_;  // By the slot of the client.
     std::vector<Ref> closing_;
-    base::Bytes tls_spare_;  // For what TLS writes.
+    base::Bytes tls_spare_;  // Scratch buffer for TLS writes.
     RelayFault fault_ = RelayFault::none;
     std::optional<TaskId> timer_;
     base::TimePoint timer_when_;
     std::optional<TaskId> accept_task_;
-    std::function<void()> gone_;  // After restart().
+    std::function<void()> gone_;  // The `done` callback of restart().
     std::optional<TaskId> gone_task_;
 };
 

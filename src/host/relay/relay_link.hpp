@@ -1,15 +1,15 @@
 #pragma once
 
-// One relay of a node: connects, connects again when the connection ends, and keeps datagrams while it is connecting.
+// A node's connection to one relay. It reconnects when the connection ends, and queues datagrams meanwhile.
 //
 // Rules
-//  1. A relay that is away is tried again soon (relay::RelayBackoff), if the user named it or it has worked. Any other
-//     one may be a third party's machine, and gets the long pauses.
-//  2. A relay is unreachable if it has not answered for `unreachable_after`, and new attempts had `tcp_timeout`
-//     of that. The pause that a restarting relay asked for does not count.
-//  3. A relay that the user named is reached through the proxy of the environment, if there is one (http/proxy.hpp).
-//     Any other one may be in the own network, which the proxy does not reach: attempts through the proxy and direct
-//     ones take turns until one works.
+//  1. A failed relay is retried soon (relay::RelayBackoff) if the user configured it or it has worked before. Any other
+//     relay may be a third party's machine, and gets the long backoff.
+//  2. A relay is unreachable once it has been silent for `unreachable_after`, including at least `tcp_timeout` of new
+//     attempts. A pause that a restarting relay requested does not count.
+//  3. A configured relay is reached through the environment's proxy, if there is one (http/proxy.hpp). Any other relay
+//     may be on the local network, which the proxy cannot reach, so proxied and direct attempts alternate until one
+//     works.
 
 #include <cstddef>
 #include <cstdint>
@@ -36,7 +36,7 @@ struct RelayLinksConfig {
     relay::RelayClientConfig client;  // Its token is not used, see below.
     // Access tokens. Each is sent only to its own relay.
     std::vector<std::pair<wire::RelayUrl, std::string>> tokens;
-    std::function<std::string()> default_token;  // For all other relays, asked at each connection; may be empty.
+    std::function<std::string()> default_token;  // For all other relays; called on each connect. May be empty.
     std::string ca_file;                         // PEM; empty: the system's authorities.
     ResolverOptions resolver;
     base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
@@ -46,7 +46,8 @@ struct RelayLinksConfig {
     base::Duration queued_for = std::chrono::seconds(3);         // Datagram lifetime while disconnected, as in iroh.
     std::size_t queued_bytes_max = 256U * 1024U;                 // For each relay; the oldest are dropped beyond.
     base::Duration idle_for = std::chrono::seconds(60);          // Idle timeout of on-demand connections.
-    base::Duration measure_interval = std::chrono::minutes(5);   // Of latencies, with more relays than are kept.
+    // Between latency probes, if there are extra candidates.
+    base::Duration measure_interval = std::chrono::minutes(5);
     telemetry::HealthBoard* health = nullptr;  // Outlives the links; gets their issues (relay_health.hpp).
 };
 
@@ -56,7 +57,7 @@ struct RelayTrust {
     enum class Loopback : std::uint8_t { refused, allowed };
     Loopback loopback = Loopback::refused;  // Applies to relays learned from peers.
 
-    // One URL has many forms: with a dot after the host, for example.
+    // Whether the user configured this relay. Matches equivalent URLs, such as one with a dot after the host.
     [[nodiscard]] bool is_named(const wire::RelayUrl& relay) const;
     // Whether a connection may be tried.
     [[nodiscard]] bool may_use(const wire::RelayUrl& relay) const;
@@ -106,7 +107,7 @@ public:
     void forgive() {
         if (state_ == RelayLinkState::idle) error_.clear();
     }
-    // Takes a copy. flush() writes what was sent in this turn.
+    // Copies the datagrams into a buffer, which flush() writes.
     void send(const wire::RelayDatagrams& datagrams);
     void flush();
     // Call after a network change. A waiting link retries now. An open connection is probed, or reopened if its local
@@ -128,7 +129,7 @@ public:
     [[nodiscard]] std::optional<base::Duration> round_trip() const { return round_trip_; }
     // Queueing delay: the round-trip time minus the minimum seen on this network, as in LEDBAT (RFC 6817).
     [[nodiscard]] base::Duration queueing() const;
-    // What went wrong last; empty again once the relay works.
+    // The last error; cleared once the relay works.
     [[nodiscard]] const std::string& error() const { return error_; }
     [[nodiscard]] relay::RelayClientCounters counters() const;
     // The proxy that the last attempt used.
@@ -139,7 +140,7 @@ public:
 
 private:
     struct Queued {
-        wire::RelayDatagrams datagrams;  // Its payload is the other one.
+        wire::RelayDatagrams datagrams;  // The bytes are owned by `payload` below.
         base::Bytes payload;
         base::TimePoint since;
     };
@@ -178,13 +179,13 @@ private:
     RelayHealth health_;
     telemetry::LedgerEntry ledger_entry_;
     std::optional<relay::RelayClient> client_;
-    relay::RelayClientCounters former_;  // Of the connections before, and of this queue.
+    relay::RelayClientCounters former_;  // Totals of earlier connections, and of the queue.
     relay::RelayBackoff backoff_;
     RelayLinkState state_ = RelayLinkState::idle;
     base::TimePoint since_;
     base::TimePoint used_;                         // Last datagram, either way.
-    base::TimePoint retry_;                        // While waiting.
-    std::optional<base::Duration> restart_pause_;  // What a relay that restarts asked for.
+    base::TimePoint retry_;                        // The next attempt, in the state `waiting`.
+    std::optional<base::Duration> restart_pause_;  // Requested by a restarting relay.
     std::optional<base::Duration> round_trip_;     // Smoothed.
     std::optional<base::Duration> round_trip_min_;
     std::string error_;

@@ -55,8 +55,7 @@ class RelayListener {
 public:
     virtual ~RelayListener() = default;
     virtual void on_relayed(const RelayedBatch& batch) = 0;
-    // The relays through which this node can be reached now: the home, if there is one, and then the spare one. Only
-    // changes are told.
+    // Called when the relays through which this node is reachable change: the home relay, if any, and then the spare.
     virtual void on_reached_at(const std::vector<wire::RelayUrl>& relays) = 0;
     // A relay has connected, and may serve QUIC address discovery at one of these addresses. Not called for relays on
     // loopback or behind a proxy. While there is a home relay, called only for that one.
@@ -73,13 +72,13 @@ struct RelayRow {
     std::optional<base::Duration> latency;
     base::TimePoint since;  // Time of the last state change.
     relay::RelayClientCounters counters;
-    std::string error;        // What went wrong last, as text; empty if all is well.
-    std::string proxy;        // Proxy::text() of the one that the connection uses.
+    std::string error;        // The last error, or empty.
+    std::string proxy;        // Proxy::text() of the proxy in use, if any.
     std::string certificate;  // CertificateValidity::problem().
 };
 
 struct RelayLinksCounters {
-    relay::RelayClientCounters traffic;  // Of all relays, also former ones.
+    relay::RelayClientCounters traffic;  // Totals over all relays, including past ones.
     std::uint64_t dropped_links_full = 0;
     std::uint64_t dropped_refused = 0;
     std::uint64_t tries_refused = 0;  // Attempts to connect, or to measure.
@@ -111,7 +110,7 @@ public:
     [[nodiscard]] std::vector<RelayRow> rows() const;
     [[nodiscard]] RelayLinksCounters counters() const;
 
-    // For its links.
+    // RelayLinkOwner.
     void on_link_datagrams(RelayLink& link, const wire::RelayDatagrams& datagrams) override;
     void on_link_peer_gone(RelayLink& link, const base::EndpointId& peer) override;
     void on_link_changed(RelayLink& link) override;
@@ -157,17 +156,17 @@ private:
     std::vector<Candidate> candidates_;
     Links links_;
     relay::TrialBudget trials_;
-    std::vector<RelayLink*> written_;  // In this turn.
+    std::vector<RelayLink*> written_;  // Links with data to flush in this turn.
     std::optional<wire::RelayUrl> home_;
     std::vector<wire::RelayUrl> reached_at_;
     std::optional<base::TimePoint> measure_next_;
     bool crowded_ = false;          // A link must be evicted.
-    bool network_changed_ = false;  // Both are done by update(), because a link may be in the middle of a call.
+    bool network_changed_ = false;  // This and crowded_ are left to update(), because a link may be mid-call.
     std::optional<TaskId> update_task_;
     std::optional<TaskId> flush_task_;
     std::optional<TaskId> timer_;
     base::TimePoint timer_when_;
-    RelayLinksCounters counters_;  // Without those of links_.
+    RelayLinksCounters counters_;  // Excludes the counters of links_.
 };
 
 }  // namespace grapevine::io

@@ -24,7 +24,7 @@ public:
     static constexpr base::Duration kSilenceMax = std::chrono::minutes(10);
     static constexpr base::Duration kForgottenAfter = std::chrono::minutes(15);
     static constexpr base::Duration kAloneAfter = std::chrono::minutes(1);
-    // The number of contests that this node answers before it yields, so that the other node also detects the
+    // How many conflicting digests this node answers before it yields, so that the other node also detects the
     // duplicate.
     static constexpr std::uint64_t kAnswersFirst = directory::DuplicateKeyWatch::kProof + 2;
     static constexpr std::uint64_t kAnswersLater = 2;

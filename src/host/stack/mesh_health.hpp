@@ -45,7 +45,8 @@ void note_trouble(const services::topics::LogTrouble& trouble, telemetry::Health
 
 class MeshHealth {
 public:
-    static constexpr base::Duration kLookEvery = std::chrono::milliseconds(900);  // An idle node has a turn a second.
+    // An idle node runs one turn per second.
+    static constexpr base::Duration kLookEvery = std::chrono::milliseconds(900);
     static constexpr base::Duration kAloneGrace = std::chrono::seconds(10);
     static constexpr base::Duration kSeedGrace = std::chrono::seconds(60);
     static constexpr base::Duration kCrowdWindow = std::chrono::seconds(30);
@@ -57,7 +58,7 @@ public:
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     // The state at the last check.
     [[nodiscard]] JoinState join_state() const { return join_state_; }
-    // The same, corrected by whether the node has a neighbour now.
+    // Like join_state(), but takes into account whether the node has a neighbour now.
     [[nodiscard]] JoinState join_state(const Stack& stack) const;
 
 private:

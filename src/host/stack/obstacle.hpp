@@ -16,26 +16,26 @@ struct History;
 
 enum class ObstacleKind : std::uint8_t {
     none,  // The peer is reached directly, or nothing has failed so far.
-    // It is not reached, because none of its addresses answers:
+    // The peer is unreachable, because none of its addresses answers:
     no_relay,  // Both nodes are behind NATs or firewalls, and no relay is known.
     silent,    // Any other cause.
-    // It is reached through a relay only:
+    // The peer is reachable only through a relay:
     no_udp,         // Nobody reaches this node directly.
     idle,           // No data has flowed, so no direct path was sought.
     other_program,  // The peer does not take part in the search for a direct path.
     random_ports,   // Both NATs pick a random port for each peer.
     guessing,       // One NAT does so. Birthday-paradox traversal is running.
     not_guessed,    // One NAT does so, and birthday-paradox traversal has failed.
-    closed,         // None of the addresses at which the peer may be answers.
+    closed,         // None of the peer's candidate addresses answers.
     poor,           // The direct path failed soon after it was taken, and is avoided for a while.
     narrow,         // The direct path drops packets of the size that QUIC needs.
-    // It is not reached, and more is known:
+    // The peer is unreachable, for a more specific reason:
     filtered,       // It runs and has no relay, so a NAT or a firewall is in the way.
     relay_silent,   // It runs, and does not answer through its relay either.
     other_version,  // It has only addresses of an IP version that this machine lacks.
     other_network,  // It has only private addresses, and this machine is not in their networks.
     too_narrow,     // It answers small datagrams, but no handshake.
-    fell_silent,    // It was removed from the directory for its silence, and its host has refused no dial.
+    fell_silent,    // It was removed from the directory as unresponsive, and its host has not rejected any dial.
 };
 std::string_view name(ObstacleKind kind);
 // The peer is reached, but only through a relay.

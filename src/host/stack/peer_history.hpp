@@ -84,8 +84,8 @@ struct TriedAddress {
     // The outcome of the last finished dial, kept because a new dial overwrites `fate`. `trying` if none has finished.
     AddressFate settled = AddressFate::trying;
     base::TimePoint settled_at{};
-    // A knock was answered since the last handshake. Later silence does not clear this, as the path may still be
-    // narrow.
+    // The address answered a small probe since the last handshake. Later silence does not clear this, because the path
+    // may still drop only large packets.
     bool answered_knock = false;
 };
 
@@ -147,7 +147,7 @@ public:
     void found_elsewhere(const base::EndpointId& peer, std::string name) {
         history_of_peer(peer).name_elsewhere = std::move(name);
     }
-    // A neighbour says that the peer's dial to this node is not answered.
+    // Records a neighbour's report that the peer's dial to this node gets no answer.
     void dials_in_vain(const base::EndpointId& peer, base::TimePoint now);
     void on_unreachable(const base::SocketAddr& remote, quic::Unreachable what);
 

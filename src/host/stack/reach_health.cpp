@@ -55,7 +55,7 @@ std::string likely_cause(const Stack& stack, const services::FailingName& failin
     return words_for(failing.ending);
 }
 
-// Empty if there is no evidence.
+// Returns why this node seems unreachable, or an empty string if there is no evidence of that.
 std::string why_unreachable(const Stack& stack, base::TimePoint now) {
     const node::Node& node = stack.node();
     const node::KnownRelays& known = node.known_relays();
@@ -72,9 +72,9 @@ std::string why_unreachable(const Stack& stack, base::TimePoint now) {
         if (direct == nullptr || direct->family == base::IpFamily::v6) return {};
         (paths::is_private(*direct) ? inner : outer).push_back(*direct);
     }
-    if (inner.empty())
-        return {};  // A public host. A peer may still report the address of a former clone.
-                    // A router that keeps the port may well forward it.
+    if (inner.empty()) return {};  // A public host. A peer may still report the address of a former clone.
+
+    // A router that keeps the port may well forward it.
     const auto keeps_port = [&](const auto& addr) {
         return std::ranges::count(inner, addr.port, &base::SocketAddr::port) > 0;
     };

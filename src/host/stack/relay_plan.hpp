@@ -1,24 +1,25 @@
 #pragma once
 
-// Which relays a node connects to, which it announces, and who may use the one that it serves. Whoever drives the stack
-// makes the connections: the event loop (host/relay/node_relays.hpp), or the simulator.
+// Decides which relays a node connects to, which it announces, and who may use the relay that it serves. The stack's
+// driver makes the connections: the event loop (host/relay/node_relays.hpp), or the simulator.
 //
-// Rules, with their reasons:
-//  1. Every node keeps a home relay if it knows any. It cannot tell by itself whether others can reach it: a firewall
+// Rules
+//  1. Every node keeps a home relay if it knows any, because it cannot tell whether others can reach it: a firewall
 //     hides it as a NAT does, its peers may all be behind its own router, and a caller may have no UDP at all. A node
-//     that knows none has no connection, no timer and no memory for it.
-//  2. The candidates are the relay that the node serves, and those that its user named; if none was named, those that
-//     members use. A gateway also takes those of other meshes, unless a member serves one and the gateway is not behind
-//     a NAT. So one relay is enough for a fabric. A node that has no other and has not joined takes those of its seeds.
-//  3. A relay is announced while it is connected, so one that is gone is soon forgotten by the mesh. One that was named
-//     or is served is announced from the start, so that the first ticket has it. A node that may depend on a relay goes
-//     on trying its last candidates when no others are known.
+//     that knows no relay spends no connection, timer or memory on one.
+//  2. The candidates are the relay that the node serves and the configured relays, or, if none is configured, the
+//     relays that members use. A gateway also considers the relays of other meshes, unless a member serves one and the
+//     gateway is not behind a NAT. So one relay is enough for a fabric. A node that has not joined and has no other
+//     candidate uses its seeds' relays.
+//  3. A relay is announced only while it is connected, so the mesh soon forgets a dead one. A configured or served
+//     relay is announced from the start, so that the first ticket includes it. A node that may depend on a relay keeps
+//     trying its last candidates when it knows no others.
 //  4. A served relay has one URL for each IP version, and its clients announce both. The URL has the node's public
 //     address: its own, or the one at which peers see its port, as in a cloud that maps addresses one to one.
-//  5. Many routers do not lead from inside to their public address. So the *link* to a relay may have another URL than
-//     the relay: a node connects to its own relay on this machine, and to that of a neighbour in the same private
-//     network at the address at which it reaches that neighbour.
-//  6. A client shows its admission tickets as its token. They are no secret, and hold only with the key that it proves.
+//  5. Many routers do not support hairpinning. So the URL used to connect to a relay, its *link*, may differ from the
+//     announced URL. A node connects to its own relay locally, and to the relay of a neighbour in the same private
+//     network at that neighbour's private address.
+//  6. A client presents its admission tickets as its token. They are not secret: they are valid only with its key.
 
 #include <map>
 #include <optional>
@@ -43,7 +44,7 @@ public:
 
     // This node serves a relay, which listens at `socket`. Returns its link.
     wire::RelayUrl serve(const base::SocketAddr& socket);
-    // Where the served relay listens, as the node announces its own addresses; best first.
+    // Sets the served relay's addresses, best first, in the form in which the node announces its own.
     void set_addrs(std::vector<base::SocketAddr> addrs) { addrs_ = std::move(addrs); }
     void on_network_changed() { shortcuts_.clear(); }
     // Applies the rules to what the stack knows now. To be called every few seconds.
@@ -79,9 +80,9 @@ private:
     std::vector<wire::RelayUrl> served_;  // As announced.
     std::vector<wire::RelayUrl> served_urls_;
     std::vector<node::KnownRelay> learned_;
-    std::map<wire::RelayUrl, wire::RelayUrl> shortcuts_;  // Links by relay; only of learned_.
+    std::map<wire::RelayUrl, wire::RelayUrl> shortcuts_;  // Maps relays in learned_ to their links.
     std::vector<wire::RelayUrl> links_;
-    std::vector<wire::RelayUrl> reached_at_;  // Links.
+    std::vector<wire::RelayUrl> reached_at_;  // The links from on_reached_at().
     std::vector<wire::RelayUrl> announced_;
 };
 

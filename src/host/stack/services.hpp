@@ -1,6 +1,6 @@
 #pragma once
 
-// The services that every node of a mesh has, and what each is given of the kernel and of the others.
+// Creates the services that every mesh node has, and connects them to the kernel and to each other.
 
 #include <functional>
 
@@ -21,7 +21,7 @@
 namespace grapevine::stack {
 
 struct Services {
-    // `report` takes what the services have to tell the application.
+    // `report` receives the services' events for the application.
     Services(node::Node& node, transport::StreamTable& table, services::DeliverySpans& spans,
              delivery::Incarnation incarnation, const services::topics::Config& topics_config,
              const std::function<void(Event)>& report);

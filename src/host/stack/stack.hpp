@@ -44,7 +44,7 @@ public:
     Stack(const Stack&) = delete;
     Stack& operator=(const Stack&) = delete;
 
-    // Begins: `addrs` are the direct addresses at which this node can be reached (may change later by set_addrs).
+    // Starts the node. `addrs` are its direct addresses, which set_addrs() can change later.
     void start(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     void set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     // Sets the local listening addresses, including loopback. They are not announced. Call before start() and on every
@@ -72,9 +72,9 @@ public:
     // returns whether the peer answered; if not, nothing more is sent to it.
     void try_found(const wire::EndpointAddr& peer, base::TimePoint now);
     [[nodiscard]] bool end_attempt(const base::EndpointId& peer, base::TimePoint now);
-    // A seed of the mesh whose addresses became known, or changed.
+    // Updates a seed whose addresses have been resolved or have changed.
     void set_seed(const wire::EndpointAddr& seed, base::TimePoint now);
-    // The process's own load, sampled by the edge about once per gossip interval.
+    // Sets the process's load, which the host samples about once per gossip interval.
     void set_load(const wire::Load& load, base::TimePoint now);
 
     void on_datagram(const quic::ReceivedDatagram& datagram, base::TimePoint now);
@@ -91,8 +91,8 @@ public:
     void flush_data(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
     [[nodiscard]] std::optional<Event> poll_event();
 
-    // Graceful leave: says so to the mesh and to every swarm, closes everything, then reports Left. That takes 1.5 s at
-    // most, after its own events are handed over (services/topics/hand_over.hpp).
+    // Leaves gracefully: notifies the mesh and every swarm, closes everything, and reports Left. That takes at most 1.5
+    // s, once this node's events have been handed over (services/topics/hand_over.hpp).
     void leave(base::TimePoint now);
 
     // Read-only access to the kernel: names, the directory, addresses.
@@ -109,13 +109,13 @@ public:
     }
     // Makes all services available to the handlers of operations.
     void add_components(services::Components& components);
-    // Lets the further services raise and clear their issues.
+    // Lets the services from add_service() raise and clear their health issues.
     void check_health(telemetry::HealthBoard& board, base::TimePoint now) const;
 
     // Returns the peers to redial after a restart (MeshConfig::known).
     [[nodiscard]] KnownPeers known_peers(base::TimePoint now) const;
 
-    // Mesh. Ping measures a round trip of a frame to the peer's mesh service, not only to its transport; 5 s deadline.
+    // Measures the round trip to the peer's mesh service, not just to its transport. Times out after 5 s.
     RequestId ping(const base::EndpointId& peer, base::TimePoint now);
     [[nodiscard]] std::vector<NeighborRow> neighbors(base::TimePoint now) const;
 
@@ -162,14 +162,14 @@ public:
     [[nodiscard]] std::optional<quic::ConnectionStats> connection_stats(quic::ConnectionRef connection) const;
 
     [[nodiscard]] const base::EndpointId& id() const;
-    // Own id and current direct addresses: what a ticket holds.
+    // Returns this node's id and current direct addresses, as in its ticket.
     [[nodiscard]] wire::EndpointAddr addr() const;
     // This node's traffic so far by purpose, and the number of times that a member has joined or gone.
     [[nodiscard]] quic::Traffic traffic() const;
     [[nodiscard]] std::uint64_t member_changes() const;
     [[nodiscard]] UdpState udp() const;
     [[nodiscard]] std::vector<NamedCounter> named_counters() const;
-    // The counters as metrics, and with them what only a metric can show: round trips, hops, each neighbour.
+    // Returns the counters as metrics, plus round-trip times, hop counts and per-neighbour metrics.
     [[nodiscard]] std::vector<telemetry::Metric> metrics(base::TimePoint now) const;
     [[nodiscard]] const telemetry::Ledger& ledger() const;
     // The current leak limits for each kind of object in the stack, and the results of checking them.

@@ -1,14 +1,14 @@
-// How two endpoints get from a relay to a direct path on their own: each asks the relay at which address it is
-// seen (QUIC address discovery), and they offer each other these addresses (net/wire/address_offer.hpp).
+// Moves two endpoints from a relay to a direct path without help from a mesh. Each asks the relay for its public
+// address (QUIC address discovery), and offers that address to the other (net/wire/address_offer.hpp).
 //
 // Rules
-//  1. A peer outside with a direct path tells this node's address. The relay is asked only while there is no such peer:
-//     when the relay has connected, and whenever a better path to a relayed peer is sought. The pause between two
-//     questions grows from kAskGap, as that between searches does.
+//  1. An outside peer with a direct path reports this node's address. The relay is asked only if there is no such peer:
+//     after it connects, and in each search for a better path to a relayed peer. The interval between requests grows
+//     from kAskGap, like the interval between searches.
 //  2. Addresses are offered in one datagram, whenever a better path is sought. The peer answers with its own, and both
 //     probe them within the limits for unverified addresses.
-//  3. If a search has failed, witnesses are asked what kind of router this node has. They may be busy, or not
-//     known yet, so that is tried a few times for each public address.
+//  3. After a failed search, other nodes (witnesses) help to determine this node's NAT type. They may be busy or not
+//     yet known, so this is tried a few times for each public address.
 
 #include <algorithm>
 #include <utility>

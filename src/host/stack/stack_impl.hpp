@@ -69,7 +69,7 @@ public:
     void report_heard();
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Tells spans, history and hole punching that a dial has begun.
+    // Records the start of a dial for tracing, the peer history and hole punching.
     void note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                    quic::TrafficClass use, base::TimePoint now);
     // These attribute the traffic of a peer's gossip link, and tell the paths what the link is used for.

@@ -15,7 +15,8 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::size_t kProbesWaitingMax = 4096;
-constexpr std::size_t kKnocksMax = 3;                                   // Addresses knocked on per dial.
+// Addresses probed with a small datagram per dial.
+constexpr std::size_t kKnocksMax = 3;
 constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // The dial must still be under way.
 
 }  // namespace
@@ -298,7 +299,7 @@ void Stack::Impl::help_unanswered() {
     }
 }
 
-// Extra measures for an unanswered dial. Knocks test whether small datagrams get through. Our own relays are tried,
+// Extra measures for an unanswered dial. Probes test whether small datagrams get through. Our own relays are tried,
 // since the peer may use one without announcing it. A seed that names no relay may serve one at its own address.
 void Stack::Impl::try_harder(const base::EndpointId& peer) {
     peer_paths_.on_quiet(peer, now_, wants_.paths);  // Another connection with it may carry small packets only.

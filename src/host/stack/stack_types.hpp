@@ -1,6 +1,6 @@
 #pragma once
 
-// The vocabulary of one whole node: its configuration, the events it reports and the views it gives.
+// The types of Stack's interface: its configuration, events and views.
 
 #include <cstdint>
 #include <optional>
@@ -90,18 +90,18 @@ using Event = std::variant<DirectoryChanged, SuspicionChanged, SeedRetry, PingDo
                            LimitExceeded, LimitKept, SwarmFlow, DeliveryReport, FabricReport, EventReport, WatchReport,
                            ByteStreamEvent, AppEvent>;
 
-// The report of this kind in an event, or null; const if the event is.
+// Returns the event's report of type T, or null. The result is const if the event is.
 template <typename T, typename Report = DeliveryReport, typename AnyEvent>
 auto* report_in(AnyEvent& event) {
     auto* report = std::get_if<Report>(&event);
     return report == nullptr ? nullptr : std::get_if<T>(report);
 }
 
-// Whether UDP leads out of this node's network, by the newest evidence.
+// Whether UDP gets out of this node's network, according to the latest evidence.
 enum class UdpState : std::uint8_t {
     unknown,
     works,    // A peer is reached directly, or the relay has answered the last request for this node's address.
-    blocked,  // Neither, though the relay was asked. It may also be the relay's side that blocks.
+    blocked,  // No direct peer, and no answer from the relay. The block may be on the relay's side.
 };
 
 // One gossip neighbour.

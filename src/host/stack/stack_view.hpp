@@ -1,6 +1,6 @@
 #pragma once
 
-// A stack together with its health and its clock, from which the node explains itself to users.
+// Bundles a stack with its health and its clock, to produce diagnostics for users.
 
 #include <boost/json/object.hpp>
 #include <functional>
@@ -11,7 +11,7 @@
 
 namespace grapevine::stack {
 
-// `stack` is a node of a mesh.
+// `stack` must be a mesh node.
 services::Caller caller_of(const Stack& stack, const base::EndpointId& peer);
 
 class StackView final : public services::NodeView {

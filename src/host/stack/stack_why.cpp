@@ -76,7 +76,7 @@ Obstacle obstacle_to_former_member(const Why& why) {
     return {has_relay(why.addresses) ? ObstacleKind::relay_silent : ObstacleKind::fell_silent, {}};
 }
 
-// The likely cause if a peer that runs answers at none of these addresses.
+// Returns the likely reason why a running peer answers at none of these addresses.
 ObstacleKind cause_of_silence(const std::vector<WhyAddress>& addresses, const paths::OwnAddresses& own) {
     std::vector<paths::Candidate> direct;
     for (const WhyAddress& address : addresses)

@@ -1,4 +1,4 @@
-// Puts what the stack knows about a name into words, and into JSON.
+// Formats the answer to `grapevine why` as text and as JSON.
 
 #include <algorithm>
 #include <chrono>

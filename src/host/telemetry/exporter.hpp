@@ -43,15 +43,16 @@ public:
     Exporter(const Exporter&) = delete;
     Exporter& operator=(const Exporter&) = delete;
 
-    // Something may have been recorded: starts the batch timer if it does not run. Cheap; called once a turn.
+    // Starts the batch timer if records are waiting and it is not running. Cheap; call it once per turn.
     void poke();
     // `done` is called once, in a later turn.
     void stop(base::Duration limit, std::function<void()> done);
 
-    // For each signal that is exported, N of spans, logs and points: "export.N_sent", "export.N_dropped_refused",
-    // "_rejected" (partial success), "_expired", "_stopping", "_superseded". Together: "export.batches_sent",
-    // "export.batches_held" (now), "export.bytes_sent", "export.failed_status", "export.failed_timeout",
-    // "export.failed_transport", "export.retries", "export.connections", "export.reconnects", "export.connected" (now).
+    // For each exported signal N (spans, logs, points): "export.N_sent", "export.N_dropped_refused", "_rejected"
+    // (partial success), "_expired", "_stopping", "_superseded". For all signals together: "export.batches_sent",
+    // "export.batches_held" (a gauge), "export.bytes_sent", "export.failed_status", "export.failed_timeout",
+    // "export.failed_transport", "export.retries", "export.connections", "export.reconnects", "export.connected" (a
+    // gauge).
     [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
 
 private:
@@ -76,10 +77,10 @@ private:
     const Collect collect_;
     const std::uint64_t start_unix_ns_;
     base::Rng rng_ = seeded_rng();
-    std::vector<std::unique_ptr<HttpClient>> clients_;  // One a server; they outlive the lanes.
+    std::vector<std::unique_ptr<HttpClient>> clients_;  // One per server; they outlive the lanes.
     Lane spans_, logs_, metrics_;                       // Absent: not exported.
     std::vector<ExportLane*> lanes_;
-    int flushing_ = 0;  // Lanes of records that are not yet done.
+    int flushing_ = 0;  // Span and log lanes that are still flushing.
     bool stopping_ = false;
     std::function<void()> done_;
     TaskId limit_;

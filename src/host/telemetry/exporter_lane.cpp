@@ -23,7 +23,7 @@ base::Duration slack(base::Duration delay) {
     return std::min<base::Duration>(delay / 8, std::chrono::seconds(1));
 }
 
-// "Sun, 06 Nov 1994 08:49:37 GMT", the only form that may still be generated; -1 if it is not that.
+// Parses "Sun, 06 Nov 1994 08:49:37 GMT", the only date format that servers may still send. Returns -1 on error.
 std::time_t parse_http_date(const std::string& text) {
     constexpr std::string_view kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
     std::array<char, 4> month{};

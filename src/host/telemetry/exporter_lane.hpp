@@ -36,12 +36,12 @@ struct ExportBatch {
 
 struct ExportLaneCounters {
     std::uint64_t items_sent = 0, batches_sent = 0, bytes_sent = 0;  // Accepted; bytes of bodies, compressed.
-    // Attempts that failed: answered with a status that is no success; not answered in time; any other reason.
+    // Failed attempts, by cause: an error status, a timeout, or anything else.
     std::uint64_t failed_status = 0, failed_timeout = 0, failed_transport = 0;
     std::uint64_t retries = 0;
     // Items lost, by cause.
     std::uint64_t dropped_refused = 0;   // The receiver answered that it does not want them.
-    std::uint64_t dropped_rejected = 0;  // Of an accepted batch, by partial success.
+    std::uint64_t dropped_rejected = 0;  // Rejected in a partial-success response.
     std::uint64_t dropped_expired = 0;
     std::uint64_t dropped_stopping = 0;  // Could not be delivered at the end.
     std::uint64_t dropped_superseded = 0;
@@ -113,14 +113,14 @@ private:
     HttpRequestId request_;
     ExportBatch batch_;
     base::TimePoint taken_at_;
-    base::Duration backoff_{};  // The next one, before jitter.
+    base::Duration backoff_{};  // The next delay, before jitter.
     bool last_due_ = false;     // A flushing periodic lane has yet to send its final batch.
     bool failing_ = false;      // A failure was logged, so the recovery will be too.
     std::function<void()> flushed_;
     ExportLaneCounters counters_;
 };
 
-// Retry-After (RFC 9110, section 10.2.3): seconds or a date; zero if it is neither or past.
+// Parses Retry-After (RFC 9110, section 10.2.3), in seconds or as a date. Returns zero if it is invalid or in the past.
 base::Duration parse_retry_after(std::string_view value, base::WallTime now);
 
 }  // namespace grapevine::io

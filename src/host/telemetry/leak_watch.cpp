@@ -16,8 +16,7 @@ namespace {
 
 using telemetry::Kind;
 
-// A node has one timer, eight sockets at most, and a few of each for its exporter; a client of the control socket has
-// one of each.
+// A node has one timer and at most eight sockets. Its exporter adds a few of each, and each control client one of each.
 constexpr std::uint64_t kTimersMax = 64;
 constexpr std::uint64_t kWatchesMax = 64;
 constexpr std::uint64_t kSocketsMax = 64;

@@ -28,7 +28,7 @@ public:
     LeakWatch(const LeakWatch&) = delete;
     LeakWatch& operator=(const LeakWatch&) = delete;
 
-    // Once a turn; most calls cost a comparison.
+    // Call once per turn. Most calls cost only a comparison.
     void check();
     // Returns the next event that check() produced.
     std::optional<stack::Event> poll_event();

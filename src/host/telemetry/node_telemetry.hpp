@@ -28,10 +28,10 @@ public:
     [[nodiscard]] telemetry::Recorder& recorder() { return recorder_; }
     [[nodiscard]] const WallClock& clock() const { return clock_; }
 
-    // `collect` is called in later turns, until stop() is done. OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES win over
-    // what `resource` says.
+    // `collect` is called in later turns, until stop() is done.
+    // OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES override `resource`.
     void start_export(telemetry::Resource resource, Exporter::Collect collect);
-    // At the end of each turn of the node.
+    // Call at the end of each turn of the node.
     void poke();
     // Flushes the remaining data. `done` is called once, in a later turn, within `limit`.
     void stop(base::Duration limit, std::function<void()> done);

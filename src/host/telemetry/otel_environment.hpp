@@ -36,7 +36,7 @@ namespace grapevine::io {
 inline constexpr std::size_t kOtelValueBytesMax = 64 * 1024;  // A longer variable is ignored, with a warning.
 inline constexpr std::size_t kOtelHeadersMax = 64;
 inline constexpr std::size_t kOtelHeaderBytesMax = 8 * 1024;  // All headers of a signal.
-inline constexpr std::size_t kOtelQueueMax = 65536;           // Records that wait, of a kind.
+inline constexpr std::size_t kOtelQueueMax = 65536;           // Queued records per signal.
 inline constexpr std::size_t kOtelAttributesMax = 1024;       // Resource attributes.
 
 struct SignalTarget {  // Of traces, metrics or logs.
@@ -72,10 +72,9 @@ struct OtelEnvironment {
     std::vector<std::string> warnings;  // One line each, naming the variable, its value and the rule.
 };
 
-// Nothing is exported unless somebody asks: by an endpoint (OTEL_EXPORTER_OTLP_ENDPOINT or a signal's own), or by
-// OTEL_TRACES_EXPORTER=otlp and the like, which without an endpoint mean http://localhost:4318. A mesh node is not a
-// telemetry agent, and silence is the right default. OTEL_SDK_DISABLED=true and OTEL_TRACES_EXPORTER=none (and the
-// like) switch off. `environment` is like getenv().
+// Export is off by default. It is enabled by an endpoint (OTEL_EXPORTER_OTLP_ENDPOINT or a signal's own), or by
+// OTEL_TRACES_EXPORTER=otlp and the like, whose default endpoint is http://localhost:4318. OTEL_SDK_DISABLED=true and
+// OTEL_TRACES_EXPORTER=none (and the like) disable it. `environment` is like getenv().
 OtelEnvironment read_otel_environment(const std::function<const char*(const char*)>& environment);
 
 }  // namespace grapevine::io

@@ -73,7 +73,7 @@ base::Result<OtelPairs> parse_otel_pairs(std::string_view text, std::size_t pair
 
 namespace {
 
-// "host", "host:port", "1.2.3.4:port", "[v6]:port" into `url`, which has its default port.
+// Parses "host", "host:port", "1.2.3.4:port" or "[v6]:port" into `url`, which already holds the default port.
 base::Status parse_authority(std::string_view text, OtelUrl& url) {
     std::string_view port;
     if (text.starts_with('[')) {

@@ -15,7 +15,7 @@ namespace grapevine::io {
 
 using OtelPairs = std::vector<std::pair<std::string, std::string>>;
 
-// Without blanks around; decimal digits only.
+// Accepts decimal digits only, ignoring surrounding blanks.
 std::optional<std::uint64_t> parse_otel_number(std::string_view text);
 // 0 to 1.
 std::optional<double> parse_otel_ratio(std::string_view text);
@@ -31,10 +31,10 @@ struct OtelUrl {
     bool https = false;
     std::string host;  // Without brackets.
     std::uint16_t port = 0;
-    std::string path;  // Begins with '/', without a trailing one unless it is all; with the query.
+    std::string path;  // Includes the query. Begins with '/', and ends with one only if it is "/".
     bool has_path = false;
 };
-// http and https only. User and password are refused: they belong into a header. Errors name the rule, without the URL.
+// Accepts only http and https, without credentials, which belong in a header. Errors name the rule, not the URL.
 base::Result<OtelUrl> parse_otel_url(std::string_view text);
 
 }  // namespace grapevine::io

@@ -42,7 +42,7 @@ public:
     [[nodiscard]] base::Bytes ticket_for(const base::EndpointId& peer) const {
         return state_.ticket_for(peer, entry_of(peer));
     }
-    // Null: the peer is not known to be of another mesh.
+    // Returns the peer's mesh, or null if the peer is not known to belong to another mesh.
     [[nodiscard]] const std::string* mesh_of(const base::EndpointId& peer) const { return state_.mesh_of(peer); }
     // Whether the peer may connect to a protocol of the application.
     [[nodiscard]] bool admits_to_protocol(const base::EndpointId& peer, std::string_view alpn) const {
@@ -59,7 +59,7 @@ public:
     // Like Gatekeeper::take_record(). If `learned` is set, the record is restored from before a restart, and is not
     // new.
     base::Result<bool> take_record(base::ByteView envelope, std::optional<base::WallTime> learned = {});
-    // `listener` is called for each record that is news, in a later step.
+    // `listener` is called for each new record, in a later step.
     void on_record(std::function<void(const wire::SignedRecord&)> listener) {
         record_listeners_.push_back(std::move(listener));
     }

@@ -31,7 +31,7 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
         case AdmissionEvent::certificate_ends:
         case AdmissionEvent::not_kept: on_issuer_news(news); break;
         case AdmissionEvent::refused:
-            // One member may have a wrong clock, so this is no issue of this node while it has neighbours.
+            // One member's clock may be wrong, so ignore a refusal while this node has neighbours.
             if (!view_.has_neighbor() && board_.find(kExpelled) == nullptr && !may_read_why_soon(news))
                 board_.raise(kNotAdmitted, "", refusal_text(news), view_.now());
             break;

@@ -1,8 +1,8 @@
 #pragma once
 
-// Raises the health issues of admission: peers refuse this node, or its admission ticket expires soon, has expired or
-// was revoked; no issuer is there, or its certificate ends. The text combines the peer's reason with this node's own
-// settings.
+// Raises the health issues of admission: peers refuse this node; its admission ticket expires soon, has expired or was
+// revoked; the mesh has no issuer; or this issuer's certificate expires. The text combines the peer's reason with this
+// node's own settings.
 
 #include <optional>
 #include <string>
@@ -19,7 +19,7 @@ public:
     AdmissionHealth(const Admission& admission, const NodeView& view, telemetry::HealthBoard& board, std::string mesh)
         : admission_(admission), view_(view), board_(board), mesh_(std::move(mesh)) {}
 
-    // `event` is a variant of all that the node reports.
+    // `event` is the variant of all node events.
     template <typename Event>
     void on_event(const Event& event) {
         if (const auto* news = std::get_if<AdmissionNews>(&event)) on_news(*news);

@@ -1,4 +1,4 @@
-// Issuing: the certificate, the roster, and what the operator asks for. issuing_answers.cpp has what peers ask for.
+// Issuing: the certificate, the roster, and the operator's requests. issuing_answers.cpp handles requests from peers.
 
 #include "services/admission/issuing.hpp"
 
@@ -295,7 +295,7 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
         return note(roster_.note(ticket, type, addrs, wall()));
     const auto [older, newer] =
         std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.admitted_unix_ms(); });
-    // An issuer that may not admit the older ticket's types cannot end it either, so the roster must remember that one.
+    // An issuer that may not grant the older ticket's types cannot revoke that ticket either, so the roster keeps it.
     const auto& issuance = newer.value.issuance;
     const bool outranks = issuance && !wire::check_within({older.value.types, {}}, issuance->certificate.value.rights);
     note(roster_.note(outranks ? older : ticket, type, addrs, wall()));

@@ -1,14 +1,14 @@
 #pragma once
 
-// Keeps the roster of a closed mesh (services/admission/core/roster.hpp), and on an issuer makes and redeems
+// Keeps the roster of a closed mesh (services/admission/core/roster.hpp). On an issuer, it also creates and redeems
 // invitations, renews tickets and signs records (services/admission/core/issuer.hpp). docs/design/0012-issuers.md gives
 // the reasons.
 //
 // Rules
-//  1. A node without a valid ticket gets no session. Its hello shows its application or its expired ticket, and the
-//     refusal carries the answer. A member asks with RenewTicket.
-//  2. The use of an invitation is written down before the ticket is sent. If that fails, there is no ticket.
-//  3. A node that cannot renew a ticket names the issuers that it knows, but only to the holder of such a ticket.
+//  1. A node without a valid ticket gets no session. Its hello carries its application or its expired ticket, and the
+//     refusal carries the answer. A member renews with RenewTicket.
+//  2. The use of an invitation is saved before the ticket is sent. If saving fails, no ticket is issued.
+//  3. A node that cannot renew a ticket itself refers the ticket's holder, and nobody else, to the issuers it knows.
 
 #include <optional>
 #include <set>
@@ -26,8 +26,8 @@ class Issuing final : public node::Service {
 public:
     Issuing(const node::Context& context, Admission& admission, RecordExchange& exchange, ReportAdmission report);
 
-    // Makes this node an issuer, or replaces its certificate. It signs its own ticket from then on. Errors: the
-    // certificate is not this node's, not of its authority, revoked or expired, or does not allow its type.
+    // Makes this node an issuer, or replaces its certificate. It then signs its own ticket. Fails if the certificate
+    // is for another node or authority, is revoked or expired, or does not allow this node's type.
     base::Status set_certificate(const wire::SignedCertificate& certificate, base::TimePoint now);
 
     // The next four methods return `denied` if this node is not an issuer, and the errors of admission::Issuer. `key`
@@ -42,14 +42,14 @@ public:
     // Sets `changed_unix_ms` itself.
     base::Status peer(wire::Peering peering, base::TimePoint now);
 
-    // For Renewal. Absent: this node is not an issuer, or cannot sign a ticket that lasts longer than `expires_unix_s`.
+    // Signs a new ticket for this node. Returns nullopt if it is not an issuer, or cannot extend `expires_unix_s`.
     [[nodiscard]] std::optional<wire::SignedTicket> renew_own(std::uint64_t expires_unix_s);
     // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
     [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;
     // The issuers in the directory, including this node.
     [[nodiscard]] const std::set<base::EndpointId>& present_issuers() const { return present_issuers_; }
 
-    // Null: this node is not an issuer.
+    // Returns null if this node is not an issuer.
     [[nodiscard]] const wire::SignedCertificate* certificate() const { return certificate_ ? &*certificate_ : nullptr; }
     [[nodiscard]] const admission::Invitations& invitations() const { return invitations_; }
     [[nodiscard]] const admission::Roster& roster() const { return roster_; }

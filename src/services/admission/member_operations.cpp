@@ -122,8 +122,8 @@ bool MemberDesk::is_removed(const admission::RosterEntry& member) const {
     return record != nullptr && !wire::is_replacement(*record);
 }
 
-// An id, the beginning of one, a name (with a whole id also that of a forgotten node), or "mesh.type" if only one
-// member has that type.
+// Accepts an id, an id prefix, a name, or "mesh.type" if only one member has that type. A full id, alone or in a name,
+// need not be in the roster.
 base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
     if (const auto id = base::EndpointId::parse(name)) return id;
     const auto parts = wire::split_name(name);

@@ -57,15 +57,15 @@ namespace grapevine::services {
 
 inline constexpr std::size_t kIntroductionsMax = 128;  // Concurrent hellos; beyond it, messages are dropped.
 inline constexpr std::size_t kHeldMessagesMax = 16;    // Held per peer; further messages are dropped.
-// Limit on acquaintances (rule 3). When full, the oldest is dropped, and needs a new hello before its next message.
+// Limit on acquaintances. When full, the oldest is dropped, and needs a new hello before its next message.
 inline constexpr std::size_t kAcquaintancesMax = 1024;
 // Limit on peers known to be in other meshes. When full, the table is cleared.
 inline constexpr std::size_t kHostsMax = 1024;
 inline constexpr std::size_t kVisitsMax = 256;  // Meshes with a visitor ticket; adding more fails.
 
 struct AdmissionCounters {
-    std::uint64_t strangers = 0;      // Messages of the swarm from peers without a grant: dropped.
-    std::uint64_t introductions = 0;  // Begun.
+    std::uint64_t strangers = 0;      // Gossip dropped because its sender has no grant.
+    std::uint64_t introductions = 0;  // Hello exchanges started.
     std::uint64_t introductions_failed = 0;
     std::uint64_t held_dropped = 0;  // Outgoing messages dropped because they could not be held.
     std::array<std::uint64_t, admission::kCauses> foreign_denied{};  // Gateways and members of other meshes.
@@ -74,7 +74,7 @@ struct AdmissionCounters {
 
 class MeshAdmission final : public directory::Admission, public fabric::Admits {
 public:
-    enum class Entry : std::uint8_t { present, absent };  // In the directory.
+    enum class Entry : std::uint8_t { present, absent };  // Whether the peer is in the directory.
 
     MeshAdmission(const base::EndpointId& self, const node::MeshConfig& config);
     void start(base::TimePoint now) { started_ = now; }
@@ -87,7 +87,7 @@ public:
     [[nodiscard]] const std::string* mesh_of(const base::EndpointId& peer) const;
     [[nodiscard]] base::Bytes ticket_for(const base::EndpointId& peer, Entry entry) const;
 
-    // A ticket for another mesh. Errors: it is not this node's, has expired, or there are kVisitsMax.
+    // Stores a ticket for another mesh. Fails if it is not for this node, has expired, or would exceed kVisitsMax.
     base::Status set_visit(const wire::SignedTicket& ticket, base::TimePoint now);
 
     [[nodiscard]] node::Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, node::Caller caller,
@@ -140,7 +140,7 @@ public:
     void session_ended(const base::EndpointId& peer, node::PeerRole standing);
     void release_unused(const base::EndpointId& peer, Entry entry);
 
-    // The gatekeeper's inputs; its effects are the caller's to carry out.
+    // These forward to the gatekeeper. The caller carries out the effects.
     base::Status set_policy(admission::Policy policy, base::TimePoint now, admission::Effects& out) {
         return gatekeeper_.set_policy(std::move(policy), now, wall(now), out);
     }

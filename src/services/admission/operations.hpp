@@ -9,7 +9,7 @@ namespace grapevine::services {
 
 std::vector<Operation> admission_operations();
 
-// The part of them that is about other nodes, in member_operations.cpp.
+// The operations that concern other nodes (member_operations.cpp).
 std::vector<Operation> member_operations();
 
 }  // namespace grapevine::services

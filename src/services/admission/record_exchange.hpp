@@ -21,7 +21,7 @@
 
 namespace grapevine::services {
 
-// For a restart. In postcard: version u8 · list of (learned u64, envelope).
+// The saved form of the records. In postcard: version u8 · list of (learned u64, envelope).
 using StoredRecords = std::vector<std::pair<base::WallTime, base::Bytes>>;
 base::Result<StoredRecords> decode_stored_records(base::ByteView bytes);
 

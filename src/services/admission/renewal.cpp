@@ -54,7 +54,8 @@ void Renewal::plan() {
         const std::uint64_t left_ms = std::min(expires_ms, life_ms / 2 + rng_.below(life_ms / 6));
         plan_ = {own, expires_ms - left_ms, ticket->value.expires_unix_s,
                  std::clamp<base::Duration>(milliseconds(life_ms / 100), kRenewalBackoffMin, kRenewalBackoffMax)};
-        // At the start, the seeds have the first try. A ticket that is due already must not be renewed in a loop.
+        // At startup, wait so that the seeds are tried first. A new ticket that is already due keeps the backoff, so
+        // that it is not renewed in a loop.
         const bool is_due = wall().unix_ms >= plan_->due_unix_ms;
         if (is_first || !is_due) {
             backoff_ = {};
@@ -174,7 +175,7 @@ void Renewal::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::
     work.tell(node::EndExchange{exchange, shown != nullptr ? node::EndCause::finished : node::EndCause::refused});
 }
 
-// If it is denied, the earlier grant stays until it expires.
+// If the new ticket is denied, the earlier grant stays until it expires.
 void Renewal::take_visitors_ticket(const base::EndpointId& peer, base::ByteView ticket) {
     admission::Gatekeeper& gatekeeper = admission_.state().gatekeeper();
     const admission::HolderEntry* holder = gatekeeper.holders().find({peer, admission::Use::visitor});

@@ -1,18 +1,17 @@
 #pragma once
 
-// Gets this node's first ticket from an issuer, and each later one. A node whose ticket the authority has signed does
-// nothing here.
+// Obtains this node's first ticket from an issuer, and renews it. Does nothing if the authority signed the ticket.
 //
 // Rules
-//  1. A ticket is renewed at a random time between a third and half of its life, as DHCP renews a lease at half (RFC
-//     2131, section 4.4.5). So every issuer may be away for half a life, less the error of the clocks.
-//  2. An issuer renews its own ticket. Others ask a random issuer in the directory, with a backoff from 1 s to a
-//     hundredth of the life, at most 10 minutes.
-//  3. A node without neighbours, or whose ticket has expired, dials the issuers that it knows or was told of, one at a
-//     time, at least every 30 s.
-//  4. The new ticket goes to members in a digest, and to the other meshes with which there is a session. No connection
-//     is closed.
-//  5. If no issuer was in the directory for kIssuerMissedAfter, that is reported.
+//  1. A ticket is renewed at a random time between a third and half of its lifetime, as DHCP renews a lease at half
+//     (RFC 2131, section 4.4.5). So all issuers may be down for half a lifetime, minus the clock error.
+//  2. An issuer renews its own ticket. Other nodes ask a random issuer in the directory, with a backoff from 1 s to a
+//     hundredth of the lifetime, at most 10 minutes.
+//  3. A node that has no neighbours, or whose ticket has expired, dials the issuers that it knows or was referred to,
+//     one at a time, at least every 30 s.
+//  4. The new ticket is sent to members in a digest, and to other meshes on their open sessions. No connection is
+//     closed.
+//  5. It is reported when the directory has had no issuer for kIssuerMissedAfter.
 
 #include <map>
 #include <optional>

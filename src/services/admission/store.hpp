@@ -1,7 +1,7 @@
 #pragma once
 
-// One value of the admission services that outlasts a restart (node::AdmissionConfig::kept). In a data directory, it
-// is the file of its name. A value that cannot be written is reported, and tried again a minute later.
+// A value that the admission services persist across restarts (node::AdmissionConfig::kept). It is stored in the data
+// directory, in a file of the same name. A failed write is reported, and retried a minute later.
 
 #include <array>
 #include <functional>

@@ -1,6 +1,6 @@
 #pragma once
 
-// Who has sent a message or opened a stream, as its receiver is told.
+// Identifies the sender of a message or stream to its receiver.
 
 #include <string>
 #include <vector>
@@ -17,7 +17,7 @@ struct Caller {
     bool is_vouched = false;
     // "mesh.type.239dc9", or the beginning of the id.
     [[nodiscard]] std::string name() const;
-    // Whether an access rule with these entries lets it in: ids in hex, "mesh.type" or "mesh".
+    // Whether the caller matches an entry of an access rule: an id in hex, "mesh.type" or "mesh".
     [[nodiscard]] bool is_among(const std::vector<std::string>& allowed) const;
 };
 

@@ -24,7 +24,7 @@ public:
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
     // `listener` is called after the authority, this node's ticket or a peering changes.
     virtual void on_change(std::function<void()> listener) = 0;
-    // `listener` is told of each member that an issuer has removed, also if it is away.
+    // `listener` is called for each member that an issuer removes, even if that member is offline.
     virtual void on_removal(std::function<void(const base::EndpointId&)> listener) = 0;
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
@@ -38,7 +38,7 @@ public:
     // Other meshes. Whether `authority` has admitted the author of this digest, whose signature was checked.
     [[nodiscard]] virtual fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
                                                            const base::EndpointId& authority) = 0;
-    // Who has signed this node's ticket for that mesh, if it has one.
+    // Returns the authority behind this node's ticket for `mesh`, if it has one.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const = 0;
     // Returns the peering with `mesh`, or null. Valid until the end of the current step.
     [[nodiscard]] virtual const wire::Peering* peering(std::string_view mesh) const = 0;

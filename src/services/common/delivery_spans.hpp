@@ -50,7 +50,7 @@ public:
     DeliverySpans(const DeliverySpans&) = delete;
     DeliverySpans& operator=(const DeliverySpans&) = delete;
 
-    // The sender. submitting() gives the message its context; then comes submitted() or refused().
+    // The sender's side. submitting() sets the message's trace context; submitted() or refused() must follow.
     void submitting(delivery::Submission& submission, base::TimePoint now);
     void submitted(delivery::MessageSequence message);
     void refused(delivery::SubmitRefusal why);

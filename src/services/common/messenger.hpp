@@ -61,7 +61,7 @@ public:
         ~Handler() = default;
     };
 
-    // `finished` is called once, in a later step. Absent: it was refused, and nothing follows.
+    // `finished` is called once, in a later step. Returns nullopt, and never calls it, if the submission is refused.
     virtual std::optional<delivery::MessageSequence> send(delivery::Submission submission, OnFinished finished) = 0;
     virtual void call_off(delivery::MessageSequence message) = 0;
     virtual void reply(delivery::SendOutcome outcome) = 0;
@@ -71,7 +71,7 @@ protected:
     ~Messenger() = default;
 };
 
-// A stream is opened by Messenger::send() of kind `stream`. When that has finished, StreamDecided must be given here.
+// Open a stream with Messenger::send() of kind `stream`. When that finishes, pass StreamDecided to this interface.
 class NamedStreams {
 public:
     class Handler {

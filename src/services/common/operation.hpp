@@ -33,7 +33,7 @@ struct Parameter {
     std::string_view name, help;
     Type type = Type::text;
     Range range{};              // Of an integer, or of the length of a text. {0, 0}: a text of any length.
-    std::int64_t fallback = 0;  // Of an absent integer.
+    std::int64_t fallback = 0;  // The default for an absent integer.
     std::vector<std::string_view> choices{};
     bool is_required = false;
 
@@ -51,7 +51,7 @@ struct Parameter {
     [[nodiscard]] Parameter required() const;
 
     [[nodiscard]] bool accepts(const boost::json::value& value) const;
-    // What it accepts, in words: "a number from 1 to 10".
+    // Describes the accepted values: "a number from 1 to 10".
     [[nodiscard]] std::string rule() const;
 };
 
@@ -70,7 +70,7 @@ struct Operation {
     std::vector<Parameter> parameters{};
     std::string_view result{};  // The names of its members: "name, nodes[]".
     std::variant<Immediate, Waiting> run;
-    // Set if it turns a connection to the control socket into a stream: the function that the libraries have for it.
+    // For an operation that turns its control connection into a stream: the equivalent library function.
     std::string_view library_function{};
 };
 
@@ -117,7 +117,7 @@ public:
     void add(T&... components) {
         (all_.emplace(typeid(T), &components), ...);
     }
-    // Adds it under its most derived type.
+    // Registers the component under its most derived type.
     template <typename Base>
     void add_derived(Base& component) {
         all_.emplace(typeid(component), dynamic_cast<void*>(&component));
@@ -131,7 +131,7 @@ private:
     std::map<std::type_index, void*> all_;
 };
 
-// What a handler is given. It is valid until the handler returns; the components live as long as the node.
+// The argument of a handler. It is valid until the handler returns; the components live as long as the node.
 class Call : public Arguments {
 public:
     Call(Arguments arguments, const Components& components, base::TimePoint now, std::uint64_t client)
@@ -142,7 +142,7 @@ public:
         return components_.get<T>();
     }
     [[nodiscard]] base::TimePoint now() const { return now_; }
-    // Identifies the connection to the control socket. 0: the application calls.
+    // Identifies the connection to the control socket; 0 for a call from the application.
     [[nodiscard]] std::uint64_t client() const { return client_; }
     void run(const Reply& reply) const;
 

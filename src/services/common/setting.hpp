@@ -28,7 +28,7 @@ struct Setting {
     Check check = nullptr;
     std::string_view fallback{};  // The default, as users write it; a list with commas.
 
-    // The error of `parsed`, if any, as one of this setting.
+    // Returns the error of `parsed`, if any, attributed to this setting.
     template <typename T>
     [[nodiscard]] base::Status blame(const T& parsed) const {
         return parsed ? base::Status() : base::invalid(std::string(flag) + ": " + parsed.error().message);
@@ -44,7 +44,7 @@ std::vector<std::string> split_list(std::string_view text);
 bool is_name(std::string_view text);
 
 base::Status check_name(const Setting& setting, const std::string& text);
-base::Status check_given(const Setting& setting, const std::string& text);  // It is not empty.
+base::Status check_given(const Setting& setting, const std::string& text);  // Requires a non-empty value.
 base::Status check_switch(const Setting& setting, const std::string& text);
 base::Status check_choice(const Setting& setting, const std::string& text);
 

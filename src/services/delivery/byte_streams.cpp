@@ -386,7 +386,7 @@ void ByteStreams::on_session_parked(quic::ConnectionRef connection, DeliveryEffe
     for (auto it = carriers_.lower_bound({connection, {}}); it != carriers_.end() && it->first.connection == connection;
          ++it) {
         if (it->second.is_of_application && it->second.state == State::open) continue;
-        it->second.answered = true;  // The outbox hears that the session is down.
+        it->second.answered = true;  // The outbox learns separately that the session is down.
         end(it, StreamEnding::lost, 0, out);
     }
 }

@@ -45,7 +45,7 @@ struct ByteStreamCounters : StreamFaults {
     std::uint64_t opened = 0, accepted = 0;  // By us, by peers.
     std::uint64_t finished = 0, reset = 0, lost = 0;
     std::uint64_t busy_peer = 0, busy_all = 0,
-                  no_credit = 0;  // no_credit: had to wait for a QUIC stream.
+                  no_credit = 0;  // Streams that had to wait for QUIC stream credit.
     std::uint64_t bytes_sent = 0, bytes_received = 0;
 };
 
@@ -63,7 +63,7 @@ struct ByteStreamCarrier : StreamCarrier {
     std::size_t unconsumed = 0;
     bool is_of_application = false;
     bool is_counted = false;  // Counts against the limits until QUIC closes it, which a peer can delay indefinitely.
-    std::optional<std::uint64_t> stopped;  // The peer reads no more.
+    std::optional<std::uint64_t> stopped;  // Set once the peer has stopped reading.
 };
 
 class ByteStreams : public CarrierTable<ByteStreamCarrier, ByteStreamCounters> {
@@ -85,7 +85,7 @@ public:
     // Accepts an incoming stream as `ref`, bypassing the inbox. Returns false if the stream is gone.
     bool take(const base::EndpointId& peer, delivery::MessageSequence message, const ByteStreamRef& ref,
               DeliveryEffects& out);
-    // True if the outcome is for a stream.
+    // Returns true if the outcome belongs to a byte stream.
     bool say(const base::EndpointId& peer, const wire::Outcome& outcome, DeliveryEffects& out);
     // Called when the handler answered in time. After `done`, either the stream is open or StreamOver follows.
     void on_answered(delivery::HandleId handle, delivery::Disposition verdict, DeliveryEffects& out);
@@ -108,7 +108,7 @@ public:
 
     void on_deadline(base::TimePoint now, DeliveryEffects& out);
     [[nodiscard]] bool is_open(const ByteStreamRef& stream) const;
-    // Only streams with a deadline can hold half a frame, so this does not walk through all.
+    // Visits only the streams with a deadline, because no others can hold a partial frame.
     void count_held(transport::HeldBytes& out) const;
     [[nodiscard]] std::size_t live() const { return live_; }
 
@@ -125,7 +125,7 @@ private:
         std::map<delivery::MessageSequence, wire::OpenStream> waiting;  // The peer's window limits them.
     };
 
-    // False: the peer allows no more streams at present.
+    // Returns false if the peer currently allows no more streams.
     bool try_open(const base::EndpointId& peer, quic::ConnectionRef session, const wire::OpenStream& frame,
                   DeliveryEffects& out);
     [[nodiscard]] Carriers::iterator find(const ByteStreamRef& stream);

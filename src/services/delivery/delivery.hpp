@@ -41,8 +41,8 @@ public:
     Delivery(const node::Context& context, delivery::Incarnation incarnation, Lookups& lookups, DeliverySpans& spans,
              std::function<void(DeliveryReport)> report);
 
-    // The name is one of any mesh, a type ("mesh1.broker"), or an id in full. Each message that is accepted is reported
-    // as Finished, once, and then given to `observer`.
+    // The target is a node's name in any mesh, a type ("mesh1.broker"), or a full id. Each accepted message is reported
+    // once as Finished, and then passed to `observer`.
     tl::expected<delivery::MessageId, delivery::SubmitRefusal> submit(delivery::Submission submission,
                                                                       base::TimePoint now,
                                                                       OnFinished observer = nullptr);

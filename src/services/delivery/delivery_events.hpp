@@ -27,7 +27,7 @@ struct StreamBytes {  // Counts against the peer's window until it is consumed.
 struct StreamRoom {  // After write() took less than it was given.
     ByteStreamRef stream;
 };
-// reset: by the peer; reset_here: by us. lost: its session ended, or whoever opened it gave up before it was taken.
+// reset: by the peer. reset_here: by us. lost: the session ended, or the opener gave up before the stream was accepted.
 enum class StreamEnding : std::uint8_t { finished, reset, reset_here, lost, leaving };
 struct StreamOver {  // Exactly once for each stream that was open.
     ByteStreamRef stream;

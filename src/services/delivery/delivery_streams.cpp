@@ -47,7 +47,7 @@ void DeliveryStreams::send(const base::EndpointId& peer, const wire::DeliveryFra
             return;
         }
         key = *stream;
-        transport_.let_idle(key);  // It stays open, and the outbox says when the session is needed.
+        transport_.let_idle(key);  // The stream stays open; the outbox decides whether the session is needed.
         ours_[peer] = key;
         Carrier& fresh = streams_[key];
         fresh.peer = peer;
@@ -64,7 +64,7 @@ void DeliveryStreams::adopt(const base::EndpointId& peer, delivery::Incarnation 
     carrier.incarnation = incarnation;
     const auto newest = theirs_.find(peer);
     if (newest != theirs_.end() && newest->second.connection == connection && newest->second > key)
-        return;  // Overtaken.
+        return;  // A newer stream arrived first.
     theirs_[peer] = key;
     senders_[peer] = {connection, incarnation};
     out.push_back(DeliveryOpened{peer, incarnation});

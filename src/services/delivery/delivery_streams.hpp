@@ -34,7 +34,7 @@
 namespace grapevine::services {
 
 inline constexpr wire::Window kFirstWindow{8, 64U * 1024U};  // delivery::InboxConfig grants no less.
-// More than an honest sender on a slow link can have waiting.
+// Exceeds any backlog of outcomes that an honest sender on a slow link can cause.
 inline constexpr std::size_t kAnswerBytesMax = delivery::InboxConfig{}.sender_reply_bytes_max + (4U << 20U);
 
 struct DeliveryCounters {
@@ -102,7 +102,7 @@ private:
     void end_sender(base::EndpointId peer, quic::ConnectionRef connection, DeliveryEffects& out);
 
     transport::Streams& transport_;
-    std::map<base::EndpointId, quic::ConnectionRef> sessions_;  // That we dialled.
+    std::map<base::EndpointId, quic::ConnectionRef> sessions_;  // The sessions that we dialled.
     std::map<base::EndpointId, Key> ours_;
     std::map<base::EndpointId, Key> theirs_;
     std::map<base::EndpointId, std::pair<quic::ConnectionRef, delivery::Incarnation>> senders_;

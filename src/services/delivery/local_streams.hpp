@@ -59,7 +59,7 @@ private:
         End* own = nullptr;
         End* other = nullptr;
     };
-    // Nothing unless the stream is open.
+    // Returns nullopt unless the stream is open.
     [[nodiscard]] std::optional<Place> find(const ByteStreamRef& stream);
     void give_up(delivery::HandleId handle);
     void forget(delivery::MessageSequence message);  // If it has a pipe.

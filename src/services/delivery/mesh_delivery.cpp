@@ -89,7 +89,7 @@ delivery::Resolution MeshDelivery::candidates(std::string_view whole) const {
             const directory::Entry* entry = directory_.find(id);
             return entry == nullptr || !offers(entry->digest(), wanted);
         };
-        // An offer takes up to a gossip interval to be known. So if nobody is known to offer it, a few are asked.
+        // An advertisement takes up to a gossip interval to arrive. So if no node advertises the service, try a few.
         if (service && !std::ranges::all_of(ids, lacks_it)) {
             std::erase_if(ids, lacks_it);
         } else if (service) {

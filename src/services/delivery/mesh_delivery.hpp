@@ -40,7 +40,7 @@ inline constexpr std::size_t kPinnedNamesMax = 16384;  // Only the application a
 
 // Whether the load that a node reports exceeds its CPU or memory budget.
 bool is_over_budget(const wire::Load& load);
-// True if no service is asked for.
+// Whether the digest advertises the service. Always true if `service` is absent.
 bool offers(const wire::Digest& digest, std::optional<std::string_view> service);
 
 class MeshDelivery {
@@ -56,9 +56,9 @@ public:
 
     // The candidates for a name in this node's mesh.
     [[nodiscard]] delivery::Resolution candidates(std::string_view name) const;
-    // Checks a lookup result against the pinned names, and pins a new name (rule 6).
+    // Checks a lookup result against the pinned names, and pins a new name.
     [[nodiscard]] delivery::Resolution pinned(const std::string& name, delivery::Resolution found);
-    // True the first time.
+    // Marks this node's session with itself as open. Returns true on the first call.
     [[nodiscard]] bool begin_own_session() { return !std::exchange(has_own_session_, true); }
 
     void on_left(const base::EndpointId& peer, base::TimePoint now);

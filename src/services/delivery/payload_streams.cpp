@@ -138,7 +138,7 @@ void PayloadStreams::read_announcement(Carriers::iterator it, base::TimePoint no
     auto& large = std::get<wire::DeliverLarge>(**frame);
     const auto asked = asked_.find({carrier.peer, large.message.sequence});
     if (asked != asked_.end()) {
-        const auto older = carriers_.find(asked->second);  // Of a session that its sender has closed or parked.
+        const auto older = carriers_.find(asked->second);  // From a session that the sender closed or parked.
         end(older, out);
         abandon(older->first, kGivenUp);
     }
@@ -224,7 +224,7 @@ void PayloadStreams::on_reset(const quic::StreamReset& event, DeliveryEffects& o
     transport_.reset({event.connection, event.stream}, kGivenUp);
 }
 
-// The receiver wants no more of it; its outcome follows.
+// The receiver has stopped reading the payload; the outcome follows.
 void PayloadStreams::on_stopped(const quic::StreamStopped& event, DeliveryEffects& out) {
     const auto it = carriers_.find({event.connection, event.stream});
     if (it == carriers_.end()) return;

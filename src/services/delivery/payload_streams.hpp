@@ -40,7 +40,7 @@ inline constexpr std::size_t kPayloadsAtOnce = 4;  // A send buffer of 1 MiB eac
 struct PayloadCounters : StreamFaults {
     std::uint64_t sent = 0, received = 0;  // Whole payloads.
     std::uint64_t bytes_sent = 0, bytes_received = 0;
-    std::uint64_t not_wanted = 0;  // Announced by peers, and not asked for.
+    std::uint64_t not_wanted = 0;  // Incoming payloads that the inbox did not request.
     std::uint64_t no_credit = 0;   // The peer allows no more QUIC streams.
 };
 

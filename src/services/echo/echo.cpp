@@ -95,7 +95,7 @@ void Echo::abort(StreamId id, const std::string& why) {
 void Echo::reset(StreamId id) {
     streams_.reset(id, 0);
     streams_.stop(id, 0);
-    streams_.let_idle(id);  // A peer that never confirms the reset must not keep its session by that.
+    streams_.let_idle(id);  // A peer must not keep its session open by never confirming the reset.
 }
 
 void Echo::fail_if(const std::function<bool(Request&)>& matches, const std::string& why) {

@@ -65,7 +65,7 @@ void Dumbpipe::close(TunnelReset code) {
     const std::uint64_t number = reader_.is_over() ? 0 : static_cast<std::uint64_t>(code);
     parts_.connections.reset_stream(ref_.connection, ref_.stream, number);
     parts_.connections.stop_sending(ref_.connection, ref_.stream, number);
-    consume(SIZE_MAX);  // Only then may the peer open another stream in its place.
+    consume(SIZE_MAX);  // The peer cannot open a replacement stream until this one is consumed.
     if (origin_ == quic::Origin::outgoing) parts_.connections.close(ref_.connection, number, "", parts_.view.now());
 }
 

@@ -20,7 +20,7 @@ inline constexpr std::string_view kDumbpipeGreeting = "hello";
 inline constexpr std::size_t kDumbpipesMax = 256;
 
 [[nodiscard]] bool is_call_of_dumbpipe(const quic::Connected& event);
-// Why a connection with a dumbpipe has ended, for people.
+// Describes why a dumbpipe connection was closed.
 [[nodiscard]] std::string reason_of_close(const quic::CloseReason& reason);
 
 struct DumbpipeRef {
@@ -29,8 +29,7 @@ struct DumbpipeRef {
     friend auto operator<=>(const DumbpipeRef&, const DumbpipeRef&) = default;
 };
 
-// Turns the events of one stream, and the end of its connection, into those of a stream by name. It does no input or
-// output.
+// Translates the QUIC events of one stream and its connection into ByteStreamEvents. It is sans-IO.
 class DumbpipeReader {
 public:
     explicit DumbpipeReader(quic::Origin origin)

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a node exposes, to whom, and what it forwards, as users write it (docs/concepts/forwarding.md).
+// Parses the rules for exposing services and forwarding ports (docs/concepts/forwarding.md).
 
 #include <cstdint>
 #include <map>
@@ -29,7 +29,7 @@ struct ExposeRule {
 struct ForwardRules {
     std::map<std::string, ExposeRule, std::less<>> exposed;  // By service.
     std::map<StreamAddr, std::string> forwards;              // To "mesh.type/service", or a ticket.
-    std::set<std::string> allowed_in_vain;                   // Services with callers, but no backend.
+    std::set<std::string> allowed_in_vain;                   // Services that have an allow rule but are not exposed.
 };
 
 // The values of the settings with these names.

@@ -1,22 +1,22 @@
 #pragma once
 
-// Carries the TCP and Unix connections of unchanged programs over streams by name (docs/concepts/forwarding.md). It
+// Carries the TCP and Unix connections of unmodified programs over named streams (docs/concepts/forwarding.md). It
 // *exposes* local backends as services, and *forwards* local listeners to services. It uses the node as any application
 // does.
 //
 // Rules
-//  1. A stream is accepted only if a rule names its caller, and once its backend has accepted. Otherwise it is refused
-//     with the reason, and the caller's node tries another instance.
-//  2. New rules end the connections that they no longer permit, and no others. A forward whose address is in use is
-//     left out, and does not keep the others from taking effect: one of them may withdraw access.
-//  3. Rules that commands add are kept beside those of the settings, and win over them.
-//  4. Each connection that ends is counted by how, and has a span. One that fails also has a line in the log, and is
-//     among the last kFailuresKept. Callers that were not allowed make room there first, since anybody can be one.
-//  5. A dumbpipe cannot name a service. It gets the one whose rule names it, and rules may name it only once.
+//  1. A stream is accepted only if a rule allows its caller, and only after the backend has accepted the connection.
+//     Otherwise it is refused with the reason, and the caller's node tries another instance.
+//  2. New rules end only the connections that they no longer permit. A forward whose address is in use is skipped, and
+//     the other rules still take effect, because one of them may withdraw access.
+//  3. Rules added by commands are kept apart from the configured rules, and override them.
+//  4. Each connection that ends is counted by cause, and gets a span. A failure is also logged, and the last
+//     kFailuresKept are kept. Denied callers are evicted from that list first, since anybody can cause a denial.
+//  5. A dumbpipe cannot name a service. It gets the service whose rule allows it, so only one rule may do so.
 //
-// The streams of the node limit the connections (services/delivery/byte_streams.hpp). A connection may
-// outlast its stream, with data that its program has not read. While these hold as much as all streams may, new
-// ones fail.
+// The node's stream limits bound the connections (services/delivery/byte_streams.hpp). A connection may outlast its
+// stream while it holds data that its program has not read. New connections fail while such data adds up to the memory
+// limit for all streams.
 
 #include <array>
 #include <list>
@@ -47,7 +47,7 @@ struct ForwardedRow {
     base::TimePoint began;
     std::optional<Caller> peer{};  // For outgoing and dumbpipe connections, only the id, once known.
     std::uint64_t sent = 0, received = 0;
-    ForwardEnd end = ForwardEnd::finished;  // Of one that has failed.
+    ForwardEnd end = ForwardEnd::finished;  // Valid if the connection failed.
     std::string reason{};
 };
 
@@ -65,22 +65,22 @@ public:
     };
     Forwarder(const Parts& parts, const Config& config);
 
-    // Replaces the rules of the settings. Errors: an address cannot be listened at, a backend is a forward, the
-    // application serves the service itself, there are too many, or a rule needs Config::speaks_dumbpipe.
+    // Replaces the configured rules. Fails if an address cannot be bound, a backend is itself a forward, the
+    // application already serves the service, there are too many rules, or a rule needs Config::speaks_dumbpipe.
     base::Status configure(ForwardRules rules) { return apply(std::move(rules), added_); }
     base::Status add(ForwardRules rules);
     // A rule that came from the settings returns on the next reload. Errors: not_found.
     base::Status remove_exposed(const std::string& service);
     base::Status remove_forward(const StreamAddr& listen);
     [[nodiscard]] const ForwardRules& rules() const { return rules_; }
-    // Sentences about a rule that may not do what its author expects.
+    // Returns warnings about a rule that may not do what its author expects.
     [[nodiscard]] std::vector<std::string> warnings(const std::string& service, const ExposeRule& rule) const;
 
-    // For a client of the control socket. It is sent one line, which says whether the stream is open, and then its
-    // bytes.
+    // Connects a control client's socket to a service. The client first gets one line that says whether the stream
+    // opened, and then the stream's data.
     void dial(const std::string& name, SocketPtr socket);
 
-    // `event` is a variant of all that the node reports. Returns true if the forwarder has consumed it.
+    // `event` is the variant of all node events. Returns true if the forwarder consumed it.
     template <typename Event>
     bool on_event(Event& event) {
         if (auto* of_quic = std::get_if<quic::Event>(&event)) return speaks_dumbpipe_ && on_quic_event(*of_quic);
@@ -129,7 +129,7 @@ private:
     void on_dumbpipe_closed(quic::ConnectionRef connection, quic::Event& event);
     void on_dumbpipe_event(DumbpipeRef key, quic::Event& event);
     void close_forbidden_dumbpipes();
-    // Null: no rule names it.
+    // Returns null if no rule allows this dumbpipe.
     [[nodiscard]] const std::string* service_of_dumbpipe(const base::EndpointId& id) const;
     [[nodiscard]] bool has_room_for_dumbpipe(StreamSide side) const;
 

@@ -9,7 +9,7 @@ namespace {
 
 namespace json = boost::json;
 
-// Thousands of connections have the same few peers.
+// Caches the descriptions of peers, because thousands of connections share the same few.
 class ConnectionObjects {
 public:
     explicit ConnectionObjects(const NodeView& view) : view_(view) {}

@@ -1,7 +1,7 @@
 #pragma once
 
-// What a forwarder needs from outside: the sockets of local programs, timers, and its node. The host implements the
-// Port with real sockets, and the simulator in memory. No callback runs inside the call that has set it.
+// The forwarder's interface to local sockets, timers and its node. The host implements Port with real sockets, and the
+// simulator in memory. A callback never runs inside the call that registered it.
 
 #include <functional>
 #include <memory>
@@ -30,10 +30,10 @@ public:
     virtual void resume_reading() = 0;
     virtual void when_writable(std::function<void()> writable) = 0;
 
-    // Returns bytes that are valid until the next read of any socket; none at the end; nullopt if it would have to
-    // wait.
+    // Returns bytes that stay valid until the next read of any socket. Returns an empty view at end of stream, and
+    // nullopt if the read would block.
     virtual base::Result<std::optional<base::ByteView>> read(std::size_t bytes_max) = 0;
-    // Returns how many bytes it took, which is 0 if it would have to wait.
+    // Returns the number of bytes written; 0 if the write would block.
     virtual base::Result<std::size_t> write(base::ByteView data) = 0;
     virtual void finish_writing() = 0;
     virtual void close_in_order() = 0;
@@ -48,7 +48,7 @@ public:
     virtual void resume() = 0;
 };
 
-// A callback that is yet to come. Destroying this cancels it, which the callback itself may do.
+// A pending callback. Destroying this object cancels it; the callback itself may destroy it.
 class Pending {
 public:
     virtual ~Pending() = default;

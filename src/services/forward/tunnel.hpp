@@ -2,11 +2,12 @@
 
 // Copies bytes between a socket and an open stream.
 //
-// - Each direction ends by itself (half-close). Any other end of one side resets the other.
-// - The socket is read only as far as the stream has room, and the peer gets credit only for what the socket took. So
-//   back-pressure reaches the sender.
-// - A program often says why before it hangs up. So what came before a reset has kLastBytesMax to reach the peer.
-// - An answer that has arrived whole is written to the socket, even if its node leaves meanwhile.
+// - Each direction can finish on its own (half-close). If one side ends in any other way, the other side is reset.
+// - The socket is read only while the stream has room, and the peer gets credit only for bytes written to the socket.
+//   So back-pressure reaches the sender.
+// - A program often sends an error just before it disconnects. So data read before a reset gets kLastBytesMax to reach
+//   the peer.
+// - A response that has arrived in full is written to the socket, even if its node leaves meanwhile.
 
 #include <functional>
 #include <list>

@@ -1,7 +1,7 @@
 #pragma once
 
-// The pieces of segments that were read last, so that readers that lag together share one read of the disk. A segment
-// only grows, so a piece never becomes wrong.
+// Caches recently read blocks of segments, so that readers at the same position share one disk read. Segments are
+// append-only, so a block never becomes stale.
 
 #include <cstdint>
 #include <deque>

@@ -136,7 +136,7 @@ wire::Position Copies::end_of(const base::EndpointId& keeper) const {
     return copy == keepers_.end() ? wire::Position() : end_of(copy->second);
 }
 
-// A keeper does not wait for what it has skipped.
+// Events that a keeper has skipped do not count as awaited by it.
 wire::Position Copies::awaited_from() const {
     wire::Position from = reached_by(wanted());
     for (const auto& [id, copy] : keepers_)

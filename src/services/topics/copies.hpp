@@ -1,12 +1,12 @@
 #pragma once
 
-// Which keepers have how much of one own log, and for how long the rest has waited.
+// Tracks how much of one of this node's logs each keeper has confirmed, and how long the rest has waited.
 //
-// A keeper confirms a position only when it has all that the publisher has before it (keeper.hpp). So a copy of an
-// event is also one of all earlier events of the topics that this keeper keeps. For other topics its confirmation
-// counts only when all known keepers have confirmed as much, because then none wants them.
+// A keeper confirms a position only when it has every earlier event that the publisher has (keeper.hpp). So a
+// confirmation covers all earlier events of the topics that this keeper keeps. For other topics it counts only once all
+// known keepers have confirmed that position, because then none of them wants those topics.
 //
-// A keeper fetches nothing that is older than what it has let expire. If it has *skipped* an event in this way, its
+// A keeper fetches nothing older than the events it has let expire. If it has *skipped* an event in this way, its
 // confirmation stops at that event for as long as the publisher has it. The exception is an event that was confirmed
 // once and has expired on all keepers, so that replacing a keeper does not block its publishers.
 
@@ -40,9 +40,9 @@ public:
     // Call when lost events have come back from a keeper.
     void on_restored(const wire::Run& run);
     [[nodiscard]] bool is_restored(wire::Position event) const { return restored_.at(event) != nullptr; }
-    // The end of the events that one keeper has with all their topics. reached_by() ignores topics that nobody keeps.
+    // The position up to which some keeper has all topics. In contrast, reached_by() ignores topics that nobody keeps.
     [[nodiscard]] wire::Position copied_whole() const { return confirmed_by(1, log_.id.tenant + "/**"); }
-    // Returns `from`, or the end of the restored events that the log has next.
+    // Advances `from` past any restored events that come next in the log.
     [[nodiscard]] wire::Position after_restored(wire::Position from) const;
 
     [[nodiscard]] std::uint32_t count(wire::Position event, std::string_view topic) const;
@@ -52,7 +52,7 @@ public:
     [[nodiscard]] std::uint32_t count_possible(wire::Position event, std::string_view topic) const;
     // The first event that a keeper has skipped.
     [[nodiscard]] std::optional<wire::Position> first_skipped() const;
-    // Up to where this keeper has confirmed the log.
+    // Returns the position up to which this keeper has confirmed the log.
     [[nodiscard]] wire::Position end_of(const base::EndpointId& keeper) const;
     // The position up to which `keepers` keepers have stored or expired the log.
     [[nodiscard]] wire::Position reached_by(std::uint32_t keepers) const;
@@ -91,7 +91,7 @@ private:
     // Each topic's span from first to last event. Events from before startup are under the tenant's pattern.
     std::map<std::string, wire::Span, std::less<>> topics_;
     std::deque<Mark> marks_;  // For events awaiting copies. Older marks are further apart.
-    wire::RunSet restored_;   // Since the start.
+    wire::RunSet restored_;   // Events restored since startup.
     std::uint32_t wanted_ = 0;
 };
 

@@ -1,15 +1,14 @@
 #pragma once
 
-// Tells the node's health when events are less safe than they should be, or were lost.
+// Raises health issues when events have too few copies or were lost. An issue is raised:
 //
-// Rules
-//  1. A publisher says so when events have had fewer copies than it wants (copies.hpp) for kCopyPatience.
-//  2. A keeper says so when another keeper of its tenants has been away for as long, and when it has lost events or
-//     has a hole. If nobody has these, it stops saying so after kIncidentShownFor; the metric stays.
-//  3. An incident, such as a damaged file, is shown for kIncidentShownFor.
-//  4. A node says so when it has copies of a tenant that it no longer keeps, until a keeper has taken them over.
+//  1. on a publisher, when events have had fewer copies than it wants (copies.hpp) for kCopyPatience;
+//  2. on a keeper, when another keeper of its tenants has been absent for as long, or when it has lost events or has a
+//     hole. If no node has those events, the issue is cleared after kIncidentShownFor; the metric stays;
+//  3. for an incident, such as a damaged file, for kIncidentShownFor;
+//  4. on a node with copies of a tenant that it no longer keeps, until a keeper has taken them over.
 //
-// It looks every kCopiesLookedAt, and only while one of these may hold.
+// The checks run every kCopiesLookedAt, and only while one of these conditions may hold.
 
 #include <chrono>
 #include <functional>
@@ -42,7 +41,7 @@ public:
     // Schedules a check of the rules after a relevant change.
     void look_soon();
     void look_now() { look_at_ = port_.now(); }
-    // The copy may have got a hole.
+    // Call when a copy of a log may have gained a hole.
     void on_copy_changed(const Log& log);
     void on_incident(const Incident& incident);
 

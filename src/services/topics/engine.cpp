@@ -205,7 +205,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (change == failed) return;
     if (change == written) keeper_.retry_denied(log);
     if (change != written && change != cleared) keeping_->set_done(log.id, log.done());
-    // A publisher answers the retry of an event with its last confirmation, so it must hear that this is outdated.
+    // A publisher answers a retried event from the last confirmation, so tell it when expiry has invalidated that.
     const bool may_be_retried = change == expired &&
                                 std::cmp_less(state_.age_ms(log.inventory.newest_ms), base::in_ms(kIdWindow)) &&
                                 log.tail.empty();

@@ -27,7 +27,7 @@ inline constexpr std::size_t kSubscriptionsMax = 256;
 base::Status check(const Config& config);
 
 struct SubscriptionStatus {
-    SubscriptionId id;  // 0: the keeper's.
+    SubscriptionId id;  // 0 for the keeper's subscription.
     wire::Patterns patterns;
     std::uint64_t lag = 0;  // Known events not yet consumed.
     std::vector<Awaited> awaited;
@@ -63,7 +63,7 @@ public:
     // (pattern, a time in the future), exhausted (kSubscriptionsMax).
     base::Result<SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role);
     void unsubscribe(SubscriptionId id);
-    // The three below need a subscription that has not ended.
+    // The next three methods require a subscription that has not ended.
     [[nodiscard]] std::optional<Item> next(SubscriptionId id) { return subscribers_.at(id).inbox.next(); }
     // The cursor just past the items that next() has returned.
     [[nodiscard]] wire::Cursor cursor(SubscriptionId id) const;

@@ -1,7 +1,7 @@
 #pragma once
 
-// The ids of the newest events of one own log (wire::kEventIdHeader), so that a repeated event is taken only once. This
-// is JetStream's window of duplicates. The ids are in the events, so they are read from the log after a start.
+// The ids of the newest events in one of this node's logs (wire::kEventIdHeader), so that a repeated event is stored
+// only once, as in JetStream's duplicate window. The events contain their ids, so they are reloaded from the log.
 
 #include <array>
 #include <chrono>
@@ -25,14 +25,14 @@ class EventIds {
 public:
     [[nodiscard]] std::optional<wire::Position> find(std::string_view id, std::uint64_t now_ms);
     void add_newest(std::string_view id, std::string_view topic, wire::Position position, std::uint64_t stored_ms);
-    // False: there is no room for older ones.
+    // Returns false if there is no room for older ids.
     bool add_oldest(std::string_view id, std::string_view topic, wire::Position position, std::uint64_t stored_ms);
 
-    // Whether the event with this id, which find() has found, was of this topic.
+    // Whether the event with this id had this topic. find() must have found the id.
     [[nodiscard]] bool was_of(std::string_view id, std::string_view topic) const;
 
 private:
-    using Key = std::array<std::uint8_t, 16>;  // Of the id's BLAKE2b.
+    using Key = std::array<std::uint8_t, 16>;  // From the BLAKE2b hash of the id.
     struct Entry {
         Key key;
         wire::Position position;

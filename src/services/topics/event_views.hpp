@@ -18,11 +18,11 @@ namespace grapevine::services {
 
 class Topics;
 
-// An event without its payload, or any other item but a Description.
+// Encodes any item except a Description. An event's payload is left out.
 boost::json::object json_of(const NodeView& view, const topics::Item& item);
 boost::json::array json_of(const NodeView& view, const std::vector<topics::Awaited>& awaited);
 
-// Asks all holders for their topics, or for their newest events, and answers when they have or kLimit has passed.
+// Asks all holders for their topics or newest events. Replies once all have answered, or after kLimit.
 class TopicSurvey {
 public:
     static constexpr base::Duration kLimit = std::chrono::milliseconds(2500);

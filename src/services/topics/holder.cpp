@@ -125,7 +125,7 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
         listener_.on_wake(reader.peer);
         finish(link, reader, wire::Woken{});
     } else if (auto* read = std::get_if<wire::ReadLog>(&frame)) {
-        if (auto* start = std::get_if<wire::ReadStart>(&read->what))  // Its age is as of the link's beginning.
+        if (auto* start = std::get_if<wire::ReadStart>(&read->what))  // The age counts back from the link's opening.
             start->older_than_ms = std::min(start->older_than_ms, wire::kStoredMsMax) +
                                    static_cast<std::uint64_t>(base::in_ms(port_.now() - links_.opened_at(link)));
         return on_read(reader, *read);

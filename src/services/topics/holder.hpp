@@ -34,7 +34,8 @@ inline constexpr std::size_t kReadersOfPeerMax = 256;
 inline constexpr std::size_t kReadsMax = 4 * kLogsMax;  // Of all links; beyond it the link that asks is refused.
 inline constexpr std::size_t kReadBytes = 256U << 10U;
 inline constexpr base::Duration kListEvery = std::chrono::seconds(5);
-inline constexpr base::Duration kLinkTalkMax = std::chrono::seconds(10);  // For a first frame, and to close.
+// Timeout for the first frame, and for closing.
+inline constexpr base::Duration kLinkTalkMax = std::chrono::seconds(10);
 
 // Checks that the rights reported by `has` allow `role`. The right to keep topics includes inspecting them.
 base::Status may_read(wire::ReaderRole role, const auto& has) {
@@ -152,7 +153,7 @@ private:
     void finish(LinkId link, Reader& reader, const wire::LogFrame& last);
     void refuse(LinkId link, Reader& reader, const base::Error& error);
     [[nodiscard]] bool is_for(const Reader& reader, const wire::LogId& log) const;
-    // How many of the reader's topics this node has stored of the log.
+    // How much of the reader's patterns this node's copy of the log covers.
     [[nodiscard]] Cover cover_of(const Reader& reader, const Log& log) const;
     void list(LinkId link, Reader& reader, const Log& log);
     void describe(LinkId link, const Reader& inspector, const Log& log);
@@ -172,7 +173,7 @@ private:
     Sent send_block(LinkId link, Reader& reader, std::uint64_t number, base::ByteView data, std::uint64_t file_left);
     Sent send_records(LinkId link, Reader& reader, std::uint64_t number, Records records);
     void send_ticket(LinkId link, std::uint64_t number, Read& read, base::ByteView ticket);
-    // False: the read has ended.
+    // Returns false if the read has ended.
     bool send_batch(LinkId link, Reader& reader, std::uint64_t number, const wire::Batch& batch,
                     std::uint64_t stored_ms);
     void send_skipped(LinkId link, std::uint64_t number, Read& read);
@@ -193,11 +194,11 @@ private:
     Sleepers sleepers_;
     std::map<LinkId, Reader> readers_;
     std::set<LinkId> active_;
-    std::map<std::uint64_t, std::pair<LinkId, std::uint64_t>> fetches_;  // With their sizes.
+    std::map<std::uint64_t, std::pair<LinkId, std::uint64_t>> fetches_;  // Link and size, by disk operation.
     std::uint64_t fetched_bytes_ = 0;
     BlockCache cache_;
     std::optional<base::TimePoint> clear_cache_at_;
-    std::set<LinkId> held_back_;  // By kLinksBufferedMax.
+    std::set<LinkId> held_back_;  // Links paused by kLinksBufferedMax.
     std::optional<base::TimePoint> close_stuck_at_;
     std::size_t reads_ = 0;
     bool is_leaving_ = false;

@@ -101,7 +101,7 @@ void Holder::send_next(LinkId link, Reader& reader) {
         if (bytes >= kReadBytes) return enqueue(reader, number);
         const Segment& segment = log->segments.at(extent->segment);
         if (from >= segment.written_end()) {
-            if (segment.has_ids && !log->error) return;  // publisher.hpp, rule 5.
+            if (segment.has_ids && !log->error) return;  // Withhold events with ids until they are on disk.
             if (segment.has_ids) return send_end(link, reader, number, log->first_withheld()->run.previous_end());
             const auto key = [](const UnwrittenBatch& one) { return std::pair(one.segment, one.run.to); };
             const UnwrittenBatch& next = *std::ranges::upper_bound(log->tail, std::pair(segment.serial, from), {}, key);

@@ -1,6 +1,6 @@
 #pragma once
 
-// What a subscriber has not taken yet. Its subscription reads nothing while kInboxBytes wait here.
+// Queues the items that a subscriber has not consumed yet. Its subscription pauses while kInboxBytes are queued.
 
 #include <cstddef>
 #include <deque>
@@ -46,7 +46,7 @@ private:
     };
     struct Entry {
         std::variant<Events, Item> content;
-        std::optional<wire::LogCursor> before;  // Of events and gaps.
+        std::optional<wire::LogCursor> before;  // For events and gaps: the log's cursor before this entry.
         std::size_t bytes = 0;
     };
 

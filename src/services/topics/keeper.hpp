@@ -1,15 +1,15 @@
 #pragma once
 
-// Stores what a keeper's subscription reads, and remembers which logs it had to stop reading for want of room.
+// Stores the batches that a keeper's subscription reads, and remembers which logs it stopped reading for lack of room.
 //
 // Rules
-//  1. Each batch is stored with the admission ticket under which it was taken. Readers believe a keeper that this
-//     ticket was valid then, so the events outlive it.
-//  2. It confirms a position to the publisher only when it has synced all that the publisher lists before it, and no
-//     segment of that log is under suspicion.
-//  3. It leaves out topics that the publisher may not publish here, says so to it, and fetches them when it may.
-//     Once in each run it also asks each other keeper, which may have taken them under an earlier ticket.
-//  4. It leaves out a batch that is larger than its retention size, which would evict all of the tenant.
+//  1. Each batch is stored with the admission ticket under which it was accepted. Readers trust the keeper that the
+//     ticket was valid at that time, so the events outlive the ticket.
+//  2. The keeper confirms a position only when it has synced all earlier events that the publisher lists, and no
+//     segment of that log is suspected of damage.
+//  3. It omits topics that the publisher may not publish here, notifies the publisher, and fetches them once they are
+//     allowed. Once per run it also asks each other keeper, which may have accepted them under an earlier ticket.
+//  4. It omits a batch that is larger than its retention size, because that would evict all of the tenant's events.
 
 #include <set>
 
@@ -37,7 +37,7 @@ public:
     [[nodiscard]] bool has_stopped() const { return !stopped_.empty(); }
     // Reports to health whether the log's tenant has room, even when no holder offers more events.
     bool review_room(const Log& log);
-    // Rule 3, when the log has been written.
+    // If a retry of the log's denied topics is pending and the log is fully written, marks them for fetching.
     void retry_denied(Log& log);
     void on_log_forgotten() { note(kNewLogs, {}); }
 
@@ -72,7 +72,7 @@ private:
     PeerGaps& peer_gaps_;
     Counters& counters_;
     base::EndpointId self_;
-    std::set<base::EndpointId> asked_;  // Keepers, for rule 3; at most wire::kKnownKeepersMax.
+    std::set<base::EndpointId> asked_;  // Keepers asked for denied topics; at most wire::kKnownKeepersMax.
     std::set<wire::LogId> to_retry_;
     std::set<std::string> stopped_;  // Health subjects currently reported.
 };

@@ -54,7 +54,7 @@ public:
     LinkId dial(const base::EndpointId& peer, const wire::Patterns& wanted, wire::LogFrameReader::Batches batches,
                 LinkOwner& owner);
     void close(LinkId id);
-    // The five below need a link that is not closed.
+    // The next five methods require a link that is not closed.
     void send(LinkId id, const wire::LogFrame& frame);
     void send_batch(LinkId id, std::uint64_t read, base::ByteView batch);
     base::Result<std::optional<wire::LogFrame>> next(LinkId id);

@@ -76,10 +76,10 @@ struct Log {
     std::uint64_t last_serial = 0;
     std::uint64_t revision = 0;  // As in wire::LogListed.
     std::uint64_t bytes = 0, unwritten_bytes = 0;
-    std::optional<std::uint64_t> oldest_ms{};  // Its entry in the tenant's order of expiry.
-    std::uint64_t highest_epoch = 0;           // Also of a file that had no whole record.
+    std::optional<std::uint64_t> oldest_ms{};  // The log's key in the tenant's expiry order.
+    std::uint64_t highest_epoch = 0;           // Includes files without a complete record.
     std::size_t writing = 0;                   // Batches of the tail being written.
-    std::size_t suspects = 0;                  // Segments that wait for a check, because something is wrong.
+    std::size_t suspects = 0;                  // Segments that may be damaged and await a check.
     bool has_overlap = false;                  // A segment may have become redundant.
     std::optional<base::Error> error{};
     wire::CopyState copy = wire::CopyState::idle;
@@ -102,11 +102,11 @@ struct Log {
 
     // The events that can be served, as at most wire::kListedSpansMax spans.
     [[nodiscard]] std::vector<wire::Span> spans() const;
-    // As in wire::LogListed, if all before `until` has expired.
+    // Returns wire::LogListed::branch_end, assuming that all events before `until` have expired.
     [[nodiscard]] wire::Position branch_end(wire::Position until) const;
     // The events of its inventory that no extent has.
     [[nodiscard]] wire::RunSet lost() const;
-    // The first batch withheld from readers until it is on disk (publisher.hpp, rule 5), or null.
+    // The first batch that is withheld from readers until it is on disk, because it has event ids; or null.
     [[nodiscard]] const UnwrittenBatch* first_withheld() const;
     // The events that need not be fetched, because they are complete or expired.
     [[nodiscard]] wire::RunSet done() const;
@@ -122,7 +122,7 @@ inline bool is_between_epochs(const wire::Span& span) {
     return span.from.offset == span.to.offset;
 }
 
-// Removes all from `end` on.
+// Truncates the spans at `end`.
 void cut(std::vector<wire::Span>& spans, wire::Position end);
 
 // A human-readable name, such as "acme of 239dc9a1b2".

@@ -1,7 +1,7 @@
 #pragma once
 
-// What the other keepers of this mesh have lost, or let expire, before this keeper could copy it. It lists these gaps
-// in their place while they are absent, so that replacing a keeper hides no loss from readers.
+// Remembers the events that other keepers of this mesh lost or let expire before this keeper could copy them. This
+// keeper lists those gaps on their behalf while they are absent, so that replacing a keeper hides no loss from readers.
 //
 // Nothing signed proves such a gap. So it is stored apart from the logs, and never changes what this node fetches,
 // confirms or expires.
@@ -9,9 +9,9 @@
 // Rules
 //  1. Each listing of a keeper replaces its last one.
 //  2. Lost events count as expired when their keeper has been absent for the retention age, or after a purge.
-//  3. A new batch of a log ends all claims of absent keepers beyond it.
-//  4. Beyond wire::kGapKeepersMax, the keeper that was seen longest ago is forgotten. Beyond wire::kGapLogsMax of one
-//     keeper, lost events take precedence over expired ones.
+//  3. A new batch of a log cancels the gaps beyond it that absent keepers have claimed.
+//  4. Beyond wire::kGapKeepersMax, the least recently seen keeper is forgotten. Beyond wire::kGapLogsMax of one keeper,
+//     lost events take precedence over expired ones.
 
 #include <functional>
 #include <set>
@@ -33,7 +33,7 @@ public:
     // absent keeper with id zero.
     void on_left_out(const wire::LogId& log, const wire::Span& span);
     void on_appended(const Log& log);
-    // False: no log matches.
+    // Returns false if no log matches.
     bool purge(const std::function<bool(const wire::LogId&)>& matches);
 
     [[nodiscard]] std::set<wire::LogId> logs() const;

@@ -36,7 +36,7 @@ struct HolderInfo {
     bool is_remote = false;     // In another mesh.
     bool is_seed = false;       // Queried even if it has no logs, since it may know of absent keepers.
     wire::Patterns shared{};    // If its mesh is peered: the topics that it may publish or keep. Empty: all.
-    bool only_keeps = false;    // Its mesh may publish nothing here, so it need not let this one read.
+    bool only_keeps = false;    // Its mesh may publish nothing here, so it need not let our mesh read.
     friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
 };
 

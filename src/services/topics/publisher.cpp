@@ -234,7 +234,7 @@ void Publisher::seal(OwnLog& own) {
     append(own, 1);
 }
 
-// New events must stay at the end of the log, so a batch beyond it needs a restore marker first (rule 3).
+// New events must stay at the end of the log, so a batch beyond that end needs a restore marker first.
 bool Publisher::prepare_restore(const wire::Batch& batch, wire::Position listed_end) {
     const auto is_servable = [&](const wire::BatchSection& section) {
         return !section.body.empty() && port_.may(key_.id(), wire::TopicRight::publish, section.topic);
@@ -245,7 +245,7 @@ bool Publisher::prepare_restore(const wire::Batch& batch, wire::Position listed_
     if (own.log->highest_epoch == 0) own.log->highest_epoch = epoch;
     go_on_above(own, epoch);
     seal(own);
-    // With the clock behind, new events precede the lost ones, and would be the first to go for room.
+    // If the clock is behind, new events sort before the lost ones, and would be the first to be evicted.
     const Extent* uncopied = own.log->extent_after(own.copies.after_restored(own.copies.copied_whole()));
     if (uncopied != nullptr && uncopied->from < batch.first && store_.would_evict(batch)) return false;
     return own.epoch == 0 ? batch.first.epoch <= own.log->highest_epoch : batch.end() <= own.log->end;
@@ -254,7 +254,7 @@ bool Publisher::prepare_restore(const wire::Batch& batch, wire::Position listed_
 void Publisher::restore(const wire::Batch& batch, base::Bytes bytes) {
     OwnLog& own = logs_.at(batch.log.tenant);
     own.copies.on_restored(batch.run());
-    // Its age on the running clock is lost. A wrong wall clock makes a retry a duplicate, but loses nothing.
+    // The batch's running-clock age is lost, so use the wall clock. If that is wrong, a retry may be stored twice.
     const std::uint64_t age_ms = std::max(port_.unix_ms(), batch.unix_ms) - std::min(port_.unix_ms(), batch.unix_ms);
     const auto ids = std::cmp_less(age_ms, base::in_ms(kIdWindow)) ? ids_in(batch) : std::vector<IdentifiedEvent>();
     for (const auto& [id, topic, position] : ids)

@@ -63,11 +63,11 @@ public:
     // Returns false if the operation is not the publisher's.
     bool on_disk(const DiskResult& result);
 
-    // Errors: invalid, denied (no grant), exhausted (quota, full disk), failed (disk), busy (rule 4).
+    // Errors: invalid, denied (no grant), exhausted (quota, full disk), failed (disk), busy (too many pending events).
     base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
                                          base::ByteView payload, std::optional<AckRequest> ack);
 
-    // Rule 6. `listed_end` is the furthest end of this log on another keeper. restore() may follow if this is true.
+    // Whether restore() may take back this lost batch. `listed_end` is the furthest end of this log on another keeper.
     [[nodiscard]] bool prepare_restore(const wire::Batch& batch, wire::Position listed_end);
     void restore(const wire::Batch& batch, base::Bytes bytes);
 

@@ -17,7 +17,7 @@ namespace grapevine::services::topics {
 inline constexpr std::size_t kSleepersMax = 16384;  // Further readers must reconnect on their own.
 inline constexpr std::size_t kWakesMax = 32;        // Concurrent wake-ups.
 inline constexpr base::Duration kWakePatience = std::chrono::seconds(15);
-inline constexpr base::Duration kRetryMin = std::chrono::milliseconds(250);  // Of any link that has failed.
+inline constexpr base::Duration kRetryMin = std::chrono::milliseconds(250);  // Backoff for any failed link.
 inline constexpr base::Duration kRetryMax = std::chrono::seconds(10);
 
 class Sleepers final : private LinkOwner {

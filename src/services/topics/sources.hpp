@@ -36,7 +36,8 @@ inline constexpr base::Duration kAuditEvery = std::chrono::seconds(60);
 inline constexpr base::Duration kParkAfter = std::chrono::seconds(30);
 inline constexpr std::size_t kLogsPerParkAfter = 32;  // Listing this many costs about as much as a handshake.
 inline constexpr base::Duration kTurn = std::chrono::seconds(5);
-inline constexpr base::Duration kKeepersFirst = std::chrono::seconds(2);  // Until publishers are dialled in any case.
+// Longest head start of keepers over publishers.
+inline constexpr base::Duration kKeepersFirst = std::chrono::seconds(2);
 inline constexpr base::Duration kAnswerPatience = std::chrono::seconds(10);  // As long as a handshake may take.
 inline constexpr base::Duration kReturnPatience = std::chrono::minutes(5);   // Enough for a reboot.
 
@@ -79,7 +80,7 @@ struct Source {
     bool is_audit = false;
     bool is_given_up = false;
     std::uint64_t asked = 0, sent = 0, answered = 0;  // Surveys.
-    std::uint64_t excused = 0;                        // The last survey before it was given up.
+    std::uint64_t excused = 0;                        // The last survey before the source timed out.
     std::optional<base::TimePoint> answer_by{}, forget_at{};
     base::TimePoint due_since{}, retry_at{}, audit_at{}, opened_at{}, heard_at{};
     base::Duration backoff = kRetryMin, shunned_for{};
@@ -93,7 +94,7 @@ class Sources {
 public:
     class Listener {
     public:
-        // Its link is closed, and its reads have ended with it.
+        // The source's link was closed, which ended its reads.
         virtual void on_unlinked(Source& source) = 0;
         // Something has changed that bears on the choice of a source.
         virtual void on_changed(const Source& source) = 0;
@@ -128,7 +129,7 @@ public:
     }
 
     [[nodiscard]] std::uint64_t begin_survey() { return ++survey_; }
-    // A thorough survey gives a source that was given up another chance.
+    // A thorough survey also retries the sources that have timed out.
     enum class Thorough : std::uint8_t { no, yes };
     void ask(Source& source, std::uint64_t survey, Thorough thorough);
     void need(Source& source);

@@ -57,7 +57,7 @@ public:
     // A keeper with no tenants is removed. Returns false if nothing changed.
     bool set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
 
-    // Rule 6. `oldest_ms` tells for each tenant when its oldest copy was stored.
+    // Sets the patterns to keep, and retires the others. `oldest_ms` has the storage time of each tenant's oldest copy.
     void set_keep(const wire::Patterns& keep, const std::map<std::string, std::uint64_t>& oldest_ms);
     [[nodiscard]] bool has_kept(std::string_view tenant) const;
     [[nodiscard]] const wire::Patterns& retired() const { return state_.retired; }

@@ -109,7 +109,7 @@ void Store::count_topics(Log& log, const wire::Batch& batch) {
     }
 }
 
-// Odd, so that an even number can stand for patterns that are not known any more.
+// Hashes the patterns kept for the log's tenant. The hash is odd, so that even values can mean "patterns unknown".
 std::uint64_t Store::filter_of(const Log& log) const {
     std::uint64_t sum = 0;
     for (const std::string& pattern : wire::within_tenant(config_.keep, log.id.tenant))

@@ -128,13 +128,13 @@ public:
     void journal(Log& log, const wire::Span& stored = {});
     // Records that the batch ending at `end` is stored without `topic`.
     void note_denied(Log& log, std::string_view topic, wire::Position end);
-    // Stops counting what was denied as done, so that it is fetched again. All of the log must be written.
+    // Marks denied events as missing, so that they are fetched again. The log must have no pending writes.
     void reopen_denied(Log& log);
 
     // Schedules a check of a segment that may be damaged.
     void suspect(Log& log, std::uint64_t serial);
 
-    // False: the operation was not one of the store's.
+    // Returns false if the operation is not the store's.
     bool on_disk(DiskResult& result);
     [[nodiscard]] bool has_work() const { return !to_write_.empty(); }
     void run();
@@ -144,7 +144,7 @@ public:
 private:
     struct Tenant {
         std::uint64_t bytes = 0;
-        std::uint64_t taken = 0;    // Bytes, since the start.
+        std::uint64_t taken = 0;    // Bytes appended since startup.
         std::uint64_t dropped = 0;  // Events dropped since startup that a keeper still needed.
         std::size_t logs = 0;
         std::set<std::pair<std::uint64_t, base::EndpointId>> by_age{};  // Log::oldest_ms, and the publisher.

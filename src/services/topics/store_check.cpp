@@ -206,7 +206,7 @@ void Store::on_lost(Log& log, Segment& segment) {
         if (other.written > 0) submit(Purpose::look, {.kind = DiskOp::Kind::read}, log, other);
 }
 
-// The name of an open segment does not say where it ends. It has one event at least, so readers will see a gap.
+// An open segment's name does not say where it ends. Assume one event, the minimum, so that readers see a gap.
 void Store::set_unreadable(Log& log, Segment& segment, const std::optional<base::Error>& error) {
     if (error) reread_at_ = port_.now() + kRereadEvery;
     if (std::exchange(segment.is_unreadable, error.has_value()) == error.has_value()) return;

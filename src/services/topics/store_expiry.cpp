@@ -86,7 +86,7 @@ std::uint64_t Store::last_published_ms(const Log& log, wire::Position floor) con
     return last_ms;
 }
 
-// The tombstone comes first, so that a crash does not make the log forget its end.
+// Writes the tombstone first, so that a crash cannot lose the log's end position.
 void Store::expire_to(Log& log, wire::Position floor) {
     if (log.id.publisher != self_ && log.note_skipped(floor)) journal(log);
     wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
@@ -108,7 +108,7 @@ void Store::purge(Log& log) {
     topics_counted_ -= std::exchange(log.topics, {}).size();
     Segment* last = log.segment(log.last_serial);
     if (last != nullptr && last->end() <= log.purge_until) last->is_growing = false;
-    // On a full disk the rest can be written only when the files before it have gone.
+    // On a full disk, pending batches can be written only after the earlier files have been removed.
     wire::Position until = log.purge_until;
     if (const wire::Position unwritten = log.first_unwritten(); unwritten < until) {
         const auto next = std::ranges::upper_bound(log.extents, unwritten, {}, &Extent::to);

@@ -70,7 +70,7 @@ struct Description {
     wire::LogDescribed described;
 };
 
-// What a subscription is waiting for. Without a holder: the node looks for its mesh, or for holders in others.
+// The holder that a subscription is waiting for. If absent, the node is still looking for its mesh or remote holders.
 struct Awaited {
     std::optional<base::EndpointId> holder;
     std::string why;
@@ -80,17 +80,17 @@ class Sink {
 public:
     // While this is true nothing is read. Subscription::on_room() resumes reading.
     [[nodiscard]] virtual bool is_full() const = 0;
-    // Says how this node follows the log, and asks whether to read it. After false, Subscription::on_room() follows.
+    // Reports the copy state, and returns whether to read the log. After false, Subscription::on_room() follows.
     [[nodiscard]] virtual bool follow(const wire::LogId& /*log*/, wire::CopyState /*state*/) { return true; }
-    // `batch` was read from `bytes`, and `ticket` grants it. `before` is the log's cursor without it. False: its events
-    // are malformed.
+    // `batch` was parsed from `bytes`, and `ticket` authorizes it. `before` is the log's cursor before this batch.
+    // Returns false if the events are malformed.
     [[nodiscard]] virtual bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
                                     const wire::LogCursor& before) = 0;
     virtual void take(const Gap& gap, const wire::LogCursor& before) = 0;
     virtual void take(const Complaint& complaint) = 0;
     virtual void take(const CaughtUp& /*caught_up*/) {}
     virtual void take(Description&& /*description*/) {}
-    // Applies rule 5 and returns what remains of `done`.
+    // Called when a restore marker forces a coarse run to be read again. Returns what remains of `done`.
     [[nodiscard]] virtual wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done);
     // Keepers only. Returns the span from the first unexpired event to the position up to which all accepted events are
     // on disk, or nullopt if that is currently unknown.
@@ -167,8 +167,8 @@ private:
     };
     struct Track {  // Of one log.
         std::optional<Reading> reading{};
-        wire::Position target{};  // The furthest end that a reachable source has listed.
-        wire::Position needed{};  // The end of the last events that a batch has named, and that are not done.
+        wire::Position target{};             // The furthest end that a reachable source has listed.
+        wire::Position needed{};             // The end of the last unread events that a batch has referred to.
         std::vector<base::Bytes> tickets{};  // From keepers; the newest first.
         wire::CopyState copy = wire::CopyState::idle;
         bool is_behind = true;
@@ -214,9 +214,9 @@ private:
 
     // subscription_batches.cpp
     void on_ticket(const wire::LogId& log, base::Bytes& ticket);
-    // The ticket that grants all topics of the batch. Nothing: there is none.
+    // Returns the ticket that grants all topics of the batch, or nullopt if there is none.
     [[nodiscard]] std::optional<base::ByteView> ticket_for(const Source& source, const wire::Batch& batch);
-    // Rule 2, for a source that keeps only some of the topics.
+    // For a source that keeps only some topics: whether this batch is the next one, and lacks nothing that we want.
     [[nodiscard]] bool is_whole_and_next(const Source& source, const wire::Batch& batch);
     void on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes);
     void take_batch(Source& source, const wire::Batch& batch, base::Bytes& bytes);
@@ -235,7 +235,7 @@ private:
     void on_progress(const wire::LogId& log, Track& track);
 
     // subscription_choice.cpp
-    // The first events that it may have and that are not done.
+    // Returns the first span of unread events that this holding may contain.
     [[nodiscard]] std::optional<wire::Span> next_of(const wire::LogId& log, const Holding& holding) const;
     void choose(const wire::LogId& log, Track& track);
     void choose_source(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
@@ -249,7 +249,7 @@ private:
     void report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
     void report_lost_branches(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
     void report_lost_branch(const Gap& gap, Track& track);
-    // Rule 4.
+    // Whether a hole or an epoch's end before `target` may be passed. Starts a survey of the sources if needed.
     [[nodiscard]] bool may_pass(const wire::LogId& log, Track& track, wire::Position target,
                                 Sources::Thorough thorough);
     [[nodiscard]] bool is_surveyed(const wire::LogId& log, const Track& track);
@@ -280,7 +280,7 @@ private:
     std::map<std::uint64_t, wire::LogId> reads_;
     std::uint64_t last_read_ = 0;
     std::set<LinkId> ready_;
-    std::map<base::EndpointId, LinkId> leaving_;  // Sources that wait to hear that all was read.
+    std::map<base::EndpointId, LinkId> leaving_;  // Leaving sources that await our HandedOver.
     std::set<base::EndpointId> relisted_;         // For Sink::on_listing().
     std::set<base::EndpointId> answered_;         // Former keepers whose last answer from this keeper still holds.
     std::set<wire::LogId> dirty_;

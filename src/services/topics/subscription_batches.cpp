@@ -137,7 +137,7 @@ void Subscription::take_without_denied(Source& source, const wire::Batch& batch)
     add_done(cursor, batch.run());
 }
 
-// A gap that a holder has only claimed must not hide a true one later.
+// A gap that a holder has merely claimed must not hide a real gap later.
 void Subscription::add_done(wire::LogCursor& cursor, const wire::Run& run) const {
     if (run.to > cursor.done.end()) cursor.gap_end = {};
     cursor.done.add(run);

@@ -106,7 +106,7 @@ int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& 
     const bool is_fit = offer.next || !has_rival;
     const int avoided = offer.holding != nullptr && offer.holding->avoided_until > port_.now() ? kAvoided : 0;
     if (id == log.publisher) {
-        // A publisher that was restored learns from the read that it must go on in a higher epoch.
+        // The read tells a publisher that was restored from a backup to continue in a higher epoch.
         const bool is_restored = offer.holding->end.epoch < position.epoch;
         const bool is_first = id == self_ || role_ == wire::ReaderRole::keeper || is_restored;
         return !is_fit && !is_current ? kUnfit : avoided + (is_first ? 0 : 2);

@@ -1,6 +1,6 @@
 #pragma once
 
-// The vocabulary of event streams: settings, work for the disk, and what is reported to the application.
+// The types of event streams: settings, disk operations, and reports to the application.
 
 #include <chrono>
 #include <compare>
@@ -54,7 +54,7 @@ struct DiskResult {
     std::map<std::string, std::uint64_t> files{};  // With their sizes.
 };
 
-// Numbers an operation, and passes it on.
+// Submits an operation, and returns its number.
 using SubmitOp = std::function<std::uint64_t(DiskOp)>;
 
 struct SubscriptionId {
@@ -82,7 +82,7 @@ struct LogTrouble {
     std::string subject, text;
     telemetry::HealthCode code = kEventLog;
 };
-// Events were lost here. The engine makes a Warning of it, and a LogTrouble that lasts some minutes.
+// Events were lost on this node. The engine reports a Warning, and a LogTrouble that lasts a few minutes.
 struct Incident {
     std::string subject, text;
 };

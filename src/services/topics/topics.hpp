@@ -120,8 +120,9 @@ private:
     std::function<void(topics::Report)> report_;
     transport::Streams streams_;
     base::TimePoint started_{};
-    std::optional<base::TimePoint> joined_at_;  // Until its first sync has had time, or members to answer a keeper.
-    std::map<LinkId, Carrier> carriers_;        // As many as the engine has links.
+    // When to stop waiting for the first sync, or for members to answer a keeper.
+    std::optional<base::TimePoint> joined_at_;
+    std::map<LinkId, Carrier> carriers_;  // As many as the engine has links.
     std::map<StreamId, LinkId> by_stream_;
     std::map<base::EndpointId, std::set<LinkId>> dialled_;
     std::map<base::EndpointId, base::Bytes> remote_tickets_;  // Tickets of dialled holders in other meshes.

@@ -33,8 +33,8 @@ struct CollectorConfig {
 struct CollectorGuests {
     std::vector<httpd::HttpRoute> routes{};  // After the collector's own.
     httpd::HttpPolicy policy{};
-    std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans{};    // Those that were stored.
-    std::function<void(const otlp::Decoded<otlp::PointRow>&)> on_points{};  // Likewise.
+    std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans{};    // Gets the stored spans.
+    std::function<void(const otlp::Decoded<otlp::PointRow>&)> on_points{};  // Gets the stored points.
 };
 
 class Collector {
@@ -42,8 +42,8 @@ public:
     static constexpr base::Duration kMaintainEvery = std::chrono::seconds(30);
     static constexpr base::Duration kMaintainMore = std::chrono::milliseconds(50);  // While there is more to do.
 
-    // Takes the directory's lock, opens the store, listens, and enters the registry. `runtime` outlives it. Errors: the
-    // directory is another collector's (busy), the store's, the address is taken.
+    // Locks the directory, opens the store, listens, and registers the collector. `runtime` outlives it. Fails if
+    // another collector has the directory (busy), the store cannot be opened, or the address is in use.
     static base::Result<std::unique_ptr<Collector>> start(io::Runtime& runtime, const CollectorConfig& config);
     // start() in two steps: open() opens the store, and listen() starts the server.
     static base::Result<std::unique_ptr<Collector>> open(io::Runtime& runtime, const CollectorConfig& config);

@@ -1,4 +1,4 @@
-// Metrics: which there are, and one with its newest point and history per resource.
+// Queries that list the metrics, or return one metric's newest point and history per resource.
 
 #include <algorithm>
 #include <array>

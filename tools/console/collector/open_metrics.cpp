@@ -52,7 +52,7 @@ std::string number(double value) {
     return shortest(value);
 }
 
-// "Considerations: Canonical Numbers": bounds are compared as text, and so have one form.
+// OpenMetrics, "Considerations: Canonical Numbers": bounds are compared as text, so each needs a single form.
 std::string canonical(double bound) {
     const bool plain = bound == 0 || (std::abs(bound) >= kPlainMin && std::abs(bound) < kPlainMax);
     const std::string text = shortest(bound, plain ? std::chars_format::fixed : std::chars_format::scientific);
@@ -156,7 +156,7 @@ bool OpenMetrics::add_histogram(const Family& family, const Labels& labels, std:
                  std::to_string(count) + "\n";
     }
     lines += name + "_count" + in_braces(text) + " " + std::to_string(count) + "\n";
-    // Where values below zero are possible, a sum is not allowed.
+    // OpenMetrics forbids a sum if values can be negative.
     lines += bounds.empty() || bounds.front() >= 0 ? name + "_sum" + in_braces(text) + " " + number(sum) + "\n" : "";
     return put(family, name, text, std::move(lines));
 }

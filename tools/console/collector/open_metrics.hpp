@@ -34,9 +34,9 @@ public:
     // If a name repeats, the first label wins. Labels without a value are left out.
     using Labels = std::vector<std::pair<std::string, std::string>>;
 
-    // False: the sample was left out.
+    // Returns false if the sample was left out.
     bool add(const Family& family, const Labels& labels, double value);
-    // Buckets hold the items up to and including their bound, the last one the rest: one more than there are bounds.
+    // There is one more bucket than bounds. Each counts the items up to and including its bound; the last has the rest.
     bool add_histogram(const Family& family, const Labels& labels, std::span<const double> bounds,
                        std::span<const std::uint64_t> buckets, double sum);
 
@@ -61,7 +61,7 @@ private:
     bool put(const Family& family, const std::string& name, const std::string& labels, std::string lines);
 
     std::map<std::string, Lines> families_;
-    std::set<std::string> taken_;  // Names of samples that the families may have.
+    std::set<std::string> taken_;  // Sample names reserved by the families.
     std::size_t samples_ = 0;
     std::uint64_t left_out_ = 0;
     Author author_ = Author::us;

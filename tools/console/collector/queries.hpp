@@ -18,11 +18,11 @@
 
 namespace grapevine::console {
 
-// Empty or zero: any.
+// An empty or zero field matches everything.
 struct TraceFilter {
-    std::string service{}, name{}, mesh{}, node{};  // Of some span of the trace.
+    std::string service{}, name{}, mesh{}, node{};  // Must match some span of the trace.
     std::uint64_t min_duration_ns = 0;
-    std::uint64_t since_unix_ns = 0;  // Began then or later.
+    std::uint64_t since_unix_ns = 0;  // The earliest start time.
     std::size_t limit = 20;
 };
 
@@ -63,8 +63,8 @@ public:
     // {"logs":[..]}, the newest of all, or those of one trace.
     Answer logs(std::string_view trace_id, std::size_t limit);
 
-    // {"calls":[..]}: messages handled since then, by the mesh and type of both ends.
-    // `since_unix_ms`: from when on there may be calls, null without any; rates are over the time since then.
+    // Returns {"calls":[..]}: the messages since that time, grouped by the mesh and type of both ends. The result's
+    // `since_unix_ms` is the start of the period that rates are computed over, or null if there are no calls.
     Answer services(std::uint64_t since_unix_ns);
 
 private:

@@ -14,7 +14,7 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::int64_t kSum = 1;  // Kinds as the store has them; 0 is a gauge.
+constexpr std::int64_t kSum = 1;  // The store's number for this kind; 0 is a gauge.
 constexpr std::int64_t kHistogram = 2;
 
 constexpr const char* kSeriesSql =

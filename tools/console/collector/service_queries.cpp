@@ -1,4 +1,4 @@
-// Who calls whom. Messages are counted by their senders' spans, because a message that fails has no other.
+// The service graph. Messages are counted by their senders' spans, because a failed message has no other span.
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-// How often each span name comes, and which has gone silent.
+// Counts spans by name, and detects names that have gone silent.
 
 #include <algorithm>
 #include <cmath>

@@ -29,7 +29,7 @@ struct Blob {
 };
 // The bytes that text and blobs refer to must live until the statement has run.
 using SqlValue = std::variant<std::nullptr_t, std::int64_t, double, std::string_view, Blob>;
-// Empty text is null.
+// Maps an empty string to NULL.
 inline SqlValue or_null(const std::string& text) {
     return text.empty() ? SqlValue(nullptr) : SqlValue(std::string_view(text));
 }
@@ -43,7 +43,7 @@ public:
     Rows& operator=(Rows&&) = delete;
     ~Rows();
 
-    // False at the end, and on an error, which status() then tells.
+    // Returns false at the end or on an error; check status().
     bool next();
     [[nodiscard]] base::Status status() const;
 
@@ -82,7 +82,7 @@ public:
     // Whether the last error was that the file is damaged, or no database.
     [[nodiscard]] bool is_damaged() const;
 
-    // From now on a statement that runs longer than this is broken off with busy; zero: never.
+    // Later statements that run longer than `limit` fail with busy. Zero means no limit.
     void limit_time(base::Duration limit);
 
     // Rolls back on destruction unless committed.

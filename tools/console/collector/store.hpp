@@ -46,10 +46,10 @@ struct StoreLimits {
     std::uint64_t series_max = 65'536;
 };
 
-// What became of the items of a request.
+// The result of storing a request's items.
 struct Added {
     std::uint64_t stored = 0;
-    std::uint64_t duplicates = 0;  // Here already.
+    std::uint64_t duplicates = 0;  // Already stored.
     std::uint64_t refused = 0;
     std::uint64_t cut = 0;  // Attributes dropped by the size limit.
     std::string reason;     // Why the first refused item was refused.
@@ -60,8 +60,8 @@ struct StoreCounters {
     std::uint64_t duplicates = 0, refused = 0, attributes_cut = 0;
     std::uint64_t traces_evicted_size = 0, traces_evicted_age = 0;
     std::uint64_t rows_evicted_size = 0, rows_evicted_age = 0;  // Logs, points and series.
-    std::uint64_t items_dropped_full = 0;                       // Of requests that found no room.
-    std::uint64_t items_dropped_failed = 0;                     // Any other error of the file.
+    std::uint64_t items_dropped_full = 0;                       // Items of requests refused because the store was full.
+    std::uint64_t items_dropped_failed = 0;                     // Items lost to any other storage error.
 };
 
 class Store {
@@ -96,9 +96,9 @@ public:
     // Deletes a batch of the oldest data and returns true if more remains. Call periodically, even when idle.
     bool maintain(base::WallTime now);
 
-    // Why the file that was here before is set aside; empty if it was not.
+    // Why the previous file was set aside; empty if it was not.
     [[nodiscard]] const std::string& set_aside() const { return set_aside_; }
-    // Bytes of the file that hold rows, and of the file.
+    // bytes_used() counts the pages that hold rows, and bytes_of_file() the whole file.
     std::uint64_t bytes_used();
     std::uint64_t bytes_of_file();
     [[nodiscard]] const StoreLimits& limits() const { return limits_; }
@@ -153,7 +153,7 @@ private:
     StoreLimits limits_;
     StoreCounters counters_;
     std::string set_aside_;
-    std::int64_t now_ms_ = 0;  // Of the request at hand.
+    std::int64_t now_ms_ = 0;  // The time of the current request.
     std::uint64_t resources_ = 0, names_ = 0, series_ = 0;
 };
 

@@ -6,7 +6,7 @@
 namespace grapevine::console {
 namespace {
 
-// Before the first table: later it would need a VACUUM.
+// Must run before the first table is created; later it would need a VACUUM.
 constexpr const char* kNewFile = R"sql(
 PRAGMA page_size = 4096;
 PRAGMA auto_vacuum = INCREMENTAL;

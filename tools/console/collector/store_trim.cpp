@@ -1,4 +1,4 @@
-// What goes when the store has reached its size, its age or the limit of a table.
+// Evicts data when the store reaches its size limit, its age limit, or a table's limit.
 
 #include <algorithm>
 #include <array>
@@ -12,7 +12,7 @@ namespace grapevine::console {
 namespace {
 
 constexpr int kPiecesMax = 1024;          // Bounds the work of one call.
-constexpr std::int64_t kRowsPiece = 512;  // Rows that go at once; of traces at most one more.
+constexpr std::int64_t kRowsPiece = 512;  // Rows deleted per step; traces may exceed it by one trace.
 constexpr std::int64_t kVacuumPages = 1024;
 constexpr base::Duration kUnused = std::chrono::minutes(5);  // A full table evicts rows unused for this long.
 
@@ -53,7 +53,7 @@ base::Status Store::trim_to(std::uint64_t bytes, std::int64_t now_ms) {
     return {};
 }
 
-// True while there may be more.
+// Returns true if more old rows may remain.
 base::Result<bool> Store::trim_age(std::int64_t cut_ms) {
     std::int64_t received_ms = 0;
     const auto kind = oldest(received_ms);

@@ -21,7 +21,8 @@
 
 namespace grapevine::console {
 
-// Empty: any. Kind and mesh are compared whole; node is an id, a name or a part of one; text is a part of the text.
+// An empty field matches everything. `kind` and `mesh` must match exactly. `node` is an id, a name or a part of one,
+// and `text` is a substring.
 struct TimelineFilter {
     std::uint64_t before_seq = 0;  // Only what came before; 0: up to now.
     std::size_t limit = 100;
@@ -43,7 +44,7 @@ public:
 
     // Restores the events of an earlier run, oldest first. `last_seq` is the highest sequence number ever used.
     void adopt(std::vector<TimelineEvent> events, std::uint64_t last_seq);
-    // The event gets the next sequence number and the wall clock, unless it has a time.
+    // Assigns the next sequence number, and the wall time if the event has no time yet.
     void add(TimelineEvent event, const Moment& at);
     // Adds the event unless it is a duplicate by `key`. `contrary` is the key of the event that it undoes.
     void add_once(const std::string& key, const std::string& contrary, TimelineEvent event, const Moment& at);

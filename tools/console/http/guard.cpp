@@ -11,7 +11,7 @@
 namespace grapevine::httpd {
 namespace {
 
-constexpr std::string_view kCookie = "__Host-grapevine-session";  // RFC 6265bis: of this host alone, and Secure.
+constexpr std::string_view kCookie = "__Host-grapevine-session";  // RFC 6265bis: host-only and Secure.
 constexpr std::string_view kSessionPath = "/api/session";
 constexpr std::string_view kBearer = "bearer ";
 
@@ -50,7 +50,7 @@ std::optional<HostPort> split_host(std::string_view text) {
     const std::string_view digits = text.substr(colon + 1);
     const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
     if (error != std::errc() || end != digits.data() + digits.size() || digits.starts_with('0'))
-        return std::nullopt;  // Browsers write a port in one way only.
+        return std::nullopt;  // Browsers always send the port in canonical form.
     out.port = port;
     return out;
 }

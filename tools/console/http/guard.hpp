@@ -36,7 +36,7 @@ namespace grapevine::httpd {
 enum class Access : std::uint8_t { full, read_only };
 enum class Scheme : std::uint8_t { http, https };
 
-// Whether two texts are the same, in a time that depends on the length of `given` alone.
+// Compares two strings in a time that depends only on the length of `given`.
 bool same_secret(std::string_view secret, std::string_view given);
 
 class Guard {
@@ -47,10 +47,10 @@ public:
         std::uint64_t host = 0, origin = 0, token = 0, read_only = 0, type = 0, rate = 0, method = 0;
     };
 
-    // `hosts`: names or addresses without a port that Host may have, beside our own address.
+    // `hosts` lists the names or addresses, without ports, that the Host header may have besides our own address.
     Guard(std::string token, Access access, Scheme scheme = Scheme::http, std::vector<std::string> hosts = {});
 
-    // The address that we listen on; before it is known nothing is admitted.
+    // Sets the listening address. Until then, all requests are refused.
     void listens_on(const base::SocketAddr& address) { address_ = address; }
     // Returns an error response if the request is refused.
     [[nodiscard]] std::optional<HttpResponse> check(const HttpRequest& request, base::TimePoint now);
@@ -60,7 +60,7 @@ public:
     // The answer to POST /api/session, once it was admitted.
     [[nodiscard]] HttpResponse session() const;
 
-    // Content-Security-Policy and what else every answer carries.
+    // The headers that every response carries, such as Content-Security-Policy.
     static std::vector<std::pair<std::string, std::string>> headers();
 
 private:

@@ -22,7 +22,7 @@ struct Inflater {
     Inflater& operator=(const Inflater&) = delete;
 };
 
-// zlib takes no const.
+// zlib's input pointer is not const.
 Bytef* input(std::string_view bytes) {
     return reinterpret_cast<Bytef*>(const_cast<char*>(bytes.data()));
 }

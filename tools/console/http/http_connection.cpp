@@ -23,7 +23,7 @@ using Tcp = asio::ip::tcp;
 using beast::error_code;
 
 constexpr std::size_t kDrainBytesMax = 8U * 1024U * 1024U;
-constexpr int kStreamSocketBytes = 64 * 1024;  // What the kernel may hold beside our backlog.
+constexpr int kStreamSocketBytes = 64 * 1024;  // The kernel's send buffer, in addition to our backlog.
 constexpr base::Duration kDrainTime = std::chrono::seconds(2);
 
 }  // namespace
@@ -67,10 +67,10 @@ void Connection::read_header() {
     http::async_read_header(stream_, buffer_, *parser_, bound(&Connection::on_header));
 }
 
-// Nothing of the body has been looked at yet.
+// Validates the header, before any of the body is read.
 std::optional<HttpResponse> Connection::refuse_header() {
     const auto& header = parser_->get();
-    // A proxy in front could read such a request otherwise than we do (RFC 9112, sections 3.2 and 6.3).
+    // A proxy in front of us could parse such a request differently (RFC 9112, sections 3.2 and 6.3).
     const std::size_t codings = header.count(http::field::transfer_encoding);
     const bool is_framed = codings == 0 || (codings == 1 && parser_->chunked() &&
                                             media_type(header[http::field::transfer_encoding]) == "chunked");

@@ -18,7 +18,7 @@ namespace grapevine::httpd {
 struct HttpRequest {
     std::string method;
     std::string path;          // Decoded, without the query.
-    std::string rest;          // What stands for the '*' of the route.
+    std::string rest;          // The part of the path that matched the route's '*'.
     std::string content_type;  // Lower case, without parameters; empty if absent.
     std::vector<std::pair<std::string, std::string>> parameters;
     std::string body;  // Inflated.
@@ -38,7 +38,7 @@ struct HttpRequest {
                                                      std::uint64_t high) const;
 };
 
-// A request that is under way: one connection, and which of its requests.
+// Identifies a pending request by its connection and its number on that connection.
 struct HttpExchange {
     std::uint64_t connection = 0;
     std::uint64_t request = 0;
@@ -52,7 +52,7 @@ struct HttpResponse {
     std::vector<std::pair<std::string, std::string>> headers{};
     // If set, the fields above are ignored and the response is sent with HttpServer::reply(), now or later.
     std::function<void(HttpExchange)> later{};
-    // Status, type and headers are sent now; what follows comes by HttpServer::push() until somebody closes.
+    // If set, the status and headers are sent now. HttpServer::push() sends the body until either side closes.
     std::function<void(HttpExchange)> stream{};
 };
 HttpResponse json_response(const boost::json::value& body, unsigned status = 200);
@@ -60,7 +60,7 @@ HttpResponse json_response(const boost::json::value& body, unsigned status = 200
 HttpResponse http_error(unsigned status, std::string_view message, std::string_view field = {});
 // Like http_error(), with the status and code derived from `error`.
 HttpResponse error_response(const base::Error& error);
-// With its body in gzip, unless that is short or has an encoding already. For clients that accept it.
+// Compresses the body with gzip, unless it is short or already encoded. The client must accept gzip.
 HttpResponse compressed(HttpResponse response);
 
 // A decimal number within [low, high]. The error names `name` and the bounds.

@@ -17,8 +17,9 @@ namespace beast = boost::beast;
 using Tcp = asio::ip::tcp;
 using beast::error_code;
 
-constexpr base::Duration kAcceptPause = std::chrono::milliseconds(100);       // When descriptors have run out.
-constexpr base::Duration kHandshakeStalled = std::chrono::milliseconds(250);  // Two ways around the world.
+constexpr base::Duration kAcceptPause = std::chrono::milliseconds(100);  // When descriptors have run out.
+// A round trip to the far side of the world.
+constexpr base::Duration kHandshakeStalled = std::chrono::milliseconds(250);
 
 Tcp::endpoint to_endpoint(const base::SocketAddr& address) {
     const io::NativeAddr native = io::to_native(address);

@@ -49,7 +49,7 @@ struct HttpLimits {
     std::size_t stream_backlog_max = 2U * 1024U * 1024U;  // Of one stream; the kernel holds some 64 KiB beside.
 };
 
-// What a server does with every request.
+// Settings that apply to every request.
 struct HttpPolicy {
     // Called before the body is read. If it returns a response, that is sent instead of running the handler.
     std::function<std::optional<HttpResponse>(const HttpRequest&)> gate{};
@@ -67,7 +67,7 @@ using HttpHandler = std::function<HttpResponse(const HttpRequest&)>;
 
 struct HttpRoute {
     std::string method;  // "GET", "POST"
-    std::string path;    // "/api/traces", or "/api/traces/*" for anything below; the first that fits serves.
+    std::string path;    // "/api/traces", or "/api/traces/*" for any path below. The first match wins.
     HttpHandler handler;
 };
 
@@ -104,9 +104,9 @@ public:
     HttpServer(const HttpServer&) = delete;
     HttpServer& operator=(const HttpServer&) = delete;
 
-    // In place of HttpPolicy::identity, for new connections.
+    // Replaces HttpPolicy::identity for new connections.
     void set_identity(io::TlsIdentity identity);
-    // The answer to a request whose handler said `later`; nothing happens if its connection is gone.
+    // Sends a deferred response (HttpResponse::later). Does nothing if the connection is closed.
     void reply(HttpExchange exchange, HttpResponse response);
     // Appends to a stream. Returns false if the stream is closed, or is dropped by this call.
     bool push(HttpExchange exchange, std::string_view text);

@@ -99,7 +99,7 @@ private:
     std::unique_ptr<io::ByteStream> stream_;
     io::TaskId timer_;
     bool expired_ = false;
-    bool greeted_ = false;  // As of TLS.
+    bool greeted_ = false;  // The client's first byte was that of a TLS handshake.
 };
 
 }  // namespace grapevine::httpd

@@ -1,9 +1,9 @@
 #pragma once
 
-// The target of a request, "/api/traces?limit=5", in its parts.
+// Parses a request target, such as "/api/traces?limit=5".
 //
-// Rules: origin form only (RFC 9112 section 3.2.1). "%XX" becomes its byte and must be whole; '+' in the query is a
-// space, as forms have it. A parameter without '=' has an empty value; of a name that comes twice the first counts.
+// Only the origin form is accepted (RFC 9112 section 3.2.1). "%XX" is decoded and must be complete. '+' in the query is
+// a space, as in HTML forms. A parameter without '=' has an empty value. If a name repeats, the first value wins.
 
 #include <cstddef>
 #include <string>

@@ -39,7 +39,7 @@ public:
     std::vector<AlertNotice> look(const World& world, const Moment& at);
     // Alerts that have been reported and are still active.
     [[nodiscard]] std::vector<AlertNotice> standing() const;
-    // When to look again although nothing has changed.
+    // When to call look() again even if nothing changes.
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
 private:

@@ -64,7 +64,7 @@ void Feed::scan() {
     std::map<Id, io::NodeRecord> present;
     for (io::NodeRecord& record : io::NodeRegistry(registry_).list())
         if (const auto id = Id::parse(record.id)) present.emplace(*id, std::move(record));
-    // A node that answers runs, even if a cleaner or a full disk has taken its entry.
+    // A node that answers is running, even if its registry entry was lost to a file cleaner or a full disk.
     for (const auto& [id, node] : nodes_)
         if (node.follower->is_open()) present.emplace(id, node.record);
     std::set<std::string> meshes;
@@ -84,7 +84,7 @@ void Feed::scan() {
     std::erase_if(meshes, [&](const std::string& mesh) {
         const bool gone =
             std::none_of(present.begin(), present.end(), [&](const auto& entry) { return entry.second.mesh == mesh; });
-        if (gone)  // No source any more; what it means for the mesh, the world says.
+        if (gone)  // The source is gone. The world decides what that means for the mesh.
             world_.on_source_gone("mesh " + mesh, moment());
         return gone;
     });
@@ -141,13 +141,13 @@ void Feed::on_event(const Id& id, const boost::json::object& object) {
     if (!event) {
         if (is_issue(object))
             node.follower->ask(Query::status);
-        else if (speaks)  // "updated", most of all.
+        else if (speaks)  // Mostly "updated" events.
             node.follower->ask_later(Query::directory, looked() ? kRowsEvery : kRowsIdle);
         return;
     }
     world_.on_event(id, *event, moment());
     if (node.follower->is_asking(Query::directory))
-        node.follower->ask(Query::directory);  // The answer may be older than this.
+        node.follower->ask(Query::directory);  // The pending answer may predate this event.
     if (event->kind == MeshEvent::Kind::neighbor_up || event->kind == MeshEvent::Kind::neighbor_down)
         node.follower->ask(Query::status);
     if (speaks && event->kind == MeshEvent::Kind::joined) node.follower->ask_later(Query::directory, kRowsSoon);

@@ -37,7 +37,7 @@ public:
     // Error: too many are watched.
     virtual base::Status watch(const std::string& mesh) = 0;
     virtual void unwatch(const std::string& mesh) = 0;
-    // Nothing: it is not watched.
+    // Returns nullopt if the mesh is not watched.
     [[nodiscard]] virtual std::optional<Source> source(const std::string& mesh) const = 0;
     // Ages count back from `now`.
     [[nodiscard]] virtual std::vector<DirectoryRow> rows(const std::string& mesh, base::TimePoint now) const = 0;

@@ -17,7 +17,7 @@ namespace grapevine::console {
 inline constexpr std::size_t kRowsOfAnswerMax = 16'384;
 inline constexpr std::size_t kIssuesOfAnswerMax = 128;
 inline constexpr std::size_t kIssueTextMax = 2048;
-inline constexpr std::size_t kIdsOfRowMax = 64;  // Neighbours, accusers, addresses; what is beyond is left out.
+inline constexpr std::size_t kIdsOfRowMax = 64;  // Neighbours, accusers or addresses per row; the rest are dropped.
 
 // The answer to {"op":"ls"}, whose ages count back from `now`.
 base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, base::TimePoint now);
@@ -27,7 +27,7 @@ base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line);
 base::Result<std::vector<IssueFact>> decode_issues(std::string_view line);
 // The load in a `status` answer, or nullopt if the node reports none.
 std::optional<LoadFact> decode_load(std::string_view line);
-// A line of `watch`; nothing for one that does not concern the world.
+// Decodes a line of `watch`. Returns nullopt if it does not affect the world.
 std::optional<MeshEvent> decode_event(const boost::json::object& object);
 
 }  // namespace grapevine::console

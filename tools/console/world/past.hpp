@@ -45,7 +45,7 @@ public:
     void replaced(const LinkId& id, std::optional<LinkRow> before, base::WallTime at);
 
     [[nodiscard]] std::uint64_t since_unix_ms() const { return since_; }
-    // Undoes in `present` what came after `unix_ms`.
+    // Rolls `present` back to its state at `unix_ms`.
     void undo(std::uint64_t unix_ms, PastWorld& present) const;
     [[nodiscard]] std::size_t size() const { return records_.size(); }
 

@@ -28,7 +28,7 @@ bool is_over_cpu(const Load& load);
 bool is_over_memory(const Load& load);
 Trouble trouble_of(const NodeRow& row);
 
-// Best last, so that the smaller is the worse.
+// Worst first.
 enum class Overall : std::uint8_t { critical, warning, unknown, info, well };
 std::string_view name(Overall overall);
 Overall overall_of(Severity severity);
@@ -36,7 +36,7 @@ Overall overall_of(Severity severity);
 struct Assessment {
     Overall overall = Overall::unknown;
     std::string text;
-    std::string alert;                // The key of the alert that the text is about; empty: of none.
+    std::string alert;                // The key of the alert that the text describes, if any.
     std::uint64_t since_unix_ms = 0;  // When that alert began; 0 if there is none.
     std::size_t seen = 0;             // Alerts that an operator has seen.
 };

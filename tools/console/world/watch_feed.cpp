@@ -109,7 +109,7 @@ void WatchFeed::take_rows(const std::string& mesh, Watch& watch) {
     refresh_later();
 }
 
-// A digest that is only newer causes no event, so all viewers' rows are read once in a while.
+// A digest with unchanged content causes no event, so all viewers' rows are reread periodically.
 void WatchFeed::take_dirty() {
     for (auto& [mesh, watch] : watches_)
         if (watch.viewer) take_rows(mesh, watch);

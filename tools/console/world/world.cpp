@@ -31,7 +31,7 @@ bool World::reaches(Version version) const {
 void World::on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) {
     const MeshRow* mesh = name.starts_with("mesh ") ? meshes_.find(name.substr(5)) : nullptr;
     if (state == SourceState::down && mesh != nullptr && mesh->over)
-        return on_source_gone(name, at);  // Nobody is to tell.
+        return on_source_gone(name, at);  // All its nodes have left, so silence is expected.
     const SourceRow* row = sources_.find(name);
     if (row != nullptr && row->state == state && row->text == text) return;
     const bool same = row != nullptr && row->state == state;
@@ -82,7 +82,7 @@ void World::on_viewer(base::EndpointId viewer, const std::string& mesh, const Mo
     Info& info = infos_[viewer];
     const ProcessState process = info.process;
     if (process == ProcessState::none || process == ProcessState::starting || process == ProcessState::ended) {
-        info.ended.clear();  // Somebody else than the supervisor may have started it again.
+        info.ended.clear();  // It may have been restarted without the supervisor.
         info.end_was_asked = false;
         set_process(viewer, ProcessState::ready, at);
     }
@@ -164,7 +164,7 @@ void World::on_row(base::EndpointId viewer, const DirectoryRow& row, const Momen
     settle_links(at);
 }
 
-// The row of the larger sequence wins.
+// The row with the higher sequence number wins.
 void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
     const NodeRow* known = nodes_.find(row.id);
     if (known == nullptr && nodes_.size() >= kNodesMax) {
@@ -188,7 +188,7 @@ void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
         relink(row.id, at);
         tell_arrival(row, viewer, at);
     } else if (infos_[row.id].missed) {
-        tell_arrival(row, viewer, at);  // After a partition it may be back with the digest that it had.
+        tell_arrival(row, viewer, at);  // After a partition it may return with an unchanged digest.
     }
 }
 

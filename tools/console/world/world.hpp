@@ -55,19 +55,21 @@ public:
     static constexpr std::size_t kAlertsMax = 4096;
     static constexpr std::size_t kFlowsMax = 1024;
     static constexpr std::size_t kSamplesMax = 500;
-    static constexpr std::size_t kExperimentNewsMax = 500;  // A browser that opens later asks for all.
-    static constexpr std::size_t kLoadsMax = 60;            // Of a node: some ten minutes.
+    static constexpr std::size_t kExperimentNewsMax = 500;  // A browser that opens later fetches all of them.
+    static constexpr std::size_t kLoadsMax = 60;            // Per node; about ten minutes.
     static constexpr base::RateLimit kSampleRate{50, 50};
     static constexpr base::Duration kSplitAfter = std::chrono::seconds(10);
     static constexpr base::Duration kSplitEvery = std::chrono::seconds(1);
-    static constexpr base::Duration kFlowStep = std::chrono::seconds(10);  // Six of them are the minute that counts.
+    // Six steps make up a flow's one-minute window.
+    static constexpr base::Duration kFlowStep = std::chrono::seconds(10);
     static constexpr base::Duration kGoneShown = std::chrono::minutes(10);
     static constexpr base::Duration kUnknownShown = std::chrono::hours(1);
     static constexpr base::Duration kStartMax = std::chrono::seconds(30);  // A slower start raises an alert.
     static constexpr base::Duration kTidyEvery = std::chrono::seconds(30);
     static constexpr base::Duration kAnswerFresh = std::chrono::seconds(15);
     static constexpr base::Duration kExportFresh = std::chrono::seconds(130);  // Two default export intervals.
-    static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);    // All of its directory is here.
+    // Time for a new mesh's directory to arrive.
+    static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);
 
     struct Counters {
         std::uint64_t changes = 0;
@@ -79,7 +81,7 @@ public:
 
     void on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) override;
     void on_source_gone(const std::string& name, const Moment& at) override;
-    // What is wrong with the console's own certificate; empty: nothing.
+    // Reports a problem with the console's own certificate. An empty `problem` clears it.
     void on_own_certificate(Severity severity, const std::string& problem, const Moment& at);
     void on_unheard(std::size_t nodes) override;
     void on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) override;
@@ -161,9 +163,9 @@ private:
         bool supervised = false;
         std::string ended;  // How its process ended.
         bool end_was_asked = false;
-        std::vector<Id> buried_by;              // Who accused it when it died.
+        std::vector<Id> buried_by;              // Its accusers when it was declared dead.
         std::uint64_t life = 0;                 // started_unix_ms of the last incarnation whose start was reported.
-        std::optional<base::TimePoint> missed;  // When somebody said that it is gone.
+        std::optional<base::TimePoint> missed;  // When a viewer reported it as gone.
         std::deque<LoadPoint> loads;
         std::optional<base::TimePoint> answered;  // When a load report was last added to its history.
         std::vector<Id> said;                     // Neighbours by its own report, sorted.

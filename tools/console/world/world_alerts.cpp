@@ -93,7 +93,7 @@ void World::judge(const Id& id, const NodeRow* row, const Moment& at) {
         Severity::warning, name + " uses " + mebibytes(load.memory_kib) + " of " + mebibytes(load.memory_budget_kib));
 }
 
-// Issues that are not listed any more are over.
+// Clears the issues that are no longer listed.
 void World::set_issues(const Id& id, std::span<const IssueFact> issues, Issues& standing, const Moment& at) {
     const NodeRow* row = nodes_.find(id);
     const std::string name = row != nullptr && !row->digest.name.empty() ? row->digest.name : id.short_hex();

@@ -1,4 +1,4 @@
-// What nodes say as it happens: to the timeline, and at once to the directory of the one that says it.
+// Applies the events that nodes report to the timeline, and to the reporting node's directory.
 
 #include <algorithm>
 

@@ -1,5 +1,4 @@
-// Faults that somebody does to the nodes on purpose: for browsers as they come, and in the timeline beside what they
-// cause.
+// Injected faults. They are forwarded to browsers, and recorded in the timeline next to their effects.
 
 #include <algorithm>
 #include <utility>

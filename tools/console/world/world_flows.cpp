@@ -24,8 +24,8 @@ base::Duration age_of(const MessageSample& message, const Moment& at) {
 
 }  // namespace
 
-// A message that reached nobody counts for a node that its name stands for. If the sender has flows to several, it
-// counts for the one with the fewest failures, so that all of them are shown as failing.
+// An undelivered message is attributed to a node that matches its target name. If the sender has flows to several, the
+// one with the fewest failures is chosen, so that eventually all of them are shown as failing.
 std::optional<base::EndpointId> World::receiver_of(const Id& from, const MessageSample& message) const {
     if (const auto id = Id::parse(message.to.empty() ? message.name : message.to)) return *id;
     const auto name = wire::split_name(wire::split_service(message.name).node);
@@ -77,7 +77,7 @@ void World::count_flow(const MessageSample& message, const Moment& at) {
     put_link(id, row_of_flow(id, flow, at), at);
 }
 
-// Nothing: the flow is over.
+// Returns nullopt if the flow has ended.
 std::optional<LinkRow> World::row_of_flow(const LinkId& id, const Flow& flow, const Moment& at) const {
     const base::TimePoint oldest_step = flows_step_.value_or(at.now) - kFlowStep * (std::ssize(flow.from_a) - 1);
     const base::Duration time = std::max(at.now - std::max(flow.began, oldest_step), kFlowTimeMin);

@@ -28,7 +28,7 @@ struct NeighborFact {
 // What a node uses now, by its own report.
 struct LoadFact {
     Load load;
-    std::uint64_t messages_sent = 0, messages_received = 0;  // Of gossip, in this incarnation.
+    std::uint64_t messages_sent = 0, messages_received = 0;  // Gossip messages in this incarnation.
 };
 
 // Something that is wrong with a node, by its own report (docs/reference/health.md).
@@ -68,7 +68,7 @@ struct MeshEvent {
 struct ProcessFact {
     std::string name;
     std::string mesh;
-    std::string id;  // Empty until it was ready once.
+    std::string id;  // Empty until the node has first become ready.
     ProcessState state = ProcessState::none;
     std::string event{};  // "spawn", "ready", ...; empty for a snapshot rather than a change.
     std::string text{};   // How it ended.
@@ -81,7 +81,7 @@ struct ProcessFact {
 struct ExperimentFact {
     std::string json;   // {"run":{...},"news":{...}} for browsers, as it came.
     std::string event;  // Of `news`: "applied", "reverted", ...; empty: only the run has changed.
-    std::vector<std::string> faults{}, targets{};  // Of "applied": as text; names of nodes, or URLs of relays.
+    std::vector<std::string> faults{}, targets{};  // Set for "applied". Targets are node names or relay URLs.
     bool is_control = false;                       // A negative control: no fault was injected.
     bool is_over = false;
 };
@@ -118,7 +118,7 @@ public:
     // A message that has its outcome. It counts for a flow, and may become a sample.
     virtual void on_message(MessageSample sample, const Moment& at) = 0;
     virtual void on_experiment(const ExperimentFact& fact, const Moment& at) = 0;
-    // Something that the user did here.
+    // Records a user's action in this console.
     virtual void on_note(TimelineEvent event, const Moment& at) = 0;
     // Marks an alert as seen. Returns false if it does not exist.
     virtual bool on_alert_seen(const std::string& alert, const Moment& at) = 0;

@@ -1,4 +1,4 @@
-// Links: who says them, who is eager on them, and which path they take.
+// Overlay links: which ends report them, which ends are eager, and which path they take.
 
 #include <algorithm>
 

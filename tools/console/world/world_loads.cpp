@@ -1,4 +1,4 @@
-// Loads: what digests and answers say of them, and their history.
+// The loads that nodes report in digests and in `status` answers, and their history.
 
 #include <algorithm>
 

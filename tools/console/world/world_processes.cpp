@@ -1,4 +1,4 @@
-// Processes: what a supervisor says of those that it started.
+// Applies the supervisor's reports about its processes.
 
 #include <algorithm>
 

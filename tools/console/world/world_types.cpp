@@ -78,7 +78,7 @@ std::string_view name(Eager eager) {
 
 bool is_down(const NodeRow& node) {
     if (node.process == ProcessState::wedged || node.process == ProcessState::starting)
-        return false;  // That is said instead.
+        return false;  // Reported as wedged or starting instead.
     const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !io::ended_in_order(node.ended);
     // A requested kill counts as down only once the mesh has detected it, or if only the supervisor knows the node.
     const bool told = node.state != NodeState::left && (!node.end_was_asked || node.state == NodeState::unknown);

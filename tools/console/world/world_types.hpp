@@ -28,7 +28,7 @@ enum class KnownVia : std::uint8_t { self, gossip, sync, watch };
 enum class SourceState : std::uint8_t { up, down };
 enum class Severity : std::uint8_t { info, warning, critical, unknown };
 enum class LinkKind : std::uint8_t { overlay, delivery };
-// Which ends of a link say something, or are eager.
+// Selects the ends of a link, such as those that report it.
 enum class Ends : std::uint8_t { none, a, b, both };
 // Which ends of a link are eager; `unknown` if the reporting end is not queried.
 enum class Eager : std::uint8_t { neither, a, b, both, unknown };
@@ -77,7 +77,7 @@ struct NodeRow {
     bool supervised = false;                     // The supervisor can stop and restart it.
     std::string ended;                           // How its process ended; empty while it runs, or where nobody knows.
     bool end_was_asked = false;                  // By an operator.
-    std::vector<base::EndpointId> suspected_by;  // Of a dead one: who declared it dead.
+    std::vector<base::EndpointId> suspected_by;  // For a dead node: the nodes that declared it dead.
     std::size_t peers = 0;
     std::uint64_t since_unix_ms = 0;  // When it entered this state.
     friend bool operator==(const NodeRow&, const NodeRow&) = default;
@@ -86,13 +86,13 @@ struct NodeRow {
 // Whether the mesh has declared the node dead, or its process has ended unexpectedly.
 bool is_down(const NodeRow& node);
 
-// What a node said of itself at one time.
+// One sample of a node's reported load.
 struct LoadPoint {
     std::uint64_t unix_ms = 0;
     std::uint32_t cpu_millicores = 0;
     std::uint32_t memory_kib = 0;
-    std::uint64_t messages = 0;  // Sent and received, ever in its incarnation.
-    std::uint64_t sent = 0;      // Those of them that it sent.
+    std::uint64_t messages = 0;  // Total sent and received in this incarnation.
+    std::uint64_t sent = 0;      // Total sent.
 };
 
 // a < b.
@@ -104,9 +104,9 @@ struct LinkId {
 inline LinkId link_of(const base::EndpointId& one, const base::EndpointId& other, LinkKind kind) {
     return one < other ? LinkId{one, other, kind} : LinkId{other, one, kind};
 }
-// How the packets of a link go, as one of its ends says.
+// A link's path, as reported by one of its ends.
 struct LinkPath {
-    std::string relay;  // Its URL; empty: they go directly.
+    std::string relay;  // The relay's URL; empty for a direct path.
     std::uint64_t rtt_us = 0;
     friend bool operator==(const LinkPath&, const LinkPath&) = default;
 };
@@ -126,7 +126,7 @@ struct MeshRow {
     std::size_t members = 0;
     std::size_t suspected = 0;
     std::size_t viewers = 0;  // Nodes whose directory of it is known.
-    bool known = false;       // Otherwise all of it is unknown.
+    bool known = false;       // If false, no directory of this mesh is available.
     bool over = false;        // Its last node has left, so no data is expected.
     bool split = false;       // The directories have disagreed for a while.
     std::uint64_t since_unix_ms = 0;

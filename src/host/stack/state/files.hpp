@@ -20,7 +20,7 @@ struct FileName {
     std::string_view name;
 };
 
-// What a write survives. A crash of the process leaves the old content or the new in either case.
+// The failure that a write must survive. Either way, a process crash leaves the old content or the new.
 enum class Survives : std::uint8_t { crash, power_cut };
 
 class Files {

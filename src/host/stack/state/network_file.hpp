@@ -46,14 +46,14 @@ struct NetworkState {
     friend bool operator==(const NetworkState&, const NetworkState&) = default;
 };
 
-// `now` is the wall clock: ages become dates, and dates ages. A date in the future counts as now.
+// `now` is the wall clock, for converting between ages and dates. A date in the future counts as now.
 std::string encode(const NetworkState& state, base::WallTime now);
 // Errors begin with `subject`.
 base::Result<NetworkState> decode_network_state(std::string_view subject, std::string_view text, base::WallTime now);
 
 // Errors: not_found; a file that is unreadable, too long, or damaged.
 base::Result<NetworkState> read_network_file(const Files& files, base::WallTime now);
-// Atomically, but without waiting for the disk: after a power cut it may be an older one, or damaged.
+// Writes atomically but does not sync, so after a power cut the file may be old or damaged.
 base::Status write_network_file(Files& files, const NetworkState& state, base::WallTime now);
 
 }  // namespace grapevine::stack

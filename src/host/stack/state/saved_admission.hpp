@@ -49,7 +49,7 @@ base::Status save_first_issuer(Files& files, const base::SecretKey& key, const w
 // Fails for an invalid id, or if the second authority is not distinct from the first.
 base::Result<Trust> configured_trust(const AdmissionSettings& settings);
 
-// `kept`: the data directory; null: there is none. The caller sets AdmissionConfig::wall and keep.
+// `kept` is the data directory, or null if there is none. The caller sets AdmissionConfig::wall and keep.
 base::Result<node::AdmissionConfig> admission_config(const AdmissionSettings& settings, const Files* kept,
                                                      base::WallTime now, const Warn& warn);
 // For AdmissionConfig::keep.

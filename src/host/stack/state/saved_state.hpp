@@ -1,6 +1,6 @@
 #pragma once
 
-// What a node takes from its data directory when it starts, and writes there while it runs: its admission
+// Loads a node's state from its data directory at startup, and saves it while the node runs. The state is its admission
 // (saved_admission.hpp), and its ports and peers (network_file.hpp).
 //
 // Rules for the file `network`

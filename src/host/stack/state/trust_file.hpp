@@ -27,7 +27,7 @@ struct KeptTrust {
     Trust now;
     friend bool operator==(const KeptTrust&, const KeptTrust&) = default;
 };
-// "MESH CONFIGURED NOW" in one line; a trust is "open", an id, or two with a comma.
+// Encodes one line, "MESH CONFIGURED NOW". Each of the last two is "open", an id, or two ids separated by a comma.
 std::string encode_trust(const KeptTrust& kept);
 base::Result<KeptTrust> decode_trust(std::string_view subject, std::string_view text);
 

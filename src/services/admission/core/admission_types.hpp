@@ -47,7 +47,7 @@ struct Config {
     base::Duration recheck_min = std::chrono::seconds(1);
     base::Duration recheck_max = std::chrono::minutes(1);
     std::size_t verified_max = 1024;  // Size of the private signature cache.
-    // Shared by the nodes of one process, outlives them; null: this node has a memo of its own.
+    // Signature cache that a process's nodes share, and that outlives them. If null, a private cache is used.
     base::VerificationMemo* verified = nullptr;
 };
 
@@ -107,7 +107,7 @@ struct Holder {
     friend auto operator<=>(const Holder&, const Holder&) = default;
 };
 
-// Their tickets are revoked: close their sessions and drop their entries.
+// These holders' tickets were revoked. Close their sessions and remove their directory entries.
 struct Revoked {
     std::vector<Holder> holders;  // Ascending.
     friend bool operator==(const Revoked&, const Revoked&) = default;

@@ -1,7 +1,7 @@
 #pragma once
 
-// What the authority of a closed mesh signs: admission tickets and removals. These are pure functions; the
-// caller provides the key and the time.
+// Signs admission tickets and removals as the authority of a closed mesh. These are pure functions; the caller provides
+// the key and the time.
 
 #include <cstdint>
 #include <optional>
@@ -17,12 +17,12 @@
 
 namespace grapevine::admission {
 
-// Sets the time of signing, sorts the rights, and signs the ticket. Errors name the node and the rule: names, types, an
-// expiry that has passed, and wire::kHandSignedLifeMaxS.
+// Sets the time of signing, sorts the rights, and signs the ticket. Fails for an invalid name or type, a past expiry,
+// or a lifetime above wire::kHandSignedLifeMaxS. Errors name the node and the rule.
 base::Result<wire::SignedTicket> make_ticket(const base::SecretKey& authority, wire::AdmissionTicket ticket,
                                              base::WallTime wall);
 
-// Until when a removal must last to outlive every ticket that it voids. `ticket` is the node's newest one, or null.
+// Returns the expiry a removal needs to outlive every ticket that it voids. `ticket` is the node's newest, or null.
 [[nodiscard]] std::uint64_t removal_expiry(const wire::AdmissionTicket* ticket, base::WallTime wall);
 
 // One labelled line of human-readable output.

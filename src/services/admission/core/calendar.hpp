@@ -11,7 +11,7 @@
 
 namespace grapevine::admission {
 
-// "2026-11-28T07:56:41Z", by RFC 3339 section 5.6. What lies after the year 9999 is shown as its last second.
+// Formats as "2026-11-28T07:56:41Z" (RFC 3339 section 5.6). Times are clamped to the end of the year 9999.
 std::string utc_text(std::uint64_t unix_s);
 
 // Parses the format of utc_text(), or a date alone ("2026-11-28"), meaning midnight. Only UTC is accepted. The error

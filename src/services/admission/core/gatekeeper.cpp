@@ -125,7 +125,7 @@ std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& deni
     const wire::Peering* with = peering(applicant.mesh);
     if (!ticket || !(trusts(ticket->authority) || (with != nullptr && with->authority == ticket->authority)))
         return words;
-    const std::string subject = subject_of(applicant);  // Only the denials of judge() begin with it.
+    const std::string subject = subject_of(applicant);  // Only denials from judge() start with this prefix.
     return words + ": " + denial.message.substr(denial.message.starts_with(subject) ? subject.size() : 0);
 }
 

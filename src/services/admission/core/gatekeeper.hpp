@@ -84,9 +84,9 @@ public:
     [[nodiscard]] bool closed() const { return policy_.authority.has_value(); }
     [[nodiscard]] const base::EndpointId& self() const { return self_; }
     [[nodiscard]] const Policy& policy() const { return policy_; }
-    // Null: holds no grant.
+    // Returns null if the holder has no grant.
     [[nodiscard]] const Grant* find(const Holder& holder) const;
-    // Whether the tickets of this authority count.
+    // Whether this authority's tickets are accepted.
     [[nodiscard]] bool trusts(const base::EndpointId& authority) const { return trusts(policy_, authority); }
     [[nodiscard]] const Records& records() const { return records_; }
     // Returns the peering with `mesh`, or null.

@@ -51,7 +51,7 @@ void Gatekeeper::review_own(Effects& out) {
     const auto ticket = wire::read_ticket(policy_.own_ticket);
     const bool is_void = ticket && records_.voiding(ticket->authority, ticket->value) != nullptr;
     if (std::exchange(own_.is_void, is_void) == is_void) return;
-    own_.lost = false;  // If it has expired as well, the next deadline says so again.
+    own_.lost = false;  // If the ticket has also expired, the next deadline reports that again.
     is_void ? lose_own(Cause::revoked, out) : void(out.emplace_back(OwnTicketRestored{}));
     if (!is_void) check_at_ = base::TimePoint{};
 }
@@ -72,7 +72,7 @@ tl::expected<wire::SignedTicket, Denial> Gatekeeper::examine_renewable(const bas
     const auto read = wire::read_ticket(ticket);
     if (!closed() || !read || !read->value.issuance)
         return tl::unexpected(Denial{Cause::no_ticket, "not a ticket signed by an issuer"});
-    // As a visitor, because its type does not matter.
+    // Check it as a visitor's ticket, which skips the check of the node's type.
     return examine_but_expiry(rules_for(policy_, ticket), {node, Use::visitor, "", ticket}, memo());
 }
 

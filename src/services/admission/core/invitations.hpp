@@ -1,7 +1,7 @@
 #pragma once
 
 // The invitations that one issuer has made (services/admission/wire/join_token.hpp), and how often each was used. Only
-// this issuer redeems them. So a token never admits more nodes than it is good for, whatever the network does.
+// this issuer redeems them, so a token never exceeds its number of uses, even during a partition.
 //
 // An invitation is forgotten when it expires. There are at most kInvitationsMax.
 
@@ -35,7 +35,7 @@ struct InvitationState {
     std::uint64_t made_unix_ms = 0;
     std::uint32_t used = 0;
     bool is_withdrawn = false;
-    // The last kRedeemersKept nodes that used it, and when. One whose answer was lost may ask again.
+    // The last kRedeemersKept nodes that used it, and when, so that a node whose answer was lost can ask again.
     std::vector<std::pair<base::EndpointId, std::uint64_t>> redeemers{};
     [[nodiscard]] std::uint64_t expires_unix_s() const { return made_unix_ms / 1000 + terms.life_s; }
     friend bool operator==(const InvitationState&, const InvitationState&) = default;
@@ -44,8 +44,8 @@ struct InvitationState {
 // Keyed by the invitation's public key.
 using Invitations = std::map<base::EndpointId, InvitationState>;
 
-// For a restart. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, made u64, used
-// u32, withdrawn bool, list of (node, time u64)).
+// Encodes for saving. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, made u64,
+// used u32, withdrawn bool, list of (node, time u64)).
 base::Bytes encode_invitations(const Invitations& invitations);
 base::Result<Invitations> decode_invitations(base::ByteView bytes);
 

@@ -17,7 +17,7 @@ wire::TicketAnswer answer_with(const base::Result<wire::SignedTicket>& ticket) {
     return {Verdict::granted, {}, ticket->envelope};
 }
 
-// The id after this one, as a number.
+// Returns id + 1, treating the id as a number.
 base::EndpointId successor(base::EndpointId id) {
     for (auto byte = id.bytes.rbegin(); byte != id.bytes.rend() && ++*byte == 0;)
         ++byte;

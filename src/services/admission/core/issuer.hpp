@@ -1,14 +1,14 @@
 #pragma once
 
-// What an issuer signs, within its certificate (services/admission/wire/issuer_certificate.hpp): invitations, tickets
-// and records. These are pure functions; the caller provides the time, and keeps the invitations.
+// Signs invitations, tickets and records within the limits of an issuer's certificate
+// (services/admission/wire/issuer_certificate.hpp). The caller provides the time, and stores the invitations.
 //
 // Rules
-//  1. A ticket lasts for the certificate's ticket life, and ends with the certificate at the latest.
-//  2. Only a ticket of an issuer is renewed, with the same rights. The authority's own tickets end when it said.
+//  1. A ticket has the lifetime that the certificate specifies, but never outlasts the certificate.
+//  2. Only issuer-signed tickets are renewed, with the same rights. Tickets signed by the authority are not extended.
 //  3. A node that was removed needs an invitation that was made after its removal.
-//  4. A removal lasts until every ticket that it voids has lapsed. An issuer that hears of one late may have renewed
-//     the ticket meanwhile, so it signs a longer one (prolonged()).
+//  4. A removal lasts until every ticket that it voids has lapsed. An issuer that learns of a removal late may have
+//     renewed the ticket meanwhile, so it signs a longer removal (prolonged()).
 //  5. Nothing is signed while the clock is before the certificate's date, as on a machine that has just booted without
 //     a clock.
 
@@ -43,10 +43,10 @@ public:
     // `peer` must be authenticated. An unknown invitation is rejected before any signature check, so guesses are cheap.
     wire::TicketAnswer redeem(Invitations& invitations, const base::EndpointId& peer, base::ByteView application,
                               const Records& records, base::WallTime wall) const;
-    // The ticket has passed Gatekeeper::examine_renewable().
+    // The ticket must have passed Gatekeeper::examine_renewable().
     [[nodiscard]] wire::TicketAnswer renew(wire::AdmissionTicket ticket, base::WallTime wall) const;
 
-    // Revokes a ticket that a narrower one has replaced. Nothing: this issuer may not.
+    // Revokes a ticket that a narrower one has replaced. Returns nullopt if this issuer is not allowed to.
     [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::AdmissionTicket& older,
                                                               base::WallTime wall) const;
     // `ticket` is the node's newest one, or null. Fails if the node is an issuer, or has a type that we may not grant.
@@ -63,7 +63,7 @@ private:
     [[nodiscard]] const wire::IssuerCertificate& limits() const { return certificate_.value; }
     [[nodiscard]] base::Result<wire::SignedTicket> issue(const base::EndpointId& node, wire::Rights rights,
                                                          wire::Issuance issuance, base::WallTime wall) const;
-    // When a ticket that this issuer signs now lapses.
+    // Returns when a ticket signed now would stop being renewable.
     [[nodiscard]] std::uint64_t lapse_of_new(base::WallTime wall) const;
     [[nodiscard]] base::Result<wire::SignedRecord> sign(wire::MeshRecord record, base::WallTime wall) const;
 
@@ -71,9 +71,9 @@ private:
     const wire::SignedCertificate& certificate_;
 };
 
-// What the authority signs to revoke a stolen issuer. The nodes of the tickets in `kept` stay, with the rights that
-// these give. `trusted` are the issuer's records from before the theft, which the authority signs again. They come
-// first, so that none lapses in between.
+// Signs, as the authority, the records that revoke a compromised issuer. The nodes in `kept` remain members, with the
+// rights in those tickets. `trusted` holds the issuer's records from before the theft. They are signed again and come
+// first in the result, so that none lapses in between.
 base::Result<std::vector<wire::SignedRecord>> revoke_issuer(const base::SecretKey& authority,
                                                             const wire::IssuerCertificate& stolen,
                                                             const std::vector<wire::AdmissionTicket>& kept,

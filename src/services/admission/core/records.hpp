@@ -4,15 +4,16 @@
 // result does not depend on the order in which they arrive, so nodes agree once they have exchanged them.
 //
 // Rules
-//  1. A removal voids the tickets of its node that were first granted until its time. An issuer removes only nodes
-//     whose types it may grant, and never another issuer. So a stolen issuer cannot expel those who can revoke it.
-//     While a mesh has two authorities, each voids only its own tickets, because the older one may be stolen.
-//  2. No removal replaces another. So a thief cannot shorten one, not even one of the issuer that was stolen.
-//  3. Records that rest on a revoked issuer are dropped and refused. Its own tickets are void, and so are those
-//     that rest on it, unless the revocation keeps their node as it was admitted.
+//  1. A removal voids its node's tickets that were first granted at or before the removal's time. An issuer removes
+//     only nodes whose types it may grant, and never another issuer. So a stolen issuer cannot expel the nodes that can
+//     revoke it. While a mesh has two authorities, each voids only its own tickets, because the older one may be
+//     stolen.
+//  2. A removal never replaces another. So a thief cannot shorten a removal, even one signed by the stolen issuer.
+//  3. Records that a revoked issuer signed or sponsored are dropped and refused. The issuer's own tickets are void. So
+//     are the tickets that it signed or sponsored, unless the revocation lists that admission of the node as kept.
 //  4. Of the peerings with one mesh, the one that was changed last stays.
-//  5. A record is dropped when it expires. A removal expires when no ticket that it voids can be valid or renewed any
-//     more, so the table follows the rate of removals and not their total.
+//  5. A record is dropped when it expires. A removal expires once no ticket that it voids is valid or renewable, so the
+//     table's size depends on the rate of removals, not on their total.
 //
 // One signer has at most kRecordsOfSignerMax records, and a mesh kPeeringsMax peerings. Further ones are refused.
 
@@ -51,16 +52,16 @@ public:
     // Filters peerings first, so that `keeps` can depend on the remaining ones.
     void keep_if(const std::function<bool(const wire::SignedRecord&)>& keeps);
 
-    // Returns the record that voids this authority's ticket, or null. A replacement only if there is no other.
+    // Returns the record that voids this authority's ticket, or null. Prefers any other record to a replacement.
     [[nodiscard]] const wire::SignedRecord* voiding(const base::EndpointId& authority,
                                                     const wire::AdmissionTicket& ticket) const;
     [[nodiscard]] bool is_revoked(const base::EndpointId& authority, const base::EndpointId& issuer) const;
     [[nodiscard]] std::vector<const KeptRecord*> removals_of(const base::EndpointId& node) const;
-    // Null: there is none, or it has ended.
+    // Returns null if there is no peering with the mesh, or it has ended.
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const;
     // Keyed by mesh. Includes peerings that have ended.
     [[nodiscard]] const std::map<std::string, KeptRecord, std::less<>>& peerings() const { return peerings_; }
-    // In an order in which another node can take them: revocations, peerings, removals.
+    // Returns all records in an order in which another node can apply them: revocations, peerings, removals.
     [[nodiscard]] std::vector<const KeptRecord*> all() const;
     [[nodiscard]] std::size_t size() const { return ids_.size(); }
     // Changes whenever the records do.

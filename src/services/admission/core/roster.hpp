@@ -1,13 +1,13 @@
 #pragma once
 
-// The members that a node has seen, present or not, with their newest tickets. So a laptop can be removed by its name
-// while it is off, and a node that has slept finds the issuers again.
+// The members that a node has seen, online or not, with their newest tickets. It lets an operator remove a laptop by
+// name while it is off, and lets a node find the issuers again after a suspend.
 //
 // Rules
-//  1. `first_seen` is by this node's own clock. Unlike the dates in a ticket, a stolen issuer cannot choose it. It
-//     begins anew when an issuer admits the node anew, or with other rights.
-//  2. A member is forgotten when its ticket can no longer be renewed, and an ephemeral one when it goes.
-//  3. Beyond kRosterMax, a newcomer replaces the member that came last, so a flood erases no old one.
+//  1. `first_seen` uses this node's clock, so a stolen issuer cannot forge it, unlike the dates in a ticket. It is
+//     reset when an issuer admits the node again, or with other rights.
+//  2. A member is forgotten when its ticket can no longer be renewed, and an ephemeral member as soon as it is gone.
+//  3. At kRosterMax, a newcomer replaces the most recently added member, so a flood cannot erase old members.
 
 #include <cstdint>
 #include <map>
@@ -29,7 +29,7 @@ struct RosterEntry {
     base::Bytes ticket;
     std::uint64_t first_seen_unix_s = 0;
     std::uint64_t last_seen_unix_s = 0;
-    std::vector<wire::TransportAddr> addrs{};  // Only of an issuer.
+    std::vector<wire::TransportAddr> addrs{};  // Set only for issuers.
     // From the ticket:
     std::uint64_t lapses_unix_s = 0;
     bool is_issuer = false;
@@ -50,11 +50,11 @@ public:
     Change note_gone(const base::EndpointId& node, base::WallTime wall);
     Change expire(base::WallTime wall);
 
-    // Null: it is not known.
+    // Returns null for an unknown node.
     [[nodiscard]] const RosterEntry* find(const base::EndpointId& node) const;
     [[nodiscard]] const std::map<base::EndpointId, RosterEntry>& members() const { return members_; }
 
-    // For a restart. In postcard: version u8 · list of (type, ticket, first seen u64, last seen u64, addresses).
+    // Encodes for saving. In postcard: version u8 · list of (type, ticket, first seen u64, last seen u64, addresses).
     [[nodiscard]] base::Bytes encode() const;
     static base::Result<Roster> decode(base::ByteView bytes);
 

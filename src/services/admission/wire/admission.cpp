@@ -14,7 +14,7 @@ namespace grapevine::wire {
 
 namespace {
 
-constexpr std::size_t kQuotedMax = 24;  // Characters of a text that an error repeats.
+constexpr std::size_t kQuotedMax = 24;  // Characters of the input that an error quotes.
 constexpr std::string_view kTicketName = "admission ticket";
 constexpr std::string_view kTicketDomain = "grapevine admission ticket 1";
 constexpr std::string_view kAdmitPrefix = "admit";
@@ -74,7 +74,7 @@ private:
     std::optional<AdmissionError> error_;
 };
 
-// Any length is read, so that a name that is too long counts as a bad name and not as a broken body.
+// Reads a name of any length, so that an overlong name is reported as a bad name, not as a malformed body.
 std::string Fields::read_name(std::string_view field) {
     auto name = parse_name(field, base::as_text(in_.bytes(field, kAdmissionTicketMax)));
     if (name) return *std::move(name);

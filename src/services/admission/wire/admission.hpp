@@ -35,18 +35,18 @@ namespace grapevine::wire {
 
 inline constexpr std::uint8_t kAdmissionVersion = 1;
 inline constexpr std::uint8_t kAdmissionTicketKind = 0x11;
-// The longest life of a ticket that the authority signs itself. A removal lasts as long, because no member may have
-// seen such a ticket. Our own choice.
+// The longest lifetime of a ticket signed by the authority itself. A removal must last as long, because the node may
+// hold such a ticket that no member has seen. Our own choice.
 inline constexpr std::uint64_t kHandSignedLifeMaxS = 731ULL * 86'400;
 
 enum class AdmissionUse : std::uint8_t { member = 0, visitor = 1 };
 std::string_view name(AdmissionUse use);
 
-// What an issuer adds to a ticket. A renewal keeps all but the certificate and the sponsors.
+// The fields that an issuer adds to a ticket. A renewal changes only the certificate and the sponsors.
 struct Issuance {
     SignedCertificate certificate;
     std::uint64_t admitted_unix_ms = 0;
-    std::uint64_t invitation = 0;  // The first eight bytes of its key. 0: the node is an issuer.
+    std::uint64_t invitation = 0;  // First eight bytes of the invitation's key; 0 if the node is an issuer.
     bool is_ephemeral = false;     // Cannot be renewed after it expires.
     Sponsors sponsors{};
     friend bool operator==(const Issuance&, const Issuance&) = default;
@@ -79,7 +79,7 @@ using SignedTicket = Signed<AdmissionTicket>;
 // Checks times, limits and names. The error names the field and the rule, but not the ticket.
 base::Status check(const AdmissionTicket& ticket);
 
-// The value must pass check() (our own bug otherwise). `key` is the ticket's issuer, or else the authority.
+// The ticket must pass check(). `key` is the ticket's issuer, or else the authority.
 SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket);
 
 enum class AdmissionFault : std::uint8_t {

@@ -1,8 +1,8 @@
 #pragma once
 
-// What the nodes of a closed mesh tell each other about tickets and records. One message is the payload of an
-// AdmissionFrame (mesh.hpp), or the detail of a Refused. In postcard: the alternative's number u8, then its fields in
-// their order. Bytes after the known fields are ignored.
+// The messages about tickets and records in a closed mesh. Each is the payload of an AdmissionFrame (mesh.hpp), or the
+// detail of a Refused. In postcard: the variant's index u8, then its fields in order. Bytes after the known fields are
+// ignored.
 
 #include <array>
 #include <cstdint>
@@ -43,11 +43,11 @@ struct TicketAnswer {
     Verdict verdict = Verdict::failed;
     std::string text{};  // Printable ASCII, at most 256 characters.
     base::Bytes evidence{};
-    std::vector<EndpointAddr> issuers{};  // That the sender knows; at most kIssuerHintsMax.
+    std::vector<EndpointAddr> issuers{};  // Issuers known to the sender; at most kIssuerHintsMax.
     friend bool operator==(const TicketAnswer&, const TicketAnswer&) = default;
 };
 
-// A visitor's renewed ticket, so that its session outlasts the one in its hello. Nothing answers it.
+// Presents a visitor's renewed ticket, so that its session survives the old ticket's expiry. There is no reply.
 struct ShowTicket {
     base::Bytes ticket;
     friend bool operator==(const ShowTicket&, const ShowTicket&) = default;
@@ -56,7 +56,7 @@ struct ShowTicket {
 // Starts a sync of records. If the receiver's fingerprint differs, it replies with KnownRecords and is sent the rest in
 // pages. A record's id is the first eight bytes of its envelope's BLAKE3 hash. A fingerprint is the sum of ids.
 struct OfferRecords {
-    std::string mesh;  // Only what that mesh has decided about its own members. Empty: all records.
+    std::string mesh;  // Selects that mesh's records about its own members. Empty: all records.
     std::uint64_t fingerprint = 0;
     friend bool operator==(const OfferRecords&, const OfferRecords&) = default;
 };

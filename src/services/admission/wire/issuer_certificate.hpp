@@ -37,13 +37,12 @@ using SignedCertificate = Signed<IssuerCertificate>;
 
 // Errors name the field and the rule.
 base::Result<SignedCertificate> sign_certificate(const base::SecretKey& authority, IssuerCertificate certificate);
-// Checks all but the signature.
+// Checks everything except the signature.
 base::Result<SignedCertificate> read_certificate(base::ByteView envelope);
 [[nodiscard]] bool signature_holds(const SignedCertificate& certificate, base::VerificationMemo* memo = nullptr);
 
-// The *sponsors* of a ticket or record are the other issuers that signed it before it was renewed, the latest last, by
-// the first eight bytes of their ids. So a thief cannot hide what a stolen issuer signed by having it renewed
-// elsewhere.
+// The *sponsors* of a ticket or record are the other issuers that signed it before it was renewed, oldest first. Each
+// is the first eight bytes of an id. They stop a thief from hiding a stolen issuer's signature by renewing elsewhere.
 using Sponsors = std::vector<std::uint64_t>;
 inline constexpr std::size_t kSponsorsMax = 8;
 // Returns the sponsors after `renewer` renews something that `signer` signed. Drops the oldest beyond kSponsorsMax.

@@ -9,9 +9,8 @@
 //
 // Both are envelopes of strict_envelope.hpp. Bodies, in postcard:
 //
-//   invitation    "grapevine invitation 1"    version u8 · mesh · type · authority (32 bytes) · expiry u64 · addresses
-//   ·
-//                                             public key (32 bytes)
+//   invitation    "grapevine invitation 1"    version u8 · mesh · type · authority (32 bytes) · expiry u64 ·
+//                                             addresses · public key (32 bytes)
 //   application   "grapevine application 1"   version u8 · node (32 bytes) · ephemeral bool · invitation (bytes)
 //
 // A token is "gvinvite" and, in base32: its size in bytes and that size inverted (u16 each, big-endian), the secret,
@@ -63,10 +62,10 @@ struct JoinToken {
 enum class TokenFault : std::uint8_t { cut_short, mistyped };
 struct TokenError {
     TokenFault fault = TokenFault::mistyped;
-    std::string message;  // It never quotes the token.
+    std::string message;  // Never quotes the token.
 };
 std::string token_text(const JoinToken& token);
-// White space around it is ignored. Checks the issuer's signature.
+// Parses a token, ignoring surrounding white space, and verifies the issuer's signature.
 tl::expected<JoinToken, TokenError> parse_token(std::string_view text);
 
 enum class Lifetime : std::uint8_t { lasting, ephemeral };
@@ -76,7 +75,7 @@ struct Application {
     SignedInvitation invitation;
 };
 base::Bytes sign_application(const JoinToken& token, const base::EndpointId& node, Lifetime lifetime);
-// Checks all but the signatures.
+// Checks everything except the signatures.
 base::Result<Application> read_application(base::ByteView envelope);
 // Verifies the issuer's signature on the invitation, and the token holder's on the application in `envelope`.
 [[nodiscard]] bool signature_holds(const Application& application, base::ByteView envelope,

@@ -124,7 +124,7 @@ constexpr StrictFormat<MeshRecord> kRecordFormat{"record",           "grapevine 
                                                  kMeshRecordMax,     write_record_fields,       read_record_fields,
                                                  check_record_fields};
 
-// Rule 4.
+// Reads a ticket signed by the authority as a record that replaces the node's earlier tickets.
 base::Result<SignedRecord> as_record(const SignedTicket& ticket) {
     const AdmissionTicket& value = ticket.value;
     if (value.issuance || value.signed_unix_ms == 0 || value.use != AdmissionUse::member)

@@ -39,7 +39,7 @@ inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
 struct Removal {
     base::EndpointId node;
     std::uint64_t admitted_until_unix_ms = 0;
-    bool is_replacement = false;  // The node stays, with a later ticket.
+    bool is_replacement = false;  // The node remains a member, with a newer ticket.
     friend bool operator==(const Removal&, const Removal&) = default;
 };
 
@@ -81,7 +81,7 @@ struct MeshRecord {
 };
 using SignedRecord = Signed<MeshRecord>;
 
-// A removal outlasts the last ticket that the issuer can sign, and its grace.
+// Returns the latest expiry for this issuer's records. It covers the issuer's last ticket and its grace period.
 [[nodiscard]] std::uint64_t record_expiry_max(const IssuerCertificate& certificate);
 [[nodiscard]] const base::EndpointId& signer_of(const SignedRecord& record);
 [[nodiscard]] bool is_replacement(const SignedRecord& record);
@@ -91,7 +91,7 @@ using SignedRecord = Signed<MeshRecord>;
 
 // `key` is the certificate's issuer, or else the authority. Errors name the field and the rule.
 base::Result<SignedRecord> sign_record(const base::SecretKey& key, MeshRecord record);
-// Checks all but the signatures.
+// Checks everything except the signatures.
 base::Result<SignedRecord> read_record(base::ByteView envelope);
 // Verifies the signatures of the record and of its certificate.
 [[nodiscard]] bool signature_holds(const SignedRecord& record, base::VerificationMemo* memo = nullptr);
@@ -101,7 +101,7 @@ std::string record_text(const SignedRecord& record);
 base::Result<SignedRecord> parse_record_text(std::string_view text);
 
 class Writer;
-// An id and at most kDigestAddrsMax addresses each.
+// Writes each node's id and at most kDigestAddrsMax of its addresses.
 void write(Writer& out, const std::vector<EndpointAddr>& nodes);
 std::vector<EndpointAddr> read_endpoint_addrs(Reader& in, std::string_view field, std::size_t limit);
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// What the holder of an admission ticket may be and do, and what an issuer may grant.
+// The node types and topic grants that an admission ticket allows, or that an issuer may grant.
 
 #include <compare>
 #include <cstddef>
@@ -37,7 +37,7 @@ struct Rights {
 
 // Every right to every topic.
 std::vector<TopicGrant> all_topics();
-// Sorted, and each named once.
+// Sorts the rights and removes duplicates.
 Rights normalized(Rights rights);
 [[nodiscard]] bool grants(const std::vector<TopicGrant>& topics, TopicRight right, std::string_view pattern);
 // The errors name the field and the rule.

@@ -20,7 +20,7 @@ template <typename T>
 struct StrictFormat {
     static constexpr std::uint8_t kVersion = 1;
 
-    std::string_view what;  // In errors.
+    std::string_view what;  // The format's name, for errors.
     std::string_view domain;
     std::uint8_t kind;
     std::size_t bytes_max;

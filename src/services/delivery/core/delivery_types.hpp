@@ -25,7 +25,7 @@ using base::EndpointId;
 using wire::MessageKind;
 using wire::MessageSequence;
 
-// One incarnation of a process: drawn at random at its start, said in every hello.
+// Identifies one run of a process. It is chosen at random at startup, and sent in every hello.
 struct Incarnation {
     std::uint64_t value = 0;
     friend auto operator<=>(const Incarnation&, const Incarnation&) = default;
@@ -57,7 +57,7 @@ struct Target {
     std::string name;  // As given by the sender; the resolver interprets it.
 };
 
-// A stream has no payload and no order. It is `acknowledged` when its handler takes it; then bytes flow.
+// A stream has no payload and no ordering. It is `acknowledged` when a handler accepts it; then data can flow.
 struct Submission {
     Target target;
     MessageKind kind = MessageKind::send;
@@ -82,8 +82,8 @@ struct Candidate {
 enum class ResolveFailure : std::uint8_t { unknown_mesh, no_such_node, ambiguous, refused, busy, unreachable };
 using Resolution = tl::expected<std::vector<Candidate>, ResolveFailure>;
 
-// lost: it was up, or might have been. unreachable: it could not be made. refused: the peer does not admit us. gone:
-// the peer is known to have died or left.
+// lost: the session was up, or may have been. unreachable: it could not be established. refused: the peer does not
+// admit us. gone: the peer is known to have died or left.
 enum class SessionEnd : std::uint8_t { lost, unreachable, refused, gone };
 
 // How a message ended for its sender.
@@ -98,7 +98,7 @@ enum class Ending : std::uint8_t {
     too_large,
     peer_busy,
     deadline,
-    in_doubt,  // Its receiver's incarnation ended, or its memory of the message, without an outcome.
+    in_doubt,  // The receiver restarted, died or forgot the message before reporting an outcome.
     cancelled,
     count_,
 };
@@ -131,19 +131,19 @@ struct ReleaseSession {
     EndpointId peer;
     friend bool operator==(const ReleaseSession&, const ReleaseSession&) = default;
 };
-// Write the frame on the peer's delivery stream. It counts as written, whether it gets there or not.
+// Write the frame on the peer's delivery stream. It counts as written even if it never arrives.
 struct SendDeliver {
     EndpointId peer;
     wire::Deliver frame;
     friend bool operator==(const SendDeliver&, const SendDeliver&) = default;
 };
-// Open a stream of its own on the peer's session, beginning with the frame; Outbox::payload has what follows.
+// Open a dedicated stream on the peer's session, and write the frame followed by Outbox::payload.
 struct SendLarge {
     EndpointId peer;
     wire::DeliverLarge frame;
     friend bool operator==(const SendLarge&, const SendLarge&) = default;
 };
-// Open a stream of its own on the peer's session, beginning with the frame.
+// Open a dedicated stream on the peer's session, and write the frame.
 struct SendOpenStream {
     EndpointId peer;
     wire::OpenStream frame;
@@ -160,7 +160,7 @@ struct Finished {
     std::string name{};              // The target name; empty if acknowledged.
     friend bool operator==(const Finished&, const Finished&) = default;
 };
-// After a refusal because of `full` (no name) or `name_full`: a quarter is free again.
+// Follows a refusal with `full` or `name_full`, once a quarter of the limit is free. `name` is empty for `full`.
 struct RoomAgain {
     std::string name;
     friend bool operator==(const RoomAgain&, const RoomAgain&) = default;
@@ -169,8 +169,8 @@ using OutboxEffect =
     std::variant<Resolve, WantSession, ReleaseSession, SendDeliver, SendLarge, SendOpenStream, Finished, RoomAgain>;
 using OutboxEffects = std::vector<OutboxEffect>;
 
-// Bounds are our own choice: room for a second of 10,000 small messages, for 1,000 of the largest ones that fit a
-// frame, and for four of the largest there are.
+// The limits are our own choice. They fit one second of 10,000 small messages, 1,000 of the largest single-frame
+// messages, or four payloads of the maximum size.
 struct OutboxConfig {
     std::size_t messages_max = 16384;
     std::size_t bytes_max = std::size_t{68} << 20U;  // Names, payloads, and kDeliverOverhead each.
@@ -184,11 +184,11 @@ struct OutboxConfig {
     std::size_t peer_bytes_max = std::size_t{16} << 20U;
     std::size_t candidates_max = 64;  // Per lookup result; the rest are ignored.
     std::size_t elsewhere_max = 3;    // Instances that are tried one after another without a pause.
-    // Exponential backoff, half of it random (Brooker 2015, "equal jitter"). A round trip of a continent at first.
+    // Exponential backoff with "equal jitter" (Brooker 2015), starting at a continental round-trip time.
     base::Duration backoff_first = std::chrono::milliseconds(50);
     base::Duration backoff_max = std::chrono::seconds(2);
     std::size_t burst_bytes = std::size_t{128} << 10U;  // Written to one peer between two on_writable.
-    // Deficit round robin: what a peer, or a name, may write in its turn. A peer's is at least the largest message's.
+    // Deficit round robin: the bytes a peer or a name may write per turn. A peer's quantum fits the largest message.
     std::size_t peer_quantum = std::size_t{64} << 10U;
     std::size_t name_quantum = std::size_t{4} << 10U;
 };
@@ -206,7 +206,7 @@ struct OutboxCounters {
     std::uint64_t retries_busy = 0;
     std::uint64_t retries_refused = 0;
     std::uint64_t retries_unreachable = 0;
-    std::uint64_t retries_idempotent = 0;  // After they may have been handled.
+    std::uint64_t retries_idempotent = 0;  // Retries of messages that may already have been handled.
     std::uint64_t peer_queue_full = 0;
     std::uint64_t unexpected_outcomes = 0;  // For messages not sent to that peer on that session.
     std::uint64_t late_outcomes = 0;        // For messages that had already finished here.
@@ -272,7 +272,7 @@ inline constexpr std::string_view kNoHandler = "no handler";  // The text with w
 
 struct Service {
     std::size_t concurrency = 64;  // Messages that the handler works on at once.
-    std::size_t queue_max = 1024;  // Those that wait for it.
+    std::size_t queue_max = 1024;  // Messages that may wait for the handler.
     std::size_t payload_max = wire::kLargePayloadMax;
     std::size_t reply_max = wire::kDeliverPayloadMax;  // Reserved while a request is unanswered.
 };

@@ -61,7 +61,7 @@ public:
     }
     // Removes the message that front() just returned.
     void pop();
-    // False if it is not here.
+    // Returns false if the message is not queued.
     bool erase(Flow flow, wire::MessageSequence message);
     // Takes everything, flow by flow.
     std::vector<Item> drain();
@@ -78,7 +78,7 @@ public:
 
 private:
     struct Line {
-        std::list<Item> items;  // Most lines are short: an empty std::deque allocates twice.
+        std::list<Item> items;  // Not a std::deque, which allocates twice even when empty.
         std::size_t bytes = 0;
         std::size_t deficit = 0;
     };
@@ -88,7 +88,7 @@ private:
     std::size_t quantum_;
     std::map<Flow, Line> lines_;
     std::list<Flow> ring_;  // Flows with messages; the first one has its turn.
-    bool granted_ = false;  // The first one has had its quantum in this turn.
+    bool granted_ = false;  // The first flow has received this turn's quantum.
     std::size_t size_ = 0;
     std::size_t bytes_ = 0;
 };

@@ -62,7 +62,7 @@ public:
     Inbox(const Inbox&) = delete;
     Inbox& operator=(const Inbox&) = delete;
 
-    // `no` when services_max is reached. A name served before gets the new limits.
+    // Returns `no` at services_max. If the name is already served, updates its limits.
     [[nodiscard]] base::Admitted serve(const std::string& name, const Service& service, base::TimePoint now,
                                        InboxEffects& out);
     // Stops a service and refuses its queued messages. Running ones may still be answered.
@@ -77,7 +77,7 @@ public:
     // Passes in the payload that TakePayload requested. It must have the requested size.
     void on_payload(const EndpointId& peer, MessageSequence message, base::Bytes payload, base::TimePoint now,
                     InboxEffects& out);
-    // A stream is a message until it is answered: `done` lets its bytes flow. The outcome goes onto the stream itself.
+    // A stream is treated as a message until it is answered; `done` opens it. The outcome is sent on the stream itself.
     void on_open_stream(const EndpointId& peer, wire::OpenStream frame, base::TimePoint now, InboxEffects& out);
     Answered answer(HandleId handle, Answer answer, base::TimePoint now, InboxEffects& out);
 
@@ -112,7 +112,7 @@ private:
         std::size_t reserved = 0;    // Bytes reserved for replies.
     };
     enum class Stage : std::uint8_t { receiving, waiting, running, answered };
-    // A message as it comes: its payload is in the frame, or follows.
+    // An incoming message. Its payload is in the frame, or follows on a stream.
     struct Arrival {
         wire::Deliver frame;
         std::size_t size = 0;
@@ -134,8 +134,8 @@ private:
         std::string name;   // Until answered.
         base::Bytes bytes;  // The payload while waiting, the reply or text when answered.
         std::size_t cost = 0;
-        std::size_t reserved = 0;  // Of reply_bytes_max.
-        std::size_t large = 0;     // Of large_bytes_max; until answered.
+        std::size_t reserved = 0;  // Counted against reply_bytes_max.
+        std::size_t large = 0;     // Counted against large_bytes_max until answered.
         bool is_past = false;      // Expired, but kept to mark its lane's position.
         std::optional<Lanes::iterator> lane;
         base::TraceContext context;

@@ -263,7 +263,7 @@ Handled Outbox::handled_at(const Message& message, Ending ending) {
     return (is_open && !is_decided) || !message.maybe_at.empty() ? Handled::maybe : Handled::no;
 }
 
-// The name lives until the end of this input; the message does not outlive the call.
+// Destroys the message. Its name's entry stays valid until the end of this input.
 void Outbox::finish(MessageSequence sequence, Message& message, Ending ending, base::Bytes payload, base::TimePoint now,
                     OutboxEffects& out) {
     const Handled handled = handled_at(message, ending);
@@ -285,7 +285,7 @@ void Outbox::finish(MessageSequence sequence, Message& message, Ending ending, b
     advance_lane(name, now, out);
 }
 
-// Takes the message out of the list of its stage. One that is written stays in its peer's window.
+// Removes the message from its stage's list. A written message still counts against its peer's window.
 void Outbox::detach(MessageSequence sequence, Message& message) {
     Name& name = *message.name;
     const bool ordered = message.options.ordering == Ordering::lane;

@@ -63,7 +63,7 @@ public:
     Outbox& operator=(const Outbox&) = delete;
 
     tl::expected<MessageId, SubmitRefusal> submit(Submission submission, base::TimePoint now, OutboxEffects& out);
-    // Ends the message `cancelled`, unless it has ended. Its receiver is not told.
+    // Ends a pending message as `cancelled`. The receiver is not notified.
     void cancel(MessageSequence sequence, base::TimePoint now, OutboxEffects& out);
 
     // leave() stops accepting messages and cancels unsent ones. abandon() ends all that remain.
@@ -75,7 +75,7 @@ public:
     void on_session_up(const EndpointId& peer, Incarnation incarnation, base::TimePoint now, OutboxEffects& out);
     void on_session_down(const EndpointId& peer, SessionEnd reason, base::TimePoint now, OutboxEffects& out);
     void on_window(const EndpointId& peer, const wire::Window& window, base::TimePoint now, OutboxEffects& out);
-    // The stream has taken what was written: burst_bytes more may follow.
+    // Call when the stream has accepted all written data. Another burst_bytes may then be written.
     void on_writable(const EndpointId& peer, base::TimePoint now, OutboxEffects& out);
     void on_outcome(const EndpointId& peer, const wire::Outcome& outcome, base::TimePoint now, OutboxEffects& out);
 
@@ -93,7 +93,7 @@ public:
     [[nodiscard]] const OutboxCounters& counters() const { return counters_; }
 
 private:
-    // Where a message is; each stage but `held` of an unordered one has its own list.
+    // A message's stage. Each stage has its own list, except `held` for unordered messages.
     enum class Stage : std::uint8_t {
         held,       // Ordered: behind another one of its lane.
         resolving,  // Waits for the answer to its name's query.
@@ -228,7 +228,7 @@ private:
     static void doubt(Message& message, const Receiver& life);
     void give_up_stranded(const EndpointId& id, Peer& peer, base::TimePoint now, OutboxEffects& out);
     void give_up_queued(const EndpointId& id, Peer& peer, Ending cause, base::TimePoint now, OutboxEffects& out);
-    // False if the message was not written to the peer on this session, or is answered.
+    // Returns false if the message was not written to the peer on this session, or was already answered.
     static bool leave_window(MessageSequence sequence, Peer& peer);
     void take_outcome(MessageSequence sequence, Message& message, const EndpointId& peer, const wire::Outcome& outcome,
                       base::TimePoint now, OutboxEffects& out);

@@ -1,4 +1,4 @@
-// Peers: their sessions, what is queued for them, what they have not answered.
+// The outbox's state per peer: sessions, queues and unanswered messages.
 
 #include <algorithm>
 #include <chrono>

@@ -17,7 +17,7 @@ enum class DeliveryTag : std::uint8_t {
     large = 0x34
 };
 
-// Sequence, kind, copy, after, settled, time left, two lengths and a context fit what the payload leaves of a frame.
+// The largest payload must leave room in a frame for all other fields of Deliver.
 static_assert(kDeliverPayloadMax + kTargetNameMax + 3 * kVarint64Max + 2 + 3 * kVarint32Max + kContextBytes <=
               kMeshFrameMax);
 

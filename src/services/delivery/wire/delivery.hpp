@@ -50,7 +50,7 @@ struct MessageSequence {
     friend auto operator<=>(const MessageSequence&, const MessageSequence&) = default;
 };
 
-// A send's outcome carries no reply. A stream is asked for by OpenStream, never by Deliver.
+// Only a request's outcome carries a reply. `stream` is used with OpenStream, never with Deliver.
 enum class MessageKind : std::uint8_t { send = 0, request = 1, stream = 2 };
 enum class MessageCopy : std::uint8_t { first = 0, again = 1 };
 
@@ -73,7 +73,7 @@ struct Deliver {  // Tag 0x30.
 enum class OutcomeCode : std::uint8_t {
     acknowledged = 0,    // Handled; the payload is the reply of a request.
     handler_failed = 1,  // Handled, and the handler said that it failed.
-    refused = 2,         // Not handled: nobody here handles the name, or the sender may not.
+    refused = 2,         // Not handled: the name has no handler here, or the sender is not allowed.
     too_large = 3,       // Not handled: larger than its handler takes.
     busy = 4,            // Not handled: a bound is reached, or the message before it in its lane is not known here.
     deadline = 5,        // Its time passed before its handler answered.
@@ -138,12 +138,12 @@ public:
     DeliveryFrameReader();
     void feed(base::ByteView data) { splitter_.feed(data); }
     base::Result<std::optional<DeliveryFrame>> next() { return splitter_.next<DeliveryFrame>(decode_delivery_frame); }
-    // True when the stream may end here: no half frame is held.
+    // Whether no partial frame is buffered, so that the stream may end here.
     [[nodiscard]] bool at_boundary() const { return splitter_.at_boundary(); }
     [[nodiscard]] std::size_t allocated_bytes() const { return splitter_.allocated_bytes(); }
     // Returns the number of unknown frames skipped since the last call.
     std::size_t take_unknown() { return splitter_.take_unknown(); }
-    // The raw bytes behind the last frame of a stream that OpenStream began.
+    // Returns the raw bytes after the last frame, on a stream that began with OpenStream.
     base::Bytes take_rest() { return splitter_.take_rest(); }
 
 private:

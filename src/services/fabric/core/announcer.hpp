@@ -37,7 +37,7 @@ public:
     // Handles a summary of this mesh from another gateway on duty. Returns true if it matches our own.
     bool on_fellow(const wire::Summary& summary, base::TimePoint now);
     void want_introduction(base::TimePoint now);
-    // The next sequence will be above `heard`. False when that is impossible.
+    // Raises the next sequence number above `heard`. Returns false if that would risk an overflow.
     bool jump_above(wire::Sequence heard, base::TimePoint now);
 
     // Returns the reason to send a summary now, if there is one.

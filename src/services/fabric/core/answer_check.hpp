@@ -22,7 +22,7 @@ class AnswerCheck {
 public:
     explicit AnswerCheck(const ResolverConfig& config) : config_(config) {}
 
-    // The candidates of an answer from `via`; none unless it says found or ambiguous.
+    // Returns the candidates in the answer from gateway `via`. There are none unless it is `found` or `ambiguous`.
     tl::expected<std::vector<Candidate>, Lie> check(const wire::Resolved& resolved, const wire::NameParts& name,
                                                     const Authorities& authorities, const base::EndpointId& via);
 

@@ -100,7 +100,7 @@ void Backbone::on_summary(const base::EndpointId& from, base::ByteView envelope,
     }
     const auto heard = wire::open_summary(envelope, memo());
     if (!heard) return refuse(from, refusal_of(heard.error().fault), out);
-    if (!seen) return refuse(from, Refusal::malformed, out);  // What was not screened is not accepted.
+    if (!seen) return refuse(from, Refusal::malformed, out);  // Never accept a summary that skipped screen().
     if (heard->signer == self_) return accept_own(from, heard->summary, now, out);
     if (const auto refusal = judge(*heard)) return refuse(from, *refusal, out);
     accept(*heard, now, out);

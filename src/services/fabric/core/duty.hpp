@@ -1,7 +1,7 @@
 #pragma once
 
-// Computes which gateways of a mesh are *on duty*, that is, represent it on the backbone, and the backbone's swarm. The
-// first follows from the directory and the second from the fabric's name, so neither needs a message.
+// Computes which gateways of a mesh are *on duty*, that is, represent it on the backbone, and the id of the backbone's
+// swarm. Duty follows from the directory and the id from the fabric's name, so neither needs a message.
 
 #include <cstddef>
 #include <string_view>
@@ -17,8 +17,8 @@ inline constexpr std::size_t kGatewaysOnDuty = 3;
 // The swarm of a fabric's backbone: BLAKE3 of "grapevine backbone 1 " and the fabric's name.
 base::SwarmId backbone_swarm(std::string_view fabric);
 
-// The first kGatewaysOnDuty by BLAKE3 of "grapevine duty 1 ", the fabric's name and the id, in that order. The fabric
-// counts so that a node that is a gateway of two fabrics is not first in both or in neither.
+// Returns the first kGatewaysOnDuty, ordered by the BLAKE3 of "grapevine duty 1 ", the fabric's name and the id. The
+// name is included so that a gateway of two fabrics is ranked independently in each.
 std::vector<base::EndpointId> on_duty(std::string_view fabric, const std::vector<base::EndpointId>& gateways);
 
 }  // namespace grapevine::fabric

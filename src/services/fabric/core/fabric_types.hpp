@@ -80,7 +80,7 @@ struct BackboneConfig {
     // fraction count_change (see announcer.hpp). The values are our own choice.
     base::Duration count_interval = std::chrono::seconds(10);
     double count_change = 0.5;
-    // How long a gateway waits for each that comes before it in the order of duty; some round trips of gossip.
+    // The delay per gateway ahead of this one in the duty order; a few round trips of gossip.
     base::Duration turn = std::chrono::seconds(1);
     // Greetings for newcomers are limited to a burst and then one per interval, so that fake gateways cannot make every
     // mesh flood the backbone. A newcomer waits at most one interval.
@@ -135,7 +135,7 @@ enum class Refusal : std::uint8_t {
     not_newer,        // Lower than the known sequence.
     after_removal,    // Not above the sequence with which the signer's entry was removed.
     own_echo,         // This node's own message, echoed back.
-    implausible,      // A sequence of ours that leaves no room above it.
+    implausible,      // Our own summary, with a sequence number too high to exceed.
     not_a_gateway,    // The signer does not name itself.
     other_authority,  // Differs from the pinned or first-seen authority.
     not_admitted,

@@ -33,8 +33,8 @@ struct Waiter {
 struct Try {
     TryId id;
     base::EndpointId gateway;
-    base::TimePoint next_at;   // When another gateway is asked,
-    base::TimePoint given_up;  // and when no answer is awaited any more.
+    base::TimePoint next_at;   // When to ask another gateway.
+    base::TimePoint given_up;  // When to stop waiting for the answer.
 };
 
 // The gateways of one side of the target mesh, asked one after another.
@@ -73,7 +73,7 @@ struct Flight {
     void note(LookupStatus verdict, const std::string& why);
     void take(std::vector<Candidate> candidates, base::TimePoint now);
     void begin_step(const base::EndpointId& gateway, std::uint8_t hops, base::TimePoint now);
-    // `verdict`: what was answered, if anything was.
+    // `verdict` is the gateway's answer, if it gave one.
     void end_step(const base::EndpointId& gateway, StepEnd end, LookupStatus verdict, base::TimePoint now);
     [[nodiscard]] bool is_over(base::TimePoint now) const;
     [[nodiscard]] Outcome outcome(const wire::NameParts& name, base::TimePoint now) const;

@@ -77,14 +77,14 @@ public:
                                                 wire::Sequence sequence, base::TimePoint now) const;
     // Returns the distinct authorities that the mesh's originators name.
     [[nodiscard]] Authorities authorities_of(std::string_view mesh) const;
-    // Whether it is vouched for as an originator of this mesh, or named by one that is.
+    // Whether `signer` is a vouched originator of this mesh, or is named by one.
     [[nodiscard]] bool is_vouched(const base::EndpointId& signer, std::string_view mesh) const;
     // Stores a summary, which must have passed screen() and the admission check.
     Placed put(const wire::SignedSummary& heard, base::TimePoint now);
-    // The envelope of the newest summary of an originator, also of one that was removed. It counts against
-    // summaries_per_signer. Empty if that is used up, or if there is none.
+    // Returns the envelope of an originator's newest summary, even if the originator was removed. Each call counts
+    // against summaries_per_signer. Empty if that limit is reached, or if there is no summary.
     [[nodiscard]] base::ByteView take_reminder(const base::EndpointId& signer, base::TimePoint now);
-    // Removes the originators of a mesh that name another authority, or none. False: there was none.
+    // Removes the pinned mesh's originators that name another authority or none. Returns false if it removed nothing.
     bool remove_contradicting(const Pin& pin, base::TimePoint now);
     // Removes what is stale.
     Expired expire(base::TimePoint now);

@@ -65,7 +65,7 @@ struct Candidate {
     wire::Digest digest;
     base::Bytes envelope;
     base::Duration age{};  // Of the digest, at the time of the outcome.
-    base::EndpointId via;  // The gateway that gave it; this node itself for its own mesh.
+    base::EndpointId via;  // The gateway that returned it; this node for its own mesh.
     friend bool operator==(const Candidate&, const Candidate&) = default;
 };
 
@@ -83,7 +83,7 @@ struct Step {
     base::Duration asked{};
     base::Duration ended{};
     StepEnd end = StepEnd::passed_over;
-    LookupStatus verdict = LookupStatus::deadline;  // What it answered, if it did.
+    LookupStatus verdict = LookupStatus::deadline;  // The gateway's answer, if any.
     friend bool operator==(const Step&, const Step&) = default;
 };
 
@@ -174,7 +174,7 @@ struct SendQuery {
     wire::EndpointAddr to;
     std::string name;
     std::uint8_t hops = 0;
-    base::TraceContext context{};  // Whoever sends it fills it in.
+    base::TraceContext context{};  // Filled in by the code that sends the query.
     friend bool operator==(const SendQuery&, const SendQuery&) = default;
 };
 // The answer is not awaited any more.
@@ -224,7 +224,7 @@ struct ResolverCounters {
     std::array<std::uint64_t, 8> outcomes{};  // By LookupStatus, of this node's queries.
     std::uint64_t cache_hits = 0;
     std::uint64_t stale = 0;   // Queries answered from a stale cache entry.
-    std::uint64_t joined = 0;  // Queries that were in flight already.
+    std::uint64_t joined = 0;  // Queries that joined a lookup already in flight.
     std::uint64_t sent = 0;
     std::uint64_t answers = 0;
     std::uint64_t failed = 0;

@@ -71,7 +71,7 @@ public:
 
     // Handles the response to a SendQuery.
     void on_answer(TryId id, const wire::Resolved& resolved, base::TimePoint now, ResolverEffects& out);
-    // The gateway does not admit this node; on_failed() follows for what it was asked.
+    // Call when a gateway refuses to admit this node. on_failed() must follow for each query sent to it.
     void on_refused(const base::EndpointId& gateway);
     void on_failed(TryId id, base::TimePoint now, ResolverEffects& out);
 

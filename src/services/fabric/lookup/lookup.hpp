@@ -26,8 +26,8 @@ public:
     Lookup(const node::Context& context, node::Overlay& overlay, Credentials& credentials, DeliverySpans& spans,
            std::function<void(FabricReport)> report);
 
-    // Looks for "mesh.type" or "mesh.type.digits" of any mesh, or an id of the own one. One fabric::Done is reported,
-    // by the deadline, or else `done` is called, perhaps at once.
+    // Looks up "mesh.type" or "mesh.type.digits" in any mesh, or an id in this mesh. By the deadline, and possibly at
+    // once, it calls `done` if that is set, and otherwise reports one fabric::Done.
     fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done = nullptr);
 
     void find(std::string_view name, Traced traced, OnDone done) override;

@@ -66,7 +66,7 @@ struct OpenWatch {
     WatchKey watch;
     base::EndpointId gateway;
 };
-// A stream of ours is to be reset.
+// Reset this outgoing stream.
 struct CloseWatch {
     delivery::MessageSequence stream;
 };

@@ -75,7 +75,7 @@ using ServerEffects = std::vector<ServerEffect>;
 
 class WatchServer final : public directory::Witness {
 public:
-    // All outlive this; they are used from on_open() on.
+    // The arguments outlive this object, and are not used before on_open().
     WatchServer(const node::MeshConfig& config, const directory::Directory& directory, const Credentials& admission)
         : config_(config), directory_(directory), admission_(admission) {}
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// The vocabulary of watching another mesh through one gateway of it (mesh_watches.hpp, watch_server.hpp).
+// The types for watching another mesh through one of its gateways (mesh_watches.hpp, watch_server.hpp).
 
 #include <chrono>
 #include <cstddef>
@@ -47,7 +47,7 @@ struct WatchedChanged {
     WatchedChange change = WatchedChange::joined;
     base::EndpointId id;
     std::string name;
-    std::vector<base::EndpointId> accusers{};  // Of the dead and the suspected.
+    std::vector<base::EndpointId> accusers{};  // Set for a death or a suspicion.
     friend bool operator==(const WatchedChanged&, const WatchedChanged&) = default;
 };
 struct WatchSourceChanged {

@@ -111,7 +111,7 @@ std::optional<std::string> WatchedDirectory::on_frame(const wire::WatchFrame& fr
         frame);
 }
 
-// Gateways of one mesh are configured alike: the first one's staleness counts.
+// The first gateway's staleness timeout is kept, because a mesh's gateways are configured alike.
 WatchedDirectory::Fault WatchedDirectory::on(const wire::WatchBegin& begin) {
     if (std::exchange(begun_, true)) return "began twice";
     if (begin.mesh != mesh_) return "tells of mesh " + begin.mesh;

@@ -61,7 +61,7 @@ public:
 
     // Starts a new stream from this gateway.
     void begin(const base::EndpointId& gateway);
-    // The rule that was broken, if one was.
+    // Returns the protocol violation, if any.
     std::optional<std::string> on_frame(const wire::WatchFrame& frame, base::TimePoint now,
                                         std::vector<WatchedChanged>& out);
     // The stream is over.
@@ -101,8 +101,8 @@ private:
     bool whole_ = false;
     std::set<base::EndpointId> listed_;                       // The entries of an incomplete snapshot.
     std::map<base::EndpointId, wire::WatchTold> unadmitted_;  // At most kWatchedEntriesMax.
-    base::EndpointId retried_;                                // The last one of them,
-    base::TimePoint retried_at_;                              // and when.
+    base::EndpointId retried_;                                // The last unadmitted entry that was rechecked.
+    base::TimePoint retried_at_;
     base::TokenBucket rate_;
     base::TimePoint heard_at_;
     WatchedCounters counters_;

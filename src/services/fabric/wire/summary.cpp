@@ -75,7 +75,7 @@ std::uint8_t read_version(Reader& in, Check& check) {
     return version;
 }
 
-// Any length is read, so that a name that is too long counts as a bad name and not as a broken body.
+// Reads a name of any length, so that an overlong name is reported as a bad name, not as a malformed body.
 std::string read_name(Reader& in, std::string_view what, Check& check) {
     const base::ByteView text = in.bytes(what, kSummaryMax);
     auto name = parse_name(what, base::as_text(text));

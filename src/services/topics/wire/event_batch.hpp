@@ -48,7 +48,7 @@ namespace grapevine::wire {
 inline constexpr std::size_t kEventPayloadMax = 16U << 20U;
 inline constexpr std::size_t kEventHeadersMax = 32;
 inline constexpr std::size_t kEventHeaderBytesMax = 8U << 10U;  // All names and values of one event.
-inline constexpr std::string_view kEventIdHeader = "event-id";  // A log takes an event with such an id only once.
+inline constexpr std::string_view kEventIdHeader = "event-id";  // A log stores each id only once.
 inline constexpr std::size_t kEventIdBytesMax = 128;
 inline constexpr std::size_t kBatchEventsMax = 4096;
 inline constexpr std::size_t kBatchBytesMax = kEventPayloadMax + (16U << 10U);
@@ -86,10 +86,10 @@ struct BatchHead {
     [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
 };
 
-// The views of these three point into the bytes that were read.
+// The views in the next three structs point into the parsed bytes.
 struct BatchSection {
     base::ByteView commitment;
-    base::ByteView body;  // Empty: omitted, and so is the rest.
+    base::ByteView body;  // If empty, the section is omitted and the fields below are unset.
     std::string_view topic;
     std::uint32_t count = 0;
     base::ByteView events;

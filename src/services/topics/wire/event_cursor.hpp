@@ -45,7 +45,7 @@ struct Cursor {
 };
 
 std::string cursor_text(const Cursor& cursor);
-// White space around it is ignored. It must be a cursor of this pattern.
+// Ignores surrounding white space. Fails unless the cursor is for `pattern`.
 base::Result<Cursor> parse_cursor(std::string_view text, std::string_view pattern);
 // Decodes the bytes that follow the checksum.
 base::Result<Cursor> decode_cursor(base::ByteView bytes);

@@ -29,9 +29,8 @@ inline constexpr std::size_t kDescribedMax = 64;  // Topics, and readers, in one
 
 enum class ReaderRole : std::uint8_t { subscriber, keeper, inspector };
 
-// Where a reader begins in a log of which it has read nothing. It skips the batches for which both conditions hold, up
-// to the first for which they do not. By default it skips none.
-// In a ReadLog, the age counts back from when the holder accepted the stream.
+// Where a reader starts in a log that it has never read. It skips leading batches for which both conditions hold; by
+// default none. In a ReadLog, the age counts back from when the holder accepted the stream.
 struct ReadStart {
     std::uint64_t published_before_ms = 0;  // A Unix time, by the publisher's clock.
     std::uint64_t older_than_ms = 0;        // By the holder's running clock, so a batch never seems older than it is.
@@ -83,7 +82,7 @@ struct Woken {
 };
 // Answers Leaving, when the reader has all that the holder has listed.
 struct HandedOver {
-    bool has_all = true;  // False, from a keeper: it lacks some, whatever it has said before.
+    bool has_all = true;  // False if a keeper lacks events, even ones that it confirmed earlier.
     friend bool operator==(const HandedOver&, const HandedOver&) = default;
 };
 
@@ -91,7 +90,7 @@ struct HandedOver {
 enum class CopyState : std::uint8_t {
     idle,         // Its own log, or a keeper that is not in touch with the publisher.
     catching_up,  // A keeper that reads from the publisher.
-    current,      // The same, and it has reached the end.
+    current,      // Like catching_up, but it has reached the end.
 };
 struct LogListed {
     LogId log;
@@ -99,7 +98,7 @@ struct LogListed {
     Position end;             // The log's known end, even if the holder no longer has any events.
     CopyState state = CopyState::idle;
     bool is_partial = false;     // It keeps only some of the topics that the reader wants.
-    std::uint64_t revision = 0;  // Changes with every change of the log but its growth and its expiry.
+    std::uint64_t revision = 0;  // Changes whenever the log does, except by growth or expiry.
     // The end of the last expired events that no later batch refers to, because a restore cut off their branch or only
     // an absent keeper had them.
     Position branch_end{};
@@ -112,7 +111,7 @@ struct ListEnd {
     std::vector<base::EndpointId> away{};  // Known keepers of the reader's tenants that are absent.
     friend bool operator==(const ListEnd&, const ListEnd&) = default;
 };
-// A keeper proves the position by a ReadBatch before this: the batch that ends there, without its bodies.
+// A keeper first proves the position by sending the batch that ends there, without its bodies, in a ReadBatch.
 struct ReadBegin {
     std::uint64_t read = 0;
     Position position;
@@ -145,7 +144,7 @@ struct Parked {
     bool will_wake = false;  // Otherwise the reader has to come back by itself.
     friend bool operator==(const Parked&, const Parked&) = default;
 };
-// Begins a stream of its own, to a reader that has parked. It is answered with Woken.
+// Wakes a parked reader, on a new stream. The reader answers with Woken.
 struct Wake {
     friend bool operator==(const Wake&, const Wake&) = default;
 };
@@ -193,7 +192,7 @@ using LogFrame =
     std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd, ReadBegin,
                  ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket, Leaving, HandedOver>;
 
-// A caller keeps to the limits above; names are valid.
+// The caller must respect the limits above and pass valid names.
 void append_frame(base::Bytes& out, const LogFrame& frame);
 // Encodes a ReadBatch frame without first copying the batch into one.
 void append_batch_frame(base::Bytes& out, std::uint64_t read, base::ByteView batch);
