@@ -130,7 +130,7 @@ def what_ends_meanwhile_fails_the_trial(home):
         with cli.Program(home, "chaos", "run", "kill-node", victim["name"], "--control", "--events") as command:
             command.event("applied", 60)
             os.kill(victim["pid"], signal.SIGKILL)
-            assert command.event("judged", 60)["why"] == victim["name"] + " ran before, and does not any more"
+            assert command.event("judged", 60)["why"] == victim["name"] + " has stopped running"
         with cli.Program(home, "chaos", "soak", "--for", "1h", "--primitives", "wedge-node", "--events") as command:
             command.event("applied", 60)
             up.program.end(signal.SIGKILL)

@@ -97,7 +97,7 @@ def what_does_not_hold_is_not_given(home):
         for word, wanted, text in [(other, 3, "is for node"), (signed("--for", "1d", "--types", "gateway"), 3, "type 'broker'"),
                                    (signed("--for", "1d", "--use", "visitor"), 3, "is a visitor's"),
                                    (revoked, 2, "is revoked"), (signed("--for", "1d", by=foreign), 1, "is of authority"),
-                                   (record, 5, "does not count here"), (revoked[:99], 2, "admission ticket"),
+                                   (record, 5, "is not trusted here"), (revoked[:99], 2, "admission ticket"),
                                    (home / "nothing", 4, "does not exist"), (closed.file, 2, "authority's secret")]:
             code, out, err = give(home, word)
             assert code == wanted and out == "" and text in err and err.count("\n") == 1, (word, code, out, err)
@@ -175,7 +175,7 @@ def settings_can_name_two_authorities(home):
     code, _, err = cli.run(home, "node", *words, "--authority", new, "--authority", "ab" * 32)
     assert code == 2 and "--authority: more than 2" in err, (code, err)
     code, _, err = cli.run(home, "node", *words, "--authority", closed.id)
-    assert code == 2 and "--authority: the same one twice" in err, (code, err)
+    assert code == 2 and "--authority: the same authority is given twice" in err, (code, err)
 
 
 if __name__ == "__main__":

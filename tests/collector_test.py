@@ -156,7 +156,7 @@ def says_what_is_wrong(home):
         assert cli.run(home, "telemetry", "trace", "xyz")[0] == 2
         assert cli.run(home, "telemetry", "boot", "nobody")[0] == 4
         code, _, err = cli.run(home, "telemetry", "collect", "--listen", "127.0.0.1:0", "--store", home / "s")
-        assert code == 1 and "another collector has it" in err, (code, err)
+        assert code == 1 and "is in use by another collector" in err, (code, err)
         code, _, err = cli.run(home, "telemetry", "collect", "--listen", f"127.0.0.1:{collector.port}", "--store", home / "t")
         assert code == 1 and str(collector.port) in err, (code, err)
     for words in (("--max-size", "1MiB"), ("--max-size", "x"), ("--max-age", "0s"), ("--listen", "localhost:1")):

@@ -24,13 +24,13 @@ std::vector<Command> commands_with_tools() {
     std::vector<Command> commands = all_commands();
     for (Command& tool : tools) {
         const auto listed = std::ranges::find(commands, tool.name, &Command::name);
-        GRAPEVINE_ASSERT(listed != commands.end(), "the first program lists each command of the second");
+        GRAPEVINE_ASSERT(listed != commands.end(), "grapevine must list each command of grapevine-tools");
         tool.summary = listed->summary;
         *listed = std::move(tool);
     }
     // A command without a handler would make this program exec itself for ever.
     GRAPEVINE_ASSERT(std::ranges::all_of(commands, [](const Command& command) { return bool(command.run); }),
-                     "the second program has each command that the first hands over");
+                     "grapevine-tools must implement each command that grapevine hands over");
     return commands;
 }
 

@@ -156,7 +156,7 @@ base::Result<std::size_t> operations_of(const cli::Parsed& parsed, std::size_t u
     if (!parsed.has("--operations")) return usual;
     const auto count = sim::parse_numbers(parsed.text("--operations"));
     if (count && count->size() == 1) return count->front();
-    return base::invalid("--operations: want a number up to " + std::to_string(sim::kWorkloadOperationsMax));
+    return base::invalid("--operations: must be a number up to " + std::to_string(sim::kWorkloadOperationsMax));
 }
 
 base::Status read_list(const cli::Parsed& parsed, std::string_view flag, std::vector<std::size_t>& list) {
@@ -236,7 +236,7 @@ base::Result<sim::HuntCommand> hunt_of(const cli::Parsed& parsed, const sim::Com
     if (parsed.has("--jobs")) {
         const auto jobs = sim::parse_numbers(parsed.text("--jobs"));
         if (!jobs || jobs->size() != 1 || jobs->front() == 0 || jobs->front() > sim::kHuntJobsMax)
-            return base::invalid("--jobs: want a number from 1 to " + std::to_string(sim::kHuntJobsMax));
+            return base::invalid("--jobs: must be a number from 1 to " + std::to_string(sim::kHuntJobsMax));
         hunt.jobs = jobs->front();
     }
     if (parsed.has("--for")) {
@@ -266,12 +266,14 @@ base::Status check_flags(const cli::Parsed& parsed, const sim::CommandOptions& o
     const Owned table[] = {
         {{"--only", "--without", "--case"},
          {sim::kWorkloadName},
-         "--only, --without and --case: belong to the SCENARIO 'workload'"},
+         "--only, --without and --case: apply only to the scenario 'workload'"},
         {{"--operations"},
          {sim::kWorkloadName, sim::kHuntName},
-         "--operations: belongs to the SCENARIOs 'workload' and 'hunt'"},
-        {{"--primitive", "--control"}, {sim::kChaosName}, "--primitive and --control: belong to the SCENARIO 'chaos'"},
-        {{"--for", "--jobs", "--out"}, {sim::kHuntName}, "--for, --jobs and --out: belong to the SCENARIO 'hunt'"},
+         "--operations: applies only to the scenarios 'workload' and 'hunt'"},
+        {{"--primitive", "--control"},
+         {sim::kChaosName},
+         "--primitive and --control: apply only to the scenario 'chaos'"},
+        {{"--for", "--jobs", "--out"}, {sim::kHuntName}, "--for, --jobs and --out: apply only to the scenario 'hunt'"},
     };
     for (const Owned& one : table) {
         const bool is_given =
@@ -313,30 +315,28 @@ Command sim_command() {
         .arguments = {"SCENARIO", 0, 1},
         .details =
             "SCENARIO is a name that --list shows, or a file (with a slash, or ending in .toml). The same seed gives "
-            "the same run; a failure prints the one command that replays it. The SCENARIO 'workload' is no file: it "
-            "uses every operation of a node at random, and judges what comes of it. Nor is 'chaos': it hurts nodes and "
-            "links in each known way, and measures how soon the others notice and how soon all is well again. 'hunt' "
-            "tries "
-            "the workload with ever new seeds on all cores, and makes small what fails. 'reach' combines routers, "
-            "relays, IP versions and links, one network for each seed, "
-            "and checks that messages get through or that the true cause is named; without --seed, it takes enough "
-            "networks for each pair of features.",
-        .codes = "0 every run passed, 1 one failed, 2 usage or a scenario that breaks a rule, 4 no such scenario",
-        .flags = {{"--seed", cli::Arity::one, "N", "of every random choice, or a range A..B (default 1)"},
+            "the same run; a failure prints the command that replays it. Four scenarios are built in. 'workload' runs "
+            "random operations and faults, and checks the results. 'chaos' injects each kind of fault, and measures "
+            "the time to detection and to recovery. 'hunt' runs 'workload' with new seeds on all cores, and shrinks "
+            "each failure. 'reach' builds a network of routers, relays, IP versions and links from each seed, and "
+            "checks that messages arrive or that the cause is diagnosed correctly; without --seed, it covers every "
+            "pair of features.",
+        .codes = "0 every run passed, 1 one failed, 2 usage or an invalid scenario, 4 no such scenario",
+        .flags = {{"--seed", cli::Arity::one, "N", "the random seed, or a range A..B (default 1)"},
                   {"--list", cli::Arity::none, "", "list the scenarios instead"},
                   {"--scenarios", cli::Arity::one, "DIR",
                    "the folder of scenarios (default: scenarios here, else the installed ones)"},
                   {"--trace", cli::Arity::one, "FILE", "write the event log of the first seed"},
-                  {"--operations", cli::Arity::one, "N", "of the workload: how many (default 60; of hunt 500)"},
-                  {"--only", cli::Arity::one, "N,N...", "of the workload: the numbers of those to do (default: all)"},
-                  {"--without", cli::Arity::one, "N,N...", "of the workload: nodes that never start"},
-                  {"--case", cli::Arity::one, "FILE", "of the workload: does again what hunt found"},
-                  {"--for", cli::Arity::one, "TIME", "of hunt: how long, as 30s or 8h (default: until Ctrl-C)"},
-                  {"--jobs", cli::Arity::one, "N", "of hunt: runs at a time (default: as many as there are cores)"},
-                  {"--out", cli::Arity::one, "DIR", "of hunt: where cases and totals are kept (default hunt)"},
-                  {"--primitive", cli::Arity::one, "NAME", "of chaos: one way alone, as kill-node (default: all)"},
-                  {"--control", cli::Arity::none, "", "of chaos: do nothing; then nobody may notice anything"},
-                  {"--json", cli::Arity::none, "", "figures as JSON"}},
+                  {"--operations", cli::Arity::one, "N", "operations per run (default: 60 for workload, 500 for hunt)"},
+                  {"--only", cli::Arity::one, "N,N...", "workload: run only these operations (default: all)"},
+                  {"--without", cli::Arity::one, "N,N...", "workload: do not start these nodes"},
+                  {"--case", cli::Arity::one, "FILE", "workload: replay a failure that hunt saved"},
+                  {"--for", cli::Arity::one, "TIME", "hunt: how long, such as 30s or 8h (default: until Ctrl-C)"},
+                  {"--jobs", cli::Arity::one, "N", "hunt: parallel runs (default: the number of cores)"},
+                  {"--out", cli::Arity::one, "DIR", "hunt: the folder for failures and totals (default hunt)"},
+                  {"--primitive", cli::Arity::one, "NAME", "chaos: only this fault, such as kill-node (default: all)"},
+                  {"--control", cli::Arity::none, "", "chaos: inject nothing, and fail on any false alarm"},
+                  {"--json", cli::Arity::none, "", "print the results as JSON"}},
         .run = run_sim};
 }
 

@@ -128,11 +128,11 @@ const std::optional<PortMapped>& Host::port_mapped() const {
 
 std::string Host::port_mapping_why_not() const {
     if (port_mapping_) return std::string(port_mapping_->why_not());
-    if (!advertise_.empty()) return "not asked for: the node was told its address";
-    if (!is_seen_behind_nat(*stack_)) return "not asked for: no peer sees this node behind a NAT";
+    if (!advertise_.empty()) return "not requested: the node's address is set by --advertise";
+    if (!is_seen_behind_nat(*stack_)) return "not requested: no peer sees this node behind a NAT";
     const bool can = std::any_of(sockets_.begin(), sockets_.end(),
                                  [](const Socket& socket) { return can_be_mapped(socket.udp->local()); });
-    return can ? "not asked for yet" : "not asked for: the gateway does not lead to where this node listens";
+    return can ? "not requested yet" : "not requested: the router cannot forward to this node's address";
 }
 
 Host::Socket* Host::socket_for(const quic::Transmit& batch) {

@@ -65,7 +65,7 @@ base::Status Ground::end_well(std::size_t first, const Operation& operation) {
         if (done || state_ == State::calm || done.error().code == base::ErrorCode::invalid) return done;
         if (interrupted != 0) return base::fail("interrupted");
         if (cluster_.now() > end)
-            return base::fail("did not end well anywhere within 60 s; at last: " + done.error().message);
+            return base::fail("did not succeed on any node within 60 s; last error: " + done.error().message);
         ++repeated_;
     }
 }
@@ -112,7 +112,7 @@ base::Result<std::unique_ptr<Visitor>> Ground::visit(const Place& place) const {
     const auto text = io::read_file("node file", std::filesystem::path(place.data_dir) / "node.json",
                                     io::kRecordBytesMax, io::Privacy::owner_only);
     const auto record = text ? io::decode_record<io::NodeRecord>(*text) : tl::unexpected(text.error());
-    if (!record) return base::fail(place.name + ": does not say where it is: " + record.error().message);
+    if (!record) return base::fail(place.name + ": cannot read its address: " + record.error().message);
     auto addr = wire::parse_ticket(record->ticket);
     if (!addr) return tl::unexpected(addr.error());
     return Visitor::greet(

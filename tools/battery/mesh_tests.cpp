@@ -51,7 +51,7 @@ base::Status check_directory(const Ground& ground, const Place& observer, const 
         if (row == rows.end()) return base::fail(observer.name + " does not list " + place.name);
         if (!texts_in(*row->second, "suspected_by").empty()) return base::fail(place.name + " is suspected");
         if (number_in(*row->second, "age_ms") > kFreshMs)
-            return base::fail(observer.name + " has no fresh news of " + place.name);
+            return base::fail(observer.name + " has no fresh digest of " + place.name);
     }
     return {};
 }
@@ -87,7 +87,7 @@ base::Status check_request(Ground& ground, const Place& from, const Place& to) {
     const std::string way = from.name + " to " + to.mesh + '.' + to.type + ": ";
     const std::string ending = text_in(*ended, "ending");
     if (ground.is_closed(to.mesh) && from.type != node::kGatewayType) {
-        if (ending == "acknowledged") return base::invalid(way + "a closed mesh let it in");
+        if (ending == "acknowledged") return base::invalid(way + "a closed mesh accepted the request");
         return ending == "refused" ? base::Status{} : base::fail(way + ending);
     }
     if (ending != "acknowledged") return base::fail(way + ending);
@@ -100,7 +100,8 @@ base::Status check_nowhere(Ground& ground, const Place& from) {
     const auto ended = request(ground, from, kNowhere, {});
     if (!ended) return tl::unexpected(ended.error());
     const std::string ending = text_in(*ended, "ending");
-    if (ending == "acknowledged") return base::invalid(from.name + ": a mesh answered that does not exist");
+    if (ending == "acknowledged")
+        return base::invalid(from.name + ": a request to a nonexistent mesh was acknowledged");
     return ending == "unknown_mesh" ? base::Status{} : base::fail(from.name + " to " + kNowhere + ": " + ending);
 }
 

@@ -34,8 +34,8 @@ base::Status check_stream(Ground& ground, const Place& place, std::size_t& bytes
     (*visitor)->write(*stream, sent, node::Last::yes);
     const Visitor::Heard& heard = (*visitor)->heard(*stream);
     if (const auto over = (*visitor)->wait([&] { return heard.is_over(); }); !over) return over;
-    if (heard.reset) return base::fail(place.name + ": gave up a stream");
-    if (heard.bytes != sent) return base::invalid(place.name + ": a stream brought back other bytes");
+    if (heard.reset) return base::fail(place.name + ": reset a stream");
+    if (heard.bytes != sent) return base::invalid(place.name + ": a stream's echo differs from the data sent");
     bytes += sent.size();
     return {};
 }
@@ -98,7 +98,8 @@ private:
             if (heard.is_over()) wrong_ = base::Error{base::ErrorCode::failed, "ended a stream"};
             if (waited > kHeldUp) wrong_ = base::Error{base::ErrorCode::failed, "a stream was held up"};
             if (heard.bytes.size() < kFloodBytes) continue;
-            if (heard.bytes != lane.sent) wrong_ = base::Error{base::ErrorCode::invalid, "brought back other bytes"};
+            if (heard.bytes != lane.sent)
+                wrong_ = base::Error{base::ErrorCode::invalid, "the echo differs from the data sent"};
             longest_ = std::max(longest_, waited);
             ++rounds_;
             heard.bytes.clear();

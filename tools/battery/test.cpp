@@ -211,7 +211,7 @@ int run_test_run(const cli::Parsed& parsed) {
 
 Command test_ls_command() {
     return {.name = "test ls",
-            .details = "FAULTS says which of them --with-faults does again, and which need nodes that allow faults.",
+            .details = "FAULTS shows which tests --with-faults repeats, and which need nodes that allow faults.",
             .codes = "0 done",
             .flags = {{"--json", cli::Arity::none, "", "one JSON object a line"}},
             .run = run_test_ls};
@@ -221,8 +221,8 @@ Command test_run_command() {
     return {.name = "test run",
             .arguments = {"[NAME...]", 0, kTestsMax},
             .details =
-                "Tests use real connections to all of its nodes. Some start nodes, or hurt them; these nodes go, "
-                "and the faults end, with this command.",
+                "Tests use real connections to all nodes. Some start extra nodes or inject faults; both are removed "
+                "when this command ends.",
             .codes = kTestCodes,
             .flags = {{"--all", cli::Arity::none, "", "all tests"},
                       {"--with-faults", cli::Arity::none, "",

@@ -44,8 +44,8 @@ TEST(Faults, AreOneLineOfWords) {
 }
 
 TEST(Faults, RefusalsNameTheOffenderAndTheRule) {
-    EXPECT_EQ(refusal("kil-node"), "'kil-node': is not a way to hurt a cluster; did you mean kill-node?");
-    EXPECT_EQ(refusal(""), "'': is not a way to hurt a cluster; they are listed by grapevine chaos ls");
+    EXPECT_EQ(refusal("kil-node"), "'kil-node': is not a known fault; did you mean kill-node?");
+    EXPECT_EQ(refusal(""), "'': is not a known fault; they are listed by grapevine chaos ls");
     EXPECT_EQ(refusal("kill-node a b"), "kill-node: has 2 targets: want 1");
     EXPECT_EQ(refusal("burst-kill a"), "burst-kill: has 1 target: want 2 or more");
     EXPECT_EQ(refusal("slow-link delay=1s delay=2s"), "'delay': is given twice");

@@ -43,7 +43,7 @@ base::Status apply_all(Cluster& cluster, const std::vector<Fault>& faults) {
 Meanwhile work_while_hurt(Cluster& cluster, std::uint64_t seed, std::size_t faults, const std::function<void()>& work) {
     Meanwhile done;
     if (std::string wrong = wrong_after(cluster, kRightMax); !wrong.empty()) {
-        done.why = "the cluster is not well before anything was done: " + wrong;
+        done.why = "the cluster was unhealthy before any fault: " + wrong;
         return done;
     }
     PlanOptions options;

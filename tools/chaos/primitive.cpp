@@ -27,8 +27,8 @@ constexpr std::string_view kStale =
     "a node without a neighbour on the other side learns of it by the staleness window, 30 s";
 constexpr std::string_view kBack = "a node that starts or resumes finds its mesh within seconds";
 constexpr std::string_view kReconciled = "seeds are tried at least every 30 s, then directories are compared";
-constexpr std::string_view kAsked = "it takes some answers to tell a bad link from a busy moment";
-constexpr std::string_view kAtOnce = "nothing was lost that has to come back";
+constexpr std::string_view kAsked = "several answers are needed to tell a bad link from a busy node";
+constexpr std::string_view kAtOnce = "no state was lost, so nothing has to recover";
 
 constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
     {Primitive::kill_node,
@@ -59,7 +59,7 @@ constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
      {kCount},
      Observers::others,
      Evidence::gone,
-     {12s, "survivors doubt themselves for 5 s when most neighbours are silent"},
+     {12s, "survivors suspect their own network for 5 s when most neighbours are silent"},
      {15s, kBack}},
     {Primitive::wedge_node,
      "wedge-node",
@@ -103,7 +103,7 @@ constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
      {60s, kReconciled}},
     {Primitive::flap_link,
      "flap-link",
-     "no packet passes between two nodes, again and again for a moment",
+     "the link between two nodes goes down and up repeatedly",
      TargetKind::node,
      2,
      {kUp, kDown},
@@ -130,16 +130,16 @@ constexpr std::array<PrimitiveSpec, kPrimitives> kTable{{
      Observers::others,
      Evidence::clock,
      {15s, "pings carry the tracing clock, which follows the system clock at the node's next turn"},
-     {15s, "it follows back as fast"}},
+     {15s, "the tracing clock is corrected just as fast"}},
     {Primitive::nat_shift,
      "nat-shift",
-     "the others see the node at another address, and it is not told",
+     "the node's public address changes without its knowledge",
      TargetKind::node,
      1,
      {},
      Observers::neighbors,
      Evidence::moved,
-     {15s, "behind a router, a neighbour hears it from others, who introduce both again"},
+     {15s, "a neighbour behind a NAT learns the new address from other nodes, which reconnect the two"},
      {15s, "other peers hear from the node every 5 s, by the keep-alive of their connections"}},
     {Primitive::slow_link,
      "slow-link",
@@ -233,7 +233,7 @@ const ParameterSpec* find(const PrimitiveSpec& spec, Parameter parameter) {
 base::Result<Primitive> parse_primitive(std::string_view text) {
     const auto same = std::find_if(kTable.begin(), kTable.end(), [&](const auto& one) { return one.name == text; });
     if (same != kTable.end()) return same->primitive;
-    std::string message = "'" + base::printable(text) + "': is not a way to hurt a cluster";
+    std::string message = "'" + base::printable(text) + "': is not a known fault";
     const auto near = std::min_element(kTable.begin(), kTable.end(), [&](const auto& a, const auto& b) {
         return distance(text.substr(0, 32), a.name) < distance(text.substr(0, 32), b.name);
     });

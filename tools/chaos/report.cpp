@@ -87,7 +87,7 @@ public:
         static const json::array kNone;
         const json::value* value = in.if_contains(key);
         if (value != nullptr && value->is_array() && value->get_array().size() <= most) return value->get_array();
-        refuse(key, "want an array of at most " + std::to_string(most) + " items");
+        refuse(key, "must be an array of at most " + std::to_string(most) + " items");
         return kNone;
     }
     std::string text(const json::value& value, std::string_view key) {
@@ -104,7 +104,7 @@ public:
         if (value != nullptr && value->is_uint64()) return value->get_uint64();
         if (value != nullptr && value->is_int64() && value->get_int64() >= 0)
             return static_cast<std::uint64_t>(value->get_int64());
-        refuse(key, "want a whole number from 0");
+        refuse(key, "must be a whole number, 0 or more");
         return 0;
     }
 
@@ -175,9 +175,9 @@ base::Result<SoakReport> read_report(std::string_view text) {
     if (text.size() > kReportBytesMax) return base::invalid("report: more than 64 MiB");
     boost::system::error_code error;
     const json::value value = json::parse(text, error);
-    if (error || !value.is_object()) return base::invalid("report: is no JSON object");
+    if (error || !value.is_object()) return base::invalid("report: is not a JSON object");
     const json::object& in = value.get_object();
-    if (!in.contains("steps")) return base::invalid("report: has no steps: want what chaos soak --report wrote");
+    if (!in.contains("steps")) return base::invalid("report: has no steps; expected a file from chaos soak --report");
     Reader reader;
     SoakReport report;
     if (const json::value* control = in.if_contains("control"); control != nullptr && *control != json::value(false))

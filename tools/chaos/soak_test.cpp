@@ -180,12 +180,13 @@ TEST(Report, RefusesWhatItCannotReplay) {
     };
     const std::string head = R"({"build":"x","seed":1,"nodes":[],"relays":[],"steps":)";
     EXPECT_EQ(refusal(head + "[]}"), "taken");
-    EXPECT_EQ(refusal("[]"), "report: is no JSON object");
-    EXPECT_EQ(refusal(R"({"verdict":"passed"})"), "report: has no steps: want what chaos soak --report wrote");
-    EXPECT_EQ(refusal(R"({"build":"x","steps":[]})"), "report: seed: want a whole number from 0");
-    EXPECT_EQ(refusal(head + "7}"), "report: steps: want an array of at most 100000 items");
+    EXPECT_EQ(refusal("[]"), "report: is not a JSON object");
+    EXPECT_EQ(refusal(R"({"verdict":"passed"})"), "report: has no steps; expected a file from chaos soak --report");
+    EXPECT_EQ(refusal(R"({"build":"x","steps":[]})"), "report: seed: must be a whole number, 0 or more");
+    EXPECT_EQ(refusal(head + "7}"), "report: steps: must be an array of at most 100000 items");
     EXPECT_EQ(refusal(head + "[7]}"), "report: steps: want objects");
-    EXPECT_EQ(refusal(head + R"([{"pause_ms":-1,"faults":[]}]})"), "report: pause_ms: want a whole number from 0");
+    EXPECT_EQ(refusal(head + R"([{"pause_ms":-1,"faults":[]}]})"),
+              "report: pause_ms: must be a whole number, 0 or more");
     EXPECT_EQ(refusal(head + R"([{"pause_ms":1,"faults":["kill-node a b"]}]})"),
               "report: faults: kill-node: has 2 targets: want 1");
     const std::string whole = head + R"([{"pause_ms":1,"faults":["kill-node a"]}]})";

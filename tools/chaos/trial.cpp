@@ -31,7 +31,7 @@ std::string why_no_target(const Fault& fault) {
     const PrimitiveSpec& rules = spec(fault.primitive);
     return std::string(rules.name) + ": has no target: " +
            (rules.target == TargetKind::relay ? "no node serves a relay"
-                                              : "no mesh has enough nodes to hurt, and two more to notice it");
+                                              : "no mesh has enough nodes for the targets and two observers");
 }
 
 class Trial {
@@ -46,12 +46,11 @@ public:
         if (std::string why = unfit(); !why.empty()) return end(Verdict::skipped, std::move(why));
         const std::string wrong = wrong_after(cluster_, kCalmMax, options_.look_every, options_.is_cancelled);
         if (is_cancelled()) return end(Verdict::skipped, std::string(kCancelled));
-        if (!wrong.empty())
-            return end(Verdict::not_healed, "the cluster is not well before anything was done: " + wrong);
+        if (!wrong.empty()) return end(Verdict::not_healed, "the cluster was unhealthy before any fault: " + wrong);
         prepare();
         if (detectors_.empty() && spec(faults_.front().primitive).evidence == Evidence::clock)
             return end(Verdict::skipped, "nodes compare clocks only while they record traces, as with a console");
-        if (detectors_.empty()) return end(Verdict::skipped, "nobody is there who could notice it");
+        if (detectors_.empty()) return end(Verdict::skipped, "no node could observe this fault");
         Revert revert(cluster_);
         if (options_.deed == Deed::apply)
             for (const Fault& fault : faults_)
@@ -275,7 +274,7 @@ void Trial::watch() {
         result_.notices.push_back(notice_of(watched));
         if (options_.deed == Deed::nothing && watched.after)
             judge(Verdict::noticed_falsely,
-                  check.observer + " noticed something of " + check.subject + ", and nothing was done");
+                  check.observer + " detected a fault at " + check.subject + ", but none was injected");
     }
     const std::string names = options_.deed == Deed::apply ? late() : "";
     if (names.empty()) return;

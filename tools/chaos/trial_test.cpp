@@ -143,11 +143,10 @@ TEST(Trial, IsSkippedWhereItMakesNoSense) {
         EXPECT_EQ(result.verdict, Verdict::skipped);
         return result.why;
     };
-    EXPECT_EQ(why("kill-node"),
-              "kill-node: has no target: no mesh has enough nodes to hurt, and two more to notice it");
+    EXPECT_EQ(why("kill-node"), "kill-node: has no target: no mesh has enough nodes for the targets and two observers");
     EXPECT_EQ(why("kill-node mesh9.broker.000000"), "mesh9.broker.000000: no such node");
     EXPECT_EQ(why("relay-killed https://nobody/"), "https://nobody/: no such relay");
-    EXPECT_EQ(why("relay-killed https://relay1/"), "nobody is there who could notice it");
+    EXPECT_EQ(why("relay-killed https://relay1/"), "no node could observe this fault");
     cluster.truth[0].accepts_faults = false;
     EXPECT_EQ(why("kill-node mesh1.broker.aa0001"), "mesh1.broker.aa0001: was started without permission for faults");
     cluster.refusal = base::Error{base::ErrorCode::failed, "disk-full: there is no disk"};
@@ -166,7 +165,7 @@ TEST(Trial, BeginsOnlyWhereAllIsWell) {
     const TrialResult result = attempt(cluster, *parse_fault("kill-node mesh1.broker.aa0001"));
     EXPECT_EQ(result.verdict, Verdict::not_healed) << "or a soak would pass whose cluster broke between two steps";
     EXPECT_EQ(result.why,
-              "the cluster is not well before anything was done: mesh2.broker.bb0001 suspects mesh2.broker.bb0001");
+              "the cluster was unhealthy before any fault: mesh2.broker.bb0001 suspects mesh2.broker.bb0001");
     EXPECT_TRUE(cluster.applied.empty());
 }
 

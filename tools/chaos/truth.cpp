@@ -44,7 +44,7 @@ std::string wrong_in_overlay(const std::string& name, const Views& views, const 
         if (seen.insert(next).second) open.insert(open.end(), links[next].begin(), links[next].end());
     }
     if (seen == mesh) return "";
-    return "the overlay of " + name + " is in parts, one of " + std::to_string(seen.size()) + " of " +
+    return "the overlay of " + name + " is split; one part has " + std::to_string(seen.size()) + " of " +
            std::to_string(mesh.size()) + " nodes";
 }
 
@@ -94,7 +94,7 @@ std::string wrong_in(Cluster& cluster, const std::vector<std::string>& nearby) {
     const Views views = ask_all(cluster, nodes);
     for (const auto& [name, mesh] : meshes) {
         for (const std::string& node : mesh)
-            if (!views.contains(node)) return node + " does not say how it sees its mesh";
+            if (!views.contains(node)) return node + " does not report its view of the mesh";
         for (const std::string& node : mesh)
             if (std::string wrong = wrong_in_directory(node, views.at(node), mesh); !wrong.empty()) return wrong;
         if (std::string wrong = wrong_in_overlay(name, views, mesh); !wrong.empty()) return wrong;
@@ -108,7 +108,7 @@ std::string crashed_since(Cluster& cluster, const std::vector<Node>& before, std
     for (const Node& node : before) {
         if (!node.is_running) continue;
         const auto now = std::ranges::find(nodes, node.name, &Node::name);
-        if (now == nodes.end() || !now->is_running) return node.name + " ran before, and does not any more";
+        if (now == nodes.end() || !now->is_running) return node.name + " has stopped running";
         const auto ends_it = [&](const Fault& fault) {
             using enum Primitive;
             return (fault.primitive == kill_node || fault.primitive == restart_node || fault.primitive == burst_kill) &&

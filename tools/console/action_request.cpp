@@ -149,7 +149,7 @@ Decoded<std::string> decode_seen(std::string_view body) {
     if (const auto known = only(*object, {"alert"}); !known) return known;
     auto alert = base::string_member(*object, "alert");
     return alert && !alert->empty() ? Decoded<std::string>(std::move(*alert))
-                                    : bad("alert", "alert: is required, as the id of one");
+                                    : bad("alert", "alert: is required, and must be an alert's id");
 }
 
 Decoded<std::string> decode_nothing(std::string_view body) {

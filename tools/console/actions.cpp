@@ -73,7 +73,7 @@ httpd::HttpResponse Actions::spawn(const httpd::HttpRequest& request) {
                         {"cpu_millicores", intent->cpu_millicores},
                         {"memory_kib", intent->memory_kib}};
     std::string words = std::to_string(intent->count) + " more " + intent->type + (intent->count == 1 ? "" : "s") +
-                        " in " + intent->mesh + " were asked for in the console";
+                        " in " + intent->mesh + " requested in the console";
     return begin(request, {"spawn", std::move(words), std::move(detail)}, 201,
                  [this, intent = std::move(*intent)](SupervisorClient::Done done) {
                      supervisor_.spawn(intent, std::move(done));
@@ -92,7 +92,7 @@ httpd::HttpResponse Actions::bootstrap(const httpd::HttpRequest& request) {
     }
     return begin(
         request,
-        {"bootstrap", "what is missing of " + std::to_string(meshes->size()) + " meshes was asked for in the console",
+        {"bootstrap", "missing nodes of " + std::to_string(meshes->size()) + " meshes requested in the console",
          std::move(detail)},
         200, [this, meshes = std::move(*meshes)](SupervisorClient::Done done) {
             supervisor_.bootstrap(meshes, std::move(done));
@@ -105,11 +105,11 @@ httpd::HttpResponse Actions::act(const httpd::HttpRequest& request) {
     const auto id = base::EndpointId::parse(request.rest.substr(0, slash));
     const auto action =
         slash == std::string::npos ? std::nullopt : action_of(std::string_view(request.rest).substr(slash + 1));
-    if (!action) return httpd::http_error(404, "no such path: /api/nodes/ID/ and stop, kill, restart, wedge or resume");
+    if (!action) return httpd::http_error(404, "no such path: use /api/nodes/ID/{stop,kill,restart,wedge,resume}");
     if (!id) return httpd::http_error(400, id.error().message, "id");
     if (const auto nothing = decode_nothing(request.body); !nothing) return refuse(nothing.error());
     const std::string word(name(*action));
-    return begin(request, {word, word + " was asked for in the console", {{"node", id->hex()}}}, 200,
+    return begin(request, {word, word + " requested in the console", {{"node", id->hex()}}}, 200,
                  [this, action = *action, node = id->hex()](SupervisorClient::Done done) {
                      supervisor_.act(action, node, std::move(done));
                  });
@@ -121,13 +121,13 @@ httpd::HttpResponse Actions::experiment(const httpd::HttpRequest& request) {
     const std::string fault = text_of(*asked, "fault");
     const std::string what = fault.empty() ? text_of(*asked, "kind") : fault;
     return begin(
-        request, {"experiment", what + " was asked for in the console", *asked}, 201,
+        request, {"experiment", what + " requested in the console", *asked}, 201,
         [this, asked = *asked](SupervisorClient::Done done) { supervisor_.experiment(asked, std::move(done)); });
 }
 
 httpd::HttpResponse Actions::stop_experiment(const httpd::HttpRequest& request) {
     if (const auto nothing = decode_nothing(request.body); !nothing) return refuse(nothing.error());
-    return begin(request, {"experiment-stop", "its end was asked for in the console", {}}, 200,
+    return begin(request, {"experiment-stop", "end of the experiment requested in the console", {}}, 200,
                  [this](SupervisorClient::Done done) { supervisor_.stop_experiment(std::move(done)); });
 }
 

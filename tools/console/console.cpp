@@ -321,7 +321,8 @@ private:
             counter("grapevine_console_events", "Events of the timeline.", world_.timeline().counters().added),
             counter("grapevine_console_messages", "Messages that were seen.", world.messages),
             counter("grapevine_console_deltas", "Deltas told.", live_.counters().deltas),
-            counter("grapevine_console_resets", "Browsers told to ask anew.", live_.counters().resets),
+            counter("grapevine_console_resets", "Times a browser had to reload the whole state.",
+                    live_.counters().resets),
             counter("grapevine_console_requests", "Requests answered.", http.requests),
             counter("grapevine_console_streams", "Streams opened.", http.streams),
             counter("grapevine_console_refused", "Requests refused, by cause.", guard.host, "host"),
@@ -333,9 +334,9 @@ private:
             counter("grapevine_console_refused", "", guard.method, "method"),
             counter("grapevine_console_refused", "", http.too_large, "too_large"),
             counter("grapevine_console_refused", "", http.streams_refused, "streams"),
-            counter("grapevine_console_handshakes", "Handshakes of TLS that were done.", http.handshakes),
+            counter("grapevine_console_handshakes", "Completed TLS handshakes.", http.handshakes),
             counter("grapevine_console_refused", "", http.handshakes_failed, "handshake"),
-            counter("grapevine_console_dropped", "What was dropped, by cause.", http.streams_dropped, "browser_behind"),
+            counter("grapevine_console_dropped", "Dropped items, by cause.", http.streams_dropped, "browser_behind"),
             counter("grapevine_console_dropped", "", http.handshakes_timed_out, "handshake_slow"),
             counter("grapevine_console_dropped", "", http.handshakes_evicted, "handshake_no_room"),
             counter("grapevine_console_dropped", "", http.connections_evicted, "connection_idle"),
@@ -346,7 +347,7 @@ private:
             counter("grapevine_console_dropped", "", audit_.lost(), "audit_line"),
             counter("grapevine_console_otlp_items", "Items of telemetry received.", otlp.items),
             counter("grapevine_console_otlp_refused", "Items of telemetry refused.", otlp.refused),
-            counter("grapevine_console_evicted_traces", "Traces that made room.",
+            counter("grapevine_console_evicted_traces", "Traces evicted from the store.",
                     store.traces_evicted_size + store.traces_evicted_age)};
     }
 
@@ -357,9 +358,9 @@ private:
             out.add(counter.family, {{"cause", counter.cause}}, static_cast<double>(counter.value));
         add_world(out, world_, moment());
         const OpenMetrics::Family readable{"grapevine_console_series_readable", OpenMetrics::Kind::gauge,
-                                           "0: the store could not be asked."};
+                                           "0: the store could not be queried."};
         const OpenMetrics::Family left_out{"grapevine_console_samples_left_out", OpenMetrics::Kind::gauge,
-                                           "Samples that this answer lacks: too many, or two of one name."};
+                                           "Samples left out because of the limit or a duplicate name."};
         out.claim(readable);
         out.claim(left_out);
         out.speak_for(OpenMetrics::Author::others);
@@ -387,7 +388,7 @@ private:
                             "alert_over",
                             node ? node->hex() : "",
                             notice.mesh,
-                            notice.alert.text + "; no alert any more after " +
+                            notice.alert.text + "; alert cleared after " +
                                 std::to_string((notice.unix_ms - std::min(since, notice.unix_ms)) / 1000) + " s",
                             {}},
                            moment());

@@ -88,7 +88,7 @@ httpd::HttpResponse ConsoleApi::world_at(const httpd::HttpRequest& request) {
     auto past = parts_.world.at(*unix_ms);
     if (!past) {
         return httpd::http_error(404,
-                                 "unix_ms: the world is kept from " +
+                                 "unix_ms: history is available only from " +
                                      std::to_string(parts_.world.past_since_unix_ms()) + " on, an hour at most",
                                  "unix_ms");
     }

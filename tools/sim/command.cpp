@@ -116,7 +116,7 @@ base::Result<std::string> read_file(std::string_view kind, const std::string& pa
 
 base::Result<SeedRange> parse_seeds(std::string_view text) {
     const auto broken = [&] {
-        return base::invalid("seeds '" + base::printable(text) + "': want a number, or two as in 1..20");
+        return base::invalid("seeds '" + base::printable(text) + "': must be a number, or a range such as 1..20");
     };
     SeedRange range;
     const char* const end = text.data() + text.size();

@@ -72,7 +72,7 @@ public:
         return data.size();
     }
     void finish_writing() override {
-        if (received_ < request_.size()) owner_.find("a forwarded connection ends in order before all bytes have come");
+        if (received_ < request_.size()) owner_.find("a forwarded connection closed cleanly before all bytes arrived");
         has_finished_ = true;
         wake();
     }
@@ -83,7 +83,7 @@ private:
         Workload& w = owner_.workload_;
         if (node >= w.size() ||
             !services::Caller{w.world().id(node), w.member(node).mesh, w.member(node).type}.is_among(owner_.allowed_))
-            owner_.find("its backend is reached by a caller whom no rule names");
+            owner_.find("a caller that no rule allows reached its backend");
     }
     void wake() {
         if (task_) return;

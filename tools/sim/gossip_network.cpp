@@ -31,7 +31,7 @@ std::size_t GossipNetwork::index_of(const base::EndpointId& id) {
 }
 
 GossipNetwork::GossipNetwork(const GossipScenario& scenario, std::uint64_t seed) : scenario_(scenario), rng_(seed) {
-    GRAPEVINE_ASSERT(scenario.nodes >= 3, "the figures need three nodes");
+    GRAPEVINE_ASSERT(scenario.nodes >= 3, "a scenario needs at least three nodes");
     nodes_.reserve(scenario.nodes);
     const std::size_t pairs = scenario.nodes * (scenario.nodes - 1) / 2;
     latencies_.resize(pairs);

@@ -160,7 +160,7 @@ SeedFigures run_gossip_seed(const GossipScenario& scenario, std::uint64_t seed) 
 }
 
 ScenarioFigures run_gossip_scenario(const GossipScenario& scenario, const std::vector<std::uint64_t>& seeds) {
-    GRAPEVINE_ASSERT(!seeds.empty(), "figures need a seed");
+    GRAPEVINE_ASSERT(!seeds.empty(), "at least one seed is required");
     std::vector<SeedFigures> figures;
     for (const std::uint64_t seed : seeds)
         figures.push_back(run_gossip_seed(scenario, seed));
@@ -168,7 +168,7 @@ ScenarioFigures run_gossip_scenario(const GossipScenario& scenario, const std::v
 }
 
 ScenarioFigures summarize(std::vector<SeedFigures> seeds) {
-    GRAPEVINE_ASSERT(!seeds.empty(), "figures need a seed");
+    GRAPEVINE_ASSERT(!seeds.empty(), "at least one seed is required");
     ScenarioFigures figures;
     figures.seeds = std::move(seeds);
     for (const SeedFigures& seed : figures.seeds)

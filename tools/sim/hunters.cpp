@@ -80,7 +80,7 @@ private:
         text << "seed " << options.seed << " FAILED\n";
         for (const std::string& line : again.findings.empty() ? report.findings : again.findings)
             text << "  " << base::printable(line, line.size()) << "\n";
-        if (again.findings.empty()) text << "  it does not happen each time\n";
+        if (again.findings.empty()) text << "  the failure is not deterministic\n";
         text << "  it needs " << again.done.size() << " of " << report.done.size() << " operations, and " << again.nodes
              << " of " << report.nodes << " nodes:\n";
         for (const std::string& line : again.done)

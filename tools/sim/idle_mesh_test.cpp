@@ -78,7 +78,7 @@ TEST(IdleMesh, MembersBlameNoFirewallForAHubThatWasStopped) {
     mesh.world.leave(IdleMesh::kHub);
     mesh.owner.run_for(2min);
     const std::string issues = issues_in(mesh);
-    EXPECT_NE(issues.find("said goodbye"), std::string::npos) << issues;
+    EXPECT_NE(issues.find("it left the mesh"), std::string::npos) << issues;
     EXPECT_EQ(issues.find("firewall"), std::string::npos) << issues;
     EXPECT_EQ(name(mesh.world.stack(1).why(mesh.world.id(2).hex(), mesh.world.now()).obstacle.kind), "relay_silent");
 }

@@ -8,7 +8,7 @@ namespace grapevine::sim {
 
 void MessageWorld::begin_exchange(std::size_t from, node::BeginExchange& begin) {
     const auto to = find(begin.peer);
-    if (!to) return fault("node " + std::to_string(from) + " began an exchange with nobody");
+    if (!to) return fault("node " + std::to_string(from) + " began an exchange with an unknown node");
     const ExchangeId exchange = next_exchange_++;
     Process& process = processes_[from];
     process.exchanges[exchange] = {*to, begin.exchange, 0, 1, begin.last == node::Last::yes, false};

@@ -162,7 +162,7 @@ void Observer::judge_removal(std::size_t node, std::size_t subject, const node::
                                    : change.change == node::EntryChange::stale ? "went stale"
                                                                                : "left";
     std::string line = "node " + std::to_string(node) + " says at " + seconds(world_.now()) + " that node " +
-                       std::to_string(subject) + " " + std::string(cause) + ", which lives; accused by";
+                       std::to_string(subject) + " " + std::string(cause) + ", although it is alive; accused by";
     for (const auto& accuser : change.accusers) {
         const auto index = world_.find(accuser);
         line += " " + (index ? std::to_string(*index) : std::string("?"));

@@ -66,8 +66,8 @@ int run_reach_command(const ReachCommand& command, std::ostream& out) {
         }
     }
     if (command.output == Output::text)
-        out << last + 1 << (last == 0 ? " case: " : " cases: ") << through << " times all got through, " << stopped
-            << " times not; " << (failed == 0 ? "nothing found" : std::to_string(failed) + " failed") << '\n';
+        out << last + 1 << (last == 0 ? " case: " : " cases: ") << through << " directions worked, " << stopped
+            << " did not; " << (failed == 0 ? "nothing found" : std::to_string(failed) + " failed") << '\n';
     return failed == 0 ? 0 : 1;
 }
 

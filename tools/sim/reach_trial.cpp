@@ -186,10 +186,12 @@ private:
     void judge_words(const std::string& who, const std::string& said, const Expectation& expected) {
         const auto is_said = [&](std::string_view cause) { return said.find(cause) != std::string::npos; };
         if (std::ranges::none_of(expected.causes, is_said))
-            report_.findings.push_back("invariant 2: " + who + " gets nothing through, and no true cause is named");
+            report_.findings.push_back("invariant 2: " + who +
+                                       " cannot deliver, and no diagnosis names a correct cause");
         for (const std::string_view cause : std::span(kCauses).subspan(1))
             if (is_said(cause) && !expected.causes.contains(cause))
-                report_.findings.push_back("invariant 2: '" + std::string(cause) + "' is named, and is not true");
+                report_.findings.push_back("invariant 2: '" + std::string(cause) +
+                                           "' is diagnosed, but is not a cause");
     }
 
     void judge_calm() {
@@ -197,7 +199,7 @@ private:
         world_.run_for(1s);
         for (const Role worker : {kWorkerA, kWorkerB})
             if (const std::string said = issues_of(worker); !said.empty())
-                report_.findings.push_back("invariant 3: all gets through, and yet:" + said);
+                report_.findings.push_back("invariant 3: all traffic arrives, but health reports:" + said);
     }
 
     [[nodiscard]] std::uint64_t count(Role role, std::string_view name) {

@@ -85,7 +85,7 @@ void Runner::end_subscription(std::size_t node, services::topics::SubscriptionId
     swarms.unsubscribe(id, world_->now());
     stacks_->turn(node);
     if (!has_heard && ++figures_.unheard <= kTrafficNotesMax && scenario_.expect.unheard_max)
-        fail("(event) node " + std::to_string(node) + " did not hear what node " + std::to_string(author) +
+        fail("(event) node " + std::to_string(node) + " did not receive what node " + std::to_string(author) +
              " published");
 }
 

@@ -163,7 +163,7 @@ Step read_step(TomlReader reader, const Scenario& scenario) {
     step.at = at.value_or(base::Duration{});
     step.every = reader.duration("every").value_or(base::Duration{});
     step.times = reader.integer("times", 1, kStepTimesMax).value_or(1);
-    if (!in_time(step.at, step.every, step.times)) reader.fail("every", "leads beyond 1000 days");
+    if (!in_time(step.at, step.every, step.times)) reader.fail("every", "makes the scenario longer than 1000 days");
     const auto verb = reader.word("do", verbs());
     if (!verb) {
         reader.fail("do", "is missing or unknown");
@@ -204,7 +204,7 @@ void read_steps(const toml::array& steps, std::string_view source, base::Status&
     for (std::size_t i = 0; i < scenario.steps.size(); ++i) {
         const auto& named = named_nodes(scenario.steps[i].action);
         if (std::any_of(named.begin(), named.end(), [&](std::size_t node) { return node >= nodes; }))
-            reader_of(i).fail("node", "names a node that never is");
+            reader_of(i).fail("node", "names a node that does not exist");
         if (nodes > kScenarioNodesMax && std::holds_alternative<JoinStep>(scenario.steps[i].action))
             reader_of(i).fail("do", "makes more than " + std::to_string(kScenarioNodesMax) + " nodes in all");
     }
@@ -246,7 +246,8 @@ void read_join(TomlReader reader, Scenario& scenario) {
     const auto pattern = reader.word("pattern", {"at-once", "one-by-one"});
     if (pattern) scenario.join = static_cast<JoinPattern>(*pattern);
     if (const auto every = reader.duration("every")) scenario.join_every = *every;
-    if (!in_time({}, scenario.join_every, scenario.nodes)) reader.fail("every", "leads beyond 1000 days");
+    if (!in_time({}, scenario.join_every, scenario.nodes))
+        reader.fail("every", "makes the scenario longer than 1000 days");
     reader.finish();
 }
 

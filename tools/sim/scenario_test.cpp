@@ -91,14 +91,15 @@ TEST(Scenario, RefusesWrongValues) {
 
 TEST(Scenario, RefusesNodesAndTimesThatNeverAre) {
     const std::string crash = "[[step]]\ndo = 'crash'\nat = '1s'\nnode = [0, 18]\n";
-    EXPECT_EQ(error_of(crash), "x.toml:4: [[step]]: key 'node' names a node that never is");
+    EXPECT_EQ(error_of(crash), "x.toml:4: [[step]]: key 'node' names a node that does not exist");
     EXPECT_EQ(error_of(crash + "[[step]]\ndo = 'join'\nat = '0s'\n"), "") << "the 19th joins";
     EXPECT_NE(error_of("[[step]]\ndo = 'join'\nat = '1s'\ncount = 100\ntimes = 100\n").find("10000 nodes in all"),
               std::string::npos);
     EXPECT_EQ(error_of("[[step]]\ndo = 'heal'\nat = '1h'\nevery = '24h'\ntimes = 1000\n"),
-              "x.toml:4: [[step]]: key 'every' leads beyond 1000 days");
+              "x.toml:4: [[step]]: key 'every' makes the scenario longer than 1000 days");
     EXPECT_EQ(error_of("[[step]]\ndo = 'heal'\nat = '0s'\nevery = '24h'\ntimes = 1000\n"), "");
-    EXPECT_EQ(error_of("[join]\nevery = '2000h'\n"), "x.toml:2: [join]: key 'every' leads beyond 1000 days");
+    EXPECT_EQ(error_of("[join]\nevery = '2000h'\n"),
+              "x.toml:2: [join]: key 'every' makes the scenario longer than 1000 days");
 }
 
 TEST(Scenario, ReadsNatsAndRelays) {

@@ -152,19 +152,20 @@ void StackWorld::on_stack_event(std::size_t node, stack::Event& event) {
     if (std::holds_alternative<stack::DirectoryChanged>(event) && process.plan.candidate_links().empty())
         process.refresh_at = now();
     if (listen_) listen_(node, event);
-    std::visit(
-        base::Overloaded{
-            [&](stack::Left&) { process.has_left = true; },
-            [&](stack::LimitExceeded& e) {
-                const bool of_peers = e.kind == telemetry::Kind::gossip_link || e.kind == telemetry::Kind::mesh_session;
-                if (of_peers && !hostiles_.empty()) return;
-                fault("node " + std::to_string(node) + " broke an invariant of its ledger: " + telemetry::describe(e));
-            },
-            [&](auto& e) {
-                if constexpr (std::is_constructible_v<Report, decltype(std::move(e))>) report(node, std::move(e));
-            },
-        },
-        event);
+    std::visit(base::Overloaded{
+                   [&](stack::Left&) { process.has_left = true; },
+                   [&](stack::LimitExceeded& e) {
+                       const bool of_peers =
+                           e.kind == telemetry::Kind::gossip_link || e.kind == telemetry::Kind::mesh_session;
+                       if (of_peers && !hostiles_.empty()) return;
+                       fault("node " + std::to_string(node) + " exceeded a leak limit: " + telemetry::describe(e));
+                   },
+                   [&](auto& e) {
+                       if constexpr (std::is_constructible_v<Report, decltype(std::move(e))>)
+                           report(node, std::move(e));
+                   },
+               },
+               event);
 }
 
 }  // namespace grapevine::sim

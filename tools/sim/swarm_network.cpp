@@ -39,7 +39,7 @@ SwarmNetwork::SwarmNetwork(const SwarmNetworkConfig& config, std::uint64_t seed,
     : config_(config), network_(config.network, seed), rng_(seed), owner_(owner) {}
 
 std::size_t SwarmNetwork::add(const base::EndpointId& id, wire::PeerData own) {
-    GRAPEVINE_ASSERT(index_.emplace(id, nodes_.size()).second, "an id is of one node");
+    GRAPEVINE_ASSERT(index_.emplace(id, nodes_.size()).second, "node ids must be unique");
     Node node;
     node.id = id;
     node.own = std::move(own);
@@ -73,7 +73,7 @@ void SwarmNetwork::stop(std::size_t index) {
 
 void SwarmNetwork::join(std::size_t index, const std::vector<base::EndpointId>& peers) {
     Node& node = nodes_[index];
-    GRAPEVINE_ASSERT(node.runs, "a node that runs joins");
+    GRAPEVINE_ASSERT(node.runs, "only a running node can join");
     if (!node.swarm) {
         node.swarm = std::make_unique<node::Swarm>(node.id, config_.swarm, *node.rng, ledger_);
         node.swarm->set_own_data(node.own);
@@ -93,7 +93,7 @@ void SwarmNetwork::leave(std::size_t index) {
 }
 
 base::Result<broadcast::Receipt> SwarmNetwork::broadcast(std::size_t index, base::Bytes content) {
-    GRAPEVINE_ASSERT(nodes_[index].swarm, "a node in the swarm broadcasts");
+    GRAPEVINE_ASSERT(nodes_[index].swarm, "only a node in the swarm can broadcast");
     node::SwarmEffects effects;
     auto receipt = nodes_[index].swarm->broadcast(std::move(content), wire::ScopeKind::swarm, now_, effects);
     apply(index, effects);

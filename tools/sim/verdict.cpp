@@ -134,13 +134,14 @@ void Runner::judge_overlay() {
     }
     for (const auto& [mesh, count] : parts)
         if (count != 1)
-            fail("the overlay of mesh" + std::to_string(mesh.first + 1) + " is in " + std::to_string(count) + " parts");
+            fail("the overlay of mesh" + std::to_string(mesh.first + 1) + " is split into " + std::to_string(count) +
+                 " parts");
 }
 
 void Runner::judge_directories() {
     if (observer_.tracker().wrong() != 0)
         fail("directories are wrong at the end: " + observer_.describe_pending() + "; " +
-             std::to_string(observer_.tracker().wrong()) + " entries in all");
+             std::to_string(observer_.tracker().wrong()) + " wrong entries in total");
     for (const std::size_t node : running())
         judge_directory(node);
 }
@@ -150,7 +151,7 @@ void Runner::judge_directory(std::size_t node) {
     for (const auto& row : world_->directory(node)) {
         const auto subject = world_->find(row.id);
         if (!subject || row.mesh != world_->spec(node).mesh) {
-            fail("node " + std::to_string(node) + " holds " + row.name + ", which is not of its mesh");
+            fail("node " + std::to_string(node) + " lists " + row.name + ", which is not a member of its mesh");
             continue;
         }
         rows.insert(*subject);
@@ -160,12 +161,12 @@ void Runner::judge_directory(std::size_t node) {
     const auto& tracker = observer_.tracker();
     for (std::size_t other = 0; other < world_->size(); ++other)
         if (other != node && rows.contains(other) != tracker.knows(node, other))
-            fail("node " + std::to_string(node) + " reported otherwise of node " + std::to_string(other) +
-                 " than its directory says");
+            fail("the events of node " + std::to_string(node) + " about node " + std::to_string(other) +
+                 " disagree with its directory");
     const auto alive = world_->ledger(node)[telemetry::Kind::directory_entry].alive();
     if (alive != rows.size())
         fail("node " + std::to_string(node) + " has " + std::to_string(rows.size()) +
-             " directory entries, its ledger " + std::to_string(alive));
+             " directory entries, but its ledger counts " + std::to_string(alive));
 }
 
 void Runner::judge_ledger(std::size_t node) {
@@ -174,8 +175,9 @@ void Runner::judge_ledger(std::size_t node) {
     for (const Bound& bound : kBounds) {
         const auto& tally = ledger[bound.kind];
         if (tally.peak > bound.max * swarms)
-            fail("node " + std::to_string(node) + " once had " + std::to_string(tally.peak) + " of " +
-                 std::string(telemetry::name(bound.kind)) + ", more than " + std::to_string(bound.max * swarms));
+            fail("node " + std::to_string(node) + " peaked at " + std::to_string(tally.peak) + " objects of kind " +
+                 std::string(telemetry::name(bound.kind)) + ", above the limit of " +
+                 std::to_string(bound.max * swarms));
     }
 }
 

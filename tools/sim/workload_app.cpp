@@ -39,39 +39,39 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
             return;
         }
     const NodeRun self = life(node);
-    std::visit(Overloaded{
-                   [&](const stack::Left&) {
-                       judge_.on_left(self, now());
-                       check_handed_over(node);
-                   },
-                   [&](const node::DirectoryChanged& e) {
-                       const bool is_lost = e.change == node::EntryChange::died || e.change == node::EntryChange::stale;
-                       if (is_siege_watched_ && is_lost && is_member(node) && !world_.is_hostile(e.id))
-                           judge_.find(to_text(self) + " takes " + e.name + " for dead, which only was attacked");
-                   },
-                   [&](const stack::TicketReplaced&) {  // `join` has succeeded, and its token is not kept.
-                       if (!owner_.saved_ticket(node).empty()) world_.installed(node).application.clear();
-                   },
-                   [&](const stack::PingDone& e) { judge_.end(Promise::ping, self, e.request.value, now()); },
-                   [&](const stack::FabricReport& e) {
-                       if (const auto* done = std::get_if<fabric::Done>(&e))
-                           judge_.end(Promise::query, self, done->query.value, now());
-                       if (const auto* lied = std::get_if<fabric::Lied>(&e); lied && !world_.is_hostile(lied->gateway))
-                           judge_.find("an honest gateway is called a liar: " + std::string(fabric::name(lied->lie)));
-                   },
-                   [&](const stack::WatchReport& e) {
-                       if (const auto* lied = std::get_if<services::WatchLied>(&e);
-                           lied && !world_.is_hostile(lied->gateway))
-                           judge_.find(to_text(self) + " calls an honest gateway a liar: " + lied->rule);
-                   },
-                   [&](const stack::DeliveryReport& e) { hear(node, e); },
-                   [&](const stack::ByteStreamEvent& e) { hear(node, e); },
-                   [&](const stack::EventReport& e) { hear(node, e); },
-                   [&](const node::SwarmReceived& e) { hear(node, e); },
-                   [&](const stack::AppEvent& e) { hear(node, e); },
-                   [](const auto&) {},
-               },
-               event);
+    std::visit(
+        Overloaded{
+            [&](const stack::Left&) {
+                judge_.on_left(self, now());
+                check_handed_over(node);
+            },
+            [&](const node::DirectoryChanged& e) {
+                const bool is_lost = e.change == node::EntryChange::died || e.change == node::EntryChange::stale;
+                if (is_siege_watched_ && is_lost && is_member(node) && !world_.is_hostile(e.id))
+                    judge_.find(to_text(self) + " declared " + e.name + " dead, although it was only under attack");
+            },
+            [&](const stack::TicketReplaced&) {  // `join` has succeeded, and its token is not kept.
+                if (!owner_.saved_ticket(node).empty()) world_.installed(node).application.clear();
+            },
+            [&](const stack::PingDone& e) { judge_.end(Promise::ping, self, e.request.value, now()); },
+            [&](const stack::FabricReport& e) {
+                if (const auto* done = std::get_if<fabric::Done>(&e))
+                    judge_.end(Promise::query, self, done->query.value, now());
+                if (const auto* lied = std::get_if<fabric::Lied>(&e); lied && !world_.is_hostile(lied->gateway))
+                    judge_.find("an honest gateway is called a liar: " + std::string(fabric::name(lied->lie)));
+            },
+            [&](const stack::WatchReport& e) {
+                if (const auto* lied = std::get_if<services::WatchLied>(&e); lied && !world_.is_hostile(lied->gateway))
+                    judge_.find(to_text(self) + " calls an honest gateway a liar: " + lied->rule);
+            },
+            [&](const stack::DeliveryReport& e) { hear(node, e); },
+            [&](const stack::ByteStreamEvent& e) { hear(node, e); },
+            [&](const stack::EventReport& e) { hear(node, e); },
+            [&](const node::SwarmReceived& e) { hear(node, e); },
+            [&](const stack::AppEvent& e) { hear(node, e); },
+            [](const auto&) {},
+        },
+        event);
 }
 
 // --- Messages.
@@ -100,7 +100,7 @@ bool Workload::is_allowed(std::size_t node, const delivery::Handle& handle) {
     const auto caller = world_.find(handle.from);
     if (is_let_in && caller < size() &&
         !services::Caller{handle.from, members_[*caller].mesh, members_[*caller].type}.is_among(rule))
-        judge_.find(to_text(life(node)) + " lets a caller use its service whom no rule names");
+        judge_.find(to_text(life(node)) + " served a caller that no rule allows");
     return is_let_in;
 }
 
@@ -166,10 +166,10 @@ void Workload::hear(std::size_t node, const stack::ByteStreamEvent& event) {
                        });
                        const auto found = app(node).streams.find(e.stream);
                        if (found == app(node).streams.end())
-                           return judge_.find(to_text(life(node)) + ": bytes of a stream that is not open");
+                           return judge_.find(to_text(life(node)) + ": received data on a stream that is not open");
                        Pipe& pipe = found->second;
                        if (!is_pattern(pipe.hears, e.data, pipe.heard) || pipe.heard + e.data.size() > pipe.hear_size)
-                           judge_.find(to_text(life(node)) + ": a stream says what was not said on it");
+                           judge_.find(to_text(life(node)) + ": a stream delivered data that was not sent on it");
                        pipe.heard += e.data.size();
                        if (e.fin && pipe.heard != pipe.hear_size)
                            judge_.find(to_text(life(node)) + ": a stream finished before all of it had come");
@@ -203,7 +203,7 @@ void Workload::hear(std::size_t node, const node::SwarmReceived& received) {
         number = number << 8U | received.content[i];
     const base::ByteView rest =
         base::ByteView(received.content).subspan(std::min<std::size_t>(received.content.size(), 8));
-    if (!is_pattern(number, rest)) judge_.find(who + " arrived as nobody said it");
+    if (!is_pattern(number, rest)) judge_.find(who + " arrived with corrupted content");
     if (!joined->second.insert(number).second) judge_.find(who + " was told twice");
 }
 
@@ -241,7 +241,7 @@ void Workload::say(std::size_t node, quic::ConnectionRef connection, quic::Strea
 void Workload::on_flow(std::size_t node, const quic::StreamData& data) {
     const auto connection = app(node).connections.find(data.connection);
     if (connection == app(node).connections.end())
-        return judge_.find(to_text(life(node)) + ": bytes of a connection that was not told");
+        return judge_.find(to_text(life(node)) + ": received data on a connection that was never reported");
     const auto [flow, fresh] = app(node).flows.try_emplace({data.connection, data.stream});
     Pipe& pipe = flow->second;
     if (fresh) {
@@ -252,7 +252,7 @@ void Workload::on_flow(std::size_t node, const quic::StreamData& data) {
         pipe.finished_saying = !data.stream.is_bidirectional();
     }
     if (!is_pattern(pipe.hears, data.data, pipe.heard) || pipe.heard + data.data.size() > pipe.hear_size)
-        judge_.find(to_text(life(node)) + ": a connection's stream says what was not said on it");
+        judge_.find(to_text(life(node)) + ": a connection's stream delivered data that was not sent on it");
     pipe.heard += data.data.size();
     if (data.fin && pipe.heard != pipe.hear_size)
         judge_.find(to_text(life(node)) + ": a connection's stream finished before all of it had come");

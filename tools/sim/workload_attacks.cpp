@@ -80,7 +80,7 @@ void Workload::check_reflection() {
         const std::uint64_t packets = std::uint64_t{budget.burst} * members_[node].lives + budget.per_second * seconds;
         if (world_.reflected(node) > 3 * sent + 1200 * packets)
             judge_.find("node " + std::to_string(node) + " sent " + std::to_string(world_.reflected(node)) +
-                        " bytes to a third party, for " + std::to_string(sent) + " of the attackers");
+                        " bytes to a third party, in response to " + std::to_string(sent) + " bytes from attackers");
     }
 }
 

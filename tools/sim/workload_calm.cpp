@@ -38,7 +38,7 @@ std::string Workload::wrong_in_directory(std::size_t node) {
     for (const auto& row : stack(node).node().directory(now())) {
         if (world_.is_hostile(row.id)) continue;
         const auto other = world_.find(row.id);
-        if (!other) return "node " + std::to_string(node) + " knows a node that there is not";
+        if (!other) return "node " + std::to_string(node) + " knows a node that does not exist";
         if (!std::ranges::all_of(row.suspected_by, [&](const auto& by) { return world_.is_hostile(by); }))
             return "node " + std::to_string(node) + " suspects node " + std::to_string(*other);
         known.insert(*other);
@@ -80,7 +80,7 @@ std::string Workload::wrong_in_overlay() {
             if (!seen.insert(next).second) continue;
             open.insert(open.end(), links[next].begin(), links[next].end());
         }
-        if (seen != members) return "the overlay of " + mesh + " is in parts, one of" + text_of(seen);
+        if (seen != members) return "the overlay of " + mesh + " is split; one part is" + text_of(seen);
     }
     return "";
 }
@@ -161,7 +161,7 @@ std::uint64_t Workload::request(std::size_t node, const std::string& name, base:
     const auto id = stack(node).services()->delivery.submit(
         {{letter.name}, letter.kind, pattern_bytes(letter.pattern, letter.size), letter.options, {}}, now());
     if (!id) {
-        judge_.find(to_text(life(node)) + ": nothing is taken in the calm");
+        judge_.find(to_text(life(node)) + ": a request was rejected after all faults had ended");
         return 0;
     }
     judge_.submitted(life(node), world_.id(node), *id, letter, now());
@@ -258,7 +258,7 @@ void Workload::check_watch() {
     const bool has_heard_lies =
         std::ranges::any_of(campaigns_, [](const Campaign& one) { return one.attack->endured == Endured::afterwards; });
     if (!run_until(is_right, has_heard_lies ? kWatchAfterLiesMax : kWatchMax))
-        judge_.find(to_text(life(watcher)) + " watches mesh1 and does not see it as it is: " +
+        judge_.find(to_text(life(watcher)) + " has a wrong view of the watched mesh1: " +
                     (stack(watcher).services()->watch.sources().empty()
                          ? ""
                          : stack(watcher).services()->watch.sources().front().text));

@@ -20,7 +20,7 @@ WorkloadStep read_workload_step(TomlReader reader) {
     step.at = base::Duration(static_cast<std::int64_t>(reader.integer("at-ns", 0, kStepTimeMax).value_or(0)));
     step.operation = reader.text("do").value_or("");
     step.choices = reader.integer("choices", 0, kChoicesMax).value_or(0);
-    if (find_operation(step.operation) == nullptr) reader.fail("do", "is no operation of a workload");
+    if (find_operation(step.operation) == nullptr) reader.fail("do", "is not a workload operation");
     reader.finish();
     return step;
 }
@@ -65,7 +65,7 @@ base::Result<WorkloadCase> parse_case(std::string_view text, std::string_view so
     Features& features = read.options.features.emplace();
     for (const std::string& name : reader.texts("features")) {
         const auto found = std::ranges::find(kFeatureNames, name);
-        if (found == kFeatureNames.end()) reader.fail("features", "names one that no deployment has");
+        if (found == kFeatureNames.end()) reader.fail("features", "names an unknown feature");
         features.insert(static_cast<Feature>(found - kFeatureNames.begin()));
     }
     std::vector<WorkloadStep>& all = read.options.steps.emplace();

@@ -90,7 +90,7 @@ TEST(WorkloadCase, SaysWhatIsWrongWithAFile) {
         return read ? std::string() : read.error().message;
     };
     EXPECT_EQ(error_of("[[step]]\nnumber = 1\ndo = \"fly\""),
-              "c.toml:3: [[step]]: key 'do' is no operation of a workload");
+              "c.toml:3: [[step]]: key 'do' is not a workload operation");
     EXPECT_EQ(error_of("sed = 4"), "c.toml:1: key 'sed' is unknown here");
     EXPECT_EQ(error_of("seed = -4"), "c.toml:1: key 'seed' must be a whole number from 0 to 9223372036854775807");
     EXPECT_NE(error_of("seed ="), "");

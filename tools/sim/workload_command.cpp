@@ -121,7 +121,7 @@ base::Result<std::vector<std::size_t>> parse_numbers(std::string_view text) {
         std::size_t number = 0;
         const auto read = std::from_chars(at, end, number);
         if (read.ec != std::errc{} || number > kWorkloadOperationsMax || (read.ptr != end && *read.ptr != ','))
-            return base::invalid("'" + base::printable(text) + "': want numbers of operations, as in 3,19,44");
+            return base::invalid("'" + base::printable(text) + "': must be operation numbers, such as 3,19,44");
         numbers.push_back(number);
         if (read.ptr == end) return numbers;
         at = read.ptr + 1;

@@ -29,7 +29,7 @@ base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t siz
     const EventId id{world_.id(node), *position};
     app(node).unacknowledged[content] = id;
     if (!published_.try_emplace(id, PublishedEvent{node, content, size, now()}).second)
-        judge_.find(to_text(life(node)) + ": a position names two events");
+        judge_.find(to_text(life(node)) + ": two events have the same position");
     return position;
 }
 
@@ -97,7 +97,7 @@ void Workload::take_event(std::size_t node, const topics::Event& event) {
     const bool is_late =
         before != published_.end() && known->second.is_acknowledged && known->second.content <= before->second.content;
     if ((is_late || skips) && !has_forked && !reader.gaps.contains(publisher))
-        judge_.find(who + " is not the next one");
+        judge_.find(who + " arrived out of order");
     if (event.content.payload.size() != known->second.size || !is_pattern(known->second.content, event.content.payload))
         judge_.find(who + " is not what was published");
 }

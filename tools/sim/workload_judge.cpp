@@ -73,7 +73,7 @@ void WorkloadJudge::begin(Promise kind, const NodeRun& life, std::uint64_t numbe
 void WorkloadJudge::end(Promise kind, const NodeRun& life, std::uint64_t number, base::TimePoint now) {
     const auto found = open_.find({life, {kind, number}});
     const std::string which = to_text(life) + ": " + std::string(name(kind)) + " " + std::to_string(number);
-    if (found == open_.end()) return find(which + " has an outcome, and was not asked for or had one");
+    if (found == open_.end()) return find(which + " has an outcome, but was never started or had already finished");
     if (found->second.due < now)
         find(which + " (" + found->second.what + ") had its outcome " + ms_text(now - found->second.due) + " late");
     open_.erase(found);
@@ -134,10 +134,12 @@ void WorkloadJudge::handled(const NodeRun& by, const delivery::Handle& handle) {
     const std::string which = describe(key, sent);
     if (handle.payload.size() != letter.size || !is_pattern(letter.pattern, handle.payload))
         find(which + " did not arrive as it was sent");
-    if (handle.name != letter.name || handle.kind != letter.kind) find(which + " arrived as another one");
+    if (handle.name != letter.name || handle.kind != letter.kind)
+        find(which + " arrived with a different name or kind");
     if (++sent.handled_by[by] > 1) find(which + " was handed to " + to_text(by) + " twice");
     if (letter.options.repetition == delivery::Repetition::unsafe && sent.handled_by.size() > 1)
-        find(which + " was handled by " + std::to_string(sent.handled_by.size()) + " lives and is not idempotent");
+        find(which + " was handled by " + std::to_string(sent.handled_by.size()) +
+             " incarnations but is not idempotent");
     if (sent.end && sent.end->handled == delivery::Handled::no)
         find(which + " was handled after it had ended " + std::string(delivery::name(sent.end->ending)) +
              ", not handled");
@@ -198,10 +200,11 @@ void WorkloadJudge::judge_end(const Key& key, const Sent& sent) {
     using delivery::Handled;
     const delivery::Finished& end = *sent.end;
     const std::string which = describe(key, sent) + " ended " + std::string(delivery::name(end.ending));
-    if (end.ending == Ending::acknowledged && !sent.done) find(which + ", and no handler said so");
-    if (end.ending == Ending::handler_failed && !sent.failed && !sent.done) find(which + ", and no handler failed");
-    if (end.handled == Handled::no && !sent.handled_by.empty()) find(which + ", not handled, and was");
-    if (end.handled == Handled::yes && sent.handled_by.empty()) find(which + ", handled, and was not");
+    if (end.ending == Ending::acknowledged && !sent.done) find(which + ", but no handler completed it");
+    if (end.ending == Ending::handler_failed && !sent.failed && !sent.done) find(which + ", but no handler failed");
+    if (end.handled == Handled::no && !sent.handled_by.empty())
+        find(which + ", reported as not handled, but was handled");
+    if (end.handled == Handled::yes && sent.handled_by.empty()) find(which + ", reported as handled, but was not");
     const bool replied = end.ending == Ending::acknowledged && sent.letter.kind == delivery::MessageKind::request;
     if (replied && !is_pattern(sent.letter.pattern, end.payload)) find(which + " with another message's reply");
 }

@@ -93,7 +93,7 @@ TEST_F(WorkloadJudgeTest, TwoOutcomes) {
     handled(1);
     end(1, Ending::acknowledged, Handled::yes);
     end(1, Ending::acknowledged, Handled::yes);
-    expect("was not asked for or had one");
+    expect("was never started or had already finished");
 }
 
 TEST_F(WorkloadJudgeTest, AnOutcomeAfterItsTime) {
@@ -106,14 +106,14 @@ TEST_F(WorkloadJudgeTest, AnAcknowledgementOfNobody) {
     submit(1);
     judge_.handled(kReceiver, handle(1));
     end(1, Ending::acknowledged, Handled::yes);
-    expect("no handler said so");
+    expect("no handler completed it");
 }
 
 TEST_F(WorkloadJudgeTest, WhatWasHandledAndIsDenied) {
     submit(1);
     handled(1);
     end(1, Ending::unreachable, Handled::no);
-    expect("not handled, and was");
+    expect("not handled, but was handled");
 }
 
 TEST_F(WorkloadJudgeTest, WhatIsHandledAfterItWasDenied) {

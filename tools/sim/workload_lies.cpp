@@ -49,7 +49,7 @@ std::string plant_lie(Workload& w, std::size_t liar, std::size_t victim, base::R
         rng.fill(invented.bytes);
         forge(disk, key, {invented, "test"}, {1, 0}, 1);
     }
-    return "invented logs beside that";
+    return "invented logs beside the log";
 }
 
 }  // namespace

@@ -101,7 +101,7 @@ std::string remove(Workload& w, std::size_t node, base::Rng& rng) {
     if (!issuer || w.member(node).is_issuer || !w.is_member(node)) return "";
     const auto removed =
         w.owner().on(*issuer, [&](auto& all, auto now) { return all.issuing.remove(w.world().id(node), now); });
-    if (removed || removed.error().message.starts_with("the mesh was told"))
+    if (removed || removed.error().message.starts_with("the record was broadcast"))
         w.member(node).standing = Standing::removed;
     return outcome_of(removed, "by node " + std::to_string(*issuer));
 }

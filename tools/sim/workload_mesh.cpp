@@ -47,7 +47,7 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
         if (!holds) w.judge().find(who + ": " + std::string(what));
     };
     const auto own = stack.node().resolve(stack.node().own_name());
-    expect(own && *own == stack.id(), "its own name means somebody else");
+    expect(own && *own == stack.id(), "its own name resolves to another node");
     expect(stack.node().name_of(stack.id()) == stack.node().own_name(), "it has two names");
     expect(stack.why(stack.node().own_name(), now).acquaintance == stack::Acquaintance::self,
            "it does not know itself");
@@ -64,13 +64,13 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     const bool was_attacked = w.world().size() > w.size();  // Anybody may found a mesh in an open fabric.
     for (const std::string& mesh : stack.services()->watch.known_meshes())
         expect(was_attacked || std::find(meshes.begin(), meshes.end(), mesh) != meshes.end(),
-               "it knows a mesh that there is not");
+               "it knows a mesh that does not exist");
     for (const auto& known : stack.known_peers(now).members)
         expect(known.addr.id != stack.id(), "it keeps itself among the peers to look for");
     for (const auto& seed : stack.seeds(now))
         expect(seed.id != stack.id(), "it is its own seed");
     for (const auto& id : stack.cut_off(now))
-        expect(id != stack.id(), "it cannot reach itself");
+        expect(id != stack.id(), "it lists itself as unreachable");
     (void)stack.turned_away();
     (void)stack.node().health().overload(now);
     expect(stack.node().members_of_type("gateway") <= rows.size(), "it has more gateways than members");
@@ -78,17 +78,17 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
     (void)stack.udp();
     expect(stack.traffic().upkeep().handshakes <= w.world().counter(node, "quic.handshakes_started"),
            "it counts handshakes twice");
-    expect(w.member(node).was_cloned || !stack.duplicate_key(now), "it takes somebody for another node with its key");
+    expect(w.member(node).was_cloned || !stack.duplicate_key(now), "it reports a duplicate key, but was never cloned");
     (void)stack.node().lost_members(now);
     (void)stack.why(w.random_name(node, rng), now);
     (void)stack.services()->lookup.meshes(now);
     (void)stack.services()->lookup.cache(now);
     (void)stack.services()->watch.sources();
-    expect(!stack.named_counters().empty() && !stack.metrics(now).empty(), "it has no figures");
+    expect(!stack.named_counters().empty() && !stack.metrics(now).empty(), "it has no counters or no metrics");
     // Attacks cause legitimate alarms about connections; the world checks all other alarms.
-    expect(was_attacked || stack.leak_limits().broken() == 0, "an invariant of its ledger is broken");
+    expect(was_attacked || stack.leak_limits().broken() == 0, "it exceeded a leak limit");
     expect(w.world().counter(node, "delivery.handed_over") == w.app(node).handed,
-           "its counters say that its handlers were given something else than they were");
+           "its counters disagree with the number of messages that its handlers got");
     return std::to_string(rows.size()) + " members";
 }
 
@@ -146,9 +146,9 @@ std::string trust(Workload& w, std::size_t node, base::Rng& rng) {
     expect(w.stack(node).services()->admission.trust(second, w.now()).has_value(),
            "it may not trust a second authority");
     expect(w.stack(node).services()->admission.view().second_authority == second,
-           "it does not tell of its second authority");
+           "it does not report its second authority");
     expect(w.stack(node).services()->admission.members_by(second).empty(),
-           "somebody is admitted by who signed nothing");
+           "a member is admitted by an authority that signed no ticket");
     w.later(rng.between(100ms, 10s), node, [&w, node, second, expect] {
         expect(w.stack(node).services()->admission.distrust(second, w.now()).has_value(),
                "it may not distrust its second authority");

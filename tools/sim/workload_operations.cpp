@@ -84,24 +84,25 @@ constexpr std::array kOtherwise{
     Covered{"Stack::on_datagram Stack::on_deadline Stack::next_deadline Stack::flush Stack::poll_event "
             "Stack::on_unreachable Stack::addr Stack::relayed_addr Stack::relayed_peer Stack::side_ports "
             "Stack::take_echo Stack::check_health",
-            "the world, at each turn of a node"},
+            "called by the simulator in each turn of a node"},
     Covered{"Stack::ledger Stack::allowances",
-            "Stack::leak_limits, which compares the two; the world, when a process ends"},
+            "compared by Stack::leak_limits, and checked by the simulator when a process ends"},
     Covered{"Stack::try_found Stack::end_attempt Stack::set_seed",
-            "tests/discovery_test.py: there is nothing to be found in a simulated network"},
+            "tests/discovery_test.py: the simulator has no discovery mechanisms"},
     Covered{"Stack::add_service", "src/host/stack/added_service_test.cpp"},
     Covered{"Stack::add_components Topics::survey Node::call", "src/host/control/operations_test.cpp"},
-    Covered{"Topics::withdraw", "tests/topics_test.py: only clients of the control socket go away"},
-    Covered{"Admission::on_denied", "the stack, when it turns somebody away"},
-    Covered{"Admission::admits_to_relay Stack::on_relay_up Stack::discover_address", "the world, for its relays"},
+    Covered{"Topics::withdraw", "tests/topics_test.py: called only when a control socket client disconnects"},
+    Covered{"Admission::on_denied", "called by the stack when it denies a peer"},
+    Covered{"Admission::admits_to_relay Stack::on_relay_up Stack::discover_address",
+            "called by the simulator's relays"},
     Covered{"Stack::on_relay_queueing", "tests/thin_relay.py: a simulated relay has no queue and no pings"},
-    Covered{"Stack::send_state Stack::refuse", "tests/forward*_test.py: no simulated node speaks with a dumbpipe"},
-    Covered{"Stack::flush_data", "src/host/host_test.cpp: it is flush() without what can wait"},
+    Covered{"Stack::send_state Stack::refuse", "tests/forward*_test.py: the simulator has no dumbpipe peers"},
+    Covered{"Stack::flush_data", "src/host/host_test.cpp: the urgent part of flush()"},
     Covered{"Node::on_event Node::on_watch Node::on_stop_request Node::loop Node::issues Node::on_issue "
             "Node::handle",
-            "src/api/cpp: they hand on what the loop has to say"},
+            "src/api/cpp: thin wrappers that pass on the event loop's callbacks"},
     Covered{"Endpoint::create Endpoint::ticket Endpoint::addresses Endpoint::pause Endpoint::resume",
-            "src/api/cpp/endpoint_test.cpp: Stack has them as start, addr and consume"},
+            "src/api/cpp/endpoint_test.cpp: wrappers of Stack::start, addr and consume"},
 };
 
 }  // namespace

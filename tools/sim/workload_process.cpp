@@ -134,8 +134,9 @@ WorkloadReport from_lines(const std::string& text, int status) {
         } else if (line.starts_with("F ")) {
             report.findings.push_back(rest);
         } else if (line.starts_with("H ")) {
-            report.findings.push_back("a node does not return: operation " +
-                                      std::to_string(std::strtoul(rest.c_str(), nullptr, 10)) + " was the last begun");
+            report.findings.push_back("a node hangs: operation " +
+                                      std::to_string(std::strtoul(rest.c_str(), nullptr, 10)) +
+                                      " was the last one started");
             is_whole = true;
         } else if (words.size() < kWordsMax) {
             words += (words.empty() ? "" : " ") + line;
@@ -152,7 +153,7 @@ WorkloadReport run_workload_apart(const WorkloadOptions& options, Memory memory)
     WorkloadReport broken;
     std::array<int, 2> ends{};
     if (::pipe(ends.data()) != 0) {
-        broken.findings.emplace_back("no pipe to a process of its own");
+        broken.findings.emplace_back("cannot create a pipe to the child process");
         return broken;
     }
     const pid_t child = ::fork();

@@ -9,7 +9,7 @@ namespace grapevine::sim {
 
 namespace {
 
-constexpr const char* kAnotherRun = "the same seed gave another run";
+constexpr const char* kAnotherRun = "two runs of the same seed differ";
 
 // `all` minus `some`. Both must be sorted.
 std::vector<std::size_t> others(const std::vector<std::size_t>& all, const std::vector<std::size_t>& some) {

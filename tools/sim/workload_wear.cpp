@@ -82,7 +82,7 @@ std::string restore(Workload& w, std::size_t node, base::Rng& rng) {
         w.member(node).has_lost_data = true;
         w.restart(node, [&] { w.owner().disk(node) = backup; });
     });
-    return "a backup of now, in " + std::to_string(age / 1ms) + " ms";
+    return "takes a backup, and restores it in " + std::to_string(age / 1ms) + " ms";
 }
 
 // The clone has no application.

@@ -8,7 +8,7 @@ using chaos::Parameter;
 using chaos::Primitive;
 
 WorldFaults::Number WorldFaults::apply(const chaos::Fault& fault, std::vector<std::size_t> targets) {
-    GRAPEVINE_ASSERT(!targets.empty(), "a fault that hits nobody");
+    GRAPEVINE_ASSERT(!targets.empty(), "a fault needs at least one target");
     world_.note(to_text(fault));
     const Number number = next_++;
     begin(applied_.emplace(number, Applied{fault, std::move(targets)}).first->second);

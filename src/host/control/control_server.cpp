@@ -182,8 +182,9 @@ void ControlServer::serve(ClientId id, std::string_view line) {
     if (line.size() >= kControlLineMax) return refuse(id, {base::ErrorCode::invalid, "request: too long"});
     if (!has_room_for(line)) {
         ++counters_.refused_full;
-        return refuse(id, {base::ErrorCode::busy, "control socket: " + std::to_string(kLongMax) +
-                                                      " others watch, or wait for an answer: try again later"});
+        return refuse(
+            id, {base::ErrorCode::busy, "control socket: " + std::to_string(kLongMax) +
+                                            " other clients are watching or waiting for an answer: try again later"});
     }
     ++counters_.requests;
     find(id)->asked = true;

@@ -86,11 +86,12 @@ std::vector<services::Parameter> fault_parameters() {
     const P::Range phase{base::in_ms(kFlapPhaseMin), base::in_ms(kFlapPhaseMax)};
     return {
         {"loss", "the share of datagrams that is lost: above 0, up to 1", P::Type::real},
-        P::integer("delay_ms", "how late each datagram is", {1, base::in_ms(kFaultDelayMax)}),
-        P::choice("direction", "of loss and delay; both by default", {kDirections.begin(), kDirections.end()}),
-        P::flag("firewall", "drop what comes from addresses to which the node has not sent"),
+        P::integer("delay_ms", "the delay added to each datagram", {1, base::in_ms(kFaultDelayMax)}),
+        P::choice("direction", "the direction of loss and delay; both by default",
+                  {kDirections.begin(), kDirections.end()}),
+        P::flag("firewall", "drop datagrams from addresses to which the node has not sent"),
         P::texts("peers", "limit the faults above to the nodes with these ids"),
-        P::integer("cycles", "switch the faults above on and off so many times", {1, kFlapCyclesMax}),
+        P::integer("cycles", "switch the faults above on and off this many times", {1, kFlapCyclesMax}),
         P::integer("down_ms", "how long they are on in each cycle", phase),
         P::integer("up_ms", "how long they are off", phase),
         P::integer("seed", "decides which datagrams are lost", {0, UINT32_MAX}),

@@ -94,7 +94,7 @@ base::Status NodeControl::begin(std::uint64_t client,
                                 std::variant<services::PubRequest, services::SubRequest> request) {
     if (!event_clients_) event_clients_ = std::make_unique<EventClients>(host_);
     if (event_clients_->is_full())
-        return base::fail(base::ErrorCode::exhausted, "256 clients publish or subscribe here already");
+        return base::fail(base::ErrorCode::exhausted, "256 clients are already publishing or subscribing");
     event_clients_->add(server_->detach({client}), std::move(request));
     return {};
 }

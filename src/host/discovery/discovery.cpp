@@ -44,7 +44,7 @@ void Discovery::take(base::Result<std::unique_ptr<Kind>> finder) {
     if (finder) {
         finders_.push_back(std::move(*finder));
     } else {
-        host_.runtime().log().write(LogLevel::error, "paths.open", "%s; this way of finding nodes is unavailable",
+        host_.runtime().log().write(LogLevel::error, "paths.open", "%s; this discovery mechanism is disabled",
                                     finder.error().message.c_str());
     }
 }
@@ -115,7 +115,7 @@ void Discovery::carry_out(const paths::LookupEffects& effects) {
             for (const auto& finder : finders_)
                 finder->look_up(wanted->id);
         } else if (const auto* found = std::get_if<paths::TryFound>(&effect)) {
-            host_.runtime().log().write(LogLevel::debug, "paths.try", "tries %s, which was found",
+            host_.runtime().log().write(LogLevel::debug, "paths.try", "trying discovered node %s",
                                         found->peer.id.short_hex().c_str());
             host_.stack().try_found(found->peer, host_.now());
             host_.touch();

@@ -76,8 +76,8 @@ DiskWorker::DiskWorker(Runtime& runtime) : runtime_(runtime) {
     try {
         with_signals_blocked([this] { thread_ = std::thread([this] { work(); }); });
     } catch (const std::system_error& error) {
-        runtime.log().write(LogLevel::warn, "delivery.events", "no thread (%s): the loop waits for the disk",
-                            error.what());
+        runtime.log().write(LogLevel::warn, "delivery.events",
+                            "cannot start the disk thread (%s); disk I/O will block the loop", error.what());
     }
 }
 

@@ -49,7 +49,7 @@ base::Result<Authority> decode_authority(std::string_view subject, std::string_v
     if (!text.empty()) return base::invalid(prefix + "must end after its third line");
     auto seed = base::hex_decode(digits);
     auto key = seed ? base::SecretKey::from_seed(*seed)
-                    : base::Result<base::SecretKey>(base::invalid(prefix + "its secret is none"));
+                    : base::Result<base::SecretKey>(base::invalid(prefix + "its secret is not a valid key"));
     if (seed) base::wipe(*seed);
     if (!key) return tl::unexpected(key.error());
     return Authority{*mesh, std::move(*key)};

@@ -105,7 +105,7 @@ void ClientStream::start_timer() {
     timer_ = runtime_.at(runtime_.now() + share, std::chrono::milliseconds(10), [this] {
         timer_.reset();
         note(HttpFailure::timeout,
-             state_ == State::handshaking ? "the TLS handshake did not finish" : "no answer to the connection");
+             state_ == State::handshaking ? "the TLS handshake did not finish" : "the connection attempt timed out");
         try_next_address();
     });
 }

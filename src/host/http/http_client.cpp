@@ -35,7 +35,7 @@ std::string authority(const HttpServer& server) {
 // Returns the head of a request, or an error message.
 tl::expected<std::string, std::string> make_head(const HttpServer& server, const std::optional<Proxy>& proxy,
                                                  const HttpRequest& request) {
-    if (!is_token(request.method)) return tl::unexpected<std::string>("the method is no token");
+    if (!is_token(request.method)) return tl::unexpected<std::string>("the method is not a valid HTTP token");
     if (!request.path.starts_with('/') || !is_printable(request.path, '!'))
         return tl::unexpected<std::string>("the path does not begin with / or has a blank or control character");
     if (!is_printable(server.host, '!')) return tl::unexpected<std::string>("the host has a control character");
@@ -152,7 +152,7 @@ void HttpClient::schedule_refusals() {
         const Done done = std::move(refused_.front().done);
         refused_.pop_front();
         if (!refused_.empty()) schedule_refusals();
-        done(tl::unexpected(explain({HttpFailure::busy, "too many requests wait"})));
+        done(tl::unexpected(explain({HttpFailure::busy, "too many requests are queued"})));
     });
 }
 

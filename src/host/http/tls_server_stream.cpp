@@ -77,7 +77,7 @@ bool TlsServerStream::was_certificate_refused() const {
 }
 
 StreamStep TlsServerStream::read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out) {
-    GRAPEVINE_ASSERT(out.size() >= 2 * kRecordBytes, "room for a record that had begun, and for more");
+    GRAPEVINE_ASSERT(out.size() >= 2 * kRecordBytes, "the output buffer must hold two TLS records");
     const Transfer got = receive_some(fd_, sealed.first(std::min(sealed.size(), out.size() - kRecordBytes)));
     if (got.bytes == 0)
         return {got.would_block ? State::want_read : got.error != 0 ? State::failed : State::closed, 0, {}};

@@ -292,7 +292,8 @@ base::Status check_tls_files(const TlsFiles& files) {
 gnutls_session_t open_tls_session(unsigned side, const TlsIdentity& identity) {
     gnutls_session_t session = nullptr;
     GRAPEVINE_ASSERT(gnutls_init(&session, side | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) == 0, "out of memory");
-    GRAPEVINE_ASSERT(gnutls_priority_set(session, shared_priority()) == 0, "it can be shared");
+    GRAPEVINE_ASSERT(gnutls_priority_set(session, shared_priority()) == 0,
+                     "GnuTLS must accept the shared priority cache");
     GRAPEVINE_ASSERT(gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, identity.get()) == 0, "out of memory");
     const gnutls_datum_t http = datum_of("http/1.1");
     GRAPEVINE_ASSERT(gnutls_alpn_set_protocols(session, &http, 1, 0) == 0, "out of memory");

@@ -125,7 +125,7 @@ void RelayLink::connect() {
     attempt_began_ = runtime_.now();
     if (!unreachable_at_) unreachable_at_ = attempt_began_ + config_.unreachable_after;
     if (!owner_.may_connect(url_))
-        return fail("only other nodes named it, and too many such relays were tried lately", Failure::refused);
+        return fail("it is not configured here, and too many such relays were tried recently", Failure::refused);
     ledger_.set_now(runtime_.now());
     ledger_entry_ = telemetry::LedgerEntry(ledger_, telemetry::Kind::relay_link);
     stream_.open(runtime_.now() + config_.connect_timeout, bypasses_proxy_ ? std::nullopt : proxy_);
@@ -244,8 +244,8 @@ void RelayLink::report_health(RelayHealth::Need need) {
 
 void RelayLink::on_status(wire::RelayStatus status) {
     displaced_ = status == wire::RelayStatus::connected_elsewhere;
-    if (displaced_) error_ = "the same key has connected from elsewhere, and gets the datagrams";
-    if (status == wire::RelayStatus::rate_limited) error_ = "the relay limits what we send";
+    if (displaced_) error_ = "another connection with this node's key now receives its datagrams";
+    if (status == wire::RelayStatus::rate_limited) error_ = "the relay is rate-limiting this node";
     if (status == wire::RelayStatus::healthy) error_.clear();
     owner_.on_link_changed(*this);
 }
@@ -357,7 +357,7 @@ void RelayLink::check() {
     round_trip_min_.reset();
     if (stream_.is_orphaned()) {
         backoff_.reset();
-        return fail("the address of this machine from which it was connected is gone");
+        return fail("the connection's local address was removed from this machine");
     }
     if (state_ == RelayLinkState::waiting) {
         backoff_.reset();

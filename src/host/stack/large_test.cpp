@@ -154,7 +154,7 @@ TEST_F(Large, WhatItsServiceDoesNotTakeIsRefusedBeforeItTravels) {
     const auto end = end_of(submit(name(1), pattern(8 * kMegabyte)));
     EXPECT_EQ(end.ending, Ending::too_large);
     EXPECT_EQ(end.handled, delivery::Handled::no);
-    EXPECT_EQ(base::to_text(end.payload), "the handler takes less");
+    EXPECT_EQ(base::to_text(end.payload), "the payload exceeds the handler's limit");
     EXPECT_LT(counter(1, "payloads.bytes_received"), 2 * kMegabyte);
     EXPECT_EQ(end_of(submit(name(1), pattern(kMegabyte))).ending, Ending::acknowledged);
     expect_nothing_left();

@@ -24,7 +24,7 @@ constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{{{SeedState
 // The seed may have moved, or may use a relay that it did not have when the ticket was made.
 constexpr const char* kNewTicket =
     "; if it runs, a firewall may drop UDP on the way, or its ticket may have changed: 'grapevine status' on its host "
-    "prints the present one";
+    "prints the current ticket";
 
 std::string place_of(const SeedRow& seed) {
     if (seed.addrs.empty()) return "an unknown address";
@@ -41,14 +41,15 @@ std::string trouble_of(const SeedRow& seed) {
         case SeedState::live: return who + " is in the mesh";
         case SeedState::silent: {
             const std::string cause =
-                seed.has_left ? "it said goodbye, and was not heard since" : cause_of(seed.obstacle);
+                seed.has_left ? "it left the mesh and has been silent since" : cause_of(seed.obstacle);
             return who + " does not answer at " + place_of(seed) + (cause.empty() ? "" : " (" + cause + ")");
         }
         case SeedState::wrong_key: return "a node with another key than " + who + " answers at " + place_of(seed);
         case SeedState::refused: break;
     }
     return who + " answers at " + place_of(seed) + " and does not take this node into its mesh" +
-           (seed.refusal.empty() ? "; it may be of another mesh, or the path to it congested" : ": " + seed.refusal);
+           (seed.refusal.empty() ? "; it may belong to another mesh, or the path to it may be congested"
+                                 : ": " + seed.refusal);
 }
 
 std::string troubles_of(const std::vector<SeedRow>& seeds) {
@@ -64,7 +65,7 @@ std::string advice_for(SeedState state) {
     switch (state) {
         case SeedState::wrong_key: return "; if it is the same node, use the ticket that it prints now";
         case SeedState::refused: return "";
-        default: return "; this node is in its mesh without it";
+        default: return "; this node has joined its mesh without that seed";
     }
 }
 

@@ -24,23 +24,23 @@ std::string no_answer_from(const std::vector<std::string>& tried) {
 std::string why_relayed(const Obstacle& obstacle) {
     switch (obstacle.kind) {
         case ObstacleKind::no_udp:
-            return "this node reaches nobody directly, so its network blocks UDP, or those of all its "
-                   "peers do";
-        case ObstacleKind::idle: return "no data flows between the two, so no direct path is sought";
+            return "this node has no direct path to any peer, so either its network blocks UDP or all its peers' "
+                   "networks do";
+        case ObstacleKind::idle: return "the connection is idle, so no direct path is sought";
         case ObstacleKind::other_program:
-            return "the other side does not look for a direct path; it may be another program";
+            return "the peer does not look for a direct path; it may be a program other than grapevine";
         case ObstacleKind::random_ports:
-            return "both routers are symmetric NATs, which show each peer another random port, so neither side knows "
-                   "where to send";
+            return "both routers are symmetric NATs, which use a different random port for each peer, so hole punching "
+                   "cannot work";
         case ObstacleKind::guessing:
-            return "one of the routers shows each peer another random port, which is being guessed";
+            return "one router is a symmetric NAT; random ports are being probed to get through it";
         case ObstacleKind::not_guessed:
-            return "one of the routers shows each peer another random port, which could not be guessed";
+            return "one router is a symmetric NAT, and probing random ports did not get through it";
         case ObstacleKind::poor: return "the direct path has failed repeatedly, and is tried again later";
         case ObstacleKind::narrow: return "the direct path drops packets of 1,200 bytes, which QUIC needs";
         default:
-            return "the search for a direct path goes on; so far a NAT or a firewall drops its probes, and `grapevine "
-                   "debug netcheck` on both may tell which; " +
+            return "still looking for a direct path, but a NAT or a firewall drops the probes (run `grapevine debug "
+                   "netcheck` on both nodes); " +
                    no_answer_from(obstacle.tried);
     }
 }
@@ -78,17 +78,17 @@ std::string cause_of(ObstacleKind kind) {
     switch (kind) {
         case ObstacleKind::no_relay: return "both nodes are behind NATs or firewalls, and no relay is known" + advice;
         case ObstacleKind::filtered:
-            return "if it runs, a NAT or a firewall drops UDP on the way, and it has no relay" + advice;
+            return "the peer has no relay, and is either down or behind a NAT or a firewall that drops UDP" + advice;
         case ObstacleKind::relay_silent:
-            return "if it runs, it is offline, or a NAT or a firewall drops UDP on the way and its relay is down or "
-                   "out of reach";
-        case ObstacleKind::other_version: return "it has no address of an IP version that this machine has";
+            return "the peer is down or offline, or else a NAT or a firewall drops UDP and the peer's relay is "
+                   "unreachable";
+        case ObstacleKind::other_version: return "the peer and this machine have no IP version in common";
         case ObstacleKind::other_network:
-            return "it has only private addresses: if it runs, a NAT or a firewall may be in between";
+            return "the peer has only private addresses: it may be down, or behind a NAT or a firewall";
         case ObstacleKind::too_narrow:
-            return "it has answered small datagrams only: if it still runs, the path seems to drop packets of 1,200 "
-                   "bytes, which QUIC needs, or to lose most packets";
-        case ObstacleKind::fell_silent: return "if it still runs, a firewall or a broken network is in between";
+            return "the peer has answered only small datagrams: unless it has stopped since, the path drops packets of "
+                   "1,200 bytes, which QUIC needs, or loses most packets";
+        case ObstacleKind::fell_silent: return "the peer is down, or cut off by a firewall or a network failure";
         default: return {};
     }
 }
@@ -99,7 +99,7 @@ std::string text_of(const Obstacle& obstacle) {
     switch (obstacle.kind) {
         case ObstacleKind::none: return {};
         case ObstacleKind::silent: return no_answer_from(obstacle.tried);
-        default: return "only a relay leads there: " + why_relayed(obstacle);
+        default: return "reachable only through a relay: " + why_relayed(obstacle);
     }
 }
 

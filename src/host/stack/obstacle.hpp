@@ -57,6 +57,6 @@ ObstacleKind obstacle_of(const std::vector<paths::Candidate>& addrs, const Histo
 std::string cause_of(ObstacleKind kind);
 
 // The advice given when no relay is known.
-inline constexpr std::string_view kServeRelay = "start a node that everybody reaches with --serve-relay";
+inline constexpr std::string_view kServeRelay = "start a publicly reachable node with --serve-relay";
 
 }  // namespace grapevine::stack

@@ -22,7 +22,7 @@ TEST(Obstacle, EachReasonForARelayHasItsOwnWords) {
     std::set<std::string> texts;
     for (int kind = static_cast<int>(ObstacleKind::no_udp); kind <= static_cast<int>(ObstacleKind::closed); ++kind) {
         const std::string text = text_of({static_cast<ObstacleKind>(kind), {"192.0.2.1:4000"}});
-        EXPECT_TRUE(text.starts_with("only a relay leads there: ")) << text;
+        EXPECT_TRUE(text.starts_with("reachable only through a relay: ")) << text;
         texts.insert(text);
     }
     EXPECT_EQ(texts.size(), 7U);

@@ -189,7 +189,7 @@ void PeerHistory::on(const SeedRetry& retry, base::TimePoint now) {
 void PeerHistory::on(const AdmissionNews& news, base::TimePoint now) {
     const bool of_peer = news.event == AdmissionEvent::denied || news.event == AdmissionEvent::put_out;
     if (!of_peer && news.event != AdmissionEvent::refused) return;
-    const std::string text = of_peer ? news.text : "does not admit the node that is asked: " + news.text;
+    const std::string text = of_peer ? news.text : "does not admit this node: " + news.text;
     tell(history_of_peer(news.peer), of_peer ? HistoryKind::not_admitted : HistoryKind::refused,
          base::printable(text, kTextMax), {}, now);
 }

@@ -19,8 +19,8 @@ std::string words_for(delivery::Ending ending) {
     using enum delivery::Ending;
     switch (ending) {
         case unknown_mesh:
-            return "no gateway of that mesh is known: it does not run, or a firewall is between the gateways, whose "
-                   "health says more";
+            return "no gateway of that mesh is known: the mesh is down, or a firewall separates the gateways; check "
+                   "their health";
         case no_such_node:
             return "no such node is known: it does not run, or a firewall or a broken network cuts it off";
         case ambiguous: return "the name fits several nodes";
@@ -28,7 +28,7 @@ std::string words_for(delivery::Ending ending) {
             return "the receiver has no handler, or does not admit this node: to reach another mesh that is closed, "
                    "this node and the gateways of its mesh need visitors' tickets";
         case peer_busy: return "the receiver is too busy";
-        case in_doubt: return "the receiver ends before it answers";
+        case in_doubt: return "the receiver stopped or restarted before it answered";
         case unreachable:
             return "neither the receiver nor a gateway that knows it answers: they are down, or a firewall is in "
                    "between";
@@ -64,7 +64,7 @@ std::string why_unreachable(const Stack& stack, base::TimePoint now) {
         if (relay.server == stack.id() && (served == nullptr || relay.users > served->users)) served = &relay;
     if (served != nullptr && served->users == 1 && known.members_without > 0)
         return "no member reaches the relay that this node serves at " + served->url.text +
-               ": let TCP in at that port, or name the public address with --advertise";
+               ": allow incoming TCP on that port, or set the public address with --advertise";
     if (!node.observed().is_seen_from_outside() || !node.observed().is_behind_nat()) return {};
     std::vector<base::SocketAddr> inner, outer;
     for (const wire::TransportAddr& addr : node.announced()) {

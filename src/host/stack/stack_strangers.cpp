@@ -44,7 +44,7 @@ void Stack::Impl::limit_held_bytes() {
         const quic::ConnectionRef connection = holdings.evict();
         ++dropped_unread_;
         endpoint_.fine(connection, now_);
-        endpoint_.close(connection, transport::kCloseViolation, "too much is unread", now_);
+        endpoint_.close(connection, transport::kCloseViolation, "too much unread data is buffered", now_);
     }
 }
 

@@ -52,14 +52,15 @@ void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& boa
     }
     if (++windows_above_ < kUpkeepWindows) return;
     const bool is_for_paths = 2 * spent_on(quic::TrafficClass::paths).bytes() > spent.bytes();
-    board.raise(telemetry::kUpkeepHigh, {},
-                "this node spent " + std::to_string(spent.handshakes) + " handshakes and " +
-                    std::to_string(spent.bytes() / 1000) + " kB on upkeep in the last minute, mostly for " +
-                    (is_for_paths ? "paths" : "membership") + ". That is far more than a mesh of " +
-                    std::to_string(sample.members) +
-                    " needs: look for a relay with too thin a link, and for links that keep failing, with 'grapevine "
-                    "ls --watch' and 'grapevine debug netcheck'",
-                now);
+    board.raise(
+        telemetry::kUpkeepHigh, {},
+        "this node spent " + std::to_string(spent.handshakes) + " handshakes and " +
+            std::to_string(spent.bytes() / 1000) + " kB on upkeep in the last minute, mostly for " +
+            (is_for_paths ? "paths" : "membership") + ". That is far more than a mesh of " +
+            std::to_string(sample.members) +
+            " needs: look for a relay with too little bandwidth, and for links that keep failing, with 'grapevine "
+            "ls --watch' and 'grapevine debug netcheck'",
+        now);
 }
 
 void UpkeepHealth::judge_askers(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now) {

@@ -127,7 +127,8 @@ std::string verdict_of(const StackView& view, const Why& why) {
                    (why.cache->via ? view.name_of(*why.cache->via) : std::string("a gateway")) + " said " +
                    seconds_text(why.cache->as_of) + " ago; " + connection_text(why);
         case Acquaintance::gone: return "not a member any more: " + ending_of(view, why);
-        case Acquaintance::met: return "not seen as a member since this node's start, but met; " + connection_text(why);
+        case Acquaintance::met:
+            return "has been in contact with this node, but not as a member; " + connection_text(why);
         case Acquaintance::several:
             return "stands for " + std::to_string(why.fits.size()) + " nodes: " + list_of(view, why.fits);
         case Acquaintance::unknown: break;
@@ -137,7 +138,7 @@ std::string verdict_of(const StackView& view, const Why& why) {
         std::replace(verdict.begin(), verdict.end(), '_', ' ');
         return "not known here; a lookup of it ended " + seconds_text(why.cache->as_of) + " ago: " + verdict;
     }
-    return why.history ? "not known here, but messages went to it" : "not heard of since this node's start";
+    return why.history ? "not known here, but messages were addressed to it" : "not heard of since this node's start";
 }
 
 json::object connection_object(const WhyConnection& row, base::TimePoint now) {

@@ -102,8 +102,8 @@ std::optional<stack::Event> LeakWatch::poll_event() {
 void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now) {
     if (const auto* broken = std::get_if<stack::LimitExceeded>(&event))
         health.raise(telemetry::kInvariantBroken, telemetry::name(broken->kind),
-                     "this process holds more than it should: " + telemetry::describe(*broken) +
-                         "; if that goes on, restart it and report the fault",
+                     "possible resource leak: " + telemetry::describe(*broken) +
+                         "; if it persists, restart the process and report a bug",
                      now);
     if (const auto* kept = std::get_if<stack::LimitKept>(&event))
         health.clear(telemetry::kInvariantBroken, telemetry::name(kept->kind));

@@ -193,7 +193,8 @@ void VariableReader::read_headers(SignalName signal, SignalTarget& out) {
         if (!is_http_header(key, value))
             warn_secret(*variable, "pair " + std::to_string(number) + " cannot be an HTTP header and is left out");
         else if (is_http_client_header(key))
-            warn_secret(*variable, "pair " + std::to_string(number) + ": the header is the exporter's own; left out");
+            warn_secret(*variable,
+                        "pair " + std::to_string(number) + ": the exporter sets this header itself; ignored");
         else
             out.headers.emplace_back(key, value);
     }

@@ -81,7 +81,7 @@ base::Status parse_authority(std::string_view text, OtelUrl& url) {
         if (end == std::string_view::npos) return base::invalid("'[' has no ']'");
         url.host = text.substr(1, end - 1);
         text.remove_prefix(end + 1);
-        if (!text.empty() && text.front() != ':') return base::invalid("']' is followed by no port");
+        if (!text.empty() && text.front() != ':') return base::invalid("only ':' and a port may follow ']'");
         port = text;
     } else {
         const std::size_t colon = text.find(':');

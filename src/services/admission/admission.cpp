@@ -274,8 +274,7 @@ base::Status Admission::take_ticket(const wire::SignedTicket& ticket, base::Time
         report_(TicketReplaced{ticket.envelope});
         return {};
     }
-    if (!policy.authority)
-        return base::invalid("ticket: this node's mesh is open; name the authority that is to close it");
+    if (!policy.authority) return base::invalid("ticket: this node's mesh is open; give an authority to close it");
     if (ticket.authority == policy.second_authority) std::swap(policy.authority, policy.second_authority);
     policy.own_ticket = ticket.envelope;
     return set_policy(std::move(policy));
@@ -301,7 +300,7 @@ base::Status Admission::distrust(const base::EndpointId& authority, base::TimePo
     if (!state_.gatekeeper().trusts(authority)) return {};
     if (authority == policy.authority)
         return base::invalid("authority: " + authority.short_hex() +
-                             " signed this node's own ticket; give it one of the other authority first");
+                             " signed this node's own ticket; first give the node a ticket from the other authority");
     policy.second_authority.reset();
     return set_policy(std::move(policy));
 }

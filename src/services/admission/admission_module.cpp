@@ -37,16 +37,16 @@ constexpr base::DurationRange kJoinTimeouts{std::chrono::milliseconds(100), std:
 std::vector<Setting> admission_settings() {
     using enum Setting::Arity;
     return {{"token", "--token", "MESH_TOKEN", one, "TOKEN|FILE",
-             "join a closed mesh, unless this node has done so; from grapevine invite", check_given},
+             "a token from grapevine invite, to join a closed mesh; ignored once joined", check_given},
             {"join_timeout", "--join-timeout", "MESH_JOIN_TIMEOUT", one, "TIME",
              "with a token: how long to wait for its issuer", check_time<kJoinTimeouts>, "30s"},
             {"ephemeral", "--ephemeral", "MESH_EPHEMERAL", none, "",
              "with a token: keep nothing, and be forgotten after leaving", check_switch, "false"},
             {"authority", "--authority", "MESH_AUTHORITY", many, "ID",
-             "close the mesh: the public id of its authority; needs a ticket. Two while the mesh changes its authority",
+             "the public id of a closed mesh's authority; needs a ticket. Give two while changing the authority",
              check_by<base::EndpointId::parse>},
             {"ticket", "--ticket", "MESH_TICKET", many, "FILE",
-             "admission to a closed mesh, this node's or one that it visits, from grapevine mesh admit", check_given}};
+             "an admission ticket from grapevine mesh admit, for this node's mesh or one that it visits", check_given}};
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ base::Status Issuing::check_certificate(const wire::SignedCertificate& certifica
     if (certificate.value.issuer != key_.id()) return refuse("is for node " + certificate.value.issuer.short_hex());
     if (certificate.value.mesh != config_.mesh) return refuse("is for mesh '" + certificate.value.mesh + "'");
     if (!gatekeeper().trusts(certificate.authority))
-        return refuse("authority " + certificate.authority.short_hex() + " does not count here");
+        return refuse("authority " + certificate.authority.short_hex() + " is not trusted here");
     if (gatekeeper().records().is_revoked(certificate.authority, key_.id())) return refuse("this issuer is revoked");
     return admission::Issuer(key_, certificate).check_valid(wall());
 }
@@ -137,7 +137,7 @@ base::Status Issuing::withdraw(const base::EndpointId& key, base::TimePoint now)
     const node::Kernel::Input input(kernel_, now);
     const auto found = invitations_.find(key);
     if (found == invitations_.end())
-        return base::fail(base::ErrorCode::not_found, "token " + key.short_hex() + ": this node has not made it");
+        return base::fail(base::ErrorCode::not_found, "token " + key.short_hex() + ": was not created by this node");
     if (!std::exchange(found->second.is_withdrawn, true)) audit("withdraw", key_.id(), "token " + key.short_hex());
     return change_invitations(key, found->second);
 }
@@ -167,8 +167,9 @@ base::Status Issuing::check_removed(const base::EndpointId& node) const {
         };
         if (std::ranges::none_of(gatekeeper().records().removals_of(node), removes))
             return base::fail(base::ErrorCode::denied,
-                              name_of(node) + ": is still admitted by any ticket that it has of authority " +
-                                  authority.short_hex() + "; remove it again, with --authority and that one's file");
+                              name_of(node) + ": is still admitted by any ticket from authority " +
+                                  authority.short_hex() +
+                                  "; remove it again, with --authority and that authority's file");
     }
     return {};
 }

@@ -29,9 +29,9 @@ void add_grants(const std::vector<wire::TopicGrant>& topics, json::object& row) 
 }
 
 std::vector<Parameter> with_grants(std::vector<Parameter> own) {
-    own.insert(own.end(), {Parameter::texts("publish", "patterns of the topics that they may publish"),
-                           Parameter::texts("subscribe", "patterns of the topics that they may read"),
-                           Parameter::texts("keep", "patterns of the topics that they may keep")});
+    own.insert(own.end(), {Parameter::texts("publish", "topic patterns that the admitted nodes may publish"),
+                           Parameter::texts("subscribe", "topic patterns that the admitted nodes may read"),
+                           Parameter::texts("keep", "topic patterns that the admitted nodes may keep")});
     return own;
 }
 
@@ -140,8 +140,8 @@ base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
     if (fits.empty())
         return base::fail(base::ErrorCode::not_found,
                           subject + "is not a member that this node knows; 'grapevine members' lists them");
-    return base::invalid(subject + std::to_string(fits.size()) + " members fit, such as " + issuing_.name_of(fits[0]) +
-                         " and " + issuing_.name_of(fits[1]));
+    return base::invalid(subject + std::to_string(fits.size()) + " members match, such as " +
+                         issuing_.name_of(fits[0]) + " and " + issuing_.name_of(fits[1]));
 }
 
 json::object MemberDesk::member_row(const base::EndpointId& id, const admission::RosterEntry& member) const {
@@ -377,20 +377,20 @@ std::vector<Operation> member_operations() {
          "name, id, open_token_ids[], was_keeper, away, node, mesh, has_neighbor",
          at_desk<&MemberDesk::remove>},
         {"peer", "let another closed mesh visit this one, or end that; needs an issuer", changes,
-         with_grants({P::text("card", "the other mesh's card, from its operation members"),
+         with_grants({P::text("card", "the other mesh's card, from its 'members' operation"),
                       P::text("end", "instead of a card: the mesh whose peering ends"),
                       P::texts("visit", "the types that may visit, or *")}),
          "peers[], card, has_gateway, node, mesh, has_neighbor", at_desk<&MemberDesk::peer>},
         {"delegate",
          "make this node an issuer",
          changes,
-         {P::text("certificate", "as grapevine mesh delegate signs it").required()},
+         {P::text("certificate", "the certificate that grapevine mesh delegate signs").required()},
          "node, mesh, has_neighbor",
          at_desk<&MemberDesk::delegate>},
         {"record",
          "spread a record that the authority has signed",
          changes,
-         {P::text("record", "as grapevine mesh revoke prints it").required(),
+         {P::text("record", "the record that grapevine mesh revoke prints").required(),
           P::flag("more", "further records follow, so do not check whether a removal is complete")},
          "node, mesh, has_neighbor",
          at_desk<&MemberDesk::record>},

@@ -29,8 +29,8 @@ CallResult admit(const Call& call) {
     if (own && own->value.is_issuers_own() && own->authority == ticket->authority &&
         own->value.mesh == ticket->value.mesh && !wire::check_within(own->value.rights(), ticket->value.rights()))
         return base::fail(base::ErrorCode::denied,
-                          "this node is an issuer and signs its own tickets, so a narrower one would take no right "
-                          "from it; remove it, and invite a new node");
+                          "this node is an issuer and signs its own tickets, so a narrower ticket would not restrict "
+                          "it; remove it, and invite a new node");
     if (!call.has("authority")) return admission_after(call, admission.take_ticket(*ticket, call.now()));
     const auto authority = call.parsed("authority", base::EndpointId::parse);
     if (!authority) return tl::unexpected(authority.error());
@@ -81,7 +81,7 @@ std::vector<Operation> admission_operations() {
          {"admit",
           "give this node a ticket, for its own mesh or for one that it visits",
           changes,
-          {P::text("ticket", "as grapevine mesh admit prints it").required(),
+          {P::text("ticket", "the ticket that grapevine mesh admit prints").required(),
            P::text("authority", "close the mesh with this authority, and expel the nodes that it has not admitted")},
           "closed, authority, second_authority, ticket",
           admit},

@@ -70,7 +70,8 @@ base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint no
     if (!*taken) return {};
     overlay_.broadcast_on(overlay_.mesh_swarm(), {envelope.begin(), envelope.end()});
     const base::Status saved = save();
-    return saved ? saved : base::fail(saved.error().code, "the mesh was told, but: " + saved.error().message);
+    return saved ? saved
+                 : base::fail(saved.error().code, "the record was broadcast, but not saved: " + saved.error().message);
 }
 
 void RecordExchange::on_leave() {
@@ -157,7 +158,7 @@ void RecordExchange::on_frame(const node::Peer& from, node::ExchangeId exchange,
         return on_known(exchange, offers_.at(exchange), std::move(*known));
     if (const auto* page = std::get_if<wire::RecordPage>(&*message); page != nullptr && fetches_.contains(exchange))
         return on_page(exchange, fetches_.at(exchange), *page);
-    work.tell(node::EndExchange{exchange, node::EndCause::violated, "records out of turn"});
+    work.tell(node::EndExchange{exchange, node::EndCause::violated, "unexpected message in a sync of records"});
 }
 
 void RecordExchange::on_offer(const node::Peer& from, node::ExchangeId exchange, const wire::OfferRecords& offer) {

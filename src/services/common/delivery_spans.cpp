@@ -119,7 +119,7 @@ void DeliverySpans::answering(delivery::HandleId handle, delivery::Answer& answe
 }
 
 void DeliverySpans::late(delivery::HandleId handle) {
-    end(handles_, handle, "the message's time was over");
+    end(handles_, handle, "the message's deadline passed");
 }
 
 // The span is a child of the waiting message's span, if that message is traced.
@@ -173,7 +173,7 @@ void DeliverySpans::query_answered(fabric::AskRef ref, wire::Resolved& answer) {
 }
 
 void DeliverySpans::asker_gone(fabric::AskRef ref) {
-    end(answers_, ref, "the asker has gone");
+    end(answers_, ref, "the requester disconnected");
 }
 
 std::optional<wire::EventHeaders> DeliverySpans::publishing(std::string_view topic, const wire::EventHeaders& headers,

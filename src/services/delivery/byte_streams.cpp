@@ -185,7 +185,7 @@ void ByteStreams::on_answered(delivery::HandleId handle, delivery::Disposition v
 base::Result<std::size_t> ByteStreams::write(const ByteStreamRef& stream, base::ByteView data, node::Last last) {
     const auto it = find(stream);
     if (it == carriers_.end() || it->second.state != State::open) return no_stream("it is not open");
-    if (it->second.stopped) return no_stream("the peer takes no more");
+    if (it->second.stopped) return no_stream("the peer has stopped reading");
     auto taken = transport_.write(it->first, data, last);
     if (!taken) return no_stream("it was finished");
     counters_.bytes_sent += *taken;

@@ -111,7 +111,7 @@ void DeliveryStreams::answer(const base::EndpointId& peer, const wire::DeliveryF
         return;
     }
     write(key, *carrier, frame);
-    if (carrier->pending.size() > kAnswerBytesMax) violate(key, "outcomes are not read", out);
+    if (carrier->pending.size() > kAnswerBytesMax) violate(key, "the peer does not read its outcomes", out);
 }
 
 void DeliveryStreams::write(const Key& key, Carrier& carrier, const wire::DeliveryFrame& frame) {

@@ -79,7 +79,7 @@ base::Error delivery_error(delivery::SubmitRefusal refusal, std::string_view nam
     switch (refusal) {
         case delivery::SubmitRefusal::full:
         case delivery::SubmitRefusal::name_full:
-            return {base::ErrorCode::exhausted, subject + "too many messages wait already"};
+            return {base::ErrorCode::exhausted, subject + "too many messages are pending"};
         case delivery::SubmitRefusal::too_large:
             return {base::ErrorCode::invalid,
                     subject + "more than " + std::to_string(wire::kLargePayloadMax) + " bytes"};

@@ -62,7 +62,7 @@ void Echo::on_data(const quic::StreamData& event) {
         base::Bytes& reply = request->reply;
         reply.insert(reply.end(), event.data.begin(), event.data.end());
         if (!event.fin && reply.size() <= request->sent.size()) return;
-        if (reply != request->sent) return abort(id, "the peer wrote back other bytes");
+        if (reply != request->sent) return abort(id, "the peer's echo differs from what was sent");
         finish(request, base::Bytes(reply.begin() + 1, reply.end()));
     }
 }

@@ -30,7 +30,7 @@ constexpr telemetry::MetricRow kMetrics[] = {
     {{"mesh.fabric.summaries", "{summary}", "Summaries of meshes, by step: said or accepted."},
      "step",
      {{"fabric.said"}, {"fabric.accepted"}}},
-    {{"mesh.fabric.lookups", "{lookup}", "Names of other meshes looked for by this node, by outcome."},
+    {{"mesh.fabric.lookups", "{lookup}", "This node's lookups in other meshes, by outcome."},
      "outcome",
      {{"fabric.ended.*"}}},
     {{"mesh.fabric.asked", "{query}", "Lookups by step: sent to gateways, answered from the cache, or of peers."},
@@ -48,7 +48,7 @@ std::vector<Setting> fabric_settings() {
     return {{"fabric", "--fabric", "MESH_FABRIC", one, "NAME", "the group of meshes that this one belongs to",
              check_name, "default"},
             {"fabric_seeds", "--fabric-seed", "MESH_FABRIC_SEEDS", many, "TICKET",
-             "a gateway of another mesh of the fabric, as --seed", check_by<wire::parse_peer>}};
+             "a gateway of another mesh in the fabric, in the format of --seed", check_by<wire::parse_peer>}};
 }
 
 }  // namespace

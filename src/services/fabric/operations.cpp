@@ -160,7 +160,7 @@ std::vector<Operation> fabric_operations() {
     using P = Parameter;
     return {
         {"resolve",
-         "find the nodes that a name of any mesh stands for",
+         "look up the nodes that match a name, in any mesh",
          reads,
          {P::text("name", "a node, a type, or an id of this mesh", kNameArgumentMax).required(),
           P::integer("deadline_ms", "how long the lookup may take", {1, 60'000}, base::in_ms(kLookupMax))},

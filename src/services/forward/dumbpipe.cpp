@@ -44,7 +44,7 @@ base::Result<std::optional<ByteStreamEvent>> DumbpipeReader::read_data(quic::Str
 base::Status Dumbpipe::greet() {
     const auto stream = parts_.connections.open_stream(ref_.connection, quic::Direction::bidirectional);
     if (stream && write(base::as_bytes(kDumbpipeGreeting), node::Last::no) == kDumbpipeGreeting.size()) return {};
-    return base::fail("the peer takes no stream");
+    return base::fail("the peer does not accept a stream");
 }
 
 std::size_t Dumbpipe::write(base::ByteView data, node::Last last) {

@@ -21,7 +21,7 @@ std::vector<Setting> forward_settings() {
             {"allow", "--allow", "MESH_ALLOW", many, "SERVICE=WHO",
              "let an id, a MESH.TYPE or a MESH use an exposed service; nobody else may", check_given},
             {"proxy_protocol", "--proxy-protocol", "MESH_PROXY_PROTOCOL", many, "SERVICE",
-             "tell its server who calls, by PROXY protocol v2", check_name},
+             "send the caller's identity to the service's backend, with PROXY protocol v2", check_name},
             {"forward", "--forward", "MESH_FORWARD", many, "ADDR=NAME",
              "listen here, and connect clients to a service: 15432=home.db/pg", check_given},
             {"dumbpipe", "--dumbpipe", "MESH_DUMBPIPE", none, "",

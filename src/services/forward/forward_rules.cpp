@@ -85,7 +85,7 @@ base::Status check_forward_target(std::string_view target) {
     if (is_dumbpipe_target(target) && wire::parse_ticket(target)) return {};
     const auto [node, service] = wire::split_service(target);
     if (!service || !wire::is_target_name(target) || (!wire::split_name(node) && !base::EndpointId::parse(node)))
-        return base::invalid("a service is named as home.db/pg, home.db.239dc9/pg or ID/pg; a dumbpipe by its ticket");
+        return base::invalid("must be a service (home.db/pg, home.db.239dc9/pg or ID/pg), or a dumbpipe's ticket");
     return wire::check_services({std::string(*service)});
 }
 

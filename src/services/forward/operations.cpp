@@ -103,7 +103,8 @@ CallResult show_dial(const Call& call) {
     if (std::ranges::count(forwarder.connections(), number, &ForwardedRow::number) > 0)
         return json::object{{"open", true}};
     const auto ended = std::ranges::find(forwarder.dials(), number, &ForwardedRow::number);
-    if (ended == forwarder.dials().end()) return base::fail("the node has restarted, or has forgotten how it ended");
+    if (ended == forwarder.dials().end())
+        return base::fail("the result of this dial is unknown: it is too old, or the node restarted");
     if (ended->end != ForwardEnd::finished) return base::fail(ended->reason);
     return json::object{{"open", false}};
 }

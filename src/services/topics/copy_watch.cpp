@@ -93,9 +93,9 @@ bool CopyWatch::add_holes(Issues& issues) {
         return events == 0;
     });
     for (const auto& [tenant, events] : by_tenant)
-        issues["holes in " + tenant] =
-            "tenant " + tenant + ": this keeper lacks " + std::to_string(events) +
-            " events. It fetches them when a node that has them is reachable. If their files are back, restart it";
+        issues["holes in " + tenant] = "tenant " + tenant + ": this keeper lacks " + std::to_string(events) +
+                                       " events. It fetches them when a node that has them is reachable. If you have "
+                                       "restored the files, restart this node";
     return !by_tenant.empty();
 }
 

@@ -157,8 +157,8 @@ void Engine::check_publish_grants() {
                 on_incident({"withdrawn " + log.id.tenant, "tenant " + log.id.tenant +
                                                                ": this node has lost its --publish for '" + pattern +
                                                                "' with " + std::to_string(events) +
-                                                               " events uncopied. Those that it may no longer publish "
-                                                               "reach no reader until they are granted again"});
+                                                               " events uncopied. Readers will not get the events of "
+                                                               "those topics until the grant is restored"});
     });
 }
 

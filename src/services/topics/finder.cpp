@@ -118,13 +118,13 @@ bool Finder::is_searching() const {
 }
 
 std::vector<std::string> Finder::unreached(const wire::Patterns& patterns) const {
-    if (!has_meshes_ && !gateways_.empty()) return {"no gateway of this mesh has named the other meshes yet"};
+    if (!has_meshes_ && !gateways_.empty()) return {"no gateway of this mesh has listed the other meshes yet"};
     std::vector<std::string> all;
     for (const auto& [name, mesh] : meshes_) {
         const wire::Peering* peering = credentials_.peering(name);
         if (!mesh.version && !mesh.drop_at && is_wanted(mesh.listed, patterns) &&
             (peering == nullptr || may_publish_any(*peering, patterns)))
-            all.push_back("mesh " + name + " has not named its holders");
+            all.push_back("mesh " + name + " has not listed its publishers and keepers");
     }
     const auto is_absent = [&](const std::string& name) { return !meshes_.contains(name) || meshes_.at(name).drop_at; };
     for (const fabric::Pin& pin : credentials_.pins()) {

@@ -121,7 +121,8 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
     if (!reader.open) {
         if (reader.survey) return {};
         if (auto* open = std::get_if<wire::OpenLogs>(&frame)) return on_open(reader, std::move(*open));
-        if (!std::holds_alternative<wire::Wake>(frame)) return base::invalid("the stream has no beginning");
+        if (!std::holds_alternative<wire::Wake>(frame))
+            return base::invalid("the stream must begin with OpenLogs or Wake");
         listener_.on_wake(reader.peer);
         finish(link, reader, wire::Woken{});
     } else if (auto* read = std::get_if<wire::ReadLog>(&frame)) {
@@ -144,7 +145,7 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
         if (reader.open->role == wire::ReaderRole::keeper)
             listener_.on_taken_over(reader.peer, reader.has_all ? reader.open->patterns : wire::Patterns());
     } else {
-        return base::invalid("a frame that only holders send");
+        return base::invalid("a reader sent a frame that only holders may send");
     }
     return {};
 }

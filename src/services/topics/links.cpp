@@ -104,7 +104,7 @@ void Links::abort(LinkId id, const LinkEnd& end) {
 void Links::close_stuck() {
     for (auto next = links_.begin(); next != links_.end();)
         if (const auto& [id, link] = *next++; link.buffered > 0 && port_.now() - link.moved_at >= kStuckAfter)
-            abort(id, {"it does not read"});
+            abort(id, {"the peer is not reading"});
 }
 
 void Links::flush() {
@@ -138,7 +138,7 @@ void Links::flush(LinkId id) {
         link.written += rest.size();
         on_data(other_end->first, rest);
     }
-    if (link.out.size() > kUnwrittenMax) return abort(id, {"it does not read"});
+    if (link.out.size() > kUnwrittenMax) return abort(id, {"the peer is not reading"});
     if (link.written > before) link.moved_at = port_.now();
     if (link.written < link.out.size()) return;
     buffered_ -= std::exchange(link.buffered, 0);

@@ -162,7 +162,7 @@ TEST_F(Losses, AFileThatIsDeletedFromEitherEndOfAStoppedLogIsMissed) {
         node.disk.files.erase(path_with(node, lost));
         world_.start(node);
         world_.run_for(2s);
-        EXPECT_NE(troubles_of(node).find("have gone"), std::string::npos) << lost;
+        EXPECT_NE(troubles_of(node).find("event files are missing"), std::string::npos) << lost;
         EXPECT_EQ(read_all(), lost == "newest" ? (Lines{"oldest", "missing 1..2", "caught up"})
                                                : (Lines{"missing 0..1", "newest", "caught up"}));
         stop(node);

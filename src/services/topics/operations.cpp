@@ -29,11 +29,11 @@ base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, c
     const std::string_view digits = name.substr(name.rfind('.') + 1);
     const std::string subject = role + " '" + base::printable(name) + "': ";
     if (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string_view::npos)
-        return base::invalid(subject + "must be a whole name, or six or more digits of an id");
+        return base::invalid(subject + "must be a full name, or six or more digits of an id");
     const auto fits = [&](const base::EndpointId& id) { return id.hex().starts_with(digits); };
     const auto count = std::ranges::count_if(nodes, fits);
     if (count == 0) return base::fail(base::ErrorCode::not_found, subject + "this node knows no such " + role);
-    if (count > 1) return base::invalid(subject + "fits several; give more digits of its id");
+    if (count > 1) return base::invalid(subject + "matches several nodes; give more digits of its id");
     return *std::ranges::find_if(nodes, fits);
 }
 
@@ -111,7 +111,7 @@ std::vector<Operation> topics_operations() {
          "ask the holders for their topics, logs and readers",
          reads,
          {P::text("pattern", "only these topics"),
-          P::integer("tail_ms", "instead, return up to 100 events of the last so many milliseconds", {0, 3'600'000})},
+          P::integer("tail_ms", "instead, return up to 100 events from the last N milliseconds", {0, 3'600'000})},
          "node, topics[], logs[], subscriptions[], unanswered[], is_cut; with tail_ms: events[], has_more",
          list_topics},
         {"purge",
@@ -138,8 +138,8 @@ std::vector<Operation> topics_operations() {
          {P::text("pattern", "of the topics").required(),
           P::choice("from", "where to begin; now by default", {"start", "now"}),
           P::integer("from_unix_ms", "begin at this time", {0, kExactInJsonMax}),
-          P::integer("from_ago_ms", "begin so long ago", {0, kExactInJsonMax}),
-          P::integer("count", "end after so many events", {0, kExactInJsonMax}),
+          P::integer("from_ago_ms", "begin this many milliseconds ago", {0, kExactInJsonMax}),
+          P::integer("count", "end after this many events", {0, kExactInJsonMax}),
           P::flag("cursor", "the client sends a cursor, and gets new ones")},
          "node",
          begin_subscribing,

@@ -379,7 +379,7 @@ void Publisher::forget_keeper(const base::EndpointId& keeper) {
 void Publisher::withdraw(std::uint64_t client) {
     for (auto& [tenant, own] : logs_) {
         fail_if(own.for_copies, [&](const Unacknowledged& event) { return event.ack.client == client; },
-                {base::ErrorCode::failed, "its client has gone"});
+                {base::ErrorCode::failed, "the publishing client disconnected"});
         acknowledge(own);
     }
 }
@@ -401,7 +401,7 @@ void Publisher::go_on_above(OwnLog& own, std::uint64_t epoch) {
     unsealed_.insert(own.log->id.tenant);
     port_.report(Warning{"log " + text_of(own.log->id) +
                          ": a reader has seen a later epoch, so this log was restored, was cloned or has lost its end; "
-                         "it goes on above that"});
+                         "it continues in a higher epoch"});
 }
 
 void Publisher::abandon(const base::Error& error) {

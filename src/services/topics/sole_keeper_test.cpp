@@ -47,7 +47,7 @@ TEST_F(SoleKeeper, AWipeIsAGapAcrossRestartsUntilTheEventsWouldHaveExpired) {
     wipe();
     world_.start(keeper_);
     world_.run_for(2s);
-    EXPECT_NE(troubles_of(keeper_).find("have gone"), std::string::npos);
+    EXPECT_NE(troubles_of(keeper_).find("event files are missing"), std::string::npos);
     EXPECT_EQ(read_on(), (Lines{"missing 0..1", "caught up"}));
     EXPECT_EQ(read_on(), (Lines{"caught up"}));
     world_.run_for(70min);

@@ -44,7 +44,7 @@ StateFile::Inventory StateFile::load(std::optional<base::ByteView> content, base
     auto saved = wire::decode_event_state(content.value_or(base::ByteView()));
     if (content && !saved)
         port_.report(
-            Warning{saved.error().message + "; it has forgotten keepers that are away, and which files it had"});
+            Warning{saved.error().message + "; this node has lost its list of absent keepers and of its log files"});
     const bool has_news = !state_.keepers.empty();
     if (saved) {
         state_.keepers.insert(saved->keepers.begin(), saved->keepers.end());

@@ -39,9 +39,9 @@ base::Result<Log*> Store::find_or_add(const wire::LogId& id) {
     if (Log* log = find(id)) return log;
     const std::size_t share = id.publisher == self_ ? 1 : 2;
     if (!tenants_.contains(id.tenant) && tenants_.size() * share >= 2 * kTenantsMax)
-        return base::fail(base::ErrorCode::exhausted, "tenant '" + id.tenant + "': this node has too many others");
+        return base::fail(base::ErrorCode::exhausted, "tenant '" + id.tenant + "': this node has too many tenants");
     if (id.publisher != self_ && logs_.size() >= kLogsMax)
-        return base::fail(base::ErrorCode::exhausted, "log " + text_of(id) + ": this node has too many others");
+        return base::fail(base::ErrorCode::exhausted, "log " + text_of(id) + ": this node has too many logs");
     ++tenants_[id.tenant].logs;
     return &logs_.emplace(id, Log{id}).first->second;
 }

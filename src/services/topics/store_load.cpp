@@ -113,7 +113,7 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
     if (log.inventory.events == present) return;
     index(log);
     const auto is_unreadable = [](const auto& entry) { return entry.second.is_unreadable; };  // Already reported.
-    if (std::ranges::none_of(log.segments, is_unreadable)) note_damage(log, "files with some of its events have gone");
+    if (std::ranges::none_of(log.segments, is_unreadable)) note_damage(log, "some of its event files are missing");
 }
 
 // Expired files remain if a crash interrupted their removal, or if a backup was restored.

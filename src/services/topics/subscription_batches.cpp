@@ -208,7 +208,7 @@ void Subscription::report_gap(const wire::LogId& log, wire::Span span, GapReason
 void Subscription::on_begin(Source& source, const wire::LogId& log, wire::Position position) {
     Track& track = tracks_.at(log);
     if (!track.reading->is_seeking || position >= wire::kBeyondAll)
-        return complain(source, "it has sent a start that was not asked for");
+        return complain(source, "it sent a start position that was not requested");
     const wire::Position proven =
         source.info.id == log.publisher ? position : std::min(position, track.reading->span.from);
     stop(track);

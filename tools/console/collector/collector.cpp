@@ -160,7 +160,7 @@ base::Result<std::unique_ptr<Collector>> Collector::open(io::Runtime& runtime, c
         return lock.error().code != base::ErrorCode::busy || !holder
                    ? tl::unexpected(lock.error())
                    : base::fail(base::ErrorCode::busy,
-                                "store '" + config.directory.string() + "': another collector has it" +
+                                "store '" + config.directory.string() + "': is in use by another collector" +
                                     (*holder == 0 ? "" : ", process " + std::to_string(*holder)));
     }
     auto store = Store::open(config.directory, config.store);

@@ -130,14 +130,14 @@ base::Result<std::string> Queries::resolve(std::string_view id) {
     std::string low(id);
     std::transform(low.begin(), low.end(), low.begin(), [](char c) { return c >= 'A' && c <= 'F' ? char(c + 32) : c; });
     if (low.empty() || low.size() > kTraceHex || !is_hex(low))
-        return base::invalid("trace '" + base::printable(id) + "': is no trace id, which is up to 32 hex digits");
+        return base::invalid("trace '" + base::printable(id) + "': a trace id must be up to 32 hex digits");
     const std::string first = bytes_of_hex(low + std::string(kTraceHex - low.size(), '0'));
     const std::string last = bytes_of_hex(low + std::string(kTraceHex - low.size(), 'f'));
     Rows rows =
         database_.query("SELECT trace FROM traces WHERE trace BETWEEN ? AND ? LIMIT 2", {Blob{first}, Blob{last}});
     std::string found;
     while (rows.next()) {
-        if (!found.empty()) return base::invalid("trace '" + low + "': several traces begin so");
+        if (!found.empty()) return base::invalid("trace '" + low + "': several traces have this prefix");
         found = std::string(rows.blob(0));
     }
     if (const auto read = rows.status(); !read) return tl::unexpected(read.error());

@@ -90,7 +90,7 @@ base::Status prepare_schema(Database& database) {
     }
     const std::int64_t application = database.integer("PRAGMA application_id");
     const std::int64_t version = database.integer("PRAGMA user_version");
-    if (!empty && application != kApplicationId) return base::invalid("store: is a database of something else");
+    if (!empty && application != kApplicationId) return base::invalid("store: is another application's database");
     if (version > kSchemaVersion) {
         return base::invalid("store: was written by a newer version of this program (schema " +
                              std::to_string(version) + ", this one knows " + std::to_string(kSchemaVersion) + ")");

@@ -257,7 +257,7 @@ TEST(Store, SetsAsideWhatItCannotUse) {
     ASSERT_TRUE(open_store(dir)->database().script("PRAGMA user_version = 99"));
     begins_anew("newer version");
     ASSERT_TRUE(open_store(dir)->database().script("PRAGMA application_id = 7"));
-    begins_anew("something else");
+    begins_anew("another application's database");
     {
         const auto store = open_store(dir);
         EXPECT_EQ(store->set_aside(), "");

@@ -151,7 +151,7 @@ HttpResponse Guard::refuse_token() {
     ++counters_.token;
     HttpResponse refusal = http_error(401,
                                       "token: missing or wrong; the link that `grapevine up` or `grapevine "
-                                      "console` printed has it behind its '#'");
+                                      "console` printed contains it after the '#'");
     refusal.headers.emplace_back("WWW-Authenticate", "Bearer");
     return refusal;
 }

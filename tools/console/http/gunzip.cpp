@@ -16,7 +16,7 @@ constexpr std::size_t kPiece = 16U * 1024U;
 
 struct Inflater {
     z_stream stream{};
-    Inflater() { GRAPEVINE_ASSERT(::inflateInit2(&stream, kGzipOnly) == Z_OK, "zlib has memory to begin"); }
+    Inflater() { GRAPEVINE_ASSERT(::inflateInit2(&stream, kGzipOnly) == Z_OK, "zlib must initialize"); }
     ~Inflater() { ::inflateEnd(&stream); }
     Inflater(const Inflater&) = delete;
     Inflater& operator=(const Inflater&) = delete;
@@ -48,7 +48,7 @@ base::Result<std::string> gunzip(std::string_view packed, std::size_t bytes_max)
         }
         out.append(piece.data(), produced);
         if (state != Z_OK && state != Z_STREAM_END)
-            return base::invalid(state == Z_BUF_ERROR ? "gzip: cut short" : "gzip: damaged, or no gzip at all");
+            return base::invalid(state == Z_BUF_ERROR ? "gzip: cut short" : "gzip: damaged, or not gzip data");
     }
     if (inflater.stream.avail_in != 0) return base::invalid("gzip: bytes after its end");
     return out;
@@ -57,7 +57,7 @@ base::Result<std::string> gunzip(std::string_view packed, std::size_t bytes_max)
 std::string gzip(std::string_view plain) {
     z_stream stream{};
     GRAPEVINE_ASSERT(::deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipOnly, 8, Z_DEFAULT_STRATEGY) == Z_OK,
-                     "zlib has memory to begin");
+                     "zlib must initialize");
     std::string out(::deflateBound(&stream, static_cast<uLong>(plain.size())), '\0');
     stream.next_in = input(plain);
     stream.avail_in = static_cast<uInt>(plain.size());

@@ -93,7 +93,7 @@ std::optional<HttpResponse> Connection::refuse_header() {
     const bool has_body = parser_->chunked() || parser_->content_length().value_or(0) > 0;
     if (has_body && (header.method() == http::verb::get || header.method() == http::verb::head)) {
         ++server_->counters_.malformed;
-        return http_error(400, "a request that only reads has no body");
+        return http_error(400, "a read-only request must not have a body");
     }
     const std::size_t most = server_->limits_.body_bytes_max;
     const std::uint64_t length = has_body ? parser_->content_length().value_or(most) : 0;

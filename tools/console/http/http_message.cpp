@@ -72,7 +72,7 @@ base::Result<std::uint64_t> parse_number(std::string_view name, std::string_view
     std::uint64_t value = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (error != std::errc{} || end != text.data() + text.size() || value < low || value > high) {
-        return base::invalid(std::string(name) + ": '" + base::printable(text) + "' is no number from " +
+        return base::invalid(std::string(name) + ": '" + base::printable(text) + "' is not a number from " +
                              std::to_string(low) + " to " + std::to_string(high));
     }
     return value;

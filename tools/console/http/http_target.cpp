@@ -39,7 +39,7 @@ base::Status parse_parameters(std::string query, HttpTarget& out) {
 base::Result<HttpTarget> HttpTarget::parse(std::string_view text) {
     if (text.size() > kBytesMax) return base::invalid("target: longer than " + std::to_string(kBytesMax) + " bytes");
     if (!text.starts_with('/') || text.find('\0') != std::string_view::npos)
-        return base::invalid("target: is no absolute path");
+        return base::invalid("target: is not an absolute path");
     const std::size_t question = text.find('?');
     auto path = decoded(text.substr(0, question));
     if (!path) return base::invalid("target: a broken escape in the path");

@@ -224,11 +224,12 @@ void Feed::tell_source(const std::string& mesh) {
         return;
     }
     const bool own = nodes_.contains(self_) && nodes_.at(self_).record.mesh == mesh;
-    world_.on_source(source, SourceState::up,
-                     std::string(own ? "by gossip, as a member; " : "") + "asked of " + std::to_string(open) + " of " +
-                         std::to_string(present) + " nodes on this machine" +
-                         (left_out_ > 0 ? "; " + std::to_string(left_out_) + " are too many and left out" : ""),
-                     moment());
+    world_.on_source(
+        source, SourceState::up,
+        std::string(own ? "by gossip, as a member; " : "") + "queried from " + std::to_string(open) + " of " +
+            std::to_string(present) + " nodes on this machine" +
+            (left_out_ > 0 ? "; " + std::to_string(left_out_) + " more exceed the limit and are left out" : ""),
+        moment());
 }
 
 bool Feed::looked() const {

@@ -10,7 +10,7 @@ namespace grapevine::console {
 
 base::Status NodeAsker::ask(const std::vector<Query>& questions, Done done) {
     if (jobs_.size() >= kAsksMax || questions.size() > kQueriesMax)
-        return base::fail(base::ErrorCode::busy, "too much is asked at once");
+        return base::fail(base::ErrorCode::busy, "too many requests to nodes are in flight");
     const std::uint64_t id = next_++;
     Job& job = jobs_[id];
     job.done = std::move(done);

@@ -63,8 +63,9 @@ KnownVia via_of(std::string_view text) {
 
 base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint now) {
     const json::object* object = value.if_object();
-    const auto id = object != nullptr ? base::EndpointId::parse(base::string_member(*object, "id").value_or(""))
-                                      : base::Result<base::EndpointId>(base::invalid("directory: a row is no object"));
+    const auto id = object != nullptr
+                        ? base::EndpointId::parse(base::string_member(*object, "id").value_or(""))
+                        : base::Result<base::EndpointId>(base::invalid("directory: a row is not an object"));
     if (!id) return tl::unexpected(id.error());
     DirectoryRow row;
     row.id = *id;
@@ -150,7 +151,7 @@ base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line) 
         const json::object* row = (*list)[i].if_object();
         const auto id = row != nullptr
                             ? base::EndpointId::parse(base::string_member(*row, "id").value_or(""))
-                            : base::Result<base::EndpointId>(base::invalid("status: a neighbour is no object"));
+                            : base::Result<base::EndpointId>(base::invalid("status: a neighbour is not an object"));
         if (!id) return tl::unexpected(id.error());
         const json::value* eager = row->if_contains("eager");
         out.push_back({*id, eager != nullptr && eager->is_bool() && eager->get_bool(), path_of(*row)});

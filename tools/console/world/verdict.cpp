@@ -42,10 +42,10 @@ std::string words_of_unknown(const World& world) {
     const std::size_t unheard = world.unheard();
     if (unheard == 0 && world.health_unknown() > 0) {
         return "no problem is known, but the health of " + counted(world.health_unknown(), "member", "members") +
-               " is unknown: only a node that has a control socket here, or exports its metrics to this console, tells "
-               "it";
+               " is unknown: the console sees a node's health only if the node runs on this machine or exports its "
+               "metrics here";
     }
-    return "not all is known yet" +
+    return "the state is incomplete" +
            (unheard == 0
                 ? std::string()
                 : ": " + counted(unheard, "node on this machine has", "nodes on this machine have") + " not answered");
@@ -141,14 +141,14 @@ Assessment verdict_of(const World& world) {
         out.overall = !known ? Overall::unknown : calm ? Overall::well : Overall::info;
         out.text = !known  ? words_of_unknown(world)
                    : calm  ? words_of_well(world)
-                   : !runs ? "nothing runs: the last node of each mesh has left"
-                           : "nothing new: " + counted(out.seen, "alert was", "alerts were") + " seen";
+                   : !runs ? "nothing is running: all nodes have left their meshes"
+                           : "no new alerts: " + counted(out.seen, "alert was", "alerts were") + " seen";
         return out;
     }
     std::sort(standing.begin(), standing.end(), is_worse);
     out.overall = std::min(overall_of(standing.front().row.severity), known ? Overall::well : Overall::unknown);
     out.text =
-        (known || overall_of(standing.front().row.severity) <= Overall::unknown ? "" : "not all is known yet; ") +
+        (known || overall_of(standing.front().row.severity) <= Overall::unknown ? "" : "the state is incomplete; ") +
         words_of(world, standing);
     out.alert = standing.front().key;
     out.since_unix_ms = standing.front().row.since_unix_ms;

@@ -53,7 +53,7 @@ TEST_F(VerdictTest, WhatWasSeenIsNotCountedUntilItIsWorse) {
     EXPECT_EQ(verdict_of(world_).overall, Overall::info);
     EXPECT_TRUE(world_.on_alert_seen("node_dead:" + id_of(2).hex(), at_));
     EXPECT_FALSE(world_.on_alert_seen("node_dead:" + id_of(3).hex(), at_));
-    EXPECT_EQ(verdict_of(world_).text, "nothing new: 1 alert was seen");
+    EXPECT_EQ(verdict_of(world_).text, "no new alerts: 1 alert was seen");
     EXPECT_EQ(verdict_of(world_).seen, 1U);
     world_.on_process({"m.t.2", "m", id_of(2).hex(), ProcessState::ended, "ended", "signal 11", false}, at_);
     EXPECT_EQ(verdict_of(world_).overall, Overall::critical);
@@ -93,7 +93,7 @@ TEST_F(VerdictTest, NothingIsWellUntilAllHereHaveAnswered) {
     view();
     world_.on_unheard(1);
     EXPECT_EQ(verdict_of(world_).overall, Overall::unknown);
-    EXPECT_EQ(verdict_of(world_).text, "not all is known yet: 1 node on this machine has not answered");
+    EXPECT_EQ(verdict_of(world_).text, "the state is incomplete: 1 node on this machine has not answered");
     world_.on_unheard(0);
     EXPECT_EQ(verdict_of(world_).overall, Overall::well);
 }

@@ -75,12 +75,12 @@ void WatchFeed::on_source(const std::string& mesh) {
         world_.on_source(source_name(mesh), SourceState::up,
                          "watched through its gateway " + source->gateway->short_hex(), moment());
     } else if (source->state == MeshWatcher::State::seeking && watch.viewer) {
-        world_.on_source(source_name(mesh), SourceState::up, "another gateway is looked for: " + source->text,
-                         moment());
+        world_.on_source(source_name(mesh), SourceState::up, "looking for another gateway: " + source->text, moment());
     } else {
         if (watch.viewer)
             world_.on_viewer_lost(*std::exchange(watch.viewer, std::nullopt), WorldInput::Loss::silent, moment());
-        world_.on_source(source_name(mesh), SourceState::down, "no gateway of it tells: " + source->text, moment());
+        world_.on_source(source_name(mesh), SourceState::down, "none of its gateways can be watched: " + source->text,
+                         moment());
     }
     changed_();
 }

@@ -271,9 +271,10 @@ void World::put(const Id& id, NodeRow row, const Moment& at) {
 
 void World::refuse_node(const Moment& at) {
     ++counters_.nodes_refused;
-    set_alert("too_many_nodes", "console", Severity::unknown,
-              "the fabric has more than " + std::to_string(kNodesMax) + " nodes, and this console shows only so many",
-              at);
+    set_alert(
+        "too_many_nodes", "console", Severity::unknown,
+        "the fabric has more than " + std::to_string(kNodesMax) + " nodes, which is the most that this console shows",
+        at);
 }
 
 void World::drop_node(const Id& id, const Moment& at) {

@@ -16,13 +16,13 @@ std::string words_of_end(const NodeRow& node) {
     const bool dead = node.state == NodeState::dead;
     std::string out = node.digest.name + (dead ? " died" : " has ended");
     if (!node.ended.empty()) out += ": " + how_it_ended(node);
-    if (!dead) return node.state == NodeState::unknown ? out : out + "; its mesh has not missed it yet";
+    if (!dead) return node.state == NodeState::unknown ? out : out + "; its mesh has not noticed yet";
     return node.suspected_by.empty() ? out : out + "; accused by " + std::to_string(node.suspected_by.size());
 }
 
 std::string words_of_wedge(const NodeRow& node) {
     return node.digest.name + " is frozen (SIGSTOP)" +
-           (node.state == NodeState::dead        ? ", and its mesh takes it for dead"
+           (node.state == NodeState::dead        ? ", and its mesh considers it dead"
             : node.state == NodeState::suspected ? ", and is suspected"
                                                  : "");
 }

@@ -115,7 +115,7 @@ void World::tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment
     out.kind = "joined";
     out.node = row.id.hex();
     out.mesh = digest.mesh;
-    out.text = shown(digest.name, row.id) + (is_back      ? " is back: it was missed, and had gone on"
+    out.text = shown(digest.name, row.id) + (is_back      ? " is back: it was unreachable, but kept running"
                                              : came_again ? " joined again"
                                                           : " joined");
     if (viewer != row.id) out.who.push_back(viewer.hex());
@@ -181,7 +181,7 @@ void World::tell(const MeshEvent& event, const Id& viewer, const View& view, con
             key = word + event.detail + view.mesh;
             contrary = (event.kind == Kind::mesh_appeared ? "mesh_gone" : "mesh_appeared") + event.detail + view.mesh;
             out.node = viewer.hex();
-            out.text = label(viewer) + (event.kind == Kind::mesh_appeared ? " hears of " : " hears no more of ") +
+            out.text = label(viewer) + (event.kind == Kind::mesh_appeared ? " hears of " : " no longer hears of ") +
                        event.detail;
             break;
     }

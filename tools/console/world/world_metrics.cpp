@@ -11,10 +11,10 @@ using Family = OpenMetrics::Family;
 using Labels = OpenMetrics::Labels;
 
 constexpr Family kUp{"grapevine_node_up", OpenMetrics::Kind::gauge,
-                     "1: the directory of its mesh has it; 0: it died. Absent: it left, or nobody here knows."};
-constexpr Family kAccusers{"grapevine_node_accusers", OpenMetrics::Kind::gauge, "How many suspect it of having died."};
+                     "1: the node is a member; 0: it died. Absent if it left or its state is unknown."};
+constexpr Family kAccusers{"grapevine_node_accusers", OpenMetrics::Kind::gauge, "Nodes that suspect this node."};
 constexpr Family kHealthKnown{"grapevine_node_health_known", OpenMetrics::Kind::gauge,
-                              "1: its health issues are alerts; 0: the console cannot learn of them."};
+                              "1: the console can see the node's health issues; 0: it cannot."};
 constexpr Family kNeighbors{"grapevine_node_neighbors", OpenMetrics::Kind::gauge, "Its overlay neighbours."};
 constexpr Family kHeard{"grapevine_node_heard_seconds", OpenMetrics::Kind::gauge, "The age of its newest digest."};
 constexpr Family kStarted{"grapevine_node_start_time_seconds", OpenMetrics::Kind::gauge,
@@ -30,7 +30,7 @@ constexpr Family kReceived{"grapevine_node_messages_received", OpenMetrics::Kind
                            "Gossip messages that it received."};
 constexpr Family kMembers{"grapevine_mesh_members", OpenMetrics::Kind::gauge,
                           "Members of the mesh, where its directory is known."};
-constexpr Family kSplit{"grapevine_mesh_split", OpenMetrics::Kind::gauge, "1: its nodes disagree about who is in it."};
+constexpr Family kSplit{"grapevine_mesh_split", OpenMetrics::Kind::gauge, "1: the mesh's directories disagree."};
 constexpr Family kOverall{"grapevine_overall", OpenMetrics::Kind::gauge,
                           "1 for the overall state that the pages show."};
 constexpr Family kAlert{"grapevine_alert", OpenMetrics::Kind::gauge, "1 for each active alert."};

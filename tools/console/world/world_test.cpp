@@ -192,7 +192,7 @@ TEST_F(WorldTest, ANodeJoinsOnceALife) {
     world_.on_event(id_of(1), {Kind::died, id_of(3), "m.t.3", {}, ""}, at_);
     view(1, {row(1, now - 3'600'000), row(2, now - 3'600'000), row(3, now, 5)});
     view(1, {row(1, now - 3'600'000), row(2, now - 3'600'000), row(3, now + 1000, 9)});
-    EXPECT_EQ(joined(), (std::vector<std::string>{"m.t.3 joined", "m.t.3 is back: it was missed, and had gone on",
+    EXPECT_EQ(joined(), (std::vector<std::string>{"m.t.3 joined", "m.t.3 is back: it was unreachable, but kept running",
                                                   "m.t.3 joined again"}));
 }
 

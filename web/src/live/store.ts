@@ -78,7 +78,7 @@ const NOT_KEPT = {
 
 const NOTHING_KNOWN: Verdict = {
   overall: 'unknown',
-  text: 'not all is known yet',
+  text: 'the state is incomplete',
   alert: null,
   since_unix_ms: null,
   seen: 0,

@@ -20,7 +20,7 @@ const RANDOM_PORTS = ['random_ports', 'not_guessed'];
 
 // The obstacle is the last part of a verdict.
 function reasonOf(verdict: string): string {
-  const reason = verdict.split('only a relay leads there: ').pop() ?? '';
+  const reason = verdict.split('reachable only through a relay: ').pop() ?? '';
   return reason.charAt(0).toUpperCase() + reason.slice(1);
 }
 

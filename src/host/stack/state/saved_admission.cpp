@@ -166,7 +166,8 @@ base::Result<Trust> configured_trust(const AdmissionSettings& settings) {
     if (!settings.second_authority.empty()) {
         const auto second = base::EndpointId::parse(settings.second_authority);
         if (!second || *second == *authority)
-            return base::invalid("--authority: " + (second ? "the same one twice" : second.error().message));
+            return base::invalid("--authority: " +
+                                 (second ? "the same authority is given twice" : second.error().message));
         trust.second = *second;
     }
     return trust;

@@ -131,7 +131,7 @@ TEST(SavedAdmission, SettingsMayNameTwoAuthorities) {
     EXPECT_EQ(node.config()->authority, numbered_key(201).id());
     EXPECT_EQ(node.config()->second_authority, numbered_key(200).id());
     node.settings.second_authority = node.settings.authority;
-    EXPECT_EQ(node.error(), "--authority: the same one twice");
+    EXPECT_EQ(node.error(), "--authority: the same authority is given twice");
 }
 
 TEST(SavedAdmission, TicketsForVisitsAreKept) {

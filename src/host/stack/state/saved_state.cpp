@@ -37,7 +37,8 @@ NetworkState load_network(const Files& files, const base::EndpointId& self, cons
     own.listened = std::move(saved->listened);
     own.known = std::move(saved->known);
     if (saved->mesh != mesh.mesh) {
-        warn(subject + ": knows members of mesh '" + saved->mesh + "'; this node joins '" + mesh.mesh + "' without");
+        warn(subject + ": knows members of mesh '" + saved->mesh + "'; this node joins '" + mesh.mesh +
+             "' without them");
         own.known.members.clear();
     }
     if (saved->fabric != mesh.fabric) own.known.gateways.clear();
@@ -82,8 +83,9 @@ void StateWriter::on_event(const Event& event, base::TimePoint now) {
 void StateWriter::judge_admission(const base::Status& kept, base::TimePoint now) {
     if (kept) return void(parts_.health.clear(services::kAdmissionFile));
     due_ = base::earliest(due_, now + kPauseMax);
-    parts_.health.raise(services::kAdmissionFile, "",
-                        kept.error().message + "; it is tried again, and until then a restart forgets it", now);
+    parts_.health.raise(
+        services::kAdmissionFile, "",
+        kept.error().message + "; the write will be retried, but a restart before then loses the change", now);
 }
 
 void StateWriter::write_all(base::TimePoint now) {

@@ -47,7 +47,7 @@ base::Result<KeptTrust> decode_trust(std::string_view subject, std::string_view 
     const auto now = parse_trust(line);
     if (!mesh || !configured || !now || !text.empty()) {
         return base::invalid(std::string(subject) +
-                             ": must be one line: a mesh, whom it was configured to trust, and whom it trusts");
+                             ": must be one line: a mesh, its configured authorities, and its current authorities");
     }
     return KeptTrust{*mesh, *configured, *now};
 }

@@ -27,7 +27,7 @@ bool admits(const wire::AdmissionTicket& ticket, const Applicant& applicant) {
 
 std::string removal_text(const wire::SignedRecord& record) {
     if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&record.value.content))
-        return "is revoked with issuer " + revocation->issuer.short_hex();
+        return "is revoked together with its issuer " + revocation->issuer.short_hex();
     if (std::get<wire::Removal>(record.value.content).is_replacement) return "is revoked: a later one has replaced it";
     return "is revoked: its node was removed by " + wire::signer_of(record).short_hex();
 }

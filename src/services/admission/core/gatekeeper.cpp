@@ -75,7 +75,7 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
     }
     if (policy.own_ticket.empty())
         return base::invalid("own ticket: mesh '" + policy.mesh + "' is closed by authority " +
-                             policy.authority->short_hex() + ", so that this node needs one");
+                             policy.authority->short_hex() + ", so this node needs a ticket");
     const Applicant self{self_, Use::member, policy.type, policy.own_ticket};
     const Rules rules = rules_for(policy, policy.own_ticket);
     const auto read = wire::read_ticket(policy.own_ticket);
@@ -107,7 +107,7 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
     const Grant& grant = std::get<Grant>(verdict);
     HolderEntry entry{grant, std::string(applicant.type), kept_ticket(applicant.ticket), std::string(applicant.mesh)};
     if (holders_.put({applicant.id, applicant.wanted}, std::move(entry)) == base::Admitted::no) {
-        if (closed()) return deny(applicant, {Cause::holders_full, "too many hold a grant"});
+        if (closed()) return deny(applicant, {Cause::holders_full, "too many peers are admitted already"});
         ++counters_.unrecorded;
     }
     ++counters_.granted;

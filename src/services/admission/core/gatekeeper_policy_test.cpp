@@ -188,7 +188,7 @@ TEST(Gatekeeper, AnUnusableOwnTicketIsAnErrorThatNamesTheRule) {
               "own ticket: admission ticket: signature: truncated at byte " + std::to_string(policy.own_ticket.size()));
     policy.own_ticket.clear();
     EXPECT_EQ(make_error(policy), "own ticket: mesh 'mesh1' is closed by authority " + authority().id().short_hex() +
-                                      ", so that this node needs one");
+                                      ", so this node needs a ticket");
     policy = open_policy();
     policy.own_ticket = bytes_of(ticket(1));
     EXPECT_EQ(make_error(policy),

@@ -20,8 +20,8 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
     if (!record) return tl::unexpected(record.error());
     if (!counts(*record))
         return base::fail(base::ErrorCode::denied, "record: authority " + record->authority.short_hex() + " of mesh '" +
-                                                       record->value.mesh + "' does not count here");
-    if (!wire::signature_holds(*record, &memo())) return base::invalid("record: its signature is false");
+                                                       record->value.mesh + "' is not trusted here");
+    if (!wire::signature_holds(*record, &memo())) return base::invalid("record: its signature is invalid");
     const auto* removal = std::get_if<wire::Removal>(&record->value.content);
     const auto removed = removal != nullptr ? std::optional(removal->node) : std::nullopt;
     auto added = records_.add(std::move(*record), learned, wall);

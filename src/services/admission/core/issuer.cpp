@@ -70,7 +70,8 @@ base::Result<wire::SignedInvitation> Issuer::invite(Invitations& invitations, co
         return base::invalid("a token must end before the issuer's certificate, " + utc_text(limits().expires_unix_s));
     std::erase_if(invitations, [&](const auto& one) { return has_expired(one.second.expires_unix_s(), wall); });
     if (invitations.size() >= kInvitationsMax)
-        return base::fail(base::ErrorCode::exhausted, "4096 tokens have not expired yet; use one for many nodes");
+        return base::fail(base::ErrorCode::exhausted,
+                          "limit of 4096 unexpired tokens reached; use --uses to share one");
     const InvitationState state{std::move(terms), wall.unix_ms};
     auto invitation = wire::sign_invitation(
         key_, {limits().mesh, state.terms.type, certificate_.authority, state.expires_unix_s(), std::move(addrs), key});

@@ -75,14 +75,14 @@ base::Result<bool> Records::add(wire::SignedRecord record, base::WallTime learne
     const bool is_revocation = std::holds_alternative<wire::IssuerRevocation>(record.value.content);
     if (const auto count = of_signer_.find(signer);
         !is_revocation && count != of_signer_.end() && count->second >= kRecordsOfSignerMax)
-        return base::fail(base::ErrorCode::exhausted, "record: its signer has 16,384 that have not expired");
+        return base::fail(base::ErrorCode::exhausted, "record: its signer has reached the limit of 16,384 records");
     const auto content = record.value.content;
     KeptRecord kept{std::move(record), id, learned};
     if (const auto* removal = std::get_if<wire::Removal>(&content))
         return put(removals_, {removal->node, id}, std::move(kept));
     if (const auto* peering = std::get_if<wire::Peering>(&content)) {
         if (peerings_.size() >= kPeeringsMax && !peerings_.contains(peering->mesh))
-            return base::fail(base::ErrorCode::exhausted, "record: there are 256 peerings");
+            return base::fail(base::ErrorCode::exhausted, "record: the limit of 256 peerings is reached");
         return put(peerings_, peering->mesh, std::move(kept));
     }
     const Id issuer = std::get<wire::IssuerRevocation>(content).issuer;

@@ -83,7 +83,8 @@ TEST(MeshRecord, AnIssuerDecidesOnlyWithinItsCertificate) {
     std::vector<SignedRecord> records = testing::sample_records();
     records[1].value.expires_unix_s = records[0].value.expires_unix_s;
     EXPECT_EQ(refusal(records[1].value, {}), "record: only the authority revokes an issuer");
-    EXPECT_EQ(refusal(records[2].value, {{"db"}, all_topics()}), "record: types: the issuer may grant only some");
+    EXPECT_EQ(refusal(records[2].value, {{"db"}, all_topics()}),
+              "record: types: must be listed, because the issuer may not grant all types");
     EXPECT_EQ(refusal(records[2].value, {}), "record: topics: the issuer may not grant publish for '**'");
     records[0].value.expires_unix_s = kExpiryMax;
     EXPECT_EQ(refusal(records[0].value, {}), "record: expiry: is later than its issuer's certificate allows");

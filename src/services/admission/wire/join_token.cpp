@@ -34,7 +34,7 @@ Invitation read_invitation_fields(Reader& in) {
 base::Status check_invitation_fields(const Invitation& invitation) {
     if (const auto mesh = parse_name("mesh", invitation.mesh); !mesh) return tl::unexpected(mesh.error());
     if (const auto type = parse_name("type", invitation.type); !type) return tl::unexpected(type.error());
-    if (invitation.addrs.empty()) return base::invalid("the issuer has no address that fits");
+    if (invitation.addrs.empty()) return base::invalid("the issuer has no address that fits into a token");
     return check_expiry(invitation.expires_unix_s);
 }
 

@@ -201,7 +201,7 @@ base::Result<SignedRecord> parse_record_text(std::string_view text) {
     if (text.size() > 2 * kMeshRecordMax) return base::invalid("record: is too long");
     const auto bytes = base::base32_decode(text.substr(kRecordPrefix.size()));
     auto record = bytes ? read_record(*bytes) : base::invalid("record: " + bytes.error().message);
-    return !record || signature_holds(*record) ? record : base::invalid("record: its signature is false");
+    return !record || signature_holds(*record) ? record : base::invalid("record: its signature is invalid");
 }
 
 void write(Writer& out, const std::vector<EndpointAddr>& nodes) {

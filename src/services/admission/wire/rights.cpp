@@ -61,7 +61,8 @@ base::Status check(const Rights& rights) {
 }
 
 base::Status check_within(const Rights& rights, const Rights& limit) {
-    if (!limit.types.empty() && rights.types.empty()) return base::invalid("types: the issuer may grant only some");
+    if (!limit.types.empty() && rights.types.empty())
+        return base::invalid("types: must be listed, because the issuer may not grant all types");
     for (const std::string& type : rights.types)
         if (!limit.types.empty() && std::ranges::count(limit.types, type) == 0)
             return base::invalid("types: the issuer may not grant '" + type + "'");

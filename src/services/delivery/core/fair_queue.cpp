@@ -14,7 +14,7 @@ void FairQueue::push(const Item& item) {
 }
 
 void FairQueue::pop() {
-    GRAPEVINE_ASSERT(granted_, "what is taken was looked at before");
+    GRAPEVINE_ASSERT(granted_, "pop() must follow front()");
     const Flow flow = ring_.front();
     Line& line = lines_.find(flow)->second;
     const Item item = line.items.front();

@@ -32,7 +32,7 @@ public:
     };
 
     explicit FairQueue(std::size_t quantum) : quantum_(quantum) {
-        GRAPEVINE_ASSERT(quantum > 0, "a turn takes something");
+        GRAPEVINE_ASSERT(quantum > 0, "the quantum must be positive");
     }
 
     void push(const Item& item);

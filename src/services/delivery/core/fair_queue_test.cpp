@@ -108,7 +108,7 @@ TEST(FairQueue, DrainGivesEverything) {
 TEST(FairQueueDeathTest, OnlyWhatWasLookedAtIsTaken) {
     FairQueue queue(100);
     queue.push(item(1, 1));
-    EXPECT_DEATH(queue.pop(), "looked at before");
+    EXPECT_DEATH(queue.pop(), "must follow front");
 }
 
 }  // namespace

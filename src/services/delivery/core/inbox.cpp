@@ -32,13 +32,14 @@ Inbox::Inbox(const InboxConfig& config) : config_(config) {
                      "the largest message fits a window");
     GRAPEVINE_ASSERT(config.sessions_max * config.idle_messages <= config.open_messages_max &&
                          config.sessions_max * config.idle_bytes <= config.open_bytes_max,
-                     "each session can be granted something");
+                     "the idle windows of all sessions must fit the capacity");
     GRAPEVINE_ASSERT(config.sender_messages_max >= config.idle_messages && config.sender_bytes_max >= config.idle_bytes,
-                     "a sender may have what each is granted");
+                     "the limit per sender must cover an idle window");
 }
 
 base::Admitted Inbox::serve(const std::string& name, const Service& service, base::TimePoint now, InboxEffects& out) {
-    GRAPEVINE_ASSERT(service.concurrency > 0 && service.reply_max <= wire::kDeliverPayloadMax, "a handler can work");
+    GRAPEVINE_ASSERT(service.concurrency > 0 && service.reply_max <= wire::kDeliverPayloadMax,
+                     "a handler needs concurrency above 0 and a valid reply_max");
     expire(now, out);
     auto found = services_.find(name);
     if (found == services_.end()) {
@@ -203,12 +204,12 @@ void Inbox::judge(Sender& sender, Arrival arrival, base::TimePoint now, InboxEff
     }
     if (arrival.size > service->limits.payload_max) {
         ++counters_.too_large;
-        return refuse(wire::OutcomeCode::too_large, "the handler takes less");
+        return refuse(wire::OutcomeCode::too_large, "the payload exceeds the handler's limit");
     }
     if (const auto lane = sender.lanes.find(frame.name);
         frame.after.value != 0 && lane != sender.lanes.end() && frame.sequence < lane->second.last) {
         ++counters_.out_of_order;
-        return refuse(wire::OutcomeCode::deadline, "its lane has gone on");
+        return refuse(wire::OutcomeCode::deadline, "a later ordered message was already accepted");
     }
     if (const auto cause = find_busy(sender, *service, arrival))
         return say_busy(sender.id, frame.sequence, *cause, out);
@@ -295,7 +296,7 @@ void Inbox::say_busy(const EndpointId& peer, MessageSequence sequence, BusyCause
 
 void Inbox::push(const Sender& sender, MessageSequence sequence, const Entry& entry) {
     Served* service = service_of(entry.service);
-    GRAPEVINE_ASSERT(service != nullptr, "what waits for a service ends with it");
+    GRAPEVINE_ASSERT(service != nullptr, "a queued message must not outlive its service");
     service->queue.push({FairQueue::Flow{sender.number}, sequence, entry.cost});
     freed_.insert(entry.service);
 }
@@ -344,7 +345,7 @@ Answered Inbox::answer(HandleId handle, Answer answer, base::TimePoint now, Inbo
     } else {
         ++counters_.oversized_replies;
         conclude(sender, sequence, entry, wire::OutcomeCode::handler_failed,
-                 base::to_bytes("the reply is larger than its handler said"), out);
+                 base::to_bytes("the reply exceeds the handler's declared limit"), out);
     }
     settle(now, out);
     return Answered::taken;
@@ -401,7 +402,7 @@ void Inbox::erase(Sender& sender, Entries::iterator found) {
 }
 
 void Inbox::say_over(const Sender& sender, MessageSequence sequence, InboxEffects& out) {
-    say(sender.id, {sequence, wire::OutcomeCode::deadline, base::to_bytes("its sender waits no more")}, out);
+    say(sender.id, {sequence, wire::OutcomeCode::deadline, base::to_bytes("the sender is no longer waiting")}, out);
 }
 
 void Inbox::forget_settled(Sender& sender, MessageSequence settled, InboxEffects& out) {

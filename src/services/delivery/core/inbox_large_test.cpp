@@ -52,7 +52,7 @@ TEST_F(LargeInbox, ItsPayloadIsAskedForAndItIsHandedOverWhenThatIsWhole) {
 TEST_F(LargeInbox, WhatItsServiceDoesNotTakeIsNotAskedFor) {
     serve("echo", Service{1, 10, kMegabyte - 1, 1000});
     announce(large(1));
-    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::too_large, "the handler takes less")}));
+    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::too_large, "the payload exceeds the handler's limit")}));
     announce(large(2, kMegabyte - 1));
     EXPECT_EQ(pick<TakePayload>().size(), 1U);
 }

@@ -94,7 +94,7 @@ TEST_F(InboxTest, WhatIsSettledIsForgotten) {
     answer(2, "late for its sender, not for us");
     EXPECT_EQ(inbox.ids(), 1U);
     deliver(again(frame(1)));
-    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::deadline, "its sender waits no more")}))
+    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::deadline, "the sender is no longer waiting")}))
         << "it takes up a part of the window there";
     EXPECT_EQ(inbox.counters().repeated_settled, 1U);
 }
@@ -254,7 +254,7 @@ TEST_F(InboxTest, ALaneTakesNothingBehindWhatItDoesNotKnow) {
     deliver(ordered(3, 2));
     EXPECT_EQ(inbox.open_messages(), 2U);
     deliver(ordered(1, 1));
-    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::deadline, "its lane has gone on")}));
+    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::deadline, "a later ordered message was already accepted")}));
 }
 
 // A frame may be on its way for longer than its time: the partition ends, and what was written before it comes.
@@ -263,7 +263,7 @@ TEST_F(InboxTest, ALaneKnowsWhereItIsAfterTheDeadlineOfItsLast) {
     answer(1, "reply");
     pass(10s);
     deliver(ordered(1, 1), 15s);
-    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::deadline, "its lane has gone on")}));
+    EXPECT_EQ(out, (InboxEffects{says(1, OutcomeCode::deadline, "a later ordered message was already accepted")}));
     deliver(again(ordered(2, 2)), 15s);
     EXPECT_EQ(out, (InboxEffects{says(2, OutcomeCode::acknowledged, "reply")}));
     pass(10s + InboxConfig{}.lane_retention);

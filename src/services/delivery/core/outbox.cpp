@@ -41,7 +41,7 @@ Outbox::Outbox(const OutboxConfig& config, Incarnation incarnation, base::Rng& r
                          config.name_bytes_max >= kLargestCost && config.peer_bytes_max >= kLargestCost &&
                          config.peer_quantum >= kLargestCost,
                      "the largest message fits");
-    GRAPEVINE_ASSERT(config.backoff_first > base::Duration::zero(), "a pause takes time");
+    GRAPEVINE_ASSERT(config.backoff_first > base::Duration::zero(), "backoff_first must be positive");
 }
 
 tl::expected<MessageId, SubmitRefusal> Outbox::submit(Submission submission, base::TimePoint now, OutboxEffects& out) {

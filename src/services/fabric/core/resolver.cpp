@@ -95,7 +95,7 @@ void Resolver::on_query(const base::EndpointId& peer, AskRef ref, std::string_vi
     if (parts->mesh == config_.mesh) return answer_locally(waiter, *parts, now, out);
     if (hops < kHopsMax) {
         ++counters_.refused_hops;
-        return tell(waiter, LookupStatus::refused, "not of this mesh", out);
+        return tell(waiter, LookupStatus::refused, "the name is not in this node's mesh", out);
     }
     if (!routes_.on_duty()) {
         ++counters_.refused_off_duty;

@@ -85,7 +85,7 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
 Outcome Resolver::without_gateways(base::TimePoint now) const {
     const bool nobody = !routes_.on_duty() && routes_.fellows().empty();
     if (nobody && had_fellows_ && now - *had_fellows_ < config_.stale)
-        return {LookupStatus::unreachable, {}, "no gateway of this mesh is left, for now", Origin::nowhere, {}};
+        return {LookupStatus::unreachable, {}, "this mesh currently has no gateway", Origin::nowhere, {}};
     return {LookupStatus::unknown_mesh,
             {},
             nobody ? "this mesh has no gateway" : "no gateway has announced this mesh",
@@ -177,7 +177,7 @@ void Resolver::on_refused(const base::EndpointId& gateway) {
     for (auto& [key, flight] : flights_)
         for (const Walk& walk : flight.walks)
             if (std::ranges::count(walk.open, gateway, &Try::gateway) > 0)
-                flight.note(LookupStatus::refused, "a gateway that asks a closed mesh needs a visitor's ticket of it");
+                flight.note(LookupStatus::refused, "a gateway needs a visitor's ticket to query a closed mesh");
 }
 
 void Resolver::on_failed(TryId id, base::TimePoint now, ResolverEffects& out) {

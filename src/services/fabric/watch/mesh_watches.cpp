@@ -89,7 +89,7 @@ void MeshWatches::on_gateways(const WatchKey& key, std::vector<base::EndpointId>
         std::stable_partition(gateways.begin(), gateways.end(), [&](const auto& id) { return id == *watch.failed; });
     watch.round = std::move(gateways);
     const bool only_liars = found > 0 && watch.round.empty();
-    try_next(key, watch, only_liars ? "all its gateways have broken a rule lately" : text, now, out);
+    try_next(key, watch, only_liars ? "all its gateways recently violated the protocol" : text, now, out);
 }
 
 void MeshWatches::on_backbone(base::TimePoint now, WatchEffects& out) {
@@ -217,7 +217,7 @@ std::optional<std::string> MeshWatches::on_list_frame(Watch& watch, const wire::
     }
     const bool appears = said->change == wire::WatchMeshChange::appeared;
     if (appears && watch.meshes.size() >= kWatchedMeshesMax && !watch.meshes.contains(said->mesh))
-        return "tells of more than " + std::to_string(kWatchedMeshesMax) + " meshes";
+        return "lists more than " + std::to_string(kWatchedMeshesMax) + " meshes";
     if (!watch.whole && appears) watch.listed.insert(said->mesh);
     const bool changed = appears ? watch.meshes.insert(said->mesh).second : watch.meshes.erase(said->mesh) > 0;
     if (changed) out.emplace_back(FabricMeshChanged{said->mesh, said->change});
@@ -244,7 +244,7 @@ void MeshWatches::lied(const WatchKey& key, Watch& watch, const std::string& rul
     if (watch.bans.size() >= kWatchBansMax) watch.bans.pop_front();
     watch.bans.emplace_back(gateway, now + kWatchBan);
     out.emplace_back(WatchLied{key.mesh, gateway, rule});
-    lose(key, watch, "its gateway broke a rule: " + rule, now, out);
+    lose(key, watch, "its gateway violated the protocol: " + rule, now, out);
 }
 
 void MeshWatches::drop_stream(Watch& watch, WatchEffects& out) {

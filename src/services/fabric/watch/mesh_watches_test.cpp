@@ -114,7 +114,7 @@ TEST_F(MeshWatch, ALiarIsAskedNoMoreForAWhile) {
     watcher_.deadline(at(10s));
     watcher_.give({gateway_.id()}, at(10s));
     EXPECT_TRUE(watcher_.take<OpenWatch>().empty());
-    EXPECT_EQ(watcher_.source().text, "all its gateways have broken a rule lately");
+    EXPECT_EQ(watcher_.source().text, "all its gateways recently violated the protocol");
     watcher_.deadline(at(60s));
     watcher_.give({gateway_.id(), other.id()}, at(60s));
     EXPECT_EQ(watcher_.open(at(60s)), other.id());

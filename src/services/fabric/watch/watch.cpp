@@ -121,7 +121,7 @@ void Watch::open_watch(const OpenWatch& open) {
     submission.kind = delivery::MessageKind::stream;
     submission.options.deadline = kWatchOpenMax;
     const auto message = messenger_.send(std::move(submission), [this](const auto& finished) { on_opened(finished); });
-    if (!message) return watches_.on_not_asked(open.watch, "too much waits to be sent", kernel_.now(), watches_want_);
+    if (!message) return watches_.on_not_asked(open.watch, "the outbox is full", kernel_.now(), watches_want_);
     opening_.insert(*message);
     watches_.on_asked(open.watch, *message);
 }

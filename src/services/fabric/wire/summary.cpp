@@ -131,7 +131,7 @@ Summary read_summary(Reader& in, Check& check) {
     if (in.boolean("authority")) summary.authority = in.id<base::EndpointId>("authority");
     const base::ByteView ticket = in.bytes("ticket", kAdmissionTicketMax);
     summary.ticket.assign(ticket.begin(), ticket.end());
-    if (summary.authority && !summary.members.empty()) in.fail("members", "a closed mesh tells none");
+    if (summary.authority && !summary.members.empty()) in.fail("members", "must be empty for a closed mesh");
     if (!summary.authority && !ticket.empty()) in.fail("ticket", "only a closed mesh has one");
     summary.context = read_context(in);
     if (in.has_trailing("holdings")) summary.holdings = {{in.u64("tenants")}, in.u32("version")};
@@ -178,7 +178,7 @@ void normalize_members(std::vector<TypeCount>& members) {
 Summary normalized(Summary summary) {
     GRAPEVINE_ASSERT(parse_name("fabric", summary.fabric) && parse_name("mesh", summary.mesh),
                      "a summary is made with valid names only");
-    GRAPEVINE_ASSERT(summary.ticket.size() <= kAdmissionTicketMax, "a ticket has its limit");
+    GRAPEVINE_ASSERT(summary.ticket.size() <= kAdmissionTicketMax, "the ticket must fit kAdmissionTicketMax");
     normalize_gateways(summary.gateways);
     if (summary.authority)
         summary.members.clear();

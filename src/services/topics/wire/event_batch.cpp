@@ -67,7 +67,7 @@ void read_batch_head(Reader& in, Batch& batch) {
     batch.count = static_cast<std::uint32_t>(in.count("events", kBatchEventsMax));
     batch.previous_epoch = in.boolean("previous epoch") ? read_fixed(in, "previous epoch") : batch.first.epoch;
     batch.unix_ms = in.u64("time");
-    if (batch.count == 0) in.fail("events", "there must be one");
+    if (batch.count == 0) in.fail("events", "must not be empty");
     if (batch.first.offset > std::numeric_limits<std::uint64_t>::max() - batch.count) in.fail("offset", "is too high");
     if (batch.first.epoch == 0 || batch.first >= kBeyondAll || batch.previous_epoch > batch.first.epoch)
         in.fail("epoch", "must increase");
@@ -87,7 +87,7 @@ void read_section(Reader& in, const Batch& batch, BatchSection& section) {
     section.count = std::uint32_t{end[0]} << 8U | end[1];
     if (!body.ok() || section.count > batch.count) in.fail("body", "is malformed");
     if (tenant_of(section.topic) != batch.log.tenant || !check_topic(section.topic))
-        in.fail("topic", "is none of this tenant");
+        in.fail("topic", "is not a topic of this tenant");
 }
 
 bool may_match(const Batch& batch, const BatchSection& section, std::string_view pattern) {
