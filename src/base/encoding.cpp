@@ -1,5 +1,6 @@
 #include "base/encoding.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -16,7 +17,6 @@ struct Alphabet32 {
     std::string_view digits;
 };
 constexpr Alphabet32 kBase32{"base32", "abcdefghijklmnopqrstuvwxyz234567"};
-constexpr Alphabet32 kBase32Hex{"base32hex", "0123456789abcdefghijklmnopqrstuv"};
 constexpr Alphabet32 kZBase32{"z-base-32", "ybndrfg8ejkmcpqxot1uwisza345h769"};
 
 char lower(char c) {
@@ -99,12 +99,6 @@ std::string base32_encode(ByteView bytes) {
 Result<Bytes> base32_decode(std::string_view text) {
     return decode32(kBase32, text);
 }
-std::string base32hex_encode(ByteView bytes) {
-    return encode32(kBase32Hex, bytes);
-}
-Result<Bytes> base32hex_decode(std::string_view text) {
-    return decode32(kBase32Hex, text);
-}
 std::string zbase32_encode(ByteView bytes) {
     return encode32(kZBase32, bytes);
 }
@@ -149,6 +143,12 @@ std::string_view trimmed(std::string_view text) {
     const std::size_t first = text.find_first_not_of(kSpace);
     if (first == std::string_view::npos) return {};
     return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
+}
+
+std::string lower_case(std::string_view text) {
+    std::string out(text);
+    std::ranges::transform(out, out.begin(), lower);
+    return out;
 }
 
 }  // namespace grapevine::base

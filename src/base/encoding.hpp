@@ -5,6 +5,7 @@
 // text), and never throw.
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -20,10 +21,6 @@ Result<Bytes> hex_decode(std::string_view text);
 std::string base32_encode(ByteView bytes);
 Result<Bytes> base32_decode(std::string_view text);
 
-// RFC 4648 section 7 ("base32hex"), alphabet 0-9a-v.
-std::string base32hex_encode(ByteView bytes);
-Result<Bytes> base32hex_decode(std::string_view text);
-
 // z-base-32 (O'Whielacronx 2002), alphabet ybndrfg8ejkmcpqxot1uwisza345h769; names of endpoints in DNS.
 std::string zbase32_encode(ByteView bytes);
 Result<Bytes> zbase32_decode(std::string_view text);
@@ -37,5 +34,15 @@ Result<Bytes> base64_decode(std::string_view text);
 std::string printable(std::string_view text, std::size_t limit = 80);
 // Without the spaces, tabs and line ends around it.
 std::string_view trimmed(std::string_view text);
+// Changes ASCII letters only.
+std::string lower_case(std::string_view text);
+// The items with `between` between them, each as `text_of` gives it.
+template <typename Range, typename TextOf = std::identity>
+std::string joined(const Range& items, std::string_view between = ", ", TextOf text_of = {}) {
+    std::string out;
+    for (const auto& item : items)
+        out.append(out.empty() ? "" : between).append(std::invoke(text_of, item));
+    return out;
+}
 
 }  // namespace grapevine::base

@@ -17,10 +17,8 @@ struct Codec {
     std::string (*encode)(ByteView);
     Result<Bytes> (*decode)(std::string_view);
 };
-constexpr std::array<Codec, 4> kCodecs{{{hex_encode, hex_decode},
-                                        {base32_encode, base32_decode},
-                                        {base32hex_encode, base32hex_decode},
-                                        {zbase32_encode, zbase32_decode}}};
+constexpr std::array<Codec, 3> kCodecs{
+    {{hex_encode, hex_decode}, {base32_encode, base32_decode}, {zbase32_encode, zbase32_decode}}};
 
 std::string lower(std::string_view text) {
     std::string out(text);

@@ -19,10 +19,9 @@ struct Codec {
     Encode encode;
     Decode decode;
 };
-constexpr std::array<Codec, 4> kCodecs{{
+constexpr std::array<Codec, 3> kCodecs{{
     {"hex", hex_encode, hex_decode},
     {"base32", base32_encode, base32_decode},
-    {"base32hex", base32hex_encode, base32hex_decode},
     {"z-base-32", zbase32_encode, zbase32_decode},
 }};
 
@@ -31,8 +30,6 @@ TEST(Encoding, VectorsOfEndpointIds) {
     EXPECT_EQ(hex_encode(id), kId1Hex);
     EXPECT_EQ(zbase32_encode(id), "tkrq8zmwb8a3m9k15csu3q17qmfgqnp9dskbrg9uq1rydpyxp7qy");
     EXPECT_EQ(base32_encode(id), "rkeohxlubhyzl7ks3mwtzos5olfgocn7dwkbeg7toseadnapn5oa");
-    EXPECT_EQ(base32hex_encode(id), "ha4e7nbk17opbvaircmjpeiteb56e2dv3ma146vjei403d0fdte0");
-    EXPECT_EQ(base32hex_encode(*hex_decode(kId0Hex)), "7dl2ff6emqi2qol3l382krodedij45bn3nh479hqo14a32qpr8kg");
 }
 
 TEST(Encoding, VectorsOfRfc4648) {
@@ -43,14 +40,12 @@ TEST(Encoding, VectorsOfRfc4648) {
     EXPECT_EQ(base32_encode(as_bytes("foob")), "mzxw6yq");
     EXPECT_EQ(base32_encode(as_bytes("fooba")), "mzxw6ytb");
     EXPECT_EQ(base32_encode(as_bytes("foobar")), "mzxw6ytboi");
-    EXPECT_EQ(base32hex_encode(as_bytes("foobar")), "cpnmuoj1e8");
     EXPECT_EQ(hex_encode(as_bytes("foobar")), "666f6f626172");
 }
 
 TEST(Encoding, AnyCaseDecodes) {
     EXPECT_EQ(hex_decode("DEADbeef"), hex_decode("deadbeef"));
     EXPECT_EQ(to_text(*base32_decode("MZXW6ytb")), "fooba");
-    EXPECT_EQ(to_text(*base32hex_decode("CPNMUOJ1")), "fooba");
 }
 
 // Invariant 4: each byte string has one text.
@@ -64,7 +59,6 @@ TEST(Encoding, RefusesWhatNoEncoderPrints) {
     EXPECT_FALSE(base32_decode("mzx")) << "nor three";
     EXPECT_FALSE(base32_decode("mzxw6y")) << "nor six";
     EXPECT_FALSE(base32_decode("m1"));
-    EXPECT_FALSE(base32hex_decode("w0"));
     EXPECT_FALSE(zbase32_decode("l0"));
     EXPECT_FALSE(base32_decode(std::string_view("m\0", 2)));
     EXPECT_FALSE(base32_decode("m\xc3\xa9"));

@@ -19,16 +19,8 @@ std::optional<Target> parse_target(std::string_view text) {
     return static_cast<Target>(it - kTargetNames.begin());
 }
 
-template <typename Names>
-std::string listed(const Names& names) {
-    std::string all;
-    for (const std::string_view one : names)
-        all += (all.empty() ? "" : ", ") + std::string(one);
-    return all;
-}
-
 tl::unexpected<base::Error> no_level(std::string_view word) {
-    return base::invalid("'" + base::printable(word) + "': unknown level; the levels are " + listed(kLevelNames));
+    return base::invalid("'" + base::printable(word) + "': unknown level; the levels are " + base::joined(kLevelNames));
 }
 
 // Collected before being applied, because the default and its exceptions may come in any order.
@@ -50,7 +42,7 @@ base::Status take(Words& words, std::string_view word) {
     const auto target = parse_target(text);
     if (!target)
         return base::invalid("'" + base::printable(text) + "': unknown target; the targets are " +
-                             listed(kTargetNames));
+                             base::joined(kTargetNames));
     auto& exception = words.exceptions[static_cast<std::size_t>(*target)];
     if (exception) return base::invalid("'" + base::printable(text) + "': comes twice");
     exception = level;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "base/encoding.hpp"
 #include "tools/sim/reach_trial.hpp"
 
 namespace grapevine::sim {
@@ -10,9 +11,7 @@ namespace grapevine::sim {
 namespace {
 
 std::string json_of(const Expectation& expected) {
-    std::string causes;
-    for (const std::string_view cause : expected.causes)
-        causes += (causes.empty() ? "" : ", ") + quote(cause);
+    const std::string causes = base::joined(expected.causes, ", ", [](std::string_view cause) { return quote(cause); });
     const auto text = [](bool must) { return must ? "true" : "false"; };
     return std::string("{\"a\": ") + text(expected.a_reaches_b) + ", \"b\": " + text(expected.b_reaches_a) +
            ", \"causes\": [" + causes + "]}";

@@ -1,4 +1,5 @@
 #include "tools/top/filter.hpp"
+#include "base/encoding.hpp"
 
 #include <algorithm>
 #include <array>
@@ -10,14 +11,6 @@ namespace {
 constexpr std::array kTroubles{Trouble::dead,        Trouble::suspected, Trouble::wedged,
                                Trouble::over_budget, Trouble::unknown,   Trouble::ended,
                                Trouble::changing,    Trouble::well,      Trouble::left};
-
-// Lowercases ASCII only.
-std::string lower(std::string_view text) {
-    std::string out(text);
-    std::transform(out.begin(), out.end(), out.begin(),
-                   [](unsigned char c) { return static_cast<char>(c < 0x80 ? std::tolower(c) : c); });
-    return out;
-}
 
 bool begins(std::string_view name, std::string_view beginning) {
     return name.starts_with(beginning);
@@ -40,9 +33,9 @@ bool all_are(const std::vector<std::string>& wanted, const std::string& value) {
 
 bool has_word(const TopNode& node, const std::string& word) {
     const console::Digest& digest = node.row.digest;
-    return lower(digest.name).find(word) != std::string::npos || node.id.hex().starts_with(word) ||
+    return base::lower_case(digest.name).find(word) != std::string::npos || node.id.hex().starts_with(word) ||
            std::any_of(digest.addrs.begin(), digest.addrs.end(),
-                       [&](const std::string& addr) { return lower(addr).find(word) != std::string::npos; });
+                       [&](const std::string& addr) { return base::lower_case(addr).find(word) != std::string::npos; });
 }
 
 }  // namespace
@@ -68,7 +61,7 @@ base::Result<TopFilter> TopFilter::parse(std::string_view text) {
                     "left");
             }
         } else {
-            out.words_.push_back(lower(word));
+            out.words_.push_back(base::lower_case(word));
         }
     }
     return out;
@@ -82,7 +75,7 @@ bool TopFilter::passes(const TopNode& node) const {
 }
 
 bool TopFilter::passes(const console::TimelineEvent& event) const {
-    const std::string text = lower(event.text);
+    const std::string text = base::lower_case(event.text);
     return all_are(meshes_, event.mesh) && std::all_of(words_.begin(), words_.end(), [&](const std::string& word) {
                return text.find(word) != std::string::npos;
            });

@@ -33,10 +33,7 @@ std::filesystem::path directory_of(const Environment& environment, const char* v
 }  // namespace
 
 std::string SettingValue::text() const {
-    std::string out;
-    for (const std::string& item : items)
-        out += (out.empty() ? "" : ",") + item;
-    return out;
+    return base::joined(items, ",");
 }
 
 std::vector<Flag> node_flags(std::string_view fixed_type) {

@@ -33,10 +33,7 @@ std::string ago(std::uint64_t milliseconds) {
 }
 
 std::string names_in(const object& row, std::string_view key) {
-    std::string out;
-    for (const std::string& name : texts_in(row, key))
-        out += (out.empty() ? "" : ", ") + base::printable(name);
-    return out;
+    return base::joined(texts_in(row, key), ", ", [](const std::string& name) { return base::printable(name); });
 }
 
 Tint tint_of(const object& answer) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "host/http/text.hpp"
+#include "base/encoding.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::apps {
@@ -18,10 +18,10 @@ bool is_plain_token(std::string_view text) {
 }
 
 base::Status read_access_line(std::string_view line, relay::RelayAccess& access) {
-    line = io::trim_blanks(line.substr(0, line.find('#')));
+    line = base::trimmed(line.substr(0, line.find('#')));
     if (line.empty()) return {};
     if (line.starts_with(kTokenWord)) {
-        const std::string_view token = io::trim_blanks(line.substr(kTokenWord.size()));
+        const std::string_view token = base::trimmed(line.substr(kTokenWord.size()));
         if (!is_plain_token(token)) return base::invalid("a token has 1 to 256 visible ASCII characters");
         access.tokens.emplace_back(token);
         return {};

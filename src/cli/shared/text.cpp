@@ -111,11 +111,4 @@ std::string ascii_only(std::string_view text) {
     return out;
 }
 
-std::string joined(const std::vector<std::string>& texts, std::string_view between) {
-    std::string out;
-    for (const std::string& text : texts)
-        out += std::string(out.empty() ? "" : between) + text;
-    return out;
-}
-
 }  // namespace grapevine::apps

@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "base/encoding.hpp"
 
 namespace grapevine::apps {
 
@@ -31,6 +32,6 @@ enum class Align : std::uint8_t { left, right };
 std::string filled_to(std::string_view text, std::size_t columns, Align align = Align::left);
 // Replaces each non-ASCII character of sanitized text with question marks of the same width.
 std::string ascii_only(std::string_view text);
-std::string joined(const std::vector<std::string>& texts, std::string_view between = ", ");
+using base::joined;
 
 }  // namespace grapevine::apps

@@ -21,9 +21,7 @@ base::Result<const services::Operation*> find_operation(std::string_view name) {
     for (const services::Operation& operation : operations())
         if (names.emplace_back(operation.name) == name) return &operation;
     std::string hint = base::did_you_mean(name, names);
-    if (hint.empty())
-        for (const std::string_view known : names)
-            hint += (hint.empty() ? "; there are " : ", ") + std::string(known);
+    if (hint.empty()) hint = "; there are " + base::joined(names);
     return base::invalid("request: unknown op '" + base::printable(name) + "'" + hint);
 }
 

@@ -4,8 +4,8 @@
 #include <array>
 
 #include "base/assert.hpp"
+#include "base/encoding.hpp"
 #include "host/http/http_client_connection.hpp"
-#include "host/http/text.hpp"
 
 namespace grapevine::io {
 
@@ -81,7 +81,7 @@ bool is_http_header(std::string_view key, std::string_view value) {
 
 bool is_http_client_header(std::string_view key) {
     constexpr std::array<std::string_view, 4> kOwn{"host", "content-length", "transfer-encoding", "connection"};
-    return std::find(kOwn.begin(), kOwn.end(), lower_case(key)) != kOwn.end();
+    return std::find(kOwn.begin(), kOwn.end(), base::lower_case(key)) != kOwn.end();
 }
 
 std::optional<Proxy> proxy_for(const HttpServer& server, ProxiedProtocol protocol, Log& log) {

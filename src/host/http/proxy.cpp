@@ -55,7 +55,7 @@ std::string plain_name(std::string_view name) {
     if (name.starts_with("*.")) name.remove_prefix(1);
     if (name.starts_with('.')) name.remove_prefix(1);
     if (name.ends_with('.')) name.remove_suffix(1);
-    return lower_case(name);
+    return base::lower_case(name);
 }
 
 bool is_in_network(std::string_view network, std::string_view length, std::string_view host) {
@@ -83,8 +83,8 @@ bool exempts(std::string_view entry, std::string_view host, std::uint16_t port) 
 std::pair<std::string_view, std::string_view> first_set(const ProxyVariables& variables,
                                                         const std::vector<const char*>& names) {
     for (const char* name : names)
-        if (const char* value = variables(name); value != nullptr && !trim_blanks(value).empty())
-            return {name, trim_blanks(value)};
+        if (const char* value = variables(name); value != nullptr && !base::trimmed(value).empty())
+            return {name, base::trimmed(value)};
     return {};
 }
 
@@ -102,7 +102,7 @@ base::Result<Proxy> parse_proxy(std::string_view variable, std::string_view url)
     const auto refuse = [&](const char* rule) { return base::invalid(std::string(variable) + " is ignored: " + rule); };
     if (url.size() > kProxyUrlMax) return refuse("it is too long");
     if (const std::size_t scheme = url.find("://"); scheme != std::string_view::npos) {
-        if (lower_case(url.substr(0, scheme)) != "http") return refuse("only http:// proxies are supported");
+        if (base::lower_case(url.substr(0, scheme)) != "http") return refuse("only http:// proxies are supported");
         url.remove_prefix(scheme + 3);
     }
     Proxy proxy{std::string(variable), {}, 80, {}};
@@ -115,7 +115,7 @@ base::Result<Proxy> parse_proxy(std::string_view variable, std::string_view url)
     }
     if (url.ends_with('/')) url.remove_suffix(1);
     const HostAndPort place = split_port(url);
-    proxy.host = lower_case(place.host);
+    proxy.host = base::lower_case(place.host);
     if (place.port) proxy.port = small_number(*place.port).value_or(0);
     if (!is_proxy_host(proxy.host) || proxy.port == 0) return refuse("it must be http://[USER:PASSWORD@]HOST[:PORT]");
     return proxy;

@@ -46,10 +46,7 @@ std::string text_of(base::Duration duration) {
 }
 
 std::string text_of(const std::vector<base::SocketAddr>& addrs) {
-    std::string text;
-    for (const base::SocketAddr& addr : addrs)
-        text += (text.empty() ? "" : ", ") + paths::text_of(addr);
-    return text;
+    return base::joined(addrs, ", ", [](const base::SocketAddr& addr) { return paths::text_of(addr); });
 }
 
 HistoryKind kind_of(EntryChange change) {

@@ -34,10 +34,7 @@ json::array names_of(const StackView& view, const std::vector<base::EndpointId>&
 }
 
 std::string list_of(const StackView& view, const std::vector<base::EndpointId>& ids) {
-    std::string out;
-    for (const base::EndpointId& id : ids)
-        out += (out.empty() ? "" : ", ") + view.name_of(id);
-    return out;
+    return base::joined(ids, ", ", [&](const base::EndpointId& id) { return view.name_of(id); });
 }
 
 std::string_view protocol_label(std::string_view alpn) {

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <utility>
 
+#include "base/encoding.hpp"
 #include "base/utf8.hpp"
 #include "host/http/http_client.hpp"
-#include "host/http/text.hpp"
 #include "host/http/tls_stream.hpp"
 #include "host/telemetry/otel_environment_value.hpp"
 
@@ -77,8 +77,8 @@ private:
 
 std::optional<Variable> VariableReader::get(const std::string& name) {
     const char* value = environment_(name.c_str());
-    if (value == nullptr || trim_blanks(value).empty()) return std::nullopt;
-    Variable variable{name, std::string(trim_blanks(value))};
+    if (value == nullptr || base::trimmed(value).empty()) return std::nullopt;
+    Variable variable{name, std::string(base::trimmed(value))};
     if (variable.value.size() <= kOtelValueBytesMax) return variable;
     warn_secret(variable, "is longer than 64 KiB and is ignored");
     return std::nullopt;
@@ -163,7 +163,7 @@ bool VariableReader::read_endpoint(SignalName signal, SignalTarget& out) {
         own ? *own : get("OTEL_EXPORTER_OTLP_ENDPOINT").value_or(Variable{own_name, "http://localhost:4318"});
     const auto url = parse_otel_url(variable.value);
     if (!url) {
-        const std::string off = url.error().message + "; " + lower_case(signal.upper) + " are not exported";
+        const std::string off = url.error().message + "; " + base::lower_case(signal.upper) + " are not exported";
         variable.value.find('@') != std::string::npos ? warn_secret(variable, off) : warn(variable, off);
         return false;
     }
@@ -205,14 +205,14 @@ void VariableReader::read_headers(SignalName signal, SignalTarget& out) {
 
 void VariableReader::read_protocol(SignalName signal) {
     const auto variable = get(signal, "PROTOCOL");
-    if (variable && lower_case(variable->value) != "http/protobuf")
+    if (variable && base::lower_case(variable->value) != "http/protobuf")
         warn(*variable, "the only protocol is http/protobuf, which is used (its usual port is 4318)");
 }
 
 void VariableReader::read_compression(SignalName signal, SignalTarget& out) {
     const auto variable = get(signal, "COMPRESSION");
     if (!variable) return;
-    const std::string word = lower_case(variable->value);
+    const std::string word = base::lower_case(variable->value);
     out.gzip = word == "gzip";
     if (word != "gzip" && word != "none") warn(*variable, "must be gzip or none; none is used");
 }
@@ -225,7 +225,7 @@ bool VariableReader::read_files(SignalName signal, SignalTarget& out) {
     const auto status = check_tls_files({out.ca_file, out.client_certificate_file, out.client_key_file});
     if (status) return true;
     warn_secret({"OTEL_EXPORTER_OTLP_CERTIFICATE, _CLIENT_CERTIFICATE, _CLIENT_KEY", {}},
-                status.error().message + "; " + lower_case(signal.upper) + " are not exported");
+                status.error().message + "; " + base::lower_case(signal.upper) + " are not exported");
     return false;
 }
 
@@ -241,7 +241,7 @@ void VariableReader::read_sampler(telemetry::Sampler& out) {
     using Root = telemetry::Sampler::Root;
     const auto variable = get("OTEL_TRACES_SAMPLER");
     if (!variable) return;
-    std::string word = lower_case(variable->value);
+    std::string word = base::lower_case(variable->value);
     constexpr std::string_view kParent = "parentbased_";
     const bool parent_based = word.starts_with(kParent);
     if (parent_based) word.erase(0, kParent.size());
@@ -302,7 +302,7 @@ void VariableReader::read_resource() {
 void VariableReader::expect(const char* name, std::initializer_list<std::string_view> fine, std::string_view rule) {
     const auto variable = get(name);
     if (!variable) return;
-    const std::string value = lower_case(variable->value);
+    const std::string value = base::lower_case(variable->value);
     if (std::find(fine.begin(), fine.end(), value) == fine.end()) warn(*variable, rule);
 }
 
@@ -325,8 +325,9 @@ OtelEnvironment VariableReader::read() {
     read_resource();
     read_unsupported();
     const auto disabled = get("OTEL_SDK_DISABLED");
-    if (disabled && lower_case(disabled->value) == "true") return std::move(result_);
-    if (disabled && lower_case(disabled->value) != "false") warn(*disabled, "must be true or false; false is used");
+    if (disabled && base::lower_case(disabled->value) == "true") return std::move(result_);
+    if (disabled && base::lower_case(disabled->value) != "false")
+        warn(*disabled, "must be true or false; false is used");
     read_target(kTraces, config.traces);
     read_target(kMetrics, config.metrics);
     read_target(kLogs, config.logs);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/encoding.hpp"
 #include "base/utf8.hpp"
 #include "host/http/text.hpp"
 
@@ -27,7 +28,7 @@ std::vector<std::string_view> split(std::string_view text, char by) {
 }  // namespace
 
 std::optional<std::uint64_t> parse_otel_number(std::string_view text) {
-    text = trim_blanks(text);
+    text = base::trimmed(text);
     std::uint64_t value = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
@@ -35,7 +36,7 @@ std::optional<std::uint64_t> parse_otel_number(std::string_view text) {
 }
 
 std::optional<double> parse_otel_ratio(std::string_view text) {
-    text = trim_blanks(text);
+    text = base::trimmed(text);
     double value = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
@@ -46,7 +47,7 @@ std::optional<double> parse_otel_ratio(std::string_view text) {
 std::vector<std::string> parse_otel_list(std::string_view text) {
     std::vector<std::string> words;
     for (const std::string_view part : split(text, ','))
-        if (const std::string_view word = trim_blanks(part); !word.empty()) words.push_back(lower_case(word));
+        if (const std::string_view word = base::trimmed(part); !word.empty()) words.push_back(base::lower_case(word));
     return words;
 }
 
@@ -55,13 +56,13 @@ base::Result<OtelPairs> parse_otel_pairs(std::string_view text, std::size_t pair
     std::size_t number = 0;
     for (const std::string_view part : split(text, ',')) {
         ++number;
-        const std::string_view pair = trim_blanks(part);
+        const std::string_view pair = base::trimmed(part);
         if (pair.empty()) continue;  // A comma at the end.
         const std::string where = "pair " + std::to_string(number) + ": ";
         const std::size_t equals = pair.find('=');
         if (equals == std::string_view::npos) return base::invalid(where + "has no '='");
-        const auto key = decode_percent(trim_blanks(pair.substr(0, equals)));
-        const auto value = decode_percent(trim_blanks(pair.substr(equals + 1)));
+        const auto key = decode_percent(base::trimmed(pair.substr(0, equals)));
+        const auto value = decode_percent(base::trimmed(pair.substr(equals + 1)));
         if (!key || !value) return base::invalid(where + "'%' must be followed by two hex digits");
         if (key->empty()) return base::invalid(where + "has no key");
         if (!base::is_utf8(*key) || !base::is_utf8(*value)) return base::invalid(where + "is not UTF-8");
@@ -100,10 +101,10 @@ base::Status parse_authority(std::string_view text, OtelUrl& url) {
 }  // namespace
 
 base::Result<OtelUrl> parse_otel_url(std::string_view text) {
-    text = trim_blanks(text);
+    text = base::trimmed(text);
     OtelUrl url;
     const std::size_t colon = text.find("://");
-    const std::string scheme = lower_case(text.substr(0, colon == std::string_view::npos ? 0 : colon));
+    const std::string scheme = base::lower_case(text.substr(0, colon == std::string_view::npos ? 0 : colon));
     if (scheme != "http" && scheme != "https") return base::invalid("must begin with http:// or https://");
     if (!is_visible(text)) return base::invalid("has a blank, a control character or a letter outside ASCII");
     url.https = scheme == "https";

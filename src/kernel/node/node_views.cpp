@@ -9,20 +9,6 @@
 
 namespace grapevine::node {
 
-namespace {
-
-std::string join_names(const directory::Directory& directory, const std::vector<base::EndpointId>& ids) {
-    std::string out;
-    for (const auto& id : ids) {
-        if (!out.empty()) out += ", ";
-        const std::string known = directory.name_of(id);
-        out += known.empty() ? id.short_hex() : known;
-    }
-    return out;
-}
-
-}  // namespace
-
 std::string Node::own_name() const {
     return mesh_ ? mesh_->directory.name_of(self_) : "";
 }
@@ -43,7 +29,8 @@ base::Result<base::EndpointId> Node::resolve(std::string_view name) const {
                                   "node " + quoted + ": not in the directory of mesh " + directory.config().mesh);
             },
             [&](const directory::AmbiguousName& e) -> base::Result<base::EndpointId> {
-                return base::invalid("node " + quoted + ": fits several: " + join_names(directory, e.fits));
+                return base::invalid("node " + quoted + ": fits several: " +
+                                     base::joined(e.fits, ", ", [this](const auto& id) { return name_of(id); }));
             },
             [](const base::EndpointId& id) -> base::Result<base::EndpointId> { return id; },
         },

@@ -3,23 +3,13 @@
 #include <algorithm>
 #include <string>
 
+#include "base/encoding.hpp"
+
 namespace grapevine::wire {
 
 namespace {
 
 constexpr std::string_view kLineEnd = "\r\n";
-
-char small_letter(char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
-std::string_view without_blanks(std::string_view text) {
-    while (!text.empty() && (text.front() == ' ' || text.front() == '\t'))
-        text.remove_prefix(1);
-    while (!text.empty() && (text.back() == ' ' || text.back() == '\t'))
-        text.remove_suffix(1);
-    return text;
-}
 
 bool has_controls(std::string_view text) {
     return std::any_of(text.begin(), text.end(), [](char c) {
@@ -52,15 +42,14 @@ base::Status read_field(std::string_view line, HttpHead& head) {
         return base::invalid("HTTP: a header field has no name");
     if (head.fields.size() >= kHttpFieldsMax)
         return base::invalid("HTTP: more than " + std::to_string(kHttpFieldsMax) + " header fields");
-    head.fields.emplace_back(line.substr(0, colon), without_blanks(line.substr(colon + 1)));
+    head.fields.emplace_back(line.substr(0, colon), base::trimmed(line.substr(colon + 1)));
     return {};
 }
 
 }  // namespace
 
 bool same_letters(std::string_view a, std::string_view b) {
-    return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                      [](char x, char y) { return small_letter(x) == small_letter(y); });
+    return a.size() == b.size() && base::lower_case(a) == base::lower_case(b);
 }
 
 std::string_view HttpHead::field(std::string_view name) const {
@@ -75,7 +64,7 @@ bool HttpHead::has_token(std::string_view name, std::string_view token) const {
         std::string_view rest = value;
         while (!rest.empty()) {
             const std::size_t comma = std::min(rest.find(','), rest.size());
-            if (same_letters(without_blanks(rest.substr(0, comma)), token)) return true;
+            if (same_letters(base::trimmed(rest.substr(0, comma)), token)) return true;
             rest.remove_prefix(std::min(comma + 1, rest.size()));
         }
     }

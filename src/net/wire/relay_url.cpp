@@ -18,13 +18,6 @@ struct Scheme {
 constexpr Scheme kHttp{"http://", 80};
 constexpr Scheme kHttps{"https://", 443};
 
-std::string lower(std::string_view text) {
-    std::string out(text);
-    for (char& c : out)
-        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    return out;
-}
-
 bool only_visible_ascii(std::string_view text) {
     for (const char c : text)
         if (c <= 0x20 || c >= 0x7f || c == '\\') return false;
@@ -54,7 +47,7 @@ std::optional<std::string> normal_authority(std::string_view authority, const Sc
     const std::string_view port = colon == std::string_view::npos ? std::string_view() : place.substr(colon + 1);
     const auto suffix = normal_port(port, scheme);
     if (!host_is_well_formed(host) || !suffix) return std::nullopt;
-    return std::string(authority.substr(0, start)) + lower(host) + *suffix;
+    return std::string(authority.substr(0, start)) + base::lower_case(host) + *suffix;
 }
 
 std::optional<std::string> normal_url(std::string_view text, const Scheme& scheme) {
@@ -76,7 +69,7 @@ base::Result<RelayUrl> RelayUrl::parse(std::string_view text) {
     if (text.size() > kRelayUrlBytesMax)
         return refuse("longer than " + std::to_string(kRelayUrlBytesMax) + " characters");
     if (!only_visible_ascii(text)) return refuse("must be visible ASCII");
-    const std::string head = lower(text.substr(0, kHttps.prefix.size()));
+    const std::string head = base::lower_case(text.substr(0, kHttps.prefix.size()));
     const bool https = head.starts_with(kHttps.prefix);
     if (!https && !head.starts_with(kHttp.prefix)) return refuse("must begin with http:// or https://");
     auto normal = normal_url(text, https ? kHttps : kHttp);

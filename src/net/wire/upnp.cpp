@@ -1,4 +1,5 @@
 #include "net/wire/upnp.hpp"
+#include "base/encoding.hpp"
 
 #include <algorithm>
 #include <array>
@@ -21,13 +22,8 @@ std::string_view without_whitespace(std::string_view text) {
     return text.substr(first, text.find_last_not_of(kBlank) - first + 1);
 }
 
-char to_lower(char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
 bool begins_with_word(std::string_view text, std::string_view lower_case) {
-    return text.size() >= lower_case.size() && std::equal(lower_case.begin(), lower_case.end(), text.begin(),
-                                                          [](char a, char b) { return a == to_lower(b); });
+    return base::lower_case(text.substr(0, lower_case.size())) == lower_case;
 }
 
 // The value of a header, or nothing. `name` is in lower case and ends in ':'.

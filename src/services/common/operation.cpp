@@ -45,10 +45,7 @@ std::string Parameter::rule() const {
         case Type::real: return "a number";
         case Type::choice: break;
     }
-    std::string all;
-    for (const std::string_view one : choices)
-        all += (all.empty() ? "one of " : ", ") + std::string(one);
-    return all;
+    return "one of " + base::joined(choices);
 }
 
 base::Result<Arguments> Arguments::check(const Operation& operation, boost::json::object given) {

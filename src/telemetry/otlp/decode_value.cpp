@@ -1,4 +1,5 @@
 #include "telemetry/otlp/decode_value.hpp"
+#include "base/encoding.hpp"
 
 #include <algorithm>
 #include <array>
@@ -88,21 +89,6 @@ std::string escaped(std::string_view code_point) {
     return std::string("\\u00") + kHex[byte >> 4U] + kHex[byte & 15U];
 }
 
-// RFC 4648, section 4, with padding.
-std::string base64(std::string_view bytes) {
-    constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    std::string out;
-    for (std::size_t at = 0; at < bytes.size(); at += 3) {
-        const std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
-        std::uint32_t group = 0;
-        for (std::size_t i = 0; i < 3; ++i)
-            group = (group << 8U) | (i < count ? static_cast<std::uint8_t>(bytes[at + i]) : 0U);
-        for (std::size_t i = 0; i < 4; ++i)
-            out += i <= count ? kDigits[(group >> (18 - 6 * i)) & 63U] : '=';
-    }
-    return out;
-}
-
 // Writes one value within a limit. A function that returns false has found no room and written nothing. Every open
 // bracket holds back one byte for the one that closes it.
 class Json {
@@ -161,7 +147,7 @@ private:
         if (room(depth) < 2) return false;
         const std::string_view kept = bytes.substr(0, (room(depth) - 2) / 4 * 3);
         intake_.cut(bytes.size() - kept.size());
-        return put('"' + base64(kept) + '"', depth);
+        return put('"' + base::base64_encode(base::as_bytes(kept)) + '"', depth);
     }
 
     bool list(std::string_view bytes, std::size_t depth, WriteElement write, std::string_view brackets) {

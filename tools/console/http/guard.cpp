@@ -6,7 +6,6 @@
 
 #include "base/blake3.hpp"
 #include "base/encoding.hpp"
-#include "host/http/text.hpp"
 
 namespace grapevine::httpd {
 namespace {
@@ -16,8 +15,8 @@ constexpr std::string_view kSessionPath = "/api/session";
 constexpr std::string_view kBearer = "bearer ";
 
 std::string_view bearer_of(std::string_view authorization) {
-    return io::lower_case(authorization.substr(0, kBearer.size())) == kBearer ? authorization.substr(kBearer.size())
-                                                                              : std::string_view();
+    return base::lower_case(authorization.substr(0, kBearer.size())) == kBearer ? authorization.substr(kBearer.size())
+                                                                                : std::string_view();
 }
 
 std::string_view text_of(Scheme scheme) {
@@ -89,7 +88,7 @@ Guard::Guard(std::string token, Access access, Scheme scheme, std::vector<std::s
       scheme_(scheme),
       hosts_(std::move(hosts)) {
     for (std::string& host : hosts_)
-        host = io::lower_case(host);
+        host = base::lower_case(host);
 }
 
 bool same_secret(std::string_view secret, std::string_view given) {
@@ -111,7 +110,7 @@ std::vector<std::pair<std::string, std::string>> Guard::headers() {
 }
 
 bool Guard::is_our_host(std::string_view host) const {
-    const auto given = split_host(io::lower_case(host));
+    const auto given = split_host(base::lower_case(host));
     if (!address_ || !given) return false;
     const bool same_port = given->port.value_or(port_of(scheme_)) == address_->port;
     if (same_port && std::find(hosts_.begin(), hosts_.end(), given->host) != hosts_.end()) return true;
@@ -127,7 +126,7 @@ bool Guard::is_our_origin(std::string_view origin, std::string_view host) const 
     const std::string_view scheme = text_of(scheme_);
     if (!origin.starts_with(scheme) || !is_our_host(origin.substr(scheme.size()))) return false;
     const auto port = [&](std::string_view text) {
-        return split_host(io::lower_case(text))->port.value_or(port_of(scheme_));
+        return split_host(base::lower_case(text))->port.value_or(port_of(scheme_));
     };
     return port(origin.substr(scheme.size())) == port(host);
 }

@@ -9,7 +9,6 @@
 #include "base/encoding.hpp"
 #include "base/socket_addr.hpp"
 #include "base/utf8.hpp"
-#include "host/http/text.hpp"
 #include "services/common/operation.hpp"
 #include "tools/console/http/gunzip.hpp"
 
@@ -51,13 +50,13 @@ unsigned status_of(base::ErrorCode code) {
 }  // namespace
 
 std::string media_type(std::string_view value) {
-    return io::lower_case(io::trim_blanks(value.substr(0, value.find(';'))));
+    return base::lower_case(base::trimmed(value.substr(0, value.find(';'))));
 }
 
 bool is_local_host(std::string_view host) {
     const bool bracketed = host.starts_with('[');
     const std::size_t colon = bracketed ? host.find(':', host.find(']')) : host.find(':');
-    const std::string name = io::lower_case(host.substr(0, colon));
+    const std::string name = base::lower_case(host.substr(0, colon));
     return name == "localhost" || base::SocketAddr::parse(name + ":1").has_value();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/encoding.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/wire/mesh_record.hpp"
 
@@ -16,13 +17,6 @@ base::Error said_of(const std::string& what, const base::Error& error) {
 
 std::string expiry_text(std::uint64_t expires_unix_s, base::WallTime wall) {
     return utc_text(expires_unix_s) + (has_expired(expires_unix_s, wall) ? " (expired)" : "");
-}
-
-std::string joined(const std::vector<std::string>& words) {
-    std::string text;
-    for (const auto& word : words)
-        text.append(text.empty() ? "" : ", ").append(word);
-    return text;
 }
 
 }  // namespace
@@ -57,7 +51,7 @@ std::vector<TextRow> describe(const wire::SignedTicket& signed_ticket, base::Wal
     std::vector<TextRow> rows{
         {"mesh", ticket.mesh}, {"node", ticket.node.hex()}, {"use", std::string(wire::name(ticket.use))}};
     if (ticket.use == wire::AdmissionUse::member)
-        rows.push_back({"types", ticket.types.empty() ? "any" : joined(ticket.types)});
+        rows.push_back({"types", ticket.types.empty() ? "any" : base::joined(ticket.types)});
     for (const wire::TopicGrant& grant : ticket.topics)
         rows.push_back({std::string(wire::name(grant.right)), grant.pattern});
     rows.push_back({"signed", utc_text(ticket.signed_unix_ms / 1000)});
