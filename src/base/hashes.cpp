@@ -1,6 +1,8 @@
 #include "base/hashes.hpp"
+#include "base/blake3.hpp"
 
 #include <sodium.h>
+#include <algorithm>
 
 namespace grapevine::base {
 
@@ -33,6 +35,21 @@ std::uint64_t checksum(ByteView input) {
     std::array<std::uint8_t, crypto_onetimeauth_BYTES> tag{};
     crypto_onetimeauth(tag.data(), input.data(), input.size(), as_bytes(kKey).data());
     return little_endian(tag.data());
+}
+
+bool same_secret(ByteView a, ByteView b) {
+    return !a.empty() && a.size() == b.size() && sodium_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+void write_mac(const Hash256& key, std::span<std::uint8_t> packet) {
+    const Hash256 mac = blake3_keyed(key, packet.first(packet.size() - kMacBytes));
+    std::copy_n(mac.begin(), kMacBytes, packet.last(kMacBytes).begin());
+}
+
+bool has_mac(const Hash256& key, ByteView packet) {
+    if (packet.size() < kMacBytes) return false;
+    const Hash256 mac = blake3_keyed(key, packet.first(packet.size() - kMacBytes));
+    return same_secret(ByteView(mac).first(kMacBytes), packet.last(kMacBytes));
 }
 
 }  // namespace grapevine::base

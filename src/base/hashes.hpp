@@ -19,4 +19,13 @@ using SipKey = std::array<std::uint8_t, 16>;
 // Detects damage, but not forgery: 64 bits of Poly1305 (RFC 8439) under a fixed key.
 [[nodiscard]] std::uint64_t checksum(ByteView input);
 
+// Compares secrets in a time that depends only on their lengths. An empty secret equals nothing.
+[[nodiscard]] bool same_secret(ByteView a, ByteView b);
+
+// A message authentication code: the keyed hash of BLAKE3, cut to kMacBytes. It is the end of a `packet`, and covers
+// all bytes before it.
+inline constexpr std::size_t kMacBytes = 16;
+void write_mac(const Hash256& key, std::span<std::uint8_t> packet);
+[[nodiscard]] bool has_mac(const Hash256& key, ByteView packet);
+
 }  // namespace grapevine::base

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include <gnutls/gnutls.h>
+#include "base/hashes.hpp"
 
 namespace grapevine::quic {
 namespace {
@@ -15,7 +15,10 @@ constexpr std::size_t kEchoMacAt = kEchoNumberAt + 4;
 }  // namespace
 
 Echoes::Echoes(const ExportedSecret& secret, Origin origin)
-    : key_(base::blake3_derive_key("grapevine echo 1", secret)), dialled_(origin == Origin::outgoing) {}
+    : our_key_(base::blake3_derive_key("grapevine echo 1: by the side that dialled", secret)),
+      their_key_(base::blake3_derive_key("grapevine echo 1: by the side that accepted", secret)) {
+    if (origin != Origin::outgoing) std::swap(our_key_, their_key_);
+}
 
 Echoes::Packet Echoes::ask(PeerCid to) {
     is_open_ = true;
@@ -34,8 +37,7 @@ Echoes::Heard Echoes::take(base::ByteView datagram) {
         number = number << 8U | datagram[i];
     const bool is_challenge = datagram[0] == kEchoChallenge;
     if (is_challenge ? number <= heard_ : !is_open_ || number != asked_) return Heard::nothing;
-    if (gnutls_memcmp(mac_of(datagram, !dialled_).data(), &datagram[kEchoMacAt], kEchoBytes - kEchoMacAt) != 0)
-        return Heard::nothing;
+    if (!base::has_mac(their_key_, datagram)) return Heard::nothing;
     are_known_ = true;
     if (!is_challenge) {
         is_open_ = false;
@@ -51,15 +53,8 @@ Echoes::Packet Echoes::seal(std::uint8_t kind, PeerCid to, std::uint32_t number)
     std::copy(to.begin(), to.end(), packet.begin() + 1);
     for (std::size_t i = kEchoMacAt; i > kEchoNumberAt; --i, number >>= 8U)
         packet[i - 1] = static_cast<std::uint8_t>(number);
-    std::copy_n(mac_of(packet, dialled_).begin(), kEchoBytes - kEchoMacAt, packet.begin() + kEchoMacAt);
+    base::write_mac(our_key_, packet);
     return packet;
-}
-
-base::Blake3Hash Echoes::mac_of(base::ByteView packet, bool by_dialler) const {
-    std::array<std::uint8_t, kEchoMacAt + 1> content{};
-    std::copy_n(packet.begin(), kEchoMacAt, content.begin());
-    content.back() = by_dialler ? 1 : 0;
-    return base::blake3_keyed(key_, content);
 }
 
 }  // namespace grapevine::quic

@@ -7,8 +7,8 @@
 //
 //   0x32 (challenge) or 0x33 (answer) · receiver's connection id (8 bytes) · number (4, big-endian) · MAC (16)
 //
-// QUIC's fixed bit is 0, so other endpoints drop them. The MAC is the keyed BLAKE3 hash of the preceding bytes and one
-// more, which is 1 if the sender dialled and otherwise 0. The key comes from the connection's exported secret.
+// QUIC's fixed bit is 0, so other endpoints drop them. The MAC is that of base/hashes.hpp. Each direction has its own
+// key, derived from the connection's exported secret.
 //
 // Rules
 // - A challenge needs a higher number than all before, and an answer the number of the pending challenge. So replayed
@@ -55,12 +55,10 @@ public:
 
 private:
     [[nodiscard]] Packet seal(std::uint8_t kind, PeerCid to, std::uint32_t number) const;
-    [[nodiscard]] base::Blake3Hash mac_of(base::ByteView packet, bool by_dialler) const;
 
-    base::Blake3Hash key_;
+    base::Blake3Hash our_key_, their_key_;
     std::uint32_t asked_ = 0;  // The number of our last challenge.
     std::uint32_t heard_ = 0;  // The number of the peer's last challenge.
-    bool dialled_;
     bool is_open_ = false;
     bool owes_answer_ = false;
     bool are_known_ = false;

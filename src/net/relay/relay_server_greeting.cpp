@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/hashes.hpp"
 #include "net/relay/relay_server_client.hpp"
 
 namespace grapevine::relay {
@@ -12,15 +13,6 @@ constexpr std::string_view kPlainText = "Content-Type: text/plain; charset=utf-8
 constexpr std::string_view kMetricsType =
     "Content-Type: application/openmetrics-text; version=1.0.0; charset=utf-8\r\n";
 constexpr std::size_t kCaptiveChallengeMax = 64;
-
-// Compares in constant time for tokens of the same length.
-bool same_secret(std::string_view a, std::string_view b) {
-    if (a.size() != b.size()) return false;
-    unsigned difference = 0;
-    for (std::size_t i = 0; i < a.size(); ++i)
-        difference |= static_cast<unsigned char>(a[i]) ^ static_cast<unsigned char>(b[i]);
-    return difference == 0;
-}
 
 // Answers a client's captive portal check.
 std::string captive_answer(const wire::HttpHead& head) {
@@ -125,8 +117,9 @@ void RelayServer::take_proof(Client& client, base::ByteView bytes) {
 base::Status RelayServer::may_use(const Client& client) const {
     const RelayAccess& access = config_.access;
     const bool known = access.everyone() || std::binary_search(access.ids.begin(), access.ids.end(), client.id) ||
-                       std::any_of(access.tokens.begin(), access.tokens.end(),
-                                   [&](const std::string& one) { return same_secret(one, client.token); });
+                       std::any_of(access.tokens.begin(), access.tokens.end(), [&](const std::string& one) {
+                           return base::same_secret(base::as_bytes(one), base::as_bytes(client.token));
+                       });
     if (known) return {};
     if (access.judge) return access.judge(client.id, client.token);
     return base::fail(base::ErrorCode::denied, "this key may not use the relay, and no valid token came with it");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/hashes.hpp"
 #include "base/wire/postcard.hpp"
 #include "net/wire/addr_codec.hpp"
 
@@ -11,7 +12,7 @@ namespace {
 
 constexpr std::uint8_t kFirstByte = 0x30;
 constexpr std::uint8_t kThroughRelay = 0x02;
-constexpr std::size_t kMacBytes = 16;
+using base::kMacBytes;
 constexpr std::size_t kHeadBytes = 1 + sizeof(ProbeTag::bytes) + 8;
 constexpr std::string_view kDialledContext = "grapevine path probe 1: by the side that dialled";
 constexpr std::string_view kAcceptedContext = "grapevine path probe 1: by the side that accepted";
@@ -22,18 +23,6 @@ ProbeKey derive(std::string_view context, const PathSecret& secret) {
     const base::Blake3Hash tag = base::blake3_derive_key(kTagContext, key.key);
     std::copy_n(tag.begin(), key.tag.bytes.size(), key.tag.bytes.begin());
     return key;
-}
-
-base::Blake3Hash mac_of(base::ByteView content, const ProbeKey& key) {
-    return base::blake3_keyed(key.key, content);
-}
-
-// Compares in constant time.
-bool same_mac(base::ByteView mac, const base::Blake3Hash& expected) {
-    std::uint8_t difference = 0;
-    for (std::size_t i = 0; i < kMacBytes; ++i)
-        difference |= static_cast<std::uint8_t>(mac[i] ^ expected[i]);
-    return difference == 0;
 }
 
 }  // namespace
@@ -61,8 +50,8 @@ base::Bytes encode(const PathProbe& probe, const ProbeKey& key, std::size_t size
             out.u8(0);
     }
     base::Bytes bytes = out.take();
-    const base::Blake3Hash mac = mac_of(bytes, key);
-    bytes.insert(bytes.end(), mac.begin(), mac.begin() + kMacBytes);
+    bytes.resize(bytes.size() + kMacBytes);
+    base::write_mac(key.key, bytes);
     return bytes;
 }
 
@@ -82,7 +71,7 @@ base::Result<PathProbe> decode_path_probe(base::ByteView datagram, const ProbeKe
         return base::invalid("path probe: a length of " + std::to_string(datagram.size()) + " bytes");
     if (!is_path_probe(datagram)) return base::invalid("path probe: a wrong first byte");
     const base::ByteView content = datagram.first(datagram.size() - kMacBytes);
-    if (!same_mac(datagram.last(kMacBytes), mac_of(content, key))) return base::invalid("path probe: a wrong MAC");
+    if (!base::has_mac(key.key, datagram)) return base::invalid("path probe: a wrong MAC");
     PathProbe probe;
     probe.kind = static_cast<ProbeKind>(content[0] & 1U);
     for (std::size_t i = 1 + sizeof(ProbeTag::bytes); i < kHeadBytes; ++i)

@@ -6,6 +6,7 @@
 
 #include "base/blake3.hpp"
 #include "base/encoding.hpp"
+#include "base/hashes.hpp"
 
 namespace grapevine::httpd {
 namespace {
@@ -92,12 +93,7 @@ Guard::Guard(std::string token, Access access, Scheme scheme, std::vector<std::s
 }
 
 bool same_secret(std::string_view secret, std::string_view given) {
-    unsigned difference = secret.size() == given.size() ? 0U : 1U;
-    for (std::size_t i = 0; i < given.size(); ++i) {
-        const char expected = secret.empty() ? '\0' : secret[i % secret.size()];
-        difference |= static_cast<unsigned char>(expected) ^ static_cast<unsigned char>(given[i]);
-    }
-    return difference == 0 && !secret.empty();
+    return base::same_secret(base::as_bytes(secret), base::as_bytes(given));
 }
 
 std::vector<std::pair<std::string, std::string>> Guard::headers() {
