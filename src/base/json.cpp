@@ -2,6 +2,7 @@
 
 #include <boost/json/parse.hpp>
 #include <boost/json/parse_options.hpp>
+#include <cmath>
 
 namespace grapevine::base {
 
@@ -30,6 +31,57 @@ std::optional<std::uint64_t> unsigned_member(const json::object& object, std::st
     if (const std::uint64_t* number = member->if_uint64()) return *number;
     const std::int64_t* number = member->if_int64();
     return number != nullptr && *number >= 0 ? std::optional(static_cast<std::uint64_t>(*number)) : std::nullopt;
+}
+
+std::string text_in(const json::object& object, std::string_view name) {
+    return string_member(object, name).value_or("");
+}
+
+std::uint64_t number_in(const json::object& object, std::string_view name) {
+    return unsigned_member(object, name).value_or(0);
+}
+
+std::int64_t integer_in(const json::object& object, std::string_view name) {
+    json::error_code error;
+    const auto number = has_number(object, name) ? object.at(name).to_number<std::int64_t>(error) : 0;
+    return error ? 0 : number;
+}
+
+double real_in(const json::object& object, std::string_view name) {
+    const double number = has_number(object, name) ? object.at(name).to_number<double>() : 0;
+    return std::isfinite(number) ? number : 0;
+}
+
+bool has_number(const json::object& object, std::string_view name) {
+    return object.contains(name) && object.at(name).is_number();
+}
+
+bool flag_in(const json::object& object, std::string_view name) {
+    return object.contains(name) && object.at(name) == true;
+}
+
+const json::object* object_in(const json::object& object, std::string_view name) {
+    return object.contains(name) ? object.at(name).if_object() : nullptr;
+}
+
+const json::array& array_in(const json::object& object, std::string_view name) {
+    static const json::array kNone;
+    const json::value* value = object.if_contains(name);
+    return value != nullptr && value->is_array() ? value->get_array() : kNone;
+}
+
+std::vector<std::string> texts_in(const json::object& object, std::string_view name) {
+    std::vector<std::string> out;
+    for (const json::value& item : array_in(object, name))
+        if (item.is_string()) out.emplace_back(item.get_string());
+    return out;
+}
+
+std::vector<const json::object*> objects_in(const json::object& object, std::string_view name) {
+    std::vector<const json::object*> out;
+    for (const json::value& item : array_in(object, name))
+        if (item.is_object()) out.push_back(&item.get_object());
+    return out;
 }
 
 }  // namespace grapevine::base

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -25,6 +26,19 @@ Result<boost::json::object> parse_json_object(std::string_view subject, std::str
 // The member as a string or as a number that fits; nothing if it is absent or something else.
 std::optional<std::string> string_member(const boost::json::object& object, std::string_view name);
 std::optional<std::uint64_t> unsigned_member(const boost::json::object& object, std::string_view name);
+
+// Lenient readers: a member that is missing or has another type is read as empty, zero, false or null.
+std::string text_in(const boost::json::object& object, std::string_view name);
+std::uint64_t number_in(const boost::json::object& object, std::string_view name);
+std::int64_t integer_in(const boost::json::object& object, std::string_view name);
+double real_in(const boost::json::object& object, std::string_view name);
+bool has_number(const boost::json::object& object, std::string_view name);
+bool flag_in(const boost::json::object& object, std::string_view name);
+const boost::json::object* object_in(const boost::json::object& object, std::string_view name);
+const boost::json::array& array_in(const boost::json::object& object, std::string_view name);
+// The items of an array that are strings, or objects.
+std::vector<std::string> texts_in(const boost::json::object& object, std::string_view name);
+std::vector<const boost::json::object*> objects_in(const boost::json::object& object, std::string_view name);
 
 // A duration in whole units, never negative.
 inline std::int64_t json_ms(Duration duration) {

@@ -22,7 +22,7 @@ httpd::HttpResponse refuse(const BadBody& bad) {
 }
 
 std::string text_of(const json::object& detail, std::string_view name) {
-    return base::string_member(detail, name).value_or("");
+    return base::text_in(detail, name);
 }
 
 std::optional<NodeAction> action_of(std::string_view word) {

@@ -16,7 +16,7 @@ std::vector<httpd::HttpRoute> MemberApi::routes() {
 httpd::HttpResponse MemberApi::change(const httpd::HttpRequest& request) {
     const auto asked = base::parse_json_object("body", request.body);
     if (!asked) return httpd::http_error(400, asked.error().message);
-    const std::string op = base::string_member(*asked, "op").value_or("");
+    const std::string op = base::text_in(*asked, "op");
     if (op != "invite" && op != "withdraw" && op != "remove")
         return httpd::http_error(400, "op: must be invite, withdraw or remove", "op");
     if (const auto valid = io::decode_control_request(request.body); !valid)
@@ -44,7 +44,7 @@ httpd::HttpResponse MemberApi::ask(const httpd::HttpRequest& request, const boos
         const auto answered = [this, exchange, outcome](const boost::json::object& answers,
                                                         const boost::json::object& errors) {
             const boost::json::object* answer = answers.at("it").if_object();
-            const std::string error = base::string_member(errors, "it").value_or("");
+            const std::string error = base::text_in(errors, "it");
             if (outcome) outcome(answer, error);
             parts_.reply(exchange, answer != nullptr ? httpd::json_response(*answer) : httpd::http_error(409, error));
         };

@@ -44,13 +44,13 @@ std::vector<std::string> strings_in(const json::object& object, std::string_view
 
 std::optional<ProcessFact> decode_process(const json::object& object) {
     ProcessFact out;
-    out.name = base::string_member(object, "name").value_or("");
-    out.mesh = base::string_member(object, "mesh").value_or("");
-    out.id = base::string_member(object, "id").value_or("");
-    out.type = base::string_member(object, "type").value_or("");
-    out.event = base::string_member(object, "event").value_or("");
-    out.text = base::string_member(object, "how").value_or("");
-    const std::string word = out.event.empty() ? base::string_member(object, "state").value_or("") : out.event;
+    out.name = base::text_in(object, "name");
+    out.mesh = base::text_in(object, "mesh");
+    out.id = base::text_in(object, "id");
+    out.type = base::text_in(object, "type");
+    out.event = base::text_in(object, "event");
+    out.text = base::text_in(object, "how");
+    const std::string word = out.event.empty() ? base::text_in(object, "state") : out.event;
     const auto found = std::find_if(kStates.begin(), kStates.end(),
                                     [&](const auto& state) { return !word.empty() && state.first == word; });
     if (found == kStates.end() || out.name.empty()) return std::nullopt;
@@ -69,7 +69,7 @@ std::optional<ExperimentFact> decode_experiment_news(const json::object& object)
     out.is_over = base::string_member(run->get_object(), "state") == "ended";
     out.json = json::serialize(json::object{{"run", *run}, {"news", news != nullptr ? *news : json::value()}});
     if (news == nullptr || !news->is_object()) return out;
-    out.event = base::string_member(news->get_object(), "event").value_or("");
+    out.event = base::text_in(news->get_object(), "event");
     const json::value* control = news->get_object().if_contains("control");
     out.is_control = control != nullptr && control->is_bool() && control->get_bool();
     out.faults = strings_in(news->get_object(), "faults");

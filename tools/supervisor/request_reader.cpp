@@ -19,7 +19,7 @@ void RequestReader::refuse(std::string_view name, const std::string& rule) {
 }
 
 std::string RequestReader::code(std::string_view name) {
-    return has(name) ? base::string_member(object_, name).value_or("") : "";
+    return has(name) ? base::text_in(object_, name) : "";
 }
 
 std::string RequestReader::text(std::string_view name) {

@@ -213,9 +213,9 @@ void Supervisor::on_ready_line(ChildId id, std::string_view line) {
         found->process->note("its first line on stdout is not the ready event");
         return;
     }
-    found->child.name = base::string_member(*object, "name").value_or("");
-    found->child.endpoint_id = base::string_member(*object, "id").value_or("");
-    found->child.ticket = base::string_member(*object, "ticket").value_or("");
+    found->child.name = base::text_in(*object, "name");
+    found->child.endpoint_id = base::text_in(*object, "id");
+    found->child.ticket = base::text_in(*object, "ticket");
     found->child.state = ChildState::ready;
     listener_(found->child, Event::ready);
 }

@@ -58,9 +58,7 @@ struct SupervisorControlTest : ::testing::Test {
         auto client = connected();
         return ask(client, request);
     }
-    static std::string text(const object& from, std::string_view member) {
-        return base::string_member(from, member).value_or("");
-    }
+    static std::string text(const object& from, std::string_view member) { return base::text_in(from, member); }
     static std::string error_of(const object& answer, std::string_view member) {
         const auto* error = answer.if_contains("error");
         return error != nullptr && error->is_object() ? text(error->get_object(), member) : "";

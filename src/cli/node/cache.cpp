@@ -74,15 +74,10 @@ std::string members_text(const object& row) {
 std::string meshes_table(const Terminal& terminal, const object& answer) {
     std::vector<std::vector<Cell>> rows;
     for_each_row(answer, "meshes", [&](const object& row) {
-        const boost::json::value* sides = row.if_contains("sides");
+        const std::size_t parts = array_in(row, "sides").size();
         std::size_t gateways = 0;
-        std::size_t parts = 0;
-        if (sides != nullptr && sides->is_array()) {
-            for (const boost::json::value& side : sides->get_array()) {
-                ++parts;
-                gateways += side.is_array() ? side.get_array().size() : 0;
-            }
-        }
+        for (const boost::json::value& side : array_in(row, "sides"))
+            gateways += side.is_array() ? side.get_array().size() : 0;
         rows.push_back(
             {{text_in(row, "mesh")},
              {std::to_string(gateways)},

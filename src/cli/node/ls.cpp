@@ -37,11 +37,6 @@ using boost::json::object;
 
 constexpr std::size_t kStateColumn = 8;
 
-std::size_t count_of(const object& row, std::string_view key) {
-    const boost::json::value* list = row.if_contains(key);
-    return list != nullptr && list->is_array() ? list->get_array().size() : 0;
-}
-
 // Self-reported health states, by node name.
 using States = std::map<std::string, std::string>;
 
@@ -55,9 +50,9 @@ States states_in(const object& directory) {
 
 // Liveness is reported by other nodes; health only by the node itself.
 Cell state_cell(const object& row, const States& states) {
-    const std::size_t accusers = count_of(row, "suspected_by");
+    const std::size_t accusers = array_in(row, "suspected_by").size();
     if (accusers > 0) return {"suspected by " + std::to_string(accusers), Tint::warn};
-    if (const auto* cut = row.if_contains("cut_off"); cut != nullptr && *cut == true) return {"cut off", Tint::warn};
+    if (flag_in(row, "cut_off")) return {"cut off", Tint::warn};
     const auto own = states.find(text_in(row, "name"));
     if (own == states.end() || own->second.empty() || own->second == "healthy") return {"ok", Tint::good};
     return {base::printable(own->second), own->second == "critical" ? Tint::bad : Tint::warn};
@@ -65,12 +60,9 @@ Cell state_cell(const object& row, const States& states) {
 
 // Prefers the first direct address, since all nodes of a mesh may share one relay.
 std::string address_of(const object& row) {
-    const boost::json::value* list = row.if_contains("addrs");
-    if (list != nullptr && list->is_array())
-        for (const boost::json::value& addr : list->get_array())
-            if (addr.is_string() && addr.get_string().find("://") == boost::json::string::npos)
-                return std::string(addr.get_string());
-    return std::string(first_in(row, "addrs"));
+    for (const std::string& addr : texts_in(row, "addrs"))
+        if (addr.find("://") == std::string::npos) return addr;
+    return first_in(row, "addrs");
 }
 
 std::vector<Cell> cells_of(const object& row, const States& states) {
@@ -78,7 +70,7 @@ std::vector<Cell> cells_of(const object& row, const States& states) {
     return {{base::printable(text_in(row, "name")), self ? Tint::bold : Tint::plain},
             {base::printable(text_in(row, "id").substr(0, 10)), Tint::dim},
             {base::printable(address_of(row))},
-            {std::to_string(count_of(row, "neighbors"))},
+            {std::to_string(array_in(row, "neighbors").size())},
             {short_number(real_in(row, "cpu_millicores") / 10.0)},
             {memory_text(number_in(row, "memory_kib"))},
             {duration_text(number_in(row, "age_ms"))},

@@ -22,9 +22,8 @@ constexpr std::size_t kReasonShown = 1000;  // Characters; more than any reason 
 
 std::string list_in(const object& from, std::string_view key) {
     std::string out;
-    if (const boost::json::value* list = from.if_contains(key); list != nullptr && list->is_array())
-        for (const boost::json::value& item : list->get_array())
-            if (item.is_string()) out += (out.empty() ? "" : ", ") + base::printable(item.get_string());
+    for (const std::string& item : texts_in(from, key))
+        out += (out.empty() ? "" : ", ") + base::printable(item);
     return out.empty() ? "nothing" : out;
 }
 

@@ -33,8 +33,8 @@ NodeView::NodeView(io::Runtime& runtime, std::filesystem::path data_dir, std::fu
 
 // Ignores "updated" events. They change nothing in this view, and a query for each would keep an idle node busy.
 void NodeView::on_event(const boost::json::object& event) {
-    const std::string kind = base::string_member(event, "event").value_or("");
-    const std::string id = base::string_member(event, "id").value_or("");
+    const std::string kind = base::text_in(event, "event");
+    const std::string id = base::text_in(event, "id");
     if (kind == "neighbor_up")
         neighbors_.insert(id);
     else if (kind == "neighbor_down")

@@ -31,14 +31,6 @@ namespace {
 constexpr base::Duration kStandInAfter = std::chrono::milliseconds(500);
 constexpr std::size_t kStandInsMax = 4;
 
-base::ErrorCode code_named(std::string_view text) {
-    using base::ErrorCode;
-    for (const ErrorCode code :
-         {ErrorCode::invalid, ErrorCode::not_found, ErrorCode::exhausted, ErrorCode::busy, ErrorCode::denied})
-        if (services::name(code) == text) return code;
-    return ErrorCode::failed;
-}
-
 // True if the node answers and its health is not critical.
 bool is_fit(io::ControlClient& client, base::Duration patience) {
     const auto line = client.ask(R"({"op":"health"})", patience);
@@ -117,7 +109,7 @@ base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration 
 base::Error error_in(const boost::json::object& answer, std::string_view who) {
     const boost::json::object* error = object_in(answer, "error");
     if (error == nullptr) return {base::ErrorCode::failed, std::string(who) + ": refused without a reason"};
-    return {code_named(text_in(*error, "code")), base::string_member(*error, "message").value_or("refused")};
+    return {services::error_code(text_in(*error, "code")), base::string_member(*error, "message").value_or("refused")};
 }
 
 bool is_ok(const boost::json::object& answer) {

@@ -29,7 +29,7 @@ protected:
         std::map<std::string, object> all;
         const object answer = ask(client, R"({"op":"ledger"})");
         for (const auto& row : answer.at("kinds").as_array())
-            all[base::string_member(row.as_object(), "kind").value_or("")] = row.as_object();
+            all[base::text_in(row.as_object(), "kind")] = row.as_object();
         return all;
     }
     std::uint64_t counter(const std::string& name) {

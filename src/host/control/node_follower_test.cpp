@@ -57,9 +57,7 @@ class NodeFollowerTest : public ::testing::Test {
 protected:
     NodeFollower::Handlers handlers() {
         return {[this] { ++opened_; },
-                [this](const boost::json::object& event) {
-                    events_.push_back(base::string_member(event, "event").value_or(""));
-                },
+                [this](const boost::json::object& event) { events_.push_back(base::text_in(event, "event")); },
                 [this](Query question, std::string_view) { answers_.push_back(question); },
                 [this](const base::Error& error) { lost_.push_back(error.message); }};
     }

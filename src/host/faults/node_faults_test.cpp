@@ -69,7 +69,7 @@ struct NodeFaultsTest : ::testing::Test {
     static ControlClient client_of(const FaultyNode& node) { return *ControlClient::connect(node.temp.path(), 5s); }
     static std::string error_of(const object& answer) {
         const auto* error = answer.if_contains("error");
-        return error == nullptr ? "" : base::string_member(error->as_object(), "message").value_or("");
+        return error == nullptr ? "" : base::text_in(error->as_object(), "message");
     }
 
     Runtime runtime;

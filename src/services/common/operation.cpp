@@ -76,11 +76,7 @@ std::string Arguments::text(std::string_view name) const {
 }
 
 std::vector<std::string> Arguments::texts(std::string_view name) const {
-    std::vector<std::string> all;
-    if (has(name))
-        for (const boost::json::value& one : at(name).get_array())
-            all.emplace_back(one.get_string());
-    return all;
+    return base::texts_in(given_, parameter(name).name);
 }
 
 void Call::run(const Reply& reply) const {
@@ -125,10 +121,9 @@ base::Result<boost::json::object> decode_control_answer(std::string_view subject
     const boost::json::value* ok = object->if_contains("ok");
     if (ok == nullptr || !ok->is_bool()) return base::fail(prefix + "an answer without 'ok'");
     if (!ok->get_bool()) {
-        const boost::json::value* error = object->if_contains("error");
-        const boost::json::object detail =
-            error != nullptr && error->is_object() ? error->get_object() : boost::json::object();
-        return base::fail(error_code(base::string_member(detail, "code").value_or("")),
+        const boost::json::object* error = base::object_in(*object, "error");
+        const boost::json::object detail = error != nullptr ? *error : boost::json::object();
+        return base::fail(error_code(base::text_in(detail, "code")),
                           base::string_member(detail, "message").value_or(prefix + "refused without a reason"));
     }
     object->erase("ok");

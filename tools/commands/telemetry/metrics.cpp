@@ -69,9 +69,7 @@ struct Sample {
 
 std::vector<Sample> history_of(const object& series) {
     std::vector<Sample> out;
-    const boost::json::value* history = series.if_contains("history");
-    if (history == nullptr || !history->is_array()) return out;
-    for (const boost::json::value& item : history->get_array()) {
+    for (const boost::json::value& item : array_in(series, "history")) {
         const std::vector<double> point = numbers_of(&item);
         if (point.size() == 3) out.push_back({point[0] / 1e6, point[1], point[2]});
     }

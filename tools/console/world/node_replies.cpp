@@ -22,34 +22,22 @@ const json::array* list_of(const json::object& object, std::string_view name) {
     return value != nullptr ? value->if_array() : nullptr;
 }
 
+std::vector<std::string> texts_of(const json::object& object, std::string_view name) {
+    std::vector<std::string> out = base::texts_in(object, name);
+    out.resize(std::min(out.size(), kIdsOfRowMax));
+    return out;
+}
+
 std::vector<base::EndpointId> ids_of(const json::object& object, std::string_view name) {
     std::vector<base::EndpointId> out;
-    const json::array* list = list_of(object, name);
-    for (std::size_t i = 0; list != nullptr && i < list->size() && out.size() < kIdsOfRowMax; ++i) {
-        const json::string* text = (*list)[i].if_string();
-        if (const auto id = text != nullptr ? base::EndpointId::parse({text->data(), text->size()})
-                                            : base::Result<base::EndpointId>(base::invalid("no id"))) {
-            out.push_back(*id);
-        }
-    }
+    for (const std::string& text : texts_of(object, name))
+        if (const auto id = base::EndpointId::parse(text)) out.push_back(*id);
     return out;
-}
-
-std::vector<std::string> texts_of(const json::object& object, std::string_view name) {
-    std::vector<std::string> out;
-    const json::array* list = list_of(object, name);
-    for (std::size_t i = 0; list != nullptr && i < list->size() && out.size() < kIdsOfRowMax; ++i)
-        if (const json::string* text = (*list)[i].if_string()) out.emplace_back(text->data(), text->size());
-    return out;
-}
-
-std::uint64_t number(const json::object& object, std::string_view name) {
-    return base::unsigned_member(object, name).value_or(0);
 }
 
 std::uint32_t small_number(const json::object& object, std::string_view name) {
     return static_cast<std::uint32_t>(
-        std::min<std::uint64_t>(number(object, name), std::numeric_limits<std::uint32_t>::max()));
+        std::min<std::uint64_t>(base::number_in(object, name), std::numeric_limits<std::uint32_t>::max()));
 }
 
 Load load_of(const json::object& object) {
@@ -64,36 +52,36 @@ KnownVia via_of(std::string_view text) {
 base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint now) {
     const json::object* object = value.if_object();
     const auto id = object != nullptr
-                        ? base::EndpointId::parse(base::string_member(*object, "id").value_or(""))
+                        ? base::EndpointId::parse(base::text_in(*object, "id"))
                         : base::Result<base::EndpointId>(base::invalid("directory: a row is not an object"));
     if (!id) return tl::unexpected(id.error());
     DirectoryRow row;
     row.id = *id;
     Digest& digest = row.digest;
-    digest.name = base::string_member(*object, "name").value_or("");
-    digest.mesh = base::string_member(*object, "mesh").value_or("");
-    digest.type = base::string_member(*object, "type").value_or("");
+    digest.name = base::text_in(*object, "name");
+    digest.mesh = base::text_in(*object, "mesh");
+    digest.type = base::text_in(*object, "type");
     if (digest.name.empty() || digest.mesh.empty())
         return base::invalid("directory: the row of " + id->short_hex() + " has no name or no mesh");
     digest.addrs = texts_of(*object, "addrs");
     digest.neighbors = ids_of(*object, "neighbors");
     digest.load = load_of(*object);
-    digest.sequence = number(*object, "sequence");
-    digest.started_unix_ms = number(*object, "started_unix_ms");
-    digest.messages_sent = number(*object, "messages_sent");
-    digest.messages_received = number(*object, "messages_received");
-    digest.heard = now - std::chrono::milliseconds(std::min(number(*object, "age_ms"), kAgeMsMax));
-    digest.via = via_of(base::string_member(*object, "known_via").value_or(""));
+    digest.sequence = base::number_in(*object, "sequence");
+    digest.started_unix_ms = base::number_in(*object, "started_unix_ms");
+    digest.messages_sent = base::number_in(*object, "messages_sent");
+    digest.messages_received = base::number_in(*object, "messages_received");
+    digest.heard = now - std::chrono::milliseconds(std::min(base::number_in(*object, "age_ms"), kAgeMsMax));
+    digest.via = via_of(base::text_in(*object, "known_via"));
     row.suspected_by = ids_of(*object, "suspected_by");
     return row;
 }
 
 std::optional<LinkPath> path_of(const json::object& neighbor) {
     constexpr std::string_view kRelay = "relay ";
-    const std::string remote = base::string_member(neighbor, "remote").value_or("");
+    const std::string remote = base::text_in(neighbor, "remote");
     if (remote.empty()) return std::nullopt;
     return LinkPath{remote.starts_with(kRelay) ? base::printable(remote.substr(kRelay.size()), kIssueTextMax) : "",
-                    std::min(number(neighbor, "rtt_us"), kAgeMsMax)};
+                    std::min(base::number_in(neighbor, "rtt_us"), kAgeMsMax)};
 }
 
 using Kind = MeshEvent::Kind;
@@ -112,12 +100,11 @@ constexpr std::array<std::pair<std::string_view, Kind>, 13> kKinds{{{"joined", K
                                                                     {"invariant_kept", Kind::invariant_kept}}};
 
 std::string invariant_text(const json::object& object, Kind kind) {
-    const std::string invariant = base::string_member(object, "invariant").value_or("");
+    const std::string invariant = base::text_in(object, "invariant");
     return kind == Kind::invariant_kept
-               ? "the invariant of '" + base::string_member(object, "kind").value_or("") +
-                     "' is kept again: " + invariant
-               : std::to_string(number(object, "alive")) + " '" + base::string_member(object, "kind").value_or("") +
-                     "', allowed " + std::to_string(number(object, "limit")) + ": " + invariant;
+               ? "the invariant of '" + base::text_in(object, "kind") + "' is kept again: " + invariant
+               : std::to_string(base::number_in(object, "alive")) + " '" + base::text_in(object, "kind") +
+                     "', allowed " + std::to_string(base::number_in(object, "limit")) + ": " + invariant;
 }
 
 }  // namespace
@@ -150,11 +137,10 @@ base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line) 
     for (std::size_t i = 0; i < list->size() && out.size() < kIdsOfRowMax; ++i) {
         const json::object* row = (*list)[i].if_object();
         const auto id = row != nullptr
-                            ? base::EndpointId::parse(base::string_member(*row, "id").value_or(""))
+                            ? base::EndpointId::parse(base::text_in(*row, "id"))
                             : base::Result<base::EndpointId>(base::invalid("status: a neighbour is not an object"));
         if (!id) return tl::unexpected(id.error());
-        const json::value* eager = row->if_contains("eager");
-        out.push_back({*id, eager != nullptr && eager->is_bool() && eager->get_bool(), path_of(*row)});
+        out.push_back({*id, base::flag_in(*row, "eager"), path_of(*row)});
     }
     return out;
 }
@@ -163,18 +149,17 @@ base::Result<std::vector<IssueFact>> decode_issues(std::string_view line) {
     const auto object = base::parse_json_object("status", line);
     if (!object) return tl::unexpected(object.error());
     std::vector<IssueFact> out;
-    const json::value* health = object->if_contains("health");
-    const json::array* list =
-        health != nullptr && health->is_object() ? list_of(health->get_object(), "issues") : nullptr;
+    const json::object* health = base::object_in(*object, "health");
+    const json::array* list = health != nullptr ? list_of(*health, "issues") : nullptr;
     for (std::size_t i = 0; list != nullptr && i < list->size() && out.size() < kIssuesOfAnswerMax; ++i) {
         const json::object* row = (*list)[i].if_object();
-        const std::string code = row != nullptr ? base::string_member(*row, "code").value_or("") : "";
+        const std::string code = row != nullptr ? base::text_in(*row, "code") : "";
         if (code.empty()) return base::invalid("status: an issue has no code");
         IssueFact& issue = out.emplace_back();
         issue.code = base::printable(code);
-        issue.subject = base::printable(base::string_member(*row, "subject").value_or(""), kIssueTextMax);
+        issue.subject = base::printable(base::text_in(*row, "subject"), kIssueTextMax);
         issue.severity = base::string_member(*row, "severity") == "critical" ? Severity::critical : Severity::warning;
-        issue.text = base::string_member(*row, "text").value_or("").substr(0, kIssueTextMax);
+        issue.text = base::text_in(*row, "text").substr(0, kIssueTextMax);
     }
     return out;
 }
@@ -184,34 +169,33 @@ std::optional<LoadFact> decode_load(std::string_view line) {
     const json::value* load = object ? object->if_contains("load") : nullptr;
     const json::value* counters = object ? object->if_contains("counters") : nullptr;
     if (load == nullptr || !load->is_object() || counters == nullptr || !counters->is_object()) return std::nullopt;
-    const LoadFact out{load_of(load->get_object()), number(counters->get_object(), "gossip.payload_sent"),
-                       number(counters->get_object(), "gossip.payload_received")};
+    const LoadFact out{load_of(load->get_object()), base::number_in(counters->get_object(), "gossip.payload_sent"),
+                       base::number_in(counters->get_object(), "gossip.payload_received")};
     return out.load.memory_kib == 0 ? std::nullopt : std::optional(out);  // It has not measured yet.
 }
 
 std::optional<MeshEvent> decode_event(const json::object& object) {
-    const std::string word = base::string_member(object, "event").value_or("");
+    const std::string word = base::text_in(object, "event");
     const auto found = std::find_if(kKinds.begin(), kKinds.end(), [&](const auto& kind) { return kind.first == word; });
     if (found == kKinds.end()) return std::nullopt;
     MeshEvent out;
     out.kind = found->second;
-    out.name = base::string_member(object, "name").value_or("");
+    out.name = base::text_in(object, "name");
     if (out.kind == Kind::invariant_broken || out.kind == Kind::invariant_kept) {
-        out.name = base::string_member(object, "kind").value_or("");
+        out.name = base::text_in(object, "kind");
         out.detail = invariant_text(object, out.kind);
         return out;
     }
     if (out.kind == Kind::mesh_appeared || out.kind == Kind::mesh_gone) {
-        out.detail = base::string_member(object, "mesh").value_or("");
+        out.detail = base::text_in(object, "mesh");
         return out;
     }
-    const auto id = base::EndpointId::parse(base::string_member(object, "id").value_or(""));
+    const auto id = base::EndpointId::parse(base::text_in(object, "id"));
     if (!id) return std::nullopt;
     out.id = *id;
     out.who = ids_of(object, "accusers");
-    if (const auto accuser = base::EndpointId::parse(base::string_member(object, "accuser").value_or("")))
-        out.who = {*accuser};
-    out.detail = base::string_member(object, "reason").value_or("");
+    if (const auto accuser = base::EndpointId::parse(base::text_in(object, "accuser"))) out.who = {*accuser};
+    out.detail = base::text_in(object, "reason");
     return out;
 }
 
