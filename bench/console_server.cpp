@@ -24,16 +24,9 @@ class NoSupervisor final : public console::SupervisorClient {
 public:
     [[nodiscard]] bool present() const override { return false; }
     [[nodiscard]] std::string why_not() const override { return "these nodes are simulated"; }
-    void spawn(const console::SpawnSpec&, Done done) override { refuse(done); }
-    void act(console::NodeAction, const std::string&, Done done) override { refuse(done); }
-    void bootstrap(const std::vector<console::MeshSpec>&, Done done) override { refuse(done); }
-    void log(const std::string&, std::uint64_t, Done done) override { refuse(done); }
-    void experiments(Done done) override { refuse(done); }
-    void experiment(const boost::json::object&, Done done) override { refuse(done); }
-    void stop_experiment(Done done) override { refuse(done); }
-
-private:
-    static void refuse(const Done& done) { done(base::fail(base::ErrorCode::not_found, "these nodes are simulated")); }
+    void ask(const boost::json::object&, Done done) override {
+        done(base::fail(base::ErrorCode::not_found, why_not()));
+    }
 };
 
 // One change after another, evenly; those that a busy loop missed are made up for.

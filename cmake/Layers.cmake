@@ -70,7 +70,8 @@ grapevine_place(cli src/cli ABOVE node_types EXTERNAL json)
 
 grapevine_place(chaos tools/chaos ABOVE base EXTERNAL json)
 grapevine_place(sim tools/sim ABOVE stack relay chaos EXTERNAL toml)
-grapevine_place(console tools/console ABOVE host EXTERNAL json sqlite)
+grapevine_place(supervisor_requests tools/supervisor/requests ABOVE services_common chaos)
+grapevine_place(console tools/console ABOVE host supervisor_requests EXTERNAL json sqlite)
 grapevine_place(tools tools ABOVE cli sim console EXTERNAL json)
 
 # Every test starts in the root of the sources and finds the programs through this environment.

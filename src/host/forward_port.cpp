@@ -1,6 +1,7 @@
 #include "host/forward_port.hpp"
 
 #include "host/stack/services.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/net/stream_sockets.hpp"
 
@@ -11,22 +12,21 @@ namespace {
 class ProgramSocket final : public forward::Socket {
 public:
     ProgramSocket(Runtime& runtime, Fd socket) : runtime_(runtime), socket_(std::move(socket)) {}
-    ~ProgramSocket() override { unwatch(); }
 
     base::Status watch(std::function<void()> readable) override {
-        const auto id = runtime_.watch(socket_.get(), std::move(readable));
-        watch_ = id.value_or(WatchId{});
-        return id ? base::Status() : tl::unexpected(id.error());
+        auto watch = runtime_.watch(socket_.get(), std::move(readable));
+        if (watch) watch_ = std::move(*watch);
+        return watch ? base::Status() : tl::unexpected(watch.error());
     }
-    void unwatch() override { runtime_.unwatch(watch_); }
+    void unwatch() override { watch_.reset(); }
     void pause_reading(std::function<void(const std::string&)> failed) override {
-        runtime_.pause_reading(watch_);
-        runtime_.when_failed(watch_, [this, failed = std::move(failed)] {
+        watch_.pause_reading();
+        watch_.when_failed([this, failed = std::move(failed)] {
             if (const int error = take_error(socket_); error != 0) failed(errno_text(error));
         });
     }
-    void resume_reading() override { runtime_.resume_reading(watch_); }
-    void when_writable(std::function<void()> writable) override { runtime_.when_writable(watch_, std::move(writable)); }
+    void resume_reading() override { watch_.resume_reading(); }
+    void when_writable(std::function<void()> writable) override { watch_.when_writable(std::move(writable)); }
 
     base::Result<std::optional<base::ByteView>> read(std::size_t bytes_max) override {
         const auto buffer = runtime_.scratch(bytes_max).first(bytes_max);
@@ -46,7 +46,7 @@ private:
     Runtime& runtime_;
     ConnectionRoom room_{2};
     Fd socket_;
-    WatchId watch_;
+    FdWatch watch_;
 };
 
 struct ProgramListener final : forward::Listener {
@@ -62,10 +62,7 @@ struct PendingDial final : forward::Pending, BackendDial {
 };
 
 struct PendingTask final : forward::Pending {
-    PendingTask(Runtime& of, TaskId id) : runtime(of), task(id) {}
-    ~PendingTask() override { runtime.cancel(task); }
-    Runtime& runtime;
-    TaskId task;
+    Task task;
 };
 
 base::Result<forward::SocketPtr> wrap_socket(Runtime& runtime, base::Result<Fd> socket) {
@@ -110,10 +107,12 @@ std::unique_ptr<forward::Pending> ForwardPort::connect(const wire::StreamAddr& b
 }
 
 std::unique_ptr<forward::Pending> ForwardPort::after(base::Duration delay, std::function<void()> work) {
-    Runtime& runtime = host_.runtime();
-    const TaskId task = delay == base::Duration() ? runtime.defer(std::move(work))
-                                                  : runtime.at(runtime.now() + delay, delay, std::move(work));
-    return std::make_unique<PendingTask>(runtime, task);
+    auto pending = std::make_unique<PendingTask>();
+    if (delay == base::Duration())
+        pending->task.defer(host_.runtime(), std::move(work));
+    else
+        pending->task.after(host_.runtime(), delay, delay, std::move(work));
+    return pending;
 }
 
 }  // namespace grapevine::io

@@ -86,11 +86,6 @@ Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
 
 Host::~Host() {
     in_turn_ = true;  // Makes touch() do nothing, in case the destructor of a member calls it.
-    for (const Socket& socket : sockets_)
-        runtime_.unwatch(socket.watch);
-    for (const auto& task : {turn_task_, finish_task_})
-        if (task) runtime_.cancel(*task);
-    if (timer_) runtime_.cancel(*timer_);
 }
 
 base::Status Host::create_endpoint(const HostConfig& config, const base::SecretKey& key) {
@@ -125,13 +120,13 @@ base::Status Host::watch_sockets(telemetry::Steps* boot) {
     telemetry::OpenSpan span = begin_step(boot, telemetry::spans::kAcceptLoopStarted);
     for (Socket& entry : sockets_) {
         UdpSocket& socket = *entry.udp;
-        const auto watch = runtime_.watch(socket.fd(), [this, &socket] { on_readable(socket, SocketRole::own); });
+        auto watch = runtime_.watch(socket.fd(), [this, &socket] { on_readable(socket, SocketRole::own); });
         if (!watch) {
             span.fail(watch.error().message);
             end_step(boot, std::move(span));
             return tl::unexpected(watch.error());
         }
-        entry.watch = *watch;
+        entry.watch = std::move(*watch);
     }
     const bool any = std::any_of(sockets_.begin(), sockets_.end(),
                                  [](const Socket& socket) { return socket.udp->local().is_unspecified(); });
@@ -164,7 +159,7 @@ forward::Forwarder& Host::forwarder() const {
 }
 
 void Host::touch() {
-    if (!in_turn_ && !turn_task_) turn_task_ = runtime_.defer([this] { turn(); });
+    if (!in_turn_ && !turn_task_.is_pending()) turn_task_.defer(runtime_, [this] { turn(); });
 }
 
 void Host::leave() {
@@ -193,8 +188,8 @@ void Host::on_readable(UdpSocket& socket, SocketRole role) {
             stack_->on_unreachable(remote, what, at);
             touch();
         });
-    if (timer_ && timer_when_ <= at) touch();
-    if (!turn_task_ && !finish_task_) arm();
+    if (timer_.is_pending() && timer_when_ <= at) touch();
+    if (!turn_task_.is_pending() && !finish_task_.is_pending()) arm();
 }
 
 void Host::take(const quic::ReceivedDatagram& datagram) {
@@ -204,7 +199,6 @@ void Host::take(const quic::ReceivedDatagram& datagram) {
 
 // Forwards received data immediately. The rest of the turn is deferred until the loop is idle.
 void Host::turn() {
-    turn_task_.reset();
     ++turns_;
     in_turn_ = true;
     open_side_sockets();
@@ -214,13 +208,12 @@ void Host::turn() {
         stack_->flush_data(now(), sink);
     } while (report_events() && ++round < kRoundsMax);
     in_turn_ = false;
-    if (!finish_task_) finish_task_ = runtime_.when_quiet([this] { finish_turn(); });
+    if (!finish_task_.is_pending()) finish_task_.when_quiet(runtime_, [this] { finish_turn(); });
 }
 
 void Host::finish_turn() {
-    finish_task_.reset();
     in_turn_ = true;
-    if (!timer_ || timer_when_ <= now())  // Otherwise nothing is due, or arm() handles it.
+    if (!timer_.is_pending() || timer_when_ <= now())  // Otherwise nothing is due, or arm() handles it.
         if (const auto due = stack_->next_deadline(); due && *due <= now()) stack_->on_deadline(now());
     sample_load();
     judge_lag();
@@ -293,19 +286,13 @@ bool Host::report_health() {
 // Each packet postpones the deadline slightly, so the timer is kept while it is within kRearmSlack.
 void Host::arm() {
     const auto next = stack_->next_deadline();
-    if (timer_ && next && *next >= timer_when_ && *next - timer_when_ <= Runtime::kRearmSlack) return;
-    if (timer_) {
-        runtime_.cancel(*timer_);
-        timer_.reset();
-    }
+    if (timer_.is_pending() && next && *next >= timer_when_ && *next - timer_when_ <= Runtime::kRearmSlack) return;
+    timer_.cancel();
     if (!next) return;
     if (*next <= now()) return touch();
     const base::Duration distance = *next - now();
     timer_when_ = *next;
-    timer_ = runtime_.at(*next, std::min(distance / 8, kTimerSlack), [this] {
-        timer_.reset();
-        touch();
-    });
+    timer_.at(runtime_, *next, std::min(distance / 8, kTimerSlack), [this] { touch(); });
 }
 
 void Host::sample_load() {

@@ -34,7 +34,7 @@
 #include "host/stack/stack_view.hpp"
 #include "host/telemetry/leak_watch.hpp"
 #include "host/telemetry/node_telemetry.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/interfaces.hpp"
 #include "platform/net/send_health.hpp"
 #include "platform/net/side_sockets.hpp"
@@ -146,7 +146,7 @@ public:
 private:
     struct Socket {
         std::unique_ptr<UdpSocket> udp;
-        WatchId watch{};
+        FdWatch watch{};
     };
 
     Host(Runtime& runtime, const HostConfig& config, HostListener& listener);
@@ -211,9 +211,9 @@ private:
     bool owes_left_ = false;  // The stack's Left event has not reached the listener yet.
     std::unique_ptr<InterfaceWatch> interfaces_;
     base::TimePoint load_due_{};
-    std::optional<TaskId> turn_task_;
-    std::optional<TaskId> finish_task_;
-    std::optional<TaskId> timer_;
+    Task turn_task_;
+    Task finish_task_;
+    Task timer_;
     base::TimePoint timer_when_{};
     bool in_turn_ = false;
     std::uint64_t turns_ = 0;

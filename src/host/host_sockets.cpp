@@ -171,12 +171,9 @@ void Host::open_side_sockets() {
 }
 
 void Host::await_writable(Socket& socket) {
-    const WatchId watch = socket.watch;
-    runtime_.when_writable(watch, [this, watch] {
-        const auto it = std::find_if(sockets_.begin(), sockets_.end(),
-                                     [&](const Socket& candidate) { return candidate.watch == watch; });
-        it->udp->on_writable();
-        if (it->udp->blocked()) await_writable(*it);
+    socket.watch.when_writable([this, &socket] {
+        socket.udp->on_writable();
+        if (socket.udp->blocked()) await_writable(socket);
         touch();
     });
 }

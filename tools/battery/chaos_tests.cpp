@@ -13,7 +13,7 @@
 #include "tools/chaos/soak.hpp"
 #include "tools/chaos/truth.hpp"
 #include "tools/commands/chaos/arena.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 

@@ -15,7 +15,7 @@
 #include "platform/files/files.hpp"
 #include "services/admission/core/authority.hpp"
 #include "tools/commands/chaos/arena.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 
@@ -32,7 +32,7 @@ constexpr std::uint64_t kVisitSeconds = 3600;  // Lifetime of a visitor ticket.
 base::Status Ground::look() {
     rng_ = base::Rng(seed_);
     repeated_ = 0;
-    const auto reply = apps::ask(connect_supervisor(parsed_), encode(ListRequest{}));
+    const auto reply = apps::ask(connect_supervisor(parsed_), R"({"op":"list"})");
     if (!reply) return tl::unexpected(reply.error());
     run_dir_ = text_in(reply->value, "run_dir");
     all_places_.clear();

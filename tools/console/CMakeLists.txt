@@ -1,4 +1,4 @@
-grapevine_layer(console DEPENDS host EXTERNAL json sqlite)
+grapevine_layer(console DEPENDS host supervisor_requests EXTERNAL json sqlite)
 
 # The schema of the API is built in, from the file that people read.
 set(openapi_source "${CMAKE_CURRENT_SOURCE_DIR}/openapi.json")

@@ -4,137 +4,99 @@
 #include <optional>
 #include <utility>
 
+#include <boost/json/serialize.hpp>
+
+#include "base/encoding.hpp"
 #include "base/ids.hpp"
 #include "base/json.hpp"
+#include "base/overloaded.hpp"
 #include "base/utf8.hpp"
-#include "tools/console/action_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::console {
 namespace {
 
 namespace json = boost::json;
 
-constexpr std::array kActions{NodeAction::stop, NodeAction::kill, NodeAction::restart, NodeAction::wedge,
-                              NodeAction::resume};
-
-httpd::HttpResponse refuse(const BadBody& bad) {
-    return httpd::http_error(400, bad.message, bad.field);
+// The member at fault is the first that the error quotes (supervisor_request.hpp).
+httpd::HttpResponse refuse(const std::string& message) {
+    const std::size_t begin = message.find('\'') + 1;
+    return httpd::http_error(400, message, begin == 0 ? "" : message.substr(begin, message.find('\'', begin) - begin));
 }
 
-std::string text_of(const json::object& detail, std::string_view name) {
-    return base::text_in(detail, name);
-}
-
-std::optional<NodeAction> action_of(std::string_view word) {
-    for (const NodeAction action : kActions)
-        if (name(action) == word) return action;
-    return std::nullopt;
+// Describes a request for the timeline.
+std::string words_of(const apps::SupervisorRequest& request, const json::object& detail) {
+    const auto spawn = [](const apps::SpawnRequest& it) {
+        return "start " + std::to_string(it.count) + " more " + it.type + (it.count == 1 ? "" : "s") + " in " + it.mesh;
+    };
+    const auto experiment = [&](const apps::ExperimentRequest& it) {
+        return "run " + base::string_member(detail, "fault").value_or(std::string(name(it.kind)));
+    };
+    return "the console asked to " +
+           std::visit(base::Overloaded{
+                          spawn, experiment,
+                          [](const apps::BootstrapRequest&) { return std::string("start the missing nodes"); },
+                          [](const apps::ActionRequest& it) { return std::string(name(it.action)) + " this node"; },
+                          [](const auto&) { return std::string("stop the experiment"); }},
+                      request);
 }
 
 }  // namespace
 
 std::vector<httpd::HttpRoute> Actions::routes() {
     using Request = const httpd::HttpRequest&;
-    return {{"POST", "/api/spawn", [this](Request request) { return spawn(request); }},
-            {"POST", "/api/bootstrap", [this](Request request) { return bootstrap(request); }},
+    return {{"POST", "/api/spawn", [this](Request request) { return pass_on(request, "spawn", 201); }},
+            {"POST", "/api/bootstrap", [this](Request request) { return pass_on(request, "bootstrap", 200); }},
             {"POST", "/api/nodes/*", [this](Request request) { return act(request); }},
             {"POST", "/api/alerts/seen", [this](Request request) { return see(request); }},
-            {"POST", "/api/experiments", [this](Request request) { return experiment(request); }},
-            {"POST", "/api/experiments/stop", [this](Request request) { return stop_experiment(request); }}};
+            {"POST", "/api/experiments", [this](Request request) { return pass_on(request, "experiment", 201); }},
+            {"POST", "/api/experiments/stop", [this](Request it) { return pass_on(it, "experiment-stop", 200); }}};
 }
 
-httpd::HttpResponse Actions::begin(const httpd::HttpRequest& request, Intent intent, unsigned status,
-                                   std::function<void(SupervisorClient::Done)> start) {
+httpd::HttpResponse Actions::pass_on(const httpd::HttpRequest& request, const std::string& op, unsigned status,
+                                     const std::string& node) {
+    auto detail = base::parse_json_object("body", request.body.empty() ? "{}" : request.body);
+    if (!detail) return httpd::http_error(400, detail.error().message);
+    // The path alone chooses the operation and its node.
+    for (const auto& member : *detail)
+        if (!node.empty() || member.key() == "op")
+            return refuse("request: unknown member '" + base::printable(member.key()) + "'");
+    if (!node.empty()) (*detail)["node"] = node;
+    json::object asked = *detail;
+    asked["op"] = op;
+    const auto decoded = apps::decode_supervisor_request(json::serialize(asked));
+    if (!decoded) return refuse(decoded.error().message);
     if (!supervisor_.present()) {
         const base::Error none{base::ErrorCode::not_found, "no supervisor: " + supervisor_.why_not()};
-        audit_.add(moment_().wall, request.peer, intent.what, std::move(intent.detail), none.message);
+        audit_.add(moment_().wall, request.peer, op, *detail, none.message);
         return httpd::error_response(none);
     }
     httpd::HttpResponse out;
-    out.later = [this, peer = request.peer, intent = std::move(intent), status,
-                 start = std::move(start)](httpd::HttpExchange exchange) {
-        world_.on_note(
-            {0, 0, "action", text_of(intent.detail, "node"), text_of(intent.detail, "mesh"), intent.words, {}},
-            moment_());
-        start([this, peer, intent, status, exchange](base::Result<json::object> answer) {
-            audit_.add(moment_().wall, peer, intent.what, intent.detail, answer ? "done" : answer.error().message);
+    out.later = [=, this, peer = request.peer](httpd::HttpExchange exchange) {
+        world_.on_note({0, 0, "action", node, base::text_in(asked, "mesh"), words_of(*decoded, asked), {}}, moment_());
+        supervisor_.ask(asked, [=, this](base::Result<json::object> answer) {
+            audit_.add(moment_().wall, peer, op, *detail, answer ? "done" : answer.error().message);
             reply_(exchange, answer ? httpd::json_response(*answer, status) : httpd::error_response(answer.error()));
         });
     };
     return out;
 }
 
-httpd::HttpResponse Actions::spawn(const httpd::HttpRequest& request) {
-    auto intent = decode_spawn(request.body);
-    if (!intent) return refuse(intent.error());
-    json::object detail{{"mesh", intent->mesh},
-                        {"type", intent->type},
-                        {"count", intent->count},
-                        {"cpu_millicores", intent->cpu_millicores},
-                        {"memory_kib", intent->memory_kib}};
-    std::string words = std::to_string(intent->count) + " more " + intent->type + (intent->count == 1 ? "" : "s") +
-                        " in " + intent->mesh + " requested in the console";
-    return begin(request, {"spawn", std::move(words), std::move(detail)}, 201,
-                 [this, intent = std::move(*intent)](SupervisorClient::Done done) {
-                     supervisor_.spawn(intent, std::move(done));
-                 });
-}
-
-httpd::HttpResponse Actions::bootstrap(const httpd::HttpRequest& request) {
-    auto meshes = decode_bootstrap(request.body);
-    if (!meshes) return refuse(meshes.error());
-    json::object detail;
-    for (const MeshSpec& mesh : *meshes) {
-        json::object types;
-        for (const TypeSpec& type : mesh.per_mesh)
-            types[type.type] = type.count;
-        detail[mesh.mesh] = std::move(types);
-    }
-    return begin(
-        request,
-        {"bootstrap", "missing nodes of " + std::to_string(meshes->size()) + " meshes requested in the console",
-         std::move(detail)},
-        200, [this, meshes = std::move(*meshes)](SupervisorClient::Done done) {
-            supervisor_.bootstrap(meshes, std::move(done));
-        });
-}
-
 // "ID/ACTION".
 httpd::HttpResponse Actions::act(const httpd::HttpRequest& request) {
     const std::size_t slash = request.rest.find('/');
     const auto id = base::EndpointId::parse(request.rest.substr(0, slash));
-    const auto action =
-        slash == std::string::npos ? std::nullopt : action_of(std::string_view(request.rest).substr(slash + 1));
-    if (!action) return httpd::http_error(404, "no such path: use /api/nodes/ID/{stop,kill,restart,wedge,resume}");
-    if (!id) return httpd::http_error(400, id.error().message, "id");
-    if (const auto nothing = decode_nothing(request.body); !nothing) return refuse(nothing.error());
-    const std::string word(name(*action));
-    return begin(request, {word, word + " requested in the console", {{"node", id->hex()}}}, 200,
-                 [this, action = *action, node = id->hex()](SupervisorClient::Done done) {
-                     supervisor_.act(action, node, std::move(done));
-                 });
-}
-
-httpd::HttpResponse Actions::experiment(const httpd::HttpRequest& request) {
-    auto asked = decode_experiment(request.body);
-    if (!asked) return refuse(asked.error());
-    const std::string fault = text_of(*asked, "fault");
-    const std::string what = fault.empty() ? text_of(*asked, "kind") : fault;
-    return begin(
-        request, {"experiment", what + " requested in the console", *asked}, 201,
-        [this, asked = *asked](SupervisorClient::Done done) { supervisor_.experiment(asked, std::move(done)); });
-}
-
-httpd::HttpResponse Actions::stop_experiment(const httpd::HttpRequest& request) {
-    if (const auto nothing = decode_nothing(request.body); !nothing) return refuse(nothing.error());
-    return begin(request, {"experiment-stop", "end of the experiment requested in the console", {}}, 200,
-                 [this](SupervisorClient::Done done) { supervisor_.stop_experiment(std::move(done)); });
+    const std::string action = slash == std::string::npos ? "" : request.rest.substr(slash + 1);
+    if (std::ranges::count(apps::kActions, action) == 0)
+        return httpd::http_error(404, "no such path: /api/nodes/ID/ and stop, kill, restart, wedge or resume");
+    return id ? pass_on(request, action, 200, id->hex()) : httpd::http_error(400, id.error().message, "id");
 }
 
 // Marks an alert as seen. This is local to the console and needs no supervisor.
 httpd::HttpResponse Actions::see(const httpd::HttpRequest& request) {
-    const auto alert = decode_seen(request.body);
-    if (!alert) return refuse(alert.error());
+    const auto body = base::parse_json_object("body", request.body);
+    const auto alert = body && body->size() == 1 ? base::string_member(*body, "alert") : std::nullopt;
+    if (!alert) return httpd::http_error(400, R"(body: must be {"alert":ID})", "alert");
     const bool known = world_.on_alert_seen(*alert, moment_());
     audit_.add(moment_().wall, request.peer, "seen", {{"alert", base::repaired_utf8(*alert)}},
                known ? "done" : "no such alert");

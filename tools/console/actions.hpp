@@ -32,21 +32,12 @@ public:
     std::vector<httpd::HttpRoute> routes();
 
 private:
-    httpd::HttpResponse spawn(const httpd::HttpRequest& request);
-    httpd::HttpResponse bootstrap(const httpd::HttpRequest& request);
     httpd::HttpResponse act(const httpd::HttpRequest& request);
     httpd::HttpResponse see(const httpd::HttpRequest& request);
-    httpd::HttpResponse experiment(const httpd::HttpRequest& request);
-    httpd::HttpResponse stop_experiment(const httpd::HttpRequest& request);
-    // Describes a request: as text for the timeline, and in detail for the audit log.
-    struct Intent {
-        std::string what;
-        std::string words;
-        boost::json::object detail;
-    };
-    // `start` sends the request to the supervisor. The answer is logged and returned with `status`.
-    httpd::HttpResponse begin(const httpd::HttpRequest& request, Intent intent, unsigned status,
-                              std::function<void(SupervisorClient::Done)> start);
+    // Passes the body to the supervisor as the operation `op`, on `node` if there is one. Its answer is logged, and
+    // returned with `status`.
+    httpd::HttpResponse pass_on(const httpd::HttpRequest& request, const std::string& op, unsigned status,
+                                const std::string& node = {});
 
     SupervisorClient& supervisor_;
     WorldInput& world_;

@@ -8,6 +8,7 @@
 
 #include "host/http/served_certificate.hpp"
 #include "platform/log/audit_log.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/console/actions.hpp"
 #include "tools/console/collector/open_metrics.hpp"
 #include "tools/console/collector/series_metrics.hpp"
@@ -65,11 +66,7 @@ public:
           api_(parts()),
           members_(parts(), audit_) {}
 
-    ~RunningConsole() override {
-        flush();
-        for (const auto& task : {pulse_, flush_})
-            if (task) runtime_.cancel(*task);
-    }
+    ~RunningConsole() override { flush(); }
 
     base::Status load_certificate(const io::TlsFiles& files) {
         if (files.certificate_file.empty()) return {};
@@ -154,7 +151,7 @@ public:
     void changed() override {
         tell_alerts();
         live_.on_change(moment());
-        if (!flush_ && world_.timeline().last_seq() != flushed_) flush_later(kFlushAfter);
+        if (!flush_.is_pending() && world_.timeline().last_seq() != flushed_) flush_later(kFlushAfter);
         arm();
     }
 
@@ -225,10 +222,7 @@ private:
     }
 
     void flush_later(base::Duration delay) {
-        flush_ = runtime_.at(runtime_.now() + delay, delay / 4, [this] {
-            flush_.reset();
-            flush();
-        });
+        flush_.after(runtime_, delay, delay / 4, [this] { flush(); });
     }
 
     void flush() {
@@ -241,7 +235,7 @@ private:
             return;
         }
         world_.on_source("store", SourceState::down, stored.error().message, moment());
-        if (!flush_) flush_later(kFlushAgain);
+        if (!flush_.is_pending()) flush_later(kFlushAgain);
     }
 
     void open_live(httpd::HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
@@ -273,11 +267,10 @@ private:
         auto due = base::earliest(world_.next_deadline(), live_.next_deadline());
         due = base::earliest(due, alerts_.next_deadline());
         if (due == armed_) return;
-        if (pulse_) runtime_.cancel(*std::exchange(pulse_, std::nullopt));
+        pulse_.cancel();
         armed_ = due;
         if (due) {
-            pulse_ = runtime_.at(*due, std::chrono::milliseconds(5), [this] {
-                pulse_.reset();
+            pulse_.at(runtime_, *due, std::chrono::milliseconds(5), [this] {
                 armed_.reset();
                 pulse();
             });
@@ -418,8 +411,8 @@ private:
     AlertNotices alerts_;
     std::function<void(const AlertNotice&)> on_alert_;
     std::uint64_t flushed_ = 0;
-    std::optional<io::TaskId> flush_;
-    std::optional<io::TaskId> pulse_;
+    io::Task flush_;
+    io::Task pulse_;
     std::optional<base::TimePoint> armed_;
 };
 

@@ -211,9 +211,11 @@ httpd::HttpResponse ConsoleApi::node_log(const base::EndpointId& id, const httpd
         return httpd::http_error(404, "no supervisor keeps the log of this node: " + parts_.supervisor.why_not());
     httpd::HttpResponse response;
     response.later = [this, id, count = *lines](httpd::HttpExchange exchange) {
-        parts_.supervisor.log(id.hex(), count, [this, exchange](const base::Result<json::object>& answer) {
-            parts_.reply(exchange, answer ? httpd::json_response(*answer) : httpd::error_response(answer.error()));
-        });
+        parts_.supervisor.ask(
+            {{"op", "logs"}, {"node", id.hex()}, {"lines", count}},
+            [this, exchange](const base::Result<json::object>& answer) {
+                parts_.reply(exchange, answer ? httpd::json_response(*answer) : httpd::error_response(answer.error()));
+            });
     };
     return response;
 }
@@ -295,7 +297,7 @@ httpd::HttpResponse ConsoleApi::experiments() {
     if (!parts_.supervisor.present()) return httpd::http_error(404, "no supervisor: " + parts_.supervisor.why_not());
     httpd::HttpResponse response;
     response.later = [this](httpd::HttpExchange exchange) {
-        parts_.supervisor.experiments([this, exchange](const base::Result<json::object>& answer) {
+        parts_.supervisor.ask({{"op", "experiments"}}, [this, exchange](const base::Result<json::object>& answer) {
             parts_.reply(exchange, answer ? httpd::json_response(*answer) : httpd::error_response(answer.error()));
         });
     };

@@ -7,6 +7,7 @@
 
 #include <boost/json.hpp>
 
+#include "base/json.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "tools/console/collector/open_metrics_testing.hpp"
 #include "tools/console/http/gunzip.hpp"
@@ -25,36 +26,25 @@ class FakeSupervisor : public SupervisorClient {
 public:
     [[nodiscard]] bool present() const override { return present_; }
     [[nodiscard]] std::string why_not() const override { return present_ ? "" : "none runs"; }
-    void spawn(const SpawnSpec& spec, Done done) override {
-        asked_ = "spawn " + spec.mesh + "." + spec.type;
-        spec.count > 5 ? done(base::fail(base::ErrorCode::exhausted, "5 at most"))
-                       : done(json::object{{"nodes", json::array{process()}}});
+    void ask(const json::object& request, Done done) override {
+        asked_ = json::serialize(request);
+        done(answer(request));
     }
-    void act(NodeAction action, const std::string& node, Done done) override {
-        asked_ = std::string(name(action)) + " " + node;
-        done(json::object{{"node", process()}});
+    static base::Result<json::object> answer(const json::object& request) {
+        const std::string op = base::text_in(request, "op");
+        if (base::number_in(request, "count") > 5) return base::fail(base::ErrorCode::exhausted, "5 at most");
+        if (base::text_in(request, "kind") == "test") return base::fail(base::ErrorCode::busy, "one is at work");
+        if (op == "spawn") return json::object{{"nodes", json::array{process()}}};
+        if (op == "bootstrap") return json::object{{"started", json::array{process()}}, {"present", json::array{}}};
+        if (op == "logs") return json::object{{"lines", json::array{"one"}}};
+        if (op == "experiment" || op == "experiment-stop") return json::object{{"run", run()}};
+        if (op != "experiments") return json::object{{"node", process()}};
+        return json::object{{"allows_faults", true},
+                            {"primitives", json::array{}},
+                            {"tests", json::array{json::object{{"name", "one"}, {"summary", "does it"}}}},
+                            {"why_no_tests", nullptr},
+                            {"runs", json::array{run()}}};
     }
-    void bootstrap(const std::vector<MeshSpec>& meshes, Done done) override {
-        asked_ = "bootstrap " + std::to_string(meshes.size());
-        done(json::object{{"started", json::array{process()}}, {"present", json::array{}}});
-    }
-    void log(const std::string& node, std::uint64_t lines, Done done) override {
-        asked_ = "log " + node + " " + std::to_string(lines);
-        done(json::object{{"lines", json::array{"one"}}});
-    }
-    void experiments(Done done) override {
-        done(json::object{{"allows_faults", true},
-                          {"primitives", json::array{}},
-                          {"tests", json::array{json::object{{"name", "one"}, {"summary", "does it"}}}},
-                          {"why_no_tests", nullptr},
-                          {"runs", json::array{run()}}});
-    }
-    void experiment(const json::object& asked, Done done) override {
-        asked_ = json::serialize(asked);
-        asked.at("kind") == "test" ? done(base::fail(base::ErrorCode::busy, "one is at work"))
-                                   : done(json::object{{"run", run()}});
-    }
-    void stop_experiment(Done done) override { done(json::object{{"run", run()}}); }
     static json::object run() {
         return {{"id", 1},
                 {"kind", "chaos-run"},
@@ -203,7 +193,8 @@ TEST_F(ConsoleTest, EveryAnswerIsAsTheSchemaSays) {
             checked(client, get(absent), "404", "Error");
         checked(client, get("/api/experiments"), "200", "Experiments");
         checked(client, post("/api/experiments", R"({"kind":"chaos-run","fault":"kill-node"})"), "201", "Experimented");
-        EXPECT_EQ(supervisor_.asked_, R"({"kind":"chaos-run","fault":"kill-node"})");
+        EXPECT_EQ(supervisor_.asked_, R"({"kind":"chaos-run","fault":"kill-node","op":"experiment"})");
+        checked(client, post("/api/experiments/stop", R"({"op":"list"})"), "400", "Error");
         checked(client, post("/api/experiments/stop", "{}"), "200", "Experimented");
         checked(client, post("/api/experiments", R"({"kind":"test"})"), "503", "Error");
         checked(client, post("/api/experiments", R"({"fault":"kill-node"})"), "400", "Error");

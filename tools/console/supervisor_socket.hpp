@@ -13,7 +13,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
-#include <map>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,7 +23,7 @@
 #include <boost/json/object.hpp>
 
 #include "base/result.hpp"
-#include "host/control/control_ask.hpp"
+#include "host/control/control_stream.hpp"
 #include "platform/loop/runtime.hpp"
 #include "tools/console/supervisor_client.hpp"
 #include "tools/console/world/world_input.hpp"
@@ -54,46 +54,32 @@ public:
     // An empty `directory` selects the only running supervisor.
     SupervisorSocket(io::Runtime& runtime, std::filesystem::path directory)
         : runtime_(runtime), given_(std::move(directory)) {}
-    ~SupervisorSocket() override;
-    SupervisorSocket(const SupervisorSocket&) = delete;
-    SupervisorSocket& operator=(const SupervisorSocket&) = delete;
 
     // Starts looking for the supervisor.
     void start(Told told);
 
     [[nodiscard]] bool present() const override { return open_; }
     [[nodiscard]] std::string why_not() const override { return open_ ? std::string{} : why_not_; }
-    void spawn(const SpawnSpec& spec, Done done) override;
-    void act(NodeAction action, const std::string& node, Done done) override;
-    void bootstrap(const std::vector<MeshSpec>& meshes, Done done) override;
-    void log(const std::string& node, std::uint64_t lines, Done done) override;
-    void experiments(Done done) override;
-    void experiment(const boost::json::object& asked, Done done) override;
-    void stop_experiment(Done done) override;
+    void ask(const boost::json::object& request, Done done) override;
 
 private:
     void connect();
     [[nodiscard]] base::Result<std::filesystem::path> find() const;
     void lose(const std::string& why);
-    void on_readable();
-    bool on_line(std::string_view line);
+    void on_line(std::string_view line);
     void tell(const boost::json::object& process);
-    void ask(const boost::json::object& request, const Done& done);
-    void close();
 
     io::Runtime& runtime_;
     std::filesystem::path given_;
     Told told_;
     std::filesystem::path directory_;
-    std::optional<io::ControlClient> client_;
-    std::optional<io::WatchId> watch_;
-    std::optional<io::TaskId> retry_;
+    io::ControlStream events_{runtime_, io::ControlPeer::supervisor};
+    io::Task retry_;
     base::Duration retry_after_ = kRetryFirst;
     bool open_ = false;
     bool expected_ = false;
     std::string why_not_ = "not looked for yet";
-    std::map<std::uint64_t, std::unique_ptr<io::ControlAsk>> asks_;
-    std::uint64_t next_ask_ = 1;
+    std::list<io::ControlStream> asks_;
 };
 
 }  // namespace grapevine::console

@@ -33,15 +33,13 @@ ChildProcess::ChildProcess(io::Runtime& runtime, io::SpawnedProcess process, Chi
 
 ChildProcess::~ChildProcess() {
     if (running()) io::kill_and_reap(process_);
-    unwatch();
 }
 
 // Watching a new descriptor fails only if the kernel is out of memory. The child then never becomes ready, and is still
 // killed at the end.
 void ChildProcess::watch() {
-    const auto watched = [this](int fd, io::Runtime::Work work) -> std::optional<io::WatchId> {
-        const auto id = runtime_.watch(fd, std::move(work));
-        return id ? std::optional(*id) : std::nullopt;
+    const auto watched = [this](int fd, io::Runtime::Work work) {
+        return runtime_.watch(fd, std::move(work)).value_or(io::FdWatch());
     };
     out_watch_ = watched(process_.out.get(), [this] { on_output(); });
     err_watch_ = watched(process_.err.get(), [this] { on_errors(); });
@@ -50,17 +48,14 @@ void ChildProcess::watch() {
 
 void ChildProcess::unwatch() {
     for (auto* watch : {&out_watch_, &err_watch_, &exit_watch_})
-        if (*watch) runtime_.unwatch(*std::exchange(*watch, std::nullopt));
-    if (kill_task_) runtime_.cancel(*std::exchange(kill_task_, std::nullopt));
+        watch->reset();
+    kill_task_.cancel();
 }
 
 void ChildProcess::on_output() {
     io::Chunk chunk;
     const auto text = io::read_chunk(process_.out.get(), chunk);
-    if (!text) {
-        runtime_.unwatch(*std::exchange(out_watch_, std::nullopt));  // The process itself is watched by its pidfd.
-        return;
-    }
+    if (!text) return out_watch_.reset();  // The process itself is watched by its pidfd.
     take_output(*text);
     if (const auto line = first_line()) {
         const auto handler = std::exchange(handlers_.on_first_line, {});
@@ -90,10 +85,7 @@ std::optional<std::string> ChildProcess::first_line() const {
 void ChildProcess::on_errors() {
     io::Chunk chunk;
     const auto text = io::read_chunk(process_.err.get(), chunk);
-    if (!text) {
-        runtime_.unwatch(*std::exchange(err_watch_, std::nullopt));
-        return;
-    }
+    if (!text) return err_watch_.reset();
     keep_log(*text);
 }
 
@@ -127,10 +119,10 @@ std::optional<bool> ChildProcess::stop_since() const {
 }
 
 void ChildProcess::terminate(base::Duration grace) {
-    if (!running() || kill_task_) return;
+    if (!running() || kill_task_.is_pending()) return;
     signal(SIGTERM);
     signal(SIGCONT);  // A stopped process cannot handle SIGTERM.
-    kill_task_ = runtime_.at(runtime_.now() + grace, base::Duration::zero(), [this] { signal(SIGKILL); });
+    kill_task_.after(runtime_, grace, {}, [this] { signal(SIGKILL); });
 }
 
 }  // namespace grapevine::apps

@@ -20,7 +20,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/process/spawn_process.hpp"
 #include "tools/supervisor/child_log.hpp"
 
@@ -78,8 +78,8 @@ private:
     Handlers handlers_;
     base::TimePoint started_;
     std::string line_;
-    std::optional<io::WatchId> out_watch_, err_watch_, exit_watch_;
-    std::optional<io::TaskId> kill_task_;
+    io::FdWatch out_watch_, err_watch_, exit_watch_;
+    io::Task kill_task_;
 };
 
 }  // namespace grapevine::apps

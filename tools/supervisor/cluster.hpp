@@ -24,8 +24,8 @@
 
 #include "cli/shared/node_view.hpp"
 #include "platform/process/process_stat.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 #include "tools/supervisor/supervisor.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
 
 namespace grapevine::apps {
 

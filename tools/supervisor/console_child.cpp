@@ -41,8 +41,7 @@ void ConsoleChild::begin() {
         decide();
         return;
     }
-    timer_ = runtime_.at(runtime_.now() + kReadyWithin, base::Duration::zero(), [this] {
-        timer_.reset();
+    timer_.after(runtime_, kReadyWithin, {}, [this] {
         choice_ = Choice::made;
         say_("console: was not ready in time; continuing without it");
         process_->signal(SIGKILL);
@@ -119,22 +118,18 @@ void ConsoleChild::try_any_port() {
     choice_ = Choice::made;
     listen_ = kAnyPort;
     say_("console: " + std::string(kUsual) + " is not available; trying another port");
-    timer_ = runtime_.at(runtime_.now(), base::Duration::zero(), [this] {
-        timer_.reset();
-        begin();
-    });
+    timer_.at(runtime_, runtime_.now(), {}, [this] { begin(); });
 }
 
 void ConsoleChild::start_again() {
-    timer_ = runtime_.at(runtime_.now() + again_, base::Duration::zero(), [this] {
-        timer_.reset();
+    timer_.after(runtime_, again_, {}, [this] {
         if (!launch()) start_again();
     });
     again_ = std::min(again_ * 2, kAgainMost);
 }
 
 void ConsoleChild::cancel_timer() {
-    if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
+    timer_.cancel();
 }
 
 void ConsoleChild::decide() {

@@ -19,7 +19,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/supervisor/child_process.hpp"
 
 namespace grapevine::apps {
@@ -99,7 +99,7 @@ private:
     std::string url_;
     std::string link_;
     std::unique_ptr<ChildProcess> process_;  // Empty before the first start.
-    std::optional<io::TaskId> timer_;        // The timeout for readiness, or the delay before a restart.
+    io::Task timer_;                         // The timeout for readiness, or the delay before a restart.
     base::Duration again_ = kAgainFirst;
     std::function<void()> decided_;
     std::function<void()> done_;

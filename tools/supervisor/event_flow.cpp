@@ -22,7 +22,7 @@ EventFlow::EventFlow(io::Runtime& runtime, EventsShown names, std::filesystem::p
 
 // Skips events that fall due while the publisher is not ready.
 void EventFlow::tick() {
-    timer_ = runtime_.at(runtime_.now() + kTick, {}, [this] { tick(); });
+    timer_.after(runtime_, kTick, {}, [this] { tick(); });
     constexpr std::uint64_t kTicksPerSecond = std::chrono::seconds(1) / kTick;
     const std::uint64_t due = (ticks_ + 1) * rate_ / kTicksPerSecond - ticks_ * rate_ / kTicksPerSecond;
     ++ticks_;

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "host/control/control.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::apps {
 
@@ -26,7 +26,6 @@ public:
     // `runtime` outlives this. The paths are data directories, and `rate` is in events a second.
     EventFlow(io::Runtime& runtime, EventsShown names, std::filesystem::path from, std::filesystem::path to,
               std::uint64_t rate);
-    ~EventFlow() { runtime_.cancel(timer_); }
     EventFlow(const EventFlow&) = delete;
     EventFlow& operator=(const EventFlow&) = delete;
 
@@ -52,7 +51,7 @@ private:
     std::uint64_t stored_before_ = 0;  // On earlier connections.
     std::string cursor_;
     std::uint64_t received_at_cursor_ = 0;
-    io::TaskId timer_;
+    io::Task timer_;
 };
 
 }  // namespace grapevine::apps

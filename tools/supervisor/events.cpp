@@ -17,7 +17,6 @@
 #include "host/control/node_follower.hpp"
 #include "platform/loop/runtime.hpp"
 #include "tools/program.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -37,18 +36,16 @@ struct Known {
 // Follows the supervisor and one ready node per mesh, switching nodes when that one is no longer ready.
 class Events {
 public:
-    static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
     static constexpr std::size_t kKnownMax = 2048;  // Nodes; those that ended are remembered for their names.
 
-    Events(io::ControlClient& supervisor, EventsForm form) : supervisor_(supervisor), form_(form) {}
+    explicit Events(EventsForm form) : form_(form) {}
 
-    int run() {
-        for (const std::string& request : {encode(EventsRequest()), encode(ListRequest())})
-            if (const auto sent = supervisor_.send(request, kDeadline); !sent) return fail_query(sent.error());
-        const auto watch = runtime_.watch(supervisor_.fd(), [this] { on_supervisor(); });
-        if (!watch) return cli::fail_with(watch.error());
+    int run(const std::string& run_dir) {
+        supervisor_.open(run_dir, {R"({"op":"watch"})", R"({"op":"list"})"}, [this](const auto& line) {
+            if (!line) return end(fail_query(line.error()));
+            if (const auto told = base::parse_json_object("supervisor", *line)) take(*told);
+        });
         runtime_.run();
-        runtime_.unwatch(*watch);
         return code_;
     }
 
@@ -61,15 +58,6 @@ private:
     void end(int code) {
         code_ = code;
         runtime_.stop();
-    }
-
-    void on_supervisor() {
-        for (;;) {
-            const auto line = supervisor_.try_line();
-            if (!line) return end(cli::fail_with(line.error()));
-            if (!*line) return;
-            if (const auto told = base::parse_json_object("supervisor", **line)) take(*told);
-        }
     }
 
     void take(const object& told) {
@@ -143,7 +131,7 @@ private:
     }
 
     io::Runtime runtime_;
-    io::ControlClient& supervisor_;
+    io::ControlStream supervisor_{runtime_, io::ControlPeer::supervisor};
     EventsForm form_;
     int code_ = 0;
     std::map<std::string, Known> known_;         // By data directory, which stays when a node is restarted.
@@ -151,9 +139,9 @@ private:
 };
 
 int run_events(const cli::Parsed& parsed) {
-    auto supervisor = connect_supervisor(parsed);
-    if (!supervisor) return fail_query(supervisor.error());
-    return Events(supervisor->socket, parsed.has("--json") ? EventsForm::json : EventsForm::words).run();
+    const auto run_dir = supervisor_dir(parsed);
+    if (!run_dir) return fail_query(run_dir.error());
+    return Events(parsed.has("--json") ? EventsForm::json : EventsForm::words).run(*run_dir);
 }
 
 }  // namespace

@@ -51,10 +51,6 @@ Experiments::Experiments(io::Runtime& runtime, Config config, Effects effects)
       effects_(std::move(effects)),
       tests_(runtime, config_.programs / "grapevine", config_.run_dir / "experiments.log") {}
 
-Experiments::~Experiments() {
-    if (late_) runtime_.cancel(*late_);
-}
-
 base::Status Experiments::check_idle() const {
     if (!is_busy()) return {};
     return base::fail(base::ErrorCode::busy, runs_.back().command + " is running; wait for it to end, or stop it");
@@ -119,10 +115,7 @@ base::Status Experiments::start(io::ClientId client, const ExperimentRequest& wa
     process_ = std::move(*process);
     add_run(wanted.kind, "grapevine " + joined(wanted.words, " "));
     starter_ = client;
-    late_ = runtime_.at(runtime_.now() + kBeginWithin, base::Duration::zero(), [this] {
-        late_.reset();
-        on_late();
-    });
+    late_.after(runtime_, kBeginWithin, {}, [this] { on_late(); });
     return {};
 }
 
@@ -154,7 +147,7 @@ void Experiments::on_event(std::string_view line) {
     const std::string name = text_in(*event, "event");
     if (name == "begun" && run.state == ExperimentRun::State::starting) {
         run.state = ExperimentRun::State::running;
-        if (late_) runtime_.cancel(*std::exchange(late_, std::nullopt));
+        late_.cancel();
         if (starter_) effects_.answer(*std::exchange(starter_, std::nullopt), encode_run_answer(run));
         while (runs_.size() > kRunsMax)
             runs_.pop_front();
@@ -208,7 +201,7 @@ void Experiments::judge(ExperimentRun& run, int wait_status) const {
 
 void Experiments::on_exit(int wait_status) {
     process_.reset();
-    if (late_) runtime_.cancel(*std::exchange(late_, std::nullopt));
+    late_.cancel();
     ExperimentRun& run = runs_.back();
     if (run.state == ExperimentRun::State::starting) {
         const std::string words = last_words();

@@ -28,9 +28,9 @@
 #include "base/result.hpp"
 #include "cli/shared/stdio.hpp"
 #include "host/control/control_server.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/supervisor/child_process.hpp"
-#include "tools/supervisor/experiment_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 #include "tools/supervisor/test_catalogue.hpp"
 
 namespace grapevine::apps {
@@ -71,7 +71,6 @@ public:
     };
 
     Experiments(io::Runtime& runtime, Config config, Effects effects);
-    ~Experiments();
     Experiments(const Experiments&) = delete;
     Experiments& operator=(const Experiments&) = delete;
 
@@ -114,7 +113,7 @@ private:
     std::optional<io::ClientId> starter_;
     std::optional<io::ClientId> reporter_;
     std::vector<io::ClientId> stoppers_;
-    std::optional<io::TaskId> late_;
+    io::Task late_;
 };
 
 }  // namespace grapevine::apps

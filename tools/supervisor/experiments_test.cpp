@@ -10,7 +10,8 @@
 #include "cli/shared/json_rows.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/chaos/primitive.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -41,7 +42,7 @@ TEST(ExperimentRequest, WhatIsWrongIsNamed) {
              {R"("kind":"rm")", "'kind' must be"},
              {R"("kind":"chaos-run","fault":"kill-nod")", "did you mean kill-node?"},
              {R"("kind":"chaos-run","fault":"slow-link delay=9h")", "delay"},
-             {R"("kind":"chaos-run","fault":"kill-node --control")", "'--control' is no node"},
+             {R"("kind":"chaos-run","fault":"kill-node --control")", "'--control' is not a node"},
              {R"("kind":"chaos-run","fault":"kill-node","for_ms":9)", "for_ms"},
              {R"("kind":"chaos-soak","primitives":["x"]})", "x"},
              {R"("kind":"chaos-soak","for_ms":1)", "for_ms"},

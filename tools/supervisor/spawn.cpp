@@ -11,7 +11,7 @@
 #include "cli/shared/query.hpp"
 #include "kernel/wire/digest.hpp"
 #include "tools/program.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -42,7 +42,7 @@ base::Result<SpawnRequest> parse_spawn(const cli::Parsed& parsed) {
     if (!mesh || !type) return tl::unexpected(mesh ? type.error() : mesh.error());
     out.mesh = *mesh;
     out.type = *type;
-    const auto count = base::parse_number("--count", parsed.text("--count", "1"), 1, Supervisor::kChildrenMax);
+    const auto count = base::parse_number("--count", parsed.text("--count", "1"), 1, kChildrenMax);
     if (!count) return tl::unexpected(count.error());
     out.count = *count;
     if (const auto budgets = parse_budgets(parsed, out.budgets); !budgets) return tl::unexpected(budgets.error());

@@ -7,7 +7,7 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "tools/program.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 namespace {

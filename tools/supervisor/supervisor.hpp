@@ -27,19 +27,13 @@
 #include "platform/loop/runtime.hpp"
 #include "platform/process/child_signals.hpp"
 #include "tools/supervisor/child_process.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 
 struct ChildId {
     std::uint32_t value = 0;
     friend auto operator<=>(const ChildId&, const ChildId&) = default;
-};
-
-// The budgets that a node announces. 0 means its type's default (cli/node_types/presets.hpp).
-struct Budgets {
-    std::uint32_t cpu_millicores = 0;
-    std::uint32_t memory_kib = 0;
-    friend bool operator==(const Budgets&, const Budgets&) = default;
 };
 
 struct NodeSpec {
@@ -106,7 +100,6 @@ base::Result<const Child*> find_child(const std::vector<const Child*>& children,
 
 class Supervisor {
 public:
-    static constexpr std::size_t kChildrenMax = 256;
     static constexpr std::size_t kEndedMax = 256;
 
     // waits: a child was added or is due to restart, and needs start().

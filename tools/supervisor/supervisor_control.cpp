@@ -119,10 +119,9 @@ base::Status SupervisorControl::check_place(const std::string& mesh, const std::
 base::Status SupervisorControl::check_room(std::size_t count) const {
     const std::size_t room = cluster_.nodes().room();
     if (count <= room) return {};
-    return base::fail(base::ErrorCode::exhausted, "supervisor: " + std::to_string(Supervisor::kChildrenMax - room) +
+    return base::fail(base::ErrorCode::exhausted, "supervisor: " + std::to_string(kChildrenMax - room) +
                                                       " nodes run, " + std::to_string(count) +
-                                                      " more are asked for, at most " +
-                                                      std::to_string(Supervisor::kChildrenMax));
+                                                      " more are asked for, at most " + std::to_string(kChildrenMax));
 }
 
 base::Status SupervisorControl::start(io::ClientId client, Job job, const std::vector<SpawnRequest>& wanted) {

@@ -22,9 +22,9 @@
 #include "tools/supervisor/cluster.hpp"
 #include "tools/supervisor/experiments.hpp"
 #include "tools/supervisor/log_tail.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 #include "tools/supervisor/supervisor_jobs.hpp"
 #include "tools/supervisor/supervisor_leases.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
 
 namespace grapevine::apps {
 

@@ -10,25 +10,11 @@ namespace grapevine::apps {
 SupervisorJobs::SupervisorJobs(io::Runtime& runtime, Cluster& cluster, Answer answer, base::Duration deadline)
     : runtime_(runtime), cluster_(cluster), answer_(std::move(answer)), deadline_(deadline) {}
 
-SupervisorJobs::~SupervisorJobs() {
-    for (const auto& [client, waiting] : jobs_)
-        runtime_.cancel(waiting.deadline);
-}
-
 void SupervisorJobs::add(io::ClientId client, Job job) {
-    forget(client);
-    const io::TaskId deadline =
-        runtime_.at(runtime_.now() + deadline_, base::Duration::zero(), [this, client] { on_deadline(client); });
-    jobs_.emplace(client, Waiting{std::move(job), deadline});
+    Waiting& waiting = jobs_[client];
+    waiting.job = std::move(job);
+    waiting.deadline.after(runtime_, deadline_, {}, [this, client] { on_deadline(client); });
     settle(client);
-}
-
-void SupervisorJobs::forget(io::ClientId client) {
-    const auto found = jobs_.find(client);
-    if (found != jobs_.end()) {
-        runtime_.cancel(found->second.deadline);
-        jobs_.erase(found);
-    }
 }
 
 void SupervisorJobs::on_child(ChildId id) {

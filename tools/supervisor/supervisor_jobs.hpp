@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "host/control/control_server.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/supervisor/cluster.hpp"
 
 namespace grapevine::apps {
@@ -40,13 +40,12 @@ public:
 
     // Only tests pass a `deadline` other than kDeadline.
     SupervisorJobs(io::Runtime& runtime, Cluster& cluster, Answer answer, base::Duration deadline = kDeadline);
-    ~SupervisorJobs();
     SupervisorJobs(const SupervisorJobs&) = delete;
     SupervisorJobs& operator=(const SupervisorJobs&) = delete;
 
     // Answers at once if all is settled already.
     void add(io::ClientId client, Job job);
-    void forget(io::ClientId client);
+    void forget(io::ClientId client) { jobs_.erase(client); }
     // Call when a child's state changes.
     void on_child(ChildId id);
     [[nodiscard]] std::size_t size() const { return jobs_.size(); }
@@ -55,7 +54,7 @@ private:
     enum class Progress : std::uint8_t { pending, done, failed };
     struct Waiting {
         Job job;
-        io::TaskId deadline;
+        io::Task deadline;
     };
 
     [[nodiscard]] Progress judge(JobKind kind, const JobNode& node) const;

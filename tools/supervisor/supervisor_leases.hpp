@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "host/control/control_server.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 #include "tools/supervisor/supervisor.hpp"
 #include "tools/supervisor/supervisor_jobs.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
 
 namespace grapevine::apps {
 

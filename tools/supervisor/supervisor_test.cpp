@@ -159,7 +159,7 @@ TEST_F(SupervisorTest, ItsLogIsToldAsItComes) {
 }
 
 TEST_F(SupervisorTest, ChildrenAreBounded) {
-    for (std::size_t i = 0; i < Supervisor::kChildrenMax; ++i)
+    for (std::size_t i = 0; i < kChildrenMax; ++i)
         add("broker", static_cast<int>(i));
     EXPECT_EQ(supervisor.room(), 0U);
     EXPECT_EQ(supervisor.add({}).error().code, base::ErrorCode::exhausted);

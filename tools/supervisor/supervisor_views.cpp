@@ -72,7 +72,7 @@ std::string encode_list(const Cluster& cluster, const io::ControlServer& server,
     return boost::json::serialize(object{{"ok", true},
                                          {"run_dir", cli::json_text(cluster.spec().root.string())},
                                          {"converged", cluster.converged()},
-                                         {"nodes_max", Supervisor::kChildrenMax},
+                                         {"nodes_max", kChildrenMax},
                                          {"nodes", objects_of(cluster.nodes().children(), now)},
                                          {"control", io::control_object(server)}});
 }

@@ -12,10 +12,6 @@ namespace grapevine::apps {
 TestCatalogue::TestCatalogue(io::Runtime& runtime, std::filesystem::path program, std::filesystem::path log)
     : runtime_(runtime), program_(std::move(program)), log_(std::move(log)) {}
 
-TestCatalogue::~TestCatalogue() {
-    if (late_) runtime_.cancel(*late_);
-}
-
 std::vector<TestCatalogue::Test> TestCatalogue::decode(std::string_view text) {
     std::vector<Test> out;
     for (std::size_t begin = 0; begin < text.size() && out.size() < kTestsMax;) {
@@ -46,14 +42,11 @@ void TestCatalogue::ask(Ready ready) {
         ChildProcess::start(runtime_, {program_.string(), "test", "ls", "--json"}, log_, std::move(handlers));
     if (!process) return settle(process.error().message);
     process_ = std::move(*process);
-    late_ = runtime_.at(runtime_.now() + kWithin, base::Duration::zero(), [this] {
-        late_.reset();
-        process_->signal(SIGKILL);
-    });
+    late_.after(runtime_, kWithin, {}, [this] { process_->signal(SIGKILL); });
 }
 
 void TestCatalogue::settle(std::string why) {
-    if (late_) runtime_.cancel(*std::exchange(late_, std::nullopt));
+    late_.cancel();
     process_.reset();
     is_known_ = true;
     why_none_ = std::move(why);

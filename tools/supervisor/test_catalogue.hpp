@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/supervisor/child_process.hpp"
 
 namespace grapevine::apps {
@@ -28,7 +28,6 @@ public:
     using Ready = std::function<void(const TestCatalogue& tests)>;
 
     TestCatalogue(io::Runtime& runtime, std::filesystem::path program, std::filesystem::path log);
-    ~TestCatalogue();
     TestCatalogue(const TestCatalogue&) = delete;
     TestCatalogue& operator=(const TestCatalogue&) = delete;
 
@@ -49,7 +48,7 @@ private:
     std::filesystem::path log_;
     bool is_known_ = false;
     std::unique_ptr<ChildProcess> process_;
-    std::optional<io::TaskId> late_;
+    io::Task late_;
     std::string text_;
     std::vector<Ready> waiting_;
     std::vector<Test> tests_;

@@ -24,7 +24,7 @@ base::Result<TypeCount> parse_type_count(std::string_view item) {
     const std::size_t equals = item.find('=');
     TypeCount out{std::string(item.substr(0, equals)), 0};
     const auto count = base::parse_number("--per-mesh", equals == std::string_view::npos ? "" : item.substr(equals + 1),
-                                          1, Supervisor::kChildrenMax);
+                                          1, kChildrenMax);
     if (!services::is_name(out.type) || !count)
         return base::invalid("--per-mesh: '" + base::printable(item) + "' is not TYPE=COUNT, as in broker=3");
     out.count = *count;
@@ -121,9 +121,9 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
     options.cluster.meshes = *meshes;
     options.cluster.per_mesh = *per_mesh;
     const std::size_t nodes = options.cluster.meshes * options.cluster.nodes_per_mesh();
-    if (nodes > Supervisor::kChildrenMax) {
+    if (nodes > kChildrenMax) {
         return base::invalid("--meshes, --per-mesh: " + std::to_string(nodes) + " nodes, at most " +
-                             std::to_string(Supervisor::kChildrenMax));
+                             std::to_string(kChildrenMax));
     }
     if (parsed.has("--for")) {
         const auto duration =

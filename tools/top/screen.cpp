@@ -46,25 +46,21 @@ base::Result<std::unique_ptr<TopScreen>> TopScreen::open(io::Runtime& runtime, H
     }
     auto fd = io::open_terminal();
     if (!fd) return tl::unexpected(fd.error());
-    std::unique_ptr<TopScreen> screen(new TopScreen(runtime, std::move(*fd), std::move(handlers)));
+    std::unique_ptr<TopScreen> screen(new TopScreen(std::move(*fd), std::move(handlers)));
     auto watch = runtime.watch(screen->fd_.get(), [raw = screen.get()] { raw->on_readable(); });
     if (!watch) return tl::unexpected(watch.error());
-    screen->watch_ = *watch;
+    screen->watch_ = std::move(*watch);
     screen->enter();
     return screen;
 }
 
-TopScreen::TopScreen(io::Runtime& runtime, io::Fd fd, Handlers handlers)
-    : runtime_(runtime), handlers_(std::move(handlers)), fd_(std::move(fd)) {
+TopScreen::TopScreen(io::Fd fd, Handlers handlers) : handlers_(std::move(handlers)), fd_(std::move(fd)) {
     utf8_ = io::use_locale();
     color_ = inspect_terminal(io::kStdout).color;
 }
 
 TopScreen::~TopScreen() {
-    if (watch_) {
-        runtime_.unwatch(*watch_);
-        leave();
-    }
+    if (std::exchange(watch_, {})) leave();
 }
 
 void TopScreen::enter() {
@@ -162,7 +158,7 @@ void TopScreen::write(std::string bytes) {
 void TopScreen::flush() {
     while (!pending_.empty()) {
         const io::Transfer put = io::write_some(fd_.get(), pending_);
-        if (put.would_block) return runtime_.when_writable(*watch_, [this] { flush(); });
+        if (put.would_block) return watch_.when_writable([this] { flush(); });
         if (put.is_end()) return handlers_.gone();
         pending_.erase(0, put.bytes);
     }

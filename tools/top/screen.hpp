@@ -47,7 +47,7 @@ public:
     void resume();
 
 private:
-    TopScreen(io::Runtime& runtime, io::Fd fd, Handlers handlers);
+    TopScreen(io::Fd fd, Handlers handlers);
     void enter();
     void leave();
     void on_readable();
@@ -55,10 +55,9 @@ private:
     void flush();
     [[nodiscard]] std::string line_text(const TopLine& line) const;
 
-    io::Runtime& runtime_;
     Handlers handlers_;
     io::Fd fd_;
-    std::optional<io::WatchId> watch_;
+    io::FdWatch watch_;
     TopKeys keys_;
     std::vector<std::string> shown_;
     TopSize shown_size_{0, 0};

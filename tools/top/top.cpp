@@ -14,7 +14,7 @@
 #include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "tools/console/supervisor_socket.hpp"
 #include "tools/console/world/feed.hpp"
@@ -54,10 +54,6 @@ public:
         for (std::size_t at = 0; at < options.filter.size(); ++at)
             typed_.push_back({TopKey::Kind::text, options.filter.substr(at, 1)});
     }
-    ~Top() {
-        for (const auto& task : {pulse_, draw_, clock_, deadline_})
-            if (task) runtime_.cancel(*task);
-    }
     Top(const Top&) = delete;
     Top& operator=(const Top&) = delete;
 
@@ -89,10 +85,7 @@ private:
                                [this](int signal) { on_signal(signal); });
             tick();
         } else {
-            deadline_ = runtime_.at(runtime_.now() + kOnceWithin, base::Duration::zero(), [this] {
-                deadline_.reset();
-                report();
-            });
+            deadline_.after(runtime_, kOnceWithin, {}, [this] { report(); });
             changed();
         }
         return {};
@@ -196,13 +189,9 @@ private:
     // At once, unless it was drawn less than `every` ago.
     void draw_within(base::Duration every) {
         const base::TimePoint due = std::max(runtime_.now(), drawn_ + every);
-        if (draw_ && draw_due_ <= due) return;
-        if (draw_) runtime_.cancel(*draw_);
+        if (draw_.is_pending() && draw_due_ <= due) return;
         draw_due_ = due;
-        draw_ = runtime_.at(due, base::Duration::zero(), [this] {
-            draw_.reset();
-            draw();
-        });
+        draw_.at(runtime_, due, {}, [this] { draw(); });
     }
 
     void draw() {
@@ -215,17 +204,16 @@ private:
     void tick() {
         feed_.attend();
         draw_within(kDrawEvery);
-        clock_ = runtime_.at(runtime_.now() + kClock, kDrawEvery / 4, [this] { tick(); });
+        clock_.after(runtime_, kClock, kDrawEvery / 4, [this] { tick(); });
     }
 
     void arm() {
         const auto due = world_.next_deadline();
         if (due == armed_) return;
-        if (pulse_) runtime_.cancel(*std::exchange(pulse_, std::nullopt));
+        pulse_.cancel();
         armed_ = due;
         if (due) {
-            pulse_ = runtime_.at(*due, kAnswerEvery, [this] {
-                pulse_.reset();
+            pulse_.at(runtime_, *due, kAnswerEvery, [this] {
                 armed_.reset();
                 world_.on_deadline(moment());
                 changed();
@@ -243,7 +231,7 @@ private:
     TopModel model_;
     std::vector<TopKey> typed_;
     std::unique_ptr<TopScreen> screen_;
-    std::optional<io::TaskId> pulse_, draw_, clock_, deadline_;
+    io::Task pulse_, draw_, clock_, deadline_;
     std::optional<base::TimePoint> armed_;
     base::TimePoint draw_due_{};
     base::TimePoint drawn_{};

@@ -45,10 +45,6 @@ base::Result<std::unique_ptr<Endpoint::Impl>> Endpoint::Impl::start(io::Runtime&
     return impl;
 }
 
-Endpoint::Impl::~Impl() {
-    if (shutdown_task_) runtime_.cancel(*shutdown_task_);
-}
-
 void Endpoint::Impl::on_health(const telemetry::HealthNews& news) {
     if (tap_) tap_->on_health(news);
 }
@@ -240,8 +236,7 @@ void Endpoint::Impl::shutdown(std::function<void()> done) {
         stopping_.set("node_id", stack().id().hex()).set("reason", "asked");
     }
     if (tap_) tap_->on_leaving();
-    shutdown_task_ = runtime_.at(now() + services::topics::kHandOverMax + kLeaveLimit, base::Duration(0), [this] {
-        shutdown_task_.reset();
+    shutdown_task_.at(runtime_, now() + services::topics::kHandOverMax + kLeaveLimit, {}, [this] {
         stopping_.fail("leaving the mesh timed out");
         finish_leaving();
     });
@@ -251,7 +246,7 @@ void Endpoint::Impl::shutdown(std::function<void()> done) {
 // Runs when the leave finishes or times out. Flushes telemetry, then runs the shutdown callbacks.
 void Endpoint::Impl::finish_leaving() {
     if (shutdown_done_.empty() || std::exchange(left_, true)) return;
-    if (shutdown_task_) runtime_.cancel(*std::exchange(shutdown_task_, std::nullopt));
+    shutdown_task_.cancel();
     if (!telemetry_) {
         finish_shutdown();
         return;
@@ -262,8 +257,7 @@ void Endpoint::Impl::finish_leaving() {
 
 // The callbacks run in a turn of their own, where they may destroy the endpoint.
 void Endpoint::Impl::finish_shutdown() {
-    shutdown_task_ = runtime_.at(now(), base::Duration(0), [this] {
-        shutdown_task_.reset();
+    shutdown_task_.at(runtime_, now(), {}, [this] {
         const auto callbacks = std::exchange(shutdown_done_, {});
         io::Runtime& runtime = runtime_;  // The callbacks may destroy the endpoint.
         for (const auto& done : callbacks)

@@ -23,7 +23,7 @@
 #include "host/host.hpp"
 #include "host/stack/stack_types.hpp"
 #include "host/telemetry/node_telemetry.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine {
 
@@ -47,7 +47,6 @@ public:
 
     static base::Result<std::unique_ptr<Impl>> start(io::Runtime& runtime, const io::HostConfig& config,
                                                      const base::SecretKey& key);
-    ~Impl() override;
 
     void on_event(stack::Event& event) override;
     void on_health(const telemetry::HealthNews& news) override;
@@ -117,7 +116,7 @@ private:
     telemetry::OpenSpan stopping_;
     bool left_ = false;
     std::vector<std::function<void()>> shutdown_done_;
-    std::optional<io::TaskId> shutdown_task_;
+    io::Task shutdown_task_;
 };
 
 }  // namespace grapevine

@@ -11,6 +11,7 @@
 #include "host/files/directory_files.hpp"
 #include "host/stack/services.hpp"
 #include "platform/files/files.hpp"
+#include "platform/loop/task.hpp"
 #include "services/admission/core/calendar.hpp"
 
 namespace grapevine {
@@ -72,10 +73,11 @@ public:
         const bool has_expired = admission::has_expired(invitation.expires_unix_s, runtime_.wall_now());
         const base::Duration wait =
             std::min<base::Duration>(options.join_timeout, has_expired ? kExpiredTokenWait : base::Duration::max());
-        const io::TaskId timer = runtime_.at(runtime_.now() + wait, {}, [this] { runtime_.stop(); });
+        io::Task timer;
+        timer.after(runtime_, wait, {}, [this] { runtime_.stop(); });
         host_->touch();
         runtime_.run();
-        runtime_.cancel(timer);
+        timer.cancel();
         if (auto ticket = wire::read_ticket(services().admission.own_ticket())) return std::move(*ticket);
         if (const auto& refusal = services().renewal.refusal()) return token_is_refused(*refusal, invitation);
         if (has_expired) return token_is_refused({wire::Verdict::expired}, invitation);

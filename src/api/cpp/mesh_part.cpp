@@ -28,7 +28,6 @@ MeshPart::MeshPart(io::Host& host, const NodeOptions& options, std::optional<io:
 
 MeshPart::~MeshPart() {
     gate_->close();
-    if (saving_) host_.runtime().cancel(*saving_);
     events().wait_for_disk();  // While the data directory is still locked.
     if (!data_dir_) return;
     if (const auto dir = io::registry_dir()) io::NodeRegistry(*dir).remove(record_);
@@ -148,9 +147,8 @@ void MeshPart::save_state(const stack::AdmissionSettings& settings, const stack:
 
 void MeshPart::schedule_saving() {
     const auto due = state_->next_deadline();
-    if (saving_ || !due) return;
-    saving_ = host_.runtime().at(*due, stack::StateWriter::kWriteAfter, [this] {
-        saving_.reset();
+    if (saving_.is_pending() || !due) return;
+    saving_.at(host_.runtime(), *due, stack::StateWriter::kWriteAfter, [this] {
         state_->on_deadline(host_.now());
         schedule_saving();
     });

@@ -23,6 +23,7 @@
 #include "host/files/data_dir.hpp"
 #include "host/files/directory_files.hpp"
 #include "host/stack/state/saved_state.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/loop/upkeep.hpp"
 #include "services/admission/admission_health.hpp"
 
@@ -139,7 +140,7 @@ private:
     bool allows_faults_;
     std::uint64_t started_unix_ms_;
     std::optional<io::DataDir> data_dir_;
-    std::optional<io::TaskId> saving_;
+    io::Task saving_;
     std::optional<stack::StateWriter> state_;
     std::optional<io::Discovery> discovery_;
     std::optional<io::DirectoryFiles> files_;  // Set if there is a data directory.

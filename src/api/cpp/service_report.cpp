@@ -19,10 +19,6 @@ ServiceReport::ServiceReport(io::Runtime& runtime, const io::ServiceManager::Env
     if (manager.is_present()) manager_ = std::move(manager);
 }
 
-ServiceReport::~ServiceReport() {
-    if (timer_) runtime_.cancel(*timer_);
-}
-
 void ServiceReport::begin(io::Host& host, Expects expects) {
     if (!manager_) return;
     host_ = &host;
@@ -74,7 +70,7 @@ void ServiceReport::look() {
 void ServiceReport::look_later() {
     const base::Duration wanted = ready_ ? kStatusEvery : kLookEvery;
     const base::Duration period = std::min(wanted, manager_->sign_every().value_or(wanted));
-    timer_ = runtime_.at(runtime_.now() + period, period / 4, [this] { look(); });
+    timer_.after(runtime_, period, period / 4, [this] { look(); });
 }
 
 }  // namespace grapevine

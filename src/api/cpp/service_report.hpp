@@ -13,7 +13,7 @@
 
 #include "base/time.hpp"
 #include "host/host.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/process/service_manager.hpp"
 
 namespace grapevine {
@@ -26,7 +26,6 @@ public:
 
     // Warnings about the manager's variables go to the log.
     ServiceReport(io::Runtime& runtime, const io::ServiceManager::Environment& environment);
-    ~ServiceReport();
     ServiceReport(const ServiceReport&) = delete;
     ServiceReport& operator=(const ServiceReport&) = delete;
 
@@ -52,7 +51,7 @@ private:
     base::TimePoint began_{};
     bool ready_ = false;  // The manager has taken "READY=1".
     std::string said_;    // The last status sent successfully.
-    std::optional<io::TaskId> timer_;
+    io::Task timer_;
 };
 
 }  // namespace grapevine

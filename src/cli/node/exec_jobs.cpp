@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/shared/numbers.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/process/spawn_process.hpp"
 
@@ -52,8 +53,8 @@ public:
     // Returns false if the job's descriptors cannot be watched.
     bool start(base::Duration time_left) {
         const base::Duration limit = std::min(options_.time_max, time_left);
-        timer_ = runtime_.at(runtime_.now() + limit, base::Duration::zero(),
-                             [this, limit] { fail("no answer within " + duration_text(limit) + ": killed"); });
+        timer_.after(runtime_, limit, {},
+                     [this, limit] { fail("no answer within " + duration_text(limit) + ": killed"); });
         const bool watched = watch(in_watch_, process_.in, [this] { close_input(); }) &&
                              watch(out_watch_, process_.out, [this] { on_output(); }) &&
                              watch(err_watch_, process_.err, [this] { on_errors(); }) &&
@@ -63,20 +64,15 @@ public:
     }
 
 private:
-    bool watch(std::optional<io::WatchId>& slot, const io::Fd& fd, io::Runtime::Work work) {
-        const auto id = runtime_.watch(fd.get(), std::move(work));
-        if (id) slot = *id;
-        return id.has_value();
-    }
-
-    void unwatch(std::optional<io::WatchId>& slot) {
-        if (slot) runtime_.unwatch(*std::exchange(slot, std::nullopt));
+    bool watch(io::FdWatch& slot, const io::Fd& fd, io::Runtime::Work work) {
+        slot = runtime_.watch(fd.get(), std::move(work)).value_or(io::FdWatch());
+        return static_cast<bool>(slot);
     }
 
     void unwatch() {
         for (auto* slot : {&in_watch_, &out_watch_, &err_watch_, &exit_watch_})
-            unwatch(*slot);
-        runtime_.cancel(timer_);
+            slot->reset();
+        timer_.cancel();
     }
 
     void feed() {
@@ -85,7 +81,7 @@ private:
             if (put.bytes > 0)
                 fed_ += put.bytes;
             else if (put.would_block)
-                return runtime_.when_writable(*in_watch_, [this] { feed(); });
+                return in_watch_.when_writable([this] { feed(); });
             else
                 break;  // The child closed its stdin; discard the remaining input.
         }
@@ -93,14 +89,14 @@ private:
     }
 
     void close_input() {
-        unwatch(in_watch_);
+        in_watch_.reset();
         process_.in.reset();
     }
 
     void on_output() {
         io::Chunk chunk;
         const auto text = io::read_chunk(process_.out.get(), chunk);
-        if (!text) return unwatch(out_watch_);
+        if (!text) return out_watch_.reset();
         reply_.insert(reply_.end(), text->begin(), text->end());
         if (reply_.size() > options_.output_max)
             fail("more than " + std::to_string(options_.output_max) + " bytes of output: killed");
@@ -109,7 +105,7 @@ private:
     void on_errors() {
         io::Chunk chunk;
         const auto text = io::read_chunk(process_.err.get(), chunk);
-        if (!text) return unwatch(err_watch_);
+        if (!text) return err_watch_.reset();
         keep_complaint(*text);
     }
 
@@ -149,8 +145,8 @@ private:
     std::size_t fed_ = 0;
     std::vector<std::uint8_t> reply_;
     std::string complaints_;
-    std::optional<io::WatchId> in_watch_, out_watch_, err_watch_, exit_watch_;
-    io::TaskId timer_;
+    io::FdWatch in_watch_, out_watch_, err_watch_, exit_watch_;
+    io::Task timer_;
 };
 
 ExecJobs::ExecJobs(io::Runtime& runtime, ExecOptions options) : runtime_(runtime), options_(std::move(options)) {}

@@ -82,26 +82,13 @@ boost::json::array apart(const std::vector<DirectoryAnswer>& answers) {
 
 DirectoryRound::DirectoryRound(io::Runtime& runtime, std::vector<io::NodeRecord> nodes, base::Duration timeout,
                                Done done)
-    : runtime_(runtime), timeout_(timeout), done_(std::move(done)), asks_(nodes.size()), open_(nodes.size()) {
+    : runtime_(runtime), timeout_(timeout), done_(std::move(done)), open_(nodes.size()) {
     for (io::NodeRecord& node : nodes)
         answers_.push_back({std::move(node), tl::unexpected(base::Error{base::ErrorCode::busy, "does not answer"})});
     end_after(timeout_);
     for (std::size_t i = 0; i < answers_.size(); ++i)
-        ask(i);
-}
-
-DirectoryRound::~DirectoryRound() {
-    if (end_) runtime_.cancel(*end_);
-}
-
-void DirectoryRound::ask(std::size_t at) {
-    auto client = io::ControlClient::connect(answers_[at].node.data_dir, std::min(timeout_, kPatience));
-    if (!client) return take(at, tl::unexpected(client.error()));
-    auto ask =
-        io::ControlAsk::start(runtime_, std::move(*client), R"({"op":"ls"})", timeout_,
-                              [this, at](const base::Result<std::string>& line) { take(at, read_answer(line)); });
-    if (!ask) return take(at, tl::unexpected(ask.error()));
-    asks_[at] = std::move(*ask);
+        asks_.emplace_back(runtime).ask(answers_[i].node.data_dir, R"({"op":"ls"})", timeout_,
+                                        [this, i](const auto& line) { take(i, read_answer(line)); });
 }
 
 void DirectoryRound::take(std::size_t at, base::Result<object> directory) {
@@ -114,14 +101,8 @@ void DirectoryRound::take(std::size_t at, base::Result<object> directory) {
         end_after(std::min(timeout_, kPatience));
 }
 
-// Finishes from a timer, because the callback may destroy the round, and a request must not be destroyed inside its own
-// reply handler.
 void DirectoryRound::end_after(base::Duration delay) {
-    if (end_) runtime_.cancel(*end_);
-    end_ = runtime_.at(runtime_.now() + delay, base::Duration::zero(), [this] {
-        end_.reset();
-        finish();
-    });
+    end_.after(runtime_, delay, {}, [this] { finish(); });
 }
 
 void DirectoryRound::finish() {

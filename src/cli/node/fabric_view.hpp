@@ -10,15 +10,16 @@
 //  4. If nodes use the same mesh name but do not know each other, the list says so.
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <vector>
 
 #include <boost/json/object.hpp>
 
 #include "base/result.hpp"
-#include "host/control/control_ask.hpp"
+#include "host/control/control_stream.hpp"
 #include "host/control/node_registry.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::apps {
 
@@ -34,12 +35,10 @@ public:
     using Done = std::function<void(std::vector<DirectoryAnswer> answers)>;
 
     DirectoryRound(io::Runtime& runtime, std::vector<io::NodeRecord> nodes, base::Duration timeout, Done done);
-    ~DirectoryRound();
     DirectoryRound(const DirectoryRound&) = delete;
     DirectoryRound& operator=(const DirectoryRound&) = delete;
 
 private:
-    void ask(std::size_t at);
     void take(std::size_t at, base::Result<boost::json::object> directory);
     void end_after(base::Duration delay);
     void finish();
@@ -48,10 +47,10 @@ private:
     base::Duration timeout_;
     Done done_;
     std::vector<DirectoryAnswer> answers_;
-    std::vector<std::unique_ptr<io::ControlAsk>> asks_;
+    std::list<io::ControlStream> asks_;
     std::size_t open_ = 0;
     bool heard_ = false;
-    std::optional<io::TaskId> end_;
+    io::Task end_;
 };
 
 // Returns an object in the format of {"op":"ls"}, with rows sorted by name. A single answer is unchanged. With several,

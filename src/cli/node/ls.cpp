@@ -27,7 +27,7 @@
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
 #include "host/control/node_follower.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
@@ -130,9 +130,6 @@ public:
                 : watch_ && inspect_terminal(io::kStdout).live ? Form::table
                                                                : Form::words),
           screen_(io::kStdout) {}
-    ~Ls() {
-        if (next_) runtime_.cancel(*next_);
-    }
     Ls(const Ls&) = delete;
     Ls& operator=(const Ls&) = delete;
 
@@ -158,7 +155,6 @@ private:
     }
 
     void look() {
-        next_.reset();
         auto nodes = asked_nodes(parsed_);  // Anew each time: they come and go.
         if (!nodes) return end(fail_query(nodes.error()));
         nodes_ = std::move(*nodes);
@@ -171,7 +167,7 @@ private:
     }
 
     void look_again(base::Duration delay) {
-        next_ = runtime_.at(runtime_.now() + delay, delay / 4, [this] { look(); });
+        next_.after(runtime_, delay, delay / 4, [this] { look(); });
     }
 
     // Follows one node per mesh, preferring the one whose connection was lost least often.
@@ -300,7 +296,7 @@ private:
     std::deque<std::string> recent_;  // Table form: the newest events. Otherwise: events before the first listing.
     std::unique_ptr<DirectoryRound> round_;
     base::TimePoint asked_{};
-    std::optional<io::TaskId> next_;
+    io::Task next_;
 };
 
 int run_ls(const cli::Parsed& parsed) {

@@ -84,54 +84,21 @@ LoadFollower::LoadFollower(io::Runtime& runtime, std::filesystem::path data_dir,
     open();
 }
 
-LoadFollower::~LoadFollower() {
-    close();
-    if (retry_) runtime_.cancel(*retry_);
-}
-
-void LoadFollower::close() {
-    if (watch_) runtime_.unwatch(*std::exchange(watch_, std::nullopt));
-    client_.reset();
-}
-
 void LoadFollower::open() {
-    auto client = io::ControlClient::connect(data_dir_, kDeadline);
-    if (!client) return retry(client.error().message);
-    if (const auto sent = client->send(request_, kDeadline); !sent) return retry(sent.error().message);
-    client_.emplace(std::move(*client));
-    const auto watch = runtime_.watch(client_->fd(), [this] { on_readable(); });
-    if (!watch) return retry(watch.error().message);
-    watch_ = *watch;
     view_ = {};
-    trouble_.clear();
+    stream_.open(data_dir_, {request_}, [this](const auto& line) { take(line); });
 }
 
-void LoadFollower::retry(const std::string& why) {
-    close();
-    trouble_ = why;
-    retry_ = runtime_.at(runtime_.now() + kRetry, base::Duration::zero(), [this] {
-        retry_.reset();
-        open();
-    });
-}
-
-void LoadFollower::on_readable() {
-    for (;;) {
-        const auto line = client_->try_line();
-        if (!line) return retry(line.error().message);
-        if (!*line || !take(**line)) return;
-    }
-}
-
-bool LoadFollower::take(const std::string& line) {
-    const auto object = base::parse_json_object("node", line);
+void LoadFollower::take(const base::Result<std::string>& line) {
+    const auto object = line ? base::parse_json_object("node", *line) : tl::unexpected(line.error());
     if (object && object->contains("event")) {
         view_ = read_load(*object);
-        return true;
+        return trouble_.clear();
     }
     const auto reply = read_reply(line);
-    retry(reply ? "the node ended the load" : reply.error().message);
-    return false;
+    trouble_ = reply ? "the node ended the load" : reply.error().message;
+    stream_.close();
+    retry_.after(runtime_, kRetry, {}, [this] { open(); });
 }
 
 }  // namespace grapevine::apps

@@ -12,8 +12,8 @@
 
 #include "base/time.hpp"
 #include "cli/shared/terminal.hpp"
-#include "host/control/control.hpp"
-#include "platform/loop/runtime.hpp"
+#include "host/control/control_stream.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::apps {
 
@@ -43,13 +43,9 @@ std::vector<std::string> load_lines(const Terminal& terminal, const boost::json:
 class LoadFollower {
 public:
     static constexpr base::Duration kRetry = std::chrono::seconds(1);
-    static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
 
     // `request` is a `produce` of docs/reference/control-socket.md.
     LoadFollower(io::Runtime& runtime, std::filesystem::path data_dir, std::string request);
-    ~LoadFollower();
-    LoadFollower(const LoadFollower&) = delete;
-    LoadFollower& operator=(const LoadFollower&) = delete;
 
     // The latest report; empty just after the load restarts.
     [[nodiscard]] const LoadView& view() const { return view_; }
@@ -58,18 +54,13 @@ public:
 
 private:
     void open();
-    void close();
-    void retry(const std::string& why);
-    void on_readable();
-    // False when the load is over.
-    bool take(const std::string& line);
+    void take(const base::Result<std::string>& line);
 
     io::Runtime& runtime_;
     std::filesystem::path data_dir_;
     std::string request_;
-    std::optional<io::ControlClient> client_;
-    std::optional<io::WatchId> watch_;
-    std::optional<io::TaskId> retry_;
+    io::ControlStream stream_{runtime_};
+    io::Task retry_;
     LoadView view_;
     std::string trouble_;
 };

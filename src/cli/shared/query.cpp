@@ -73,14 +73,13 @@ bool is_up_in_process(const io::NodeRecord& node) {
                                [](const std::string& word) { return word.starts_with("--in-process"); });
 }
 
-base::Result<std::string> run_dir_of(const cli::Parsed& parsed) {
-    if (parsed.has("--up")) return parsed.text("--up");
-    auto found = io::only_supervisor();
-    if (!found) return tl::unexpected(found.error());
-    return std::move(found->run_dir);
-}
-
 }  // namespace
+
+base::Result<std::string> supervisor_dir(const cli::Parsed& parsed) {
+    if (parsed.has("--up")) return parsed.text("--up");
+    const auto found = io::only_supervisor();
+    return found ? base::Result<std::string>(found->run_dir) : tl::unexpected(found.error());
+}
 
 base::Result<std::vector<io::NodeRecord>> running_nodes() {
     const auto dir = io::registry_dir();
@@ -191,7 +190,7 @@ std::vector<cli::Flag> supervisor_flags() {
 base::Result<Respondent> connect_supervisor(const cli::Parsed& parsed) {
     const auto timeout = query_timeout(parsed, kSupervisorTimeout);
     if (!timeout) return tl::unexpected(timeout.error());
-    const auto run_dir = run_dir_of(parsed);
+    const auto run_dir = supervisor_dir(parsed);
     if (!run_dir) return tl::unexpected(run_dir.error());
     return connect_to(*run_dir, *timeout, io::ControlPeer::supervisor);
 }

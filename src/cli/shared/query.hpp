@@ -91,6 +91,7 @@ base::Result<std::vector<io::NodeRecord>> asked_nodes(const cli::Parsed& parsed)
 std::vector<cli::Flag> supervisor_flags();
 inline constexpr const char* kSupervisorCodes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out";
 // The supervisor in --up, else the only one of this user. Errors: not_found, or invalid when there are several.
+base::Result<std::string> supervisor_dir(const cli::Parsed& parsed);
 base::Result<Respondent> connect_supervisor(const cli::Parsed& parsed);
 // Returns a clearer error if node `name` runs under another supervisor or none; otherwise returns `error`.
 base::Error explain_unsupervised(const base::Error& error, const std::string& name);

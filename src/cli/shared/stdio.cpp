@@ -26,25 +26,25 @@ Input::Input(io::Runtime& runtime, int fd, std::function<void(std::string_view)>
       fd_(own_.valid() ? own_.get() : fd),
       was_blocking_(io::is_blocking(fd_)),
       data_(std::move(data)) {
-    if (const auto watch = runtime_.watch(fd_, [this] { on_readable(); }))
-        watch_ = *watch;
+    if (auto watch = runtime_.watch(fd_, [this] { on_readable(); }))
+        watch_ = std::move(*watch);
     else
         runtime_.post([this] { end(); });  // Treat a closed descriptor as empty input.
 }
 
 Input::~Input() {
-    if (watch_) runtime_.unwatch(*watch_);
+    watch_.reset();
     if (was_blocking_) io::make_blocking(fd_);
 }
 
 void Input::pause() {
     paused_ = true;
-    if (watch_) runtime_.pause_reading(*watch_);
+    watch_.pause_reading();
 }
 
 void Input::resume() {
     paused_ = false;
-    if (watch_) runtime_.resume_reading(*watch_);
+    watch_.resume_reading();
 }
 
 void Input::on_readable() {
@@ -59,10 +59,7 @@ void Input::on_readable() {
 
 void Input::end() {
     if (std::exchange(ended_, true)) return;
-    if (watch_) {
-        runtime_.unwatch(*watch_);
-        watch_.reset();
-    }
+    watch_.reset();
     data_({});
 }
 

@@ -53,7 +53,7 @@ private:
     int fd_;
     bool was_blocking_;
     std::function<void(std::string_view)> data_;
-    std::optional<io::WatchId> watch_;
+    io::FdWatch watch_;
     bool paused_ = false;
     bool ended_ = false;
 };

@@ -3,8 +3,7 @@
 // A blocking client for the control socket of a node or of the supervisor. It sends and receives lines without
 // interpreting them; docs/reference/control-socket.md and docs/reference/supervisor.md describe their content.
 //
-// Every call has a deadline. For use in an event loop, wait until fd() is readable and call try_line(), which never
-// blocks.
+// Every call has a deadline. On an event loop, use a ControlStream (control_stream.hpp).
 
 #include <cstdint>
 #include <filesystem>

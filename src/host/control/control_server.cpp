@@ -37,9 +37,9 @@ ControlServer::ControlServer(Runtime& runtime, LineHandler& handler, telemetry::
       peer_(peer) {}
 
 base::Status ControlServer::begin() {
-    const auto watch = runtime_.watch(socket_.get(), [this] { on_acceptable(); });
+    auto watch = runtime_.watch(socket_.get(), [this] { on_acceptable(); });
     if (!watch) return tl::unexpected(watch.error());
-    watch_ = *watch;
+    watch_ = std::move(*watch);
     return {};
 }
 
@@ -48,7 +48,7 @@ base::Status ControlServer::stay_reachable() {
     auto socket = listen_control_socket(path_.parent_path(), static_cast<int>(kClientsMax), peer_);
     if (!socket) return tl::unexpected(socket.error());
     on_acceptable();  // Accept clients that connected before the file was removed.
-    runtime_.unwatch(watch_);
+    watch_.reset();
     socket_ = std::move(*socket);
     file_ = {};
     auto begun = begin();
@@ -59,8 +59,6 @@ base::Status ControlServer::stay_reachable() {
 ControlServer::~ControlServer() {
     while (!clients_.empty())
         forget(clients_.begin()->first);
-    if (retry_) runtime_.cancel(*retry_);
-    runtime_.unwatch(watch_);
     if (socket_file(path_) == file_) remove_file(path_);  // A different file would belong to the directory's new owner.
 }
 
@@ -83,11 +81,8 @@ void ControlServer::on_acceptable() {
         }
         if (!client) {
             // The connection stays in the backlog, so retrying at once would spin.
-            runtime_.pause_reading(watch_);
-            retry_ = runtime_.at(runtime_.now() + std::chrono::seconds(1), base::Duration(0), [this] {
-                retry_.reset();
-                runtime_.resume_reading(watch_);
-            });
+            watch_.pause_reading();
+            retry_.after(runtime_, std::chrono::seconds(1), {}, [this] { watch_.resume_reading(); });
         }
         return;
     }
@@ -106,21 +101,21 @@ void ControlServer::admit(Fd socket) {
         return;
     }
     const ClientId id{++last_id_};
-    const auto watch = runtime_.watch(socket.get(), [this, id] { on_readable(id); });
+    auto watch = runtime_.watch(socket.get(), [this, id] { on_readable(id); });
     if (!watch) return;
     ++counters_.accepted;
     Client& client = clients_[id];
     client.socket = std::move(socket);
-    client.watch = *watch;
+    client.watch = std::move(*watch);
     ledger_.set_now(runtime_.now());
     client.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::control_client);
     restart_idle(id, client);
 }
 
 void ControlServer::restart_idle(ClientId id, Client& client) {
-    runtime_.cancel(client.idle_timer);
+    client.idle_timer.cancel();
     if ((client.watching || client.leases) && client.out.empty()) return;
-    client.idle_timer = runtime_.at(runtime_.now() + idle_, std::chrono::milliseconds(500), [this, id] {
+    client.idle_timer.after(runtime_, idle_, std::chrono::milliseconds(500), [this, id] {
         Client* waiting = find(id);
         if (waiting != nullptr && waiting->asked) return restart_idle(id, *waiting);  // It awaits our answer.
         ++counters_.dropped_idle;
@@ -138,9 +133,6 @@ void ControlServer::drop(ClientId id) {
 void ControlServer::forget(ClientId id) {
     const auto it = clients_.find(id);
     if (it == clients_.end()) return;
-    runtime_.cancel(it->second.idle_timer);
-    runtime_.cancel(it->second.resume);
-    runtime_.unwatch(it->second.watch);
     clients_.erase(it);
 }
 
@@ -211,10 +203,7 @@ void ControlServer::answer(ClientId id, std::string_view line) {
     Client* client = find(id);
     if (client == nullptr) return;
     // Queued requests are served at the end of the turn, to avoid recursion.
-    if (client->asked && !client->in.empty()) {
-        runtime_.cancel(client->resume);
-        client->resume = runtime_.defer([this, id] { take_requests(id); });
-    }
+    if (client->asked && !client->in.empty()) client->resume.defer(runtime_, [this, id] { take_requests(id); });
     client->asked = false;
     if (line.size() > kControlAnswerMax) return refuse(id, {base::ErrorCode::exhausted, "the answer is too long"});
     append(id, *client, line);
@@ -284,7 +273,7 @@ void ControlServer::write(ClientId id) {
     }
     client->blocked = !client->out.empty();
     if (client->blocked) {
-        runtime_.when_writable(client->watch, [this, id] {
+        client->watch.when_writable([this, id] {
             if (Client* waiting = find(id); waiting != nullptr) {
                 waiting->blocked = false;
                 write(id);

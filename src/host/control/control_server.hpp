@@ -25,7 +25,7 @@
 #include "base/result.hpp"
 #include "host/control/control.hpp"
 #include "platform/files/fd.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/control_socket.hpp"
 #include "services/common/operation.hpp"
 #include "telemetry/ledger.hpp"
@@ -102,7 +102,7 @@ public:
 private:
     struct Client {
         Fd socket;
-        WatchId watch;
+        FdWatch watch;
         std::string in;
         std::string out;
         bool asked = false;  // A request waits for its answer.
@@ -110,8 +110,8 @@ private:
         bool leases = false;
         bool ending = false;   // Closed as soon as `out` is written.
         bool blocked = false;  // Waits for the socket to become writable.
-        TaskId idle_timer;
-        TaskId resume;
+        Task idle_timer;
+        Task resume;
         telemetry::LedgerEntry ledger_entry;
     };
 
@@ -140,8 +140,8 @@ private:
     std::filesystem::path path_;
     SocketFile file_;
     ControlPeer peer_;
-    WatchId watch_;
-    std::optional<TaskId> retry_;
+    FdWatch watch_;
+    Task retry_;
     std::uint64_t last_id_ = 0;
     std::map<ClientId, Client> clients_;
     ControlCounters counters_;

@@ -22,16 +22,13 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "host/control/control.hpp"
-#include "host/control/control_ask.hpp"
-#include "platform/loop/runtime.hpp"
+#include "host/control/control_stream.hpp"
 
 namespace grapevine::io {
 
 class NodeFollower {
 public:
     static constexpr base::Duration kRetryFirst = std::chrono::milliseconds(100);
-    static constexpr base::Duration kDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
     static constexpr base::Duration kAnswerWithin = std::chrono::seconds(5);
 
     enum class Query : std::uint8_t { status, directory };
@@ -45,9 +42,6 @@ public:
 
     NodeFollower(Runtime& runtime, std::filesystem::path data_dir, Handlers handlers,
                  base::Duration retry_max = kRetryFirst);
-    ~NodeFollower();
-    NodeFollower(const NodeFollower&) = delete;
-    NodeFollower& operator=(const NodeFollower&) = delete;
 
     // Sends the query at the end of this turn. Does nothing while disconnected; ask again once the follower is open.
     void ask(Query question);
@@ -55,26 +49,22 @@ public:
     void ask_later(Query question, base::Duration delay);
     // Whether the query is in flight. Events received meanwhile may be newer than its answer.
     [[nodiscard]] bool is_asking(Query question) const {
-        return pending_[static_cast<std::size_t>(question)].ask != nullptr;
+        return pending_[static_cast<std::size_t>(question)].stream.is_open();
     }
     [[nodiscard]] bool is_open() const { return open_; }
 
 private:
     struct Pending {
+        ControlStream stream;
         bool wanted = false;
-        std::unique_ptr<ControlAsk> ask;
-        std::optional<TaskId> later;
+        Task later{};
     };
 
     void connect();
     void lose(const base::Error& error);
-    void close();
     void on_line(std::string_view line);
-    void on_watch();
     void pump();
-    void begin(Query question);
     Pending& pending(Query question) { return pending_[static_cast<std::size_t>(question)]; }
-    void cancel(std::optional<TaskId>& task);
 
     Runtime& runtime_;
     std::filesystem::path data_dir_;
@@ -82,11 +72,10 @@ private:
     base::Duration retry_max_;
     base::Duration retry_after_ = kRetryFirst;
     bool open_ = false;
-    std::optional<ControlClient> client_;
-    std::optional<WatchId> watch_;
-    std::optional<TaskId> timer_;  // The next retry, or the timeout of `watch`.
-    std::optional<TaskId> pump_;
-    std::array<Pending, 2> pending_;
+    ControlStream events_{runtime_};
+    Task timer_;  // The next retry, or the timeout of `watch`.
+    Task pump_;
+    std::array<Pending, 2> pending_{{{ControlStream(runtime_)}, {ControlStream(runtime_)}}};
 };
 
 }  // namespace grapevine::io

@@ -127,12 +127,10 @@ TEST_F(NodeFollowerTest, IsLostWhereItMayNotWatch) {
 
 TEST_F(NodeFollowerTest, AQuestionHasADeadline) {
     FollowedNode node(runtime_, dir_.path());
-    auto client = ControlClient::connect(dir_.path(), std::chrono::seconds(5));
-    ASSERT_TRUE(client);
     std::optional<base::Result<std::string>> answer;
-    const auto ask = ControlAsk::start(runtime_, std::move(*client), R"({"op":"ls"})", std::chrono::milliseconds(20),
-                                       [&](base::Result<std::string> line) { answer = std::move(line); });
-    ASSERT_TRUE(ask);
+    ControlStream stream(runtime_);
+    stream.ask(dir_.path(), R"({"op":"ls"})", std::chrono::milliseconds(20),
+               [&](base::Result<std::string> line) { answer = std::move(line); });
     ASSERT_TRUE(run_until(runtime_, [&] { return answer.has_value(); }));
     ASSERT_FALSE(*answer);
     EXPECT_EQ(answer->error().code, base::ErrorCode::busy);

@@ -32,9 +32,9 @@ base::Result<std::unique_ptr<DhtFinder>> DhtFinder::open(Runtime& runtime, std::
     auto socket = UdpSocket::bind(base::SocketAddr::v4(0, 0, 0, 0, 0));
     if (!socket) return tl::unexpected(socket.error());
     finder->socket_ = std::move(*socket);
-    const auto watch = runtime.watch(finder->socket_->fd(), [raw = finder.get()] { raw->on_readable(); });
+    auto watch = runtime.watch(finder->socket_->fd(), [raw = finder.get()] { raw->on_readable(); });
     if (!watch) return tl::unexpected(watch.error());
-    finder->watch_ = *watch;
+    finder->watch_ = std::move(*watch);
     return finder;
 }
 
@@ -51,13 +51,6 @@ DhtFinder::DhtFinder(Runtime& runtime, std::vector<HostPort> bootstrap, const ba
         search.resolver = std::make_unique<Resolver>(runtime);
 }
 
-DhtFinder::~DhtFinder() {
-    for (const Search& search : searches_)
-        if (search.timer) runtime_.cancel(*search.timer);
-    if (timer_) runtime_.cancel(*timer_);
-    if (watch_) runtime_.unwatch(*watch_);
-}
-
 void DhtFinder::look_up(const base::EndpointId& id) {
     begin(id, std::nullopt);
 }
@@ -67,9 +60,7 @@ void DhtFinder::publish(const std::vector<base::SocketAddr>& /*addrs*/) {
 }
 
 void DhtFinder::put_after(base::Duration delay) {
-    if (timer_) runtime_.cancel(*timer_);
-    timer_ = runtime_.at(runtime_.now() + delay, delay / 8, [this] {
-        timer_.reset();
+    timer_.after(runtime_, delay, delay / 8, [this] {
         put_after(kRetry);  // Postponed if the put succeeds.
         put();
     });
@@ -133,13 +124,11 @@ void DhtFinder::carry_out(Search& search, const paths::DhtEffects& effects) {
 }
 
 void DhtFinder::arm(Search& search) {
-    if (search.timer) runtime_.cancel(*search.timer);
-    search.timer.reset();
+    search.timer.cancel();
     if (search.core->is_done()) search.core.reset();
     const auto due = search.core ? search.core->next_deadline() : std::nullopt;
     if (!due) return;
-    search.timer = runtime_.at(*due, std::chrono::milliseconds(50), [this, &search] {
-        search.timer.reset();
+    search.timer.at(runtime_, *due, std::chrono::milliseconds(50), [this, &search] {
         paths::DhtEffects effects;
         search.core->on_deadline(runtime_.now(), effects);
         carry_out(search, effects);

@@ -14,6 +14,7 @@
 #include "host/discovery/finder.hpp"
 #include "net/paths/dht.hpp"
 #include "net/wire/addr.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/host_resolver.hpp"
 #include "platform/net/udp_socket.hpp"
 
@@ -30,7 +31,6 @@ public:
     static base::Result<std::unique_ptr<DhtFinder>> open(Runtime& runtime, std::vector<HostPort> bootstrap,
                                                          const base::SecretKey& key,
                                                          std::function<wire::EndpointAddr()> own, Found found);
-    ~DhtFinder() override;
     DhtFinder(const DhtFinder&) = delete;
     DhtFinder& operator=(const DhtFinder&) = delete;
 
@@ -41,7 +41,7 @@ private:
     struct Search {
         std::unique_ptr<paths::DhtSearch> core;
         std::unique_ptr<Resolver> resolver;  // Resolves the bootstrap node.
-        std::optional<TaskId> timer;
+        Task timer;
         bool is_own = false;  // Stores this node's item.
     };
     DhtFinder(Runtime& runtime, std::vector<HostPort> bootstrap, const base::SecretKey& key,
@@ -61,9 +61,9 @@ private:
     Found found_;
     base::Rng rng_;
     std::unique_ptr<UdpSocket> socket_;
-    std::optional<WatchId> watch_;
+    FdWatch watch_;
     std::vector<Search> searches_;
-    std::optional<TaskId> timer_;
+    Task timer_;
 };
 
 }  // namespace grapevine::io

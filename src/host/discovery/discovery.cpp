@@ -34,10 +34,6 @@ Discovery::Discovery(Host& host, const base::SecretKey& key, const DiscoveryConf
     run();
 }
 
-Discovery::~Discovery() {
-    if (timer_) host_.runtime().cancel(*timer_);
-}
-
 // If a discovery mechanism fails to start, the node runs without it.
 template <typename Kind>
 void Discovery::take(base::Result<std::unique_ptr<Kind>> finder) {
@@ -138,15 +134,11 @@ void Discovery::run() {
 
 // Uses a timer, because events arrive during host turns, when no new stack operation may be started.
 void Discovery::arm() {
-    if (timer_) host_.runtime().cancel(*timer_);
-    timer_.reset();
+    timer_.cancel();
     const auto due = lookup_.next_deadline();
     if (!due) return;
     const base::Duration distance = std::max(*due - host_.now(), base::Duration(0));
-    timer_ = host_.runtime().at(*due, distance / 8, [this] {
-        timer_.reset();
-        run();
-    });
+    timer_.at(host_.runtime(), *due, distance / 8, [this] { run(); });
 }
 
 }  // namespace grapevine::io

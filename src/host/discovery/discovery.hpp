@@ -17,6 +17,7 @@
 #include "host/stack/stack_types.hpp"
 #include "net/paths/address_lookup.hpp"
 #include "net/wire/dns.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/interfaces.hpp"
 
 namespace grapevine::io {
@@ -36,7 +37,6 @@ class Discovery {
 public:
     // `host` must have a mesh, and must outlive this.
     Discovery(Host& host, const base::SecretKey& key, const DiscoveryConfig& config);
-    ~Discovery();
     Discovery(const Discovery&) = delete;
     Discovery& operator=(const Discovery&) = delete;
 
@@ -64,7 +64,7 @@ private:
     std::unique_ptr<InterfaceWatch> interfaces_;
     std::vector<base::SocketAddr> published_;
     paths::Connectivity connectivity_ = paths::Connectivity::isolated;
-    std::optional<TaskId> timer_;
+    Task timer_;
 };
 
 }  // namespace grapevine::io

@@ -85,7 +85,6 @@ public:
         address_ = "127.0.0.1:" + std::to_string(ntohs(addr.sin_port));
         watch_ = *runtime_.watch(socket_.get(), [this] { answer(); });
     }
-    ~TxtServer() { runtime_.unwatch(watch_); }
     TxtServer(const TxtServer&) = delete;
     TxtServer& operator=(const TxtServer&) = delete;
     [[nodiscard]] const std::string& address() const { return address_; }
@@ -109,7 +108,7 @@ private:
     Runtime& runtime_;
     Fd socket_;
     std::string address_;
-    WatchId watch_;
+    FdWatch watch_;
 };
 
 TEST(DnsFinder, AsksForTheNameOfTheId) {

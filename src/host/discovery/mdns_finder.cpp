@@ -28,10 +28,6 @@ MdnsFinder::MdnsFinder(Runtime& runtime, const base::EndpointId& self, const bas
       rng_(seeded_rng()),
       core_(self, swarm, paths::MdnsConfig{}, std::move(mesh), rng_) {}
 
-MdnsFinder::~MdnsFinder() {
-    if (timer_) runtime_.cancel(*timer_);
-}
-
 void MdnsFinder::look_up(const base::EndpointId& /*id*/) {
     core_.look_up(runtime_.now());
     arm();
@@ -62,13 +58,11 @@ void MdnsFinder::carry_out(const paths::MdnsEffects& effects) {
 }
 
 void MdnsFinder::arm() {
-    if (timer_) runtime_.cancel(*timer_);
-    timer_.reset();
+    timer_.cancel();
     const auto due = core_.next_deadline();
     if (!due) return;
     const base::Duration distance = std::max(*due - runtime_.now(), base::Duration(0));
-    timer_ = runtime_.at(*due, distance / 8, [this] {
-        timer_.reset();
+    timer_.at(runtime_, *due, distance / 8, [this] {
         paths::MdnsEffects effects;
         core_.on_deadline(runtime_.now(), effects);
         carry_out(effects);

@@ -10,7 +10,7 @@
 #include "base/rng.hpp"
 #include "host/discovery/finder.hpp"
 #include "net/paths/mdns.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/multicast_socket.hpp"
 
 namespace grapevine::io {
@@ -21,7 +21,6 @@ public:
     static base::Result<std::unique_ptr<MdnsFinder>> open(Runtime& runtime, const base::EndpointId& self,
                                                           const base::SwarmId& swarm, paths::MeshView mesh,
                                                           Found found);
-    ~MdnsFinder() override;
     MdnsFinder(const MdnsFinder&) = delete;
     MdnsFinder& operator=(const MdnsFinder&) = delete;
 
@@ -42,7 +41,7 @@ private:
     base::Rng rng_;
     paths::Mdns core_;
     std::unique_ptr<MulticastSocket> socket_;
-    std::optional<TaskId> timer_;
+    Task timer_;
 };
 
 }  // namespace grapevine::io

@@ -49,10 +49,6 @@ PkarrFinder::PkarrFinder(Runtime& runtime, const HttpPlace& place, const base::S
       path_(place.path),
       client_(runtime, place.server) {}
 
-PkarrFinder::~PkarrFinder() {
-    if (timer_) runtime_.cancel(*timer_);
-}
-
 std::string PkarrFinder::path_of(const base::EndpointId& id) const {
     return path_ + "/" + base::zbase32_encode(id.view());
 }
@@ -62,11 +58,7 @@ void PkarrFinder::publish(const std::vector<base::SocketAddr>& /*addrs*/) {
 }
 
 void PkarrFinder::put_after(base::Duration delay) {
-    if (timer_) runtime_.cancel(*timer_);
-    timer_ = runtime_.at(runtime_.now() + delay, delay / 8, [this] {
-        timer_.reset();
-        put();
-    });
+    timer_.after(runtime_, delay, delay / 8, [this] { put(); });
 }
 
 void PkarrFinder::put() {

@@ -15,6 +15,7 @@
 #include "host/discovery/finder.hpp"
 #include "host/http/http_client.hpp"
 #include "net/wire/addr.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::io {
 
@@ -33,7 +34,6 @@ public:
     // `runtime` outlives the finder. `own` supplies the data to publish.
     PkarrFinder(Runtime& runtime, const HttpPlace& place, const base::SecretKey& key,
                 std::function<wire::EndpointAddr()> own, Found found);
-    ~PkarrFinder() override;
     PkarrFinder(const PkarrFinder&) = delete;
     PkarrFinder& operator=(const PkarrFinder&) = delete;
 
@@ -57,7 +57,7 @@ private:
     bool is_putting_ = false;
     std::uint64_t last_timestamp_us_ = 0;
     std::string failure_;  // The last failure logged.
-    std::optional<TaskId> timer_;
+    Task timer_;
     HttpClient client_;  // Declared last, because its callbacks use the other members.
 };
 

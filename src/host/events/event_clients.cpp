@@ -41,19 +41,18 @@ EventClients::~EventClients() {
 
 void EventClients::add(Fd socket, std::variant<services::PubRequest, services::SubRequest> request) {
     const Id id = ++last_;
-    const auto watch = host_.runtime().watch(socket.get(), [this, id] { on_readable(id, clients_.at(id)); });
+    auto watch = host_.runtime().watch(socket.get(), [this, id] { on_readable(id, clients_.at(id)); });
     if (!watch) return;
-    Client& client = clients_.emplace(id, Client{std::move(socket), std::move(request)}).first->second;
-    client.watch = *watch;
+    Client& client = clients_[id];
+    client.socket = std::move(socket);
+    client.request = std::move(request);
+    client.watch = std::move(*watch);
     say(client, boost::json::serialize(boost::json::object{{"ok", true}, {"node", host_.stack().node().own_name()}}));
     schedule(id, client);
 }
 
 void EventClients::drop(Id id) {
     const Client& client = clients_.at(id);
-    host_.runtime().unwatch(client.watch);
-    for (const auto& task : {client.task, client.cursor_timer})
-        if (task) host_.runtime().cancel(*task);
     if (client.subscription) host_.events().unsubscribe(*client.subscription);
     if (client.answered < client.accepted) host_.events().withdraw(id);
     clients_.erase(id);
@@ -73,11 +72,8 @@ void EventClients::on_readable(Id id, Client& client) {
 }
 
 void EventClients::schedule(Id id, Client& client) {
-    if (client.task) return;
-    client.task = host_.runtime().defer([this, id] {
-        clients_.at(id).task.reset();
-        serve(id, clients_.at(id));
-    });
+    if (client.task.is_pending()) return;
+    client.task.defer(host_.runtime(), [this, id] { serve(id, clients_.at(id)); });
 }
 
 void EventClients::serve(Id id, Client& client) {
@@ -86,9 +82,9 @@ void EventClients::serve(Id id, Client& client) {
     if (!client.is_over && sub != nullptr && !client.subscription) subscribe(id, client, *sub);
     if (!client.is_over && client.subscription) deliver(id, client, *sub);
     if (client.has_ended || client.awaits_room || client.is_over)
-        host_.runtime().pause_reading(client.watch);
+        client.watch.pause_reading();
     else
-        host_.runtime().resume_reading(client.watch);
+        client.watch.resume_reading();
     write(id, client);
 }
 
@@ -127,8 +123,7 @@ void EventClients::publish(Id id, Client& client, const services::PubRequest& re
                         (client.duplicates == 0 ? "" : R"(,"duplicates":)" + std::to_string(client.duplicates)) + "}");
     if (client.is_over && client.error) say(client, services::encode_control_error(*client.error));
     // Drop the client if it disconnects, instead of waiting for keepers that may never come.
-    if ((client.has_ended || client.awaits_room) && !client.is_over)
-        host_.runtime().when_failed(client.watch, [this, id] { drop(id); });
+    if ((client.has_ended || client.awaits_room) && !client.is_over) client.watch.when_failed([this, id] { drop(id); });
 }
 
 void EventClients::subscribe(Id id, Client& client, const services::SubRequest& request) {
@@ -177,10 +172,9 @@ void EventClients::deliver(Id id, Client& client, const services::SubRequest& re
     client.is_over = client.has_ended;
     if (client.is_over && request.has_cursor) send_cursor(client);
     if (client.is_over) return say(client, R"({"event":"end"})");
-    if (!request.has_cursor || client.cursor_timer || client.out.size() == before) return;
-    client.cursor_timer =
-        host_.runtime().at(host_.now() + kCursorEvery, kCursorEvery / 2, with(id, [this](Client& same) {
-                               same.cursor_timer.reset();
+    if (!request.has_cursor || client.cursor_timer.is_pending() || client.out.size() == before) return;
+    client.cursor_timer.at(host_.runtime(), host_.now() + kCursorEvery, kCursorEvery / 2,
+                           with(id, [this](Client& same) {
                                if (!same.is_over) send_cursor(same);
                            }));
 }
@@ -201,7 +195,7 @@ void EventClients::write(Id id, Client& client) {
     }
     // Yield even if more output is ready, so that other clients get a turn.
     client.is_blocked = true;
-    host_.runtime().when_writable(client.watch, with(id, [](Client& same) { same.is_blocked = false; }));
+    client.watch.when_writable(with(id, [](Client& same) { same.is_blocked = false; }));
 }
 
 }  // namespace grapevine::io

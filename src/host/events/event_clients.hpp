@@ -18,6 +18,7 @@
 #include "host/events/event_desk.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/process_ledger.hpp"
+#include "platform/loop/task.hpp"
 #include "services/topics/operations.hpp"
 
 namespace grapevine::io {
@@ -47,8 +48,8 @@ private:
         Fd socket;
         std::variant<services::PubRequest, services::SubRequest> request;
         ConnectionRoom room{2};
-        WatchId watch{};
-        std::optional<TaskId> task{}, cursor_timer{};
+        FdWatch watch{};
+        Task task, cursor_timer;
         wire::StreamBuffer in{};
         std::string out{};
         std::size_t written = 0;  // Bytes of `out` already written.

@@ -25,10 +25,6 @@ FaultyNetwork::FaultyNetwork(Runtime& runtime, stack::Stack& stack, PacketFaultC
                              PacketFaults::ReceiveSink received, PacketFaults::SendSink sent)
     : runtime_(runtime), stack_(stack), faults_(counters), received_(std::move(received)), sent_(std::move(sent)) {}
 
-FaultyNetwork::~FaultyNetwork() {
-    if (timer_) runtime_.cancel(*timer_);
-}
-
 void FaultyNetwork::add(PacketFaults::Id id, const PacketRule& rule) {
     faults_.add(id, rule, runtime_.now());
     look();
@@ -74,13 +70,9 @@ void FaultyNetwork::release() {
 
 void FaultyNetwork::arm() {
     const auto next = faults_.next_deadline();
-    if (!next || (timer_ && timer_when_ <= *next)) return;  // An early timer just re-arms.
-    if (timer_) runtime_.cancel(*timer_);
+    if (!next || (timer_.is_pending() && timer_when_ <= *next)) return;  // An early timer just re-arms.
     timer_when_ = *next;
-    timer_ = runtime_.at(*next, base::Duration::zero(), [this] {
-        timer_.reset();
-        release();
-    });
+    timer_.at(runtime_, *next, {}, [this] { release(); });
 }
 
 }  // namespace grapevine::io

@@ -10,7 +10,7 @@
 #include "host/faults/packet_faults.hpp"
 #include "host/stack/stack.hpp"
 #include "net/quic/quic_types.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::io {
 
@@ -25,7 +25,6 @@ public:
     // Surviving datagrams go to `received` (the stack) or `sent` (the sockets). All references outlive this.
     FaultyNetwork(Runtime& runtime, stack::Stack& stack, PacketFaultCounters& counters,
                   PacketFaults::ReceiveSink received, PacketFaults::SendSink sent);
-    ~FaultyNetwork();
     FaultyNetwork(const FaultyNetwork&) = delete;
     FaultyNetwork& operator=(const FaultyNetwork&) = delete;
 
@@ -48,7 +47,7 @@ private:
     PacketFaults::ReceiveSink received_;
     PacketFaults::SendSink sent_;
     base::TimePoint looked_at_{};
-    std::optional<TaskId> timer_;
+    Task timer_;
     base::TimePoint timer_when_{};
 };
 

@@ -38,27 +38,22 @@ std::vector<base::SocketAddr> Host::relay_addrs() const {
 base::Status Host::shift_ports() {
     struct Fresh {
         std::unique_ptr<UdpSocket> udp;
-        WatchId watch;
+        FdWatch watch;
     };
     std::vector<Fresh> all;
-    const auto give_up = [&](const base::Error& error) {
-        for (const Fresh& fresh : all)
-            runtime_.unwatch(fresh.watch);
-        return tl::unexpected(error);
-    };
     for (Socket& entry : sockets_) {
         base::SocketAddr addr = entry.udp->bound();
         addr.port = 0;
         auto udp = UdpSocket::bind(addr);
-        if (!udp) return give_up(udp.error());
-        const auto watch =
+        if (!udp) return tl::unexpected(udp.error());
+        auto watch =
             runtime_.watch((*udp)->fd(), [this, &socket = *entry.udp] { on_readable(socket, SocketRole::own); });
-        if (!watch) return give_up(watch.error());
-        all.push_back({std::move(*udp), *watch});
+        if (!watch) return tl::unexpected(watch.error());
+        all.push_back({std::move(*udp), std::move(*watch)});
     }
     for (std::size_t i = 0; i < all.size(); ++i) {
         Socket& entry = sockets_[i];
-        runtime_.unwatch(std::exchange(entry.watch, all[i].watch));
+        entry.watch = std::move(all[i].watch);
         entry.udp->move_to(*all[i].udp);
         if (entry.udp->blocked()) await_writable(entry);
     }

@@ -38,9 +38,9 @@ void ClientStream::close() {
 }
 
 void ClientStream::drop_socket() {
-    if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
+    timer_.cancel();
     stream_.reset();
-    if (watch_) runtime_.unwatch(*std::exchange(watch_, std::nullopt));
+    watch_.reset();
     fd_.reset();
 }
 
@@ -90,9 +90,9 @@ std::string ClientStream::dial(const base::SocketAddr& address) {
     auto socket = connect_tcp(address, has_small_segments_ ? kSmallSegment : 0, options_.counted_as);
     if (!socket) return socket.error().message;
     fd_ = std::move(*socket);
-    const auto watch = runtime_.watch(fd_.get(), [this] { on_event(); });
+    auto watch = runtime_.watch(fd_.get(), [this] { on_event(); });
     if (!watch) return watch.error().message;
-    watch_ = *watch;
+    watch_ = std::move(*watch);
     await_writable();
     return {};
 }
@@ -101,9 +101,7 @@ void ClientStream::start_timer() {
     const auto shares = static_cast<std::int64_t>(addresses_.size() - next_address_ + 1);
     base::Duration share = std::max((deadline_ - runtime_.now()) / shares, base::Duration(0));
     if (state_ == State::connecting) share = std::min(share, options_.connect_within);
-    if (timer_) runtime_.cancel(*timer_);
-    timer_ = runtime_.at(runtime_.now() + share, std::chrono::milliseconds(10), [this] {
-        timer_.reset();
+    timer_.after(runtime_, share, std::chrono::milliseconds(10), [this] {
         note(HttpFailure::timeout,
              state_ == State::handshaking ? "the TLS handshake did not finish" : "the connection attempt timed out");
         try_next_address();
@@ -116,7 +114,7 @@ bool ClientStream::is_orphaned() const {
 }
 
 void ClientStream::await_writable() {
-    runtime_.when_writable(*watch_, [this] { on_event(); });
+    watch_.when_writable([this] { on_event(); });
 }
 
 void ClientStream::on_event() {
@@ -189,7 +187,7 @@ void ClientStream::shake_hands() {
     if (step.state == StreamStep::State::want_write) return await_writable();
     if (step.state == StreamStep::State::closed) return fail(HttpFailure::closed, "closed during the TLS handshake");
     if (step.state != StreamStep::State::done) return fail(HttpFailure::tls, std::move(step.error));
-    if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
+    timer_.cancel();
     state_ = State::open;
     const auto opened = listener_.opened;  // It may destroy this stream.
     opened();

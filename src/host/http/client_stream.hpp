@@ -20,7 +20,7 @@
 #include "host/http/http_client.hpp"
 #include "host/http/proxy.hpp"
 #include "platform/files/fd.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/byte_stream.hpp"
 #include "platform/net/host_resolver.hpp"
 #include "telemetry/ledger.hpp"
@@ -106,11 +106,11 @@ private:
     std::string to_proxy_, from_proxy_;  // While tunnelling: the unsent request, and the response so far.
     std::vector<base::SocketAddr> addresses_;
     std::size_t next_address_ = 0;
-    HttpError error_;              // From the attempt that got furthest; the latest on a tie.
-    bool was_taken_ = false;       // Some address accepted the TCP connection.
-    std::optional<TaskId> timer_;  // Timeout for the current address.
+    HttpError error_;         // From the attempt that got furthest; the latest on a tie.
+    bool was_taken_ = false;  // Some address accepted the TCP connection.
+    Task timer_;              // Timeout for the current address.
     Fd fd_;
-    std::optional<WatchId> watch_;
+    FdWatch watch_;
     std::unique_ptr<ByteStream> stream_;
 };
 

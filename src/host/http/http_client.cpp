@@ -99,11 +99,7 @@ HttpClient::HttpClient(Runtime& runtime, HttpServer server, ResolverOptions opti
         proxy_ = proxy_for(server_, server_.https ? ProxiedProtocol::https : ProxiedProtocol::http, runtime.log());
 }
 
-HttpClient::~HttpClient() {
-    runtime_.cancel(next_);
-    runtime_.cancel(timeout_);
-    runtime_.cancel(refusal_);
-}
+HttpClient::~HttpClient() = default;
 
 bool HttpClient::connected() const {
     return connection_->open();
@@ -128,7 +124,7 @@ void HttpClient::cancel(HttpRequestId id) {
     if (it == queue_.end()) return;
     if (busy_ && it == queue_.begin()) {
         busy_ = false;
-        runtime_.cancel(timeout_);
+        timeout_.cancel();
         connection_->close();
     }
     queue_.erase(it);
@@ -139,15 +135,14 @@ void HttpClient::cancel(HttpRequestId id) {
 void HttpClient::schedule() {
     if (busy_ || scheduled_ || queue_.empty()) return;
     scheduled_ = true;
-    next_ = runtime_.at(runtime_.now(), base::Duration(0), [this] {
+    next_.at(runtime_, runtime_.now(), {}, [this] {
         scheduled_ = false;
         start_next();
     });
 }
 
 void HttpClient::schedule_refusals() {
-    runtime_.cancel(refusal_);
-    refusal_ = runtime_.at(runtime_.now(), base::Duration(0), [this] {
+    refusal_.at(runtime_, runtime_.now(), {}, [this] {
         if (refused_.empty()) return;
         const Done done = std::move(refused_.front().done);
         refused_.pop_front();
@@ -162,11 +157,11 @@ void HttpClient::start_next() {
     again_ = false;
     Waiting& waiting = queue_.front();
     deadline_ = runtime_.now() + waiting.request.timeout;
-    timeout_ =
-        runtime_.at(deadline_, std::min<base::Duration>(waiting.request.timeout / 8, std::chrono::seconds(1)), [this] {
-            connection_->close();
-            finish(tl::unexpected(explain({HttpFailure::timeout, "no answer in time"})));
-        });
+    timeout_.at(runtime_, deadline_, std::min<base::Duration>(waiting.request.timeout / 8, std::chrono::seconds(1)),
+                [this] {
+                    connection_->close();
+                    finish(tl::unexpected(explain({HttpFailure::timeout, "no answer in time"})));
+                });
     begin();
 }
 
@@ -191,7 +186,7 @@ void HttpClient::on_done(HttpResult result) {
 
 // The callback may destroy this client, so nothing is accessed after `done`.
 void HttpClient::finish(HttpResult result) {
-    runtime_.cancel(timeout_);
+    timeout_.cancel();
     busy_ = false;
     const Done done = std::move(queue_.front().done);
     queue_.pop_front();

@@ -31,7 +31,7 @@
 #include "host/http/http_client_answer.hpp"
 #include "host/http/proxy.hpp"
 #include "host/http/tls_stream.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/host_resolver.hpp"
 #include "platform/net/stream_io.hpp"
 
@@ -146,10 +146,10 @@ private:
     bool busy_ = false;
     bool again_ = false;  // This request was repeated on a new connection.
     base::TimePoint deadline_;
-    TaskId next_;
+    Task next_;
     bool scheduled_ = false;
-    TaskId timeout_;
-    TaskId refusal_;
+    Task timeout_;
+    Task refusal_;
     std::uint64_t last_id_ = 0;
 };
 

@@ -63,7 +63,7 @@ std::string http_answer(unsigned status, const std::string& body, const std::str
 struct TestHttpServer::Connection {
     std::uint64_t id = 0;
     Fd fd;
-    WatchId watch;
+    FdWatch watch;
     std::unique_ptr<ByteStream> stream;
     bool ready = false;  // The handshake is over.
     std::string in;
@@ -84,7 +84,6 @@ TestHttpServer::~TestHttpServer() {
 }
 
 void TestHttpServer::shut() {
-    if (watch_) runtime_.unwatch(*watch_);
     watch_.reset();
     listener_.reset();
 }
@@ -98,7 +97,7 @@ void TestHttpServer::drop(std::uint64_t id) {
     const auto it = connections_.find(id);
     if (it == connections_.end()) return;
     runtime_.cancel(it->second->timer);
-    runtime_.unwatch(it->second->watch);
+    it->second->watch.reset();
     it->second->stream->close();
     connections_.erase(it);
 }
@@ -173,7 +172,7 @@ bool TestHttpServer::write(Connection& connection) {
         const StreamStep step =
             connection.stream->write(std::string_view(answer.bytes).substr(connection.sent), ByteStream::More::no);
         if (step.state == State::want_write) {
-            runtime_.when_writable(connection.watch, [this, id = connection.id] { on_event(id); });
+            connection.watch.when_writable([this, id = connection.id] { on_event(id); });
             return true;
         }
         if (step.state != State::done) return false;

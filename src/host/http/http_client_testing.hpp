@@ -69,7 +69,7 @@ private:
     Handler handler_;
     MakeStream make_stream_;
     Fd listener_;
-    std::optional<WatchId> watch_;
+    FdWatch watch_;
     std::uint16_t port_ = 0;
     std::uint64_t accepted_ = 0;
     std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;

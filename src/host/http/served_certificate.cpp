@@ -80,7 +80,7 @@ void ServedCertificate::refresh() {
 }
 
 void ServedCertificate::look_later() {
-    timer_ = runtime_.at(runtime_.now() + kLookEvery / 2, kLookEvery / 2, [this] {
+    timer_.after(runtime_, kLookEvery / 2, kLookEvery / 2, [this] {
         look_later();
         refresh();
     });

@@ -17,7 +17,7 @@
 #include "base/result.hpp"
 #include "host/http/tls_stream.hpp"
 #include "platform/files/files.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/certificate_validity.hpp"
 #include "telemetry/health.hpp"
 
@@ -31,7 +31,6 @@ public:
     // Errors: as load_tls_identity().
     static base::Result<std::unique_ptr<ServedCertificate>> load(Runtime& runtime, std::string certificate_file,
                                                                  std::string key_file, std::function<void()> changed);
-    ~ServedCertificate() { runtime_.cancel(timer_); }
     ServedCertificate(const ServedCertificate&) = delete;
     ServedCertificate& operator=(const ServedCertificate&) = delete;
 
@@ -64,7 +63,7 @@ private:
     CertificateValidity validity_;
     std::string problem_;
     telemetry::HealthBoard health_;
-    TaskId timer_;
+    Task timer_;
 };
 
 }  // namespace grapevine::io

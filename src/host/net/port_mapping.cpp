@@ -63,11 +63,6 @@ PortMapping::PortMapping(Runtime& runtime, std::uint16_t local_port, std::functi
 
 PortMapping::~PortMapping() {
     if (mapper_.wants_announcements()) end();
-    runtime_.cancel(giving_up_);
-    runtime_.cancel(settling_);
-    runtime_.cancel(timer_);
-    close_socket();
-    close_announcements();
 }
 
 void PortMapping::network_changed() {
@@ -80,7 +75,7 @@ void PortMapping::end() {
     step([this](auto& out) { mapper_.end(out); });
     mapped_.reset();
     if (!is_ending()) return;
-    giving_up_ = runtime_.at(runtime_.now() + kEndMax, {}, [this] {
+    giving_up_.after(runtime_, kEndMax, {}, [this] {
         step([this](auto&) {
             client_.reset();
             calls_.clear();
@@ -98,7 +93,7 @@ void PortMapping::step(Input input) {
         const paths::PortMapperEffect effect = std::move(effects[i]);
         std::visit([&](const auto& value) { carry_out(value, effects); }, effect);
     }
-    if (!std::exchange(is_settling_, true)) settling_ = runtime_.defer([this] { settle(); });
+    if (!std::exchange(is_settling_, true)) settling_.defer(runtime_, [this] { settle(); });
 }
 
 void PortMapping::carry_out(const paths::FindGateway&, paths::PortMapperEffects& more) {
@@ -154,10 +149,10 @@ void PortMapping::send(const base::SocketAddr& to, base::ByteView datagram) {
     if (!socket_) {
         auto socket = UdpSocket::bind(with_port(gateway_->self, 0));
         if (!socket) return;  // The address is gone. There will be no answer, and the network has changed.
-        const auto watch = runtime_.watch((*socket)->fd(), [this] { receive(); });
+        auto watch = runtime_.watch((*socket)->fd(), [this] { receive(); });
         if (!watch) return;
         socket_ = *std::move(socket);
-        socket_watch_ = *watch;
+        socket_watch_ = std::move(*watch);
     }
     quic::Transmit transmit;
     transmit.remote = to;
@@ -191,10 +186,10 @@ void PortMapping::on_datagram(const base::SocketAddr& from, base::ByteView datag
 void PortMapping::listen() {
     Fd socket = listen_to_all_hosts(gateway_->self, wire::kAnnouncementPort);
     if (!socket.valid()) return;
-    const auto watch = runtime_.watch(socket.get(), [this] { hear(); });
+    auto watch = runtime_.watch(socket.get(), [this] { hear(); });
     if (!watch) return;
     announcements_ = std::move(socket);
-    announcements_watch_ = *watch;
+    announcements_watch_ = std::move(*watch);
 }
 
 void PortMapping::hear() {
@@ -211,11 +206,11 @@ void PortMapping::settle() {
     if (!mapper_.is_asking() && calls_.empty()) client_.reset();
     if (!mapper_.wants_announcements()) close_announcements();
     if (mapper_.wants_announcements() && !announcements_.valid()) listen();
-    runtime_.cancel(timer_);
+    timer_.cancel();
     if (const auto deadline = mapper_.next_deadline()) {
         const base::Duration slack = std::clamp((*deadline - runtime_.now()) / 16, base::Duration(0), kSlackMax);
-        timer_ = runtime_.at(*deadline, slack,
-                             [this] { step([this](auto& out) { mapper_.on_deadline(runtime_.now(), out); }); });
+        timer_.at(runtime_, *deadline, slack,
+                  [this] { step([this](auto& out) { mapper_.on_deadline(runtime_.now(), out); }); });
     }
     mapped_.reset();
     if (const auto& mapping = mapper_.mapping())
@@ -226,14 +221,12 @@ void PortMapping::settle() {
 }
 
 void PortMapping::close_socket() {
-    if (!socket_) return;
-    runtime_.unwatch(socket_watch_);
+    socket_watch_.reset();
     socket_.reset();
 }
 
 void PortMapping::close_announcements() {
-    if (!announcements_.valid()) return;
-    runtime_.unwatch(announcements_watch_);
+    announcements_watch_.reset();
     announcements_.reset();
 }
 

@@ -22,7 +22,7 @@
 #include "host/http/http_client.hpp"
 #include "net/paths/port_mapper.hpp"
 #include "platform/files/fd.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/udp_socket.hpp"
 
 namespace grapevine::io {
@@ -86,12 +86,12 @@ private:
     std::optional<paths::Gateway> gateway_;
     std::optional<PortMapped> mapped_;
     std::unique_ptr<UdpSocket> socket_;  // Open while a request is pending.
-    WatchId socket_watch_;
+    FdWatch socket_watch_;
     Fd announcements_;  // Open while a PCP or NAT-PMP mapping exists.
-    WatchId announcements_watch_;
+    FdWatch announcements_watch_;
     std::deque<std::string> calls_;  // The bodies of pending UPnP requests, in the order they are served.
     std::unique_ptr<HttpClient> client_;
-    TaskId timer_, settling_, giving_up_;
+    Task timer_, settling_, giving_up_;
     bool has_ended_ = false;
     bool is_settling_ = false;
     bool has_changed_ = false;

@@ -12,12 +12,6 @@ DiscoveryHost::DiscoveryHost(Runtime& runtime, TlsIdentity identity) : runtime_(
     set_identity(std::move(identity));
 }
 
-DiscoveryHost::~DiscoveryHost() {
-    runtime_.cancel(timer_);
-    for (const Socket& socket : sockets_)
-        runtime_.unwatch(socket.watch);
-}
-
 void DiscoveryHost::set_identity(TlsIdentity identity) {
     if (identity == identity_) return;
     endpoint_.reset();
@@ -32,9 +26,9 @@ void DiscoveryHost::set_identity(TlsIdentity identity) {
 base::Status DiscoveryHost::listen(const base::SocketAddr& addr) {
     auto udp = UdpSocket::bind(addr);
     if (!udp) return tl::unexpected(udp.error());
-    const auto watch = runtime_.watch((*udp)->fd(), [this, socket = udp->get()] { on_readable(*socket); });
+    auto watch = runtime_.watch((*udp)->fd(), [this, socket = udp->get()] { on_readable(*socket); });
     if (!watch) return tl::unexpected(watch.error());
-    sockets_.push_back({std::move(*udp), *watch});
+    sockets_.push_back({std::move(*udp), std::move(*watch)});
     return {};
 }
 
@@ -69,10 +63,10 @@ void DiscoveryHost::finish() {
     endpoint_->flush(runtime_.now(), [this](const quic::Transmit& batch) { send(batch); });
     while (endpoint_->poll_event()) {
     }
-    runtime_.cancel(timer_);
+    timer_.cancel();
     const auto next = endpoint_->next_deadline();
     if (!next) return;
-    timer_ = runtime_.at(*next, std::chrono::milliseconds(2), [this] {
+    timer_.at(runtime_, *next, std::chrono::milliseconds(2), [this] {
         endpoint_->on_deadline(runtime_.now());
         finish();
     });

@@ -14,7 +14,7 @@
 #include "base/socket_addr.hpp"
 #include "host/http/tls_stream.hpp"
 #include "net/quic/endpoint.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/udp_socket.hpp"
 #include "telemetry/ledger.hpp"
 
@@ -24,7 +24,6 @@ class DiscoveryHost {
 public:
     // `runtime` outlives it.
     DiscoveryHost(Runtime& runtime, TlsIdentity identity);
-    ~DiscoveryHost();
     DiscoveryHost(const DiscoveryHost&) = delete;
     DiscoveryHost& operator=(const DiscoveryHost&) = delete;
 
@@ -37,7 +36,7 @@ public:
 private:
     struct Socket {
         std::unique_ptr<UdpSocket> udp;
-        WatchId watch;
+        FdWatch watch;
     };
 
     void on_readable(UdpSocket& socket);
@@ -50,7 +49,7 @@ private:
     TlsIdentity identity_;
     std::optional<quic::Endpoint> endpoint_;
     std::vector<Socket> sockets_;
-    TaskId timer_;
+    Task timer_;
 };
 
 }  // namespace grapevine::io

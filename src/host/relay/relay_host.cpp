@@ -63,11 +63,7 @@ base::Result<std::unique_ptr<RelayHost>> RelayHost::start(Runtime& runtime, Rela
     return host;
 }
 
-RelayHost::~RelayHost() {
-    for (const auto& task : {timer_, accept_task_, gone_task_})
-        if (task) runtime_.cancel(*task);
-    if (watch_) runtime_.unwatch(*watch_);
-}
+RelayHost::~RelayHost() = default;
 
 base::Status RelayHost::open() {
     if (!config_.certificate_file.empty()) {
@@ -80,9 +76,9 @@ base::Status RelayHost::open() {
     if (auto opened = events_.open(); !opened) return opened;
     for (const base::SocketAddr& addr : config_.listen)
         if (const auto status = listen(addr); !status) return status;
-    const auto watch = runtime_.watch(events_.fd(), [this] { on_events(); });
+    auto watch = runtime_.watch(events_.fd(), [this] { on_events(); });
     if (!watch) return tl::unexpected(watch.error());
-    watch_ = *watch;
+    watch_ = std::move(*watch);
     return {};
 }
 
@@ -165,16 +161,13 @@ void RelayHost::accept_from(std::size_t listener) {
 // Without a pause, the kernel would keep reporting the pending connection, and the loop would spin.
 void RelayHost::pause_accepting(const base::Error& cause) {
     runtime_.log().write(LogLevel::error, "io.relay", "cannot accept connections: %s", cause.message.c_str());
-    if (accept_task_) return;
+    if (accept_task_.is_pending()) return;
     const auto set = [this](SocketSet::Events wanted) {
         for (std::size_t i = 0; i < listeners_.size(); ++i)
             events_.change(listeners_[i], i, wanted);
     };
     set({});
-    accept_task_ = runtime_.at(runtime_.now() + kAcceptPause, kAcceptPause / 4, [this, set] {
-        accept_task_.reset();
-        set({.in = true});
-    });
+    accept_task_.after(runtime_, kAcceptPause, kAcceptPause / 4, [set] { set({.in = true}); });
 }
 
 void RelayHost::add_client(Fd fd, const base::SocketAddr& from) {
@@ -304,11 +297,9 @@ void RelayHost::finish() {
 
 void RelayHost::arm() {
     const auto next = server_.next_deadline();
-    if (!next || (timer_ && timer_when_ <= *next)) return;  // An early timer just re-arms.
-    if (timer_) runtime_.cancel(*timer_);
+    if (!next || (timer_.is_pending() && timer_when_ <= *next)) return;  // An early timer just re-arms.
     timer_when_ = *next;
-    timer_ = runtime_.at(*next, kDeadlineSlack, [this] {
-        timer_.reset();
+    timer_.at(runtime_, *next, kDeadlineSlack, [this] {
         server_.on_deadline(runtime_.now());
         finish();
     });
@@ -346,8 +337,7 @@ void RelayHost::restart(base::Duration patience, std::function<void()> done) {
     discovery_.reset();  // The next process needs the port.
     server_.restart(runtime_.now());
     gone_ = std::move(done);
-    gone_task_ = runtime_.at(runtime_.now() + patience, base::Duration(0), [this] {
-        gone_task_.reset();
+    gone_task_.after(runtime_, patience, {}, [this] {
         if (gone_) std::exchange(gone_, nullptr)();
     });
     finish();

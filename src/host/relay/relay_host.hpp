@@ -29,7 +29,7 @@
 #include "net/relay/relay_server.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/readiness.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::io {
 
@@ -126,16 +126,16 @@ private:
     Advice about_url_, about_upgrade_, about_certificate_;
     base::TimePoint files_seen_;
     SocketSet events_;
-    std::optional<WatchId> watch_;
+    FdWatch watch_;
     std::vector<std::unique_ptr<Socket>> sockets_;  // By the slot of the client.
     std::vector<Ref> closing_;
     base::Bytes tls_spare_;  // Scratch buffer for TLS writes.
     RelayFault fault_ = RelayFault::none;
-    std::optional<TaskId> timer_;
+    Task timer_;
     base::TimePoint timer_when_;
-    std::optional<TaskId> accept_task_;
+    Task accept_task_;
     std::function<void()> gone_;  // The `done` callback of restart().
-    std::optional<TaskId> gone_task_;
+    Task gone_task_;
 };
 
 }  // namespace grapevine::io

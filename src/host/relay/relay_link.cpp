@@ -85,10 +85,6 @@ RelayLink::RelayLink(Runtime& runtime, const RelayLinksConfig& config, const Rel
       since_(runtime.now()),
       used_(runtime.now()) {}
 
-RelayLink::~RelayLink() {
-    if (read_again_) runtime_.cancel(*read_again_);
-}
-
 std::string RelayLink::token() const {
     for (const auto& [url, token] : config_.tokens)
         if (url == url_) return token;
@@ -167,9 +163,7 @@ void RelayLink::read() {
         if (!take_events()) return;
     }
     flush();
-    if (read_again_) runtime_.cancel(*read_again_);
-    read_again_ = runtime_.at(runtime_.now(), base::Duration(0), [this] {
-        read_again_.reset();
+    read_again_.at(runtime_, runtime_.now(), {}, [this] {
         if (client_) read();
     });
 }
@@ -256,7 +250,7 @@ void RelayLink::disconnect() {
     stream_.close();
     ledger_entry_ = {};
     displaced_ = false;
-    if (read_again_) runtime_.cancel(*std::exchange(read_again_, std::nullopt));
+    read_again_.cancel();
 }
 
 void RelayLink::end() {

@@ -27,7 +27,7 @@
 #include "host/relay/relay_health.hpp"
 #include "net/relay/relay_client.hpp"
 #include "net/wire/relay.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::io {
@@ -93,7 +93,6 @@ class RelayLink {
 public:
     RelayLink(Runtime& runtime, const RelayLinksConfig& config, const RelayTrust& trust, const base::SecretKey& key,
               base::Rng& rng, telemetry::Ledger& ledger, wire::RelayUrl url, RelayLinkOwner& owner);
-    ~RelayLink();
     RelayLink(const RelayLink&) = delete;
     RelayLink& operator=(const RelayLink&) = delete;
 
@@ -197,7 +196,7 @@ private:
     bool bypasses_proxy_ = false;  // In the next attempt.
     std::deque<Queued> queue_;
     std::size_t queued_bytes_ = 0;
-    std::optional<TaskId> read_again_;
+    Task read_again_;
     bool keep_ = false;
     bool displaced_ = false;
     bool blocked_ = false;  // The socket is full.

@@ -34,11 +34,6 @@ RelayLinks::RelayLinks(Runtime& runtime, const base::SecretKey& key, telemetry::
       listener_(listener),
       rng_(seeded_rng()) {}
 
-RelayLinks::~RelayLinks() {
-    for (const auto& task : {update_task_, flush_task_, timer_})
-        if (task) runtime_.cancel(*task);
-}
-
 void RelayLinks::set_candidates(std::vector<wire::RelayUrl> urls) {
     std::vector<Candidate> next;
     for (wire::RelayUrl& url : urls) {
@@ -117,9 +112,8 @@ void RelayLinks::send(const RelayedBatch& batch) {
     link->send(datagrams);
     if (connects) update_later();
     if (std::find(written_.begin(), written_.end(), link) == written_.end()) written_.push_back(link);
-    if (flush_task_) return;
-    flush_task_ = runtime_.defer([this] {
-        flush_task_.reset();
+    if (flush_task_.is_pending()) return;
+    flush_task_.defer(runtime_, [this] {
         for (RelayLink* const written : std::exchange(written_, {}))
             written->flush();
     });
@@ -161,11 +155,8 @@ void RelayLinks::on_link_works(RelayLink& link) {
 }
 
 void RelayLinks::update_later() {
-    if (update_task_) return;
-    update_task_ = runtime_.defer([this] {
-        update_task_.reset();
-        update();
-    });
+    if (update_task_.is_pending()) return;
+    update_task_.defer(runtime_, [this] { update(); });
 }
 
 void RelayLinks::update() {
@@ -251,15 +242,12 @@ void RelayLinks::arm() {
     std::optional<base::TimePoint> next = measure_next_;
     for (const auto& [url, link] : links_)
         next = base::earliest(next, link->next_deadline());
-    if (timer_ && next && timer_when_ == *next) return;
-    if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
+    if (timer_.is_pending() && next && timer_when_ == *next) return;
+    timer_.cancel();
     if (!next) return;
     timer_when_ = *next;
     const base::Duration distance = std::max(*next - runtime_.now(), base::Duration(0));
-    timer_ = runtime_.at(*next, std::min(distance / 8, kTimerSlackMax), [this] {
-        timer_.reset();
-        on_timer();
-    });
+    timer_.at(runtime_, *next, std::min(distance / 8, kTimerSlackMax), [this] { on_timer(); });
 }
 
 void RelayLinks::on_timer() {

@@ -37,7 +37,7 @@
 #include "net/relay/relay_client.hpp"
 #include "net/relay/trial_budget.hpp"
 #include "net/wire/addr.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::io {
@@ -94,7 +94,6 @@ public:
     // All references outlive this object.
     RelayLinks(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, RelayLinksConfig config,
                RelayTrust trust, RelayListener& listener);
-    ~RelayLinks() override;
     RelayLinks(const RelayLinks&) = delete;
     RelayLinks& operator=(const RelayLinks&) = delete;
 
@@ -162,9 +161,9 @@ private:
     std::optional<base::TimePoint> measure_next_;
     bool crowded_ = false;          // A link must be evicted.
     bool network_changed_ = false;  // This and crowded_ are left to update(), because a link may be mid-call.
-    std::optional<TaskId> update_task_;
-    std::optional<TaskId> flush_task_;
-    std::optional<TaskId> timer_;
+    Task update_task_;
+    Task flush_task_;
+    Task timer_;
     base::TimePoint timer_when_;
     RelayLinksCounters counters_;  // Excludes the counters of links_.
 };

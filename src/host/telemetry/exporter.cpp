@@ -77,11 +77,6 @@ Exporter::Exporter(Runtime& runtime, const ExportConfig& config, telemetry::Reso
     poke();
 }
 
-Exporter::~Exporter() {
-    runtime_.cancel(limit_);
-    runtime_.cancel(report_);
-}
-
 HttpClient& Exporter::client(const SignalTarget& target) {
     const HttpServer server = server_of(target);
     for (const auto& one : clients_)
@@ -139,7 +134,7 @@ void Exporter::stop(base::Duration limit, std::function<void()> done) {
     GRAPEVINE_ASSERT(!stopping_, "an exporter stops once");
     stopping_ = true;
     done_ = std::move(done);
-    limit_ = runtime_.at(runtime_.now() + limit, base::Duration(0), [this] { finish(); });
+    limit_.after(runtime_, limit, {}, [this] { finish(); });
     flushing_ = 1;  // An extra count, so that a lane that finishes immediately cannot end the flush early.
     for (const Lane* lane : {&spans_, &logs_}) {
         if (!*lane) continue;
@@ -156,10 +151,10 @@ void Exporter::on_records_flushed() {
 }
 
 void Exporter::finish() {
-    runtime_.cancel(limit_);
+    limit_.cancel();
     for (ExportLane* lane : lanes_)
         lane->abandon();
-    report_ = runtime_.at(runtime_.now(), base::Duration(0), [this] {
+    report_.at(runtime_, runtime_.now(), {}, [this] {
         const auto done = std::exchange(done_, nullptr);
         if (done) done();
     });

@@ -24,7 +24,7 @@
 #include "host/telemetry/exporter_lane.hpp"
 #include "host/telemetry/otel_environment.hpp"
 #include "platform/files/fd.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "telemetry/metrics.hpp"
 #include "telemetry/recorder.hpp"
 #include "telemetry/resource.hpp"
@@ -39,7 +39,6 @@ public:
     // metrics count from the construction of the exporter.
     Exporter(Runtime& runtime, const ExportConfig& config, telemetry::Resource resource, telemetry::Recorder& recorder,
              Collect collect);
-    ~Exporter();
     Exporter(const Exporter&) = delete;
     Exporter& operator=(const Exporter&) = delete;
 
@@ -83,8 +82,8 @@ private:
     int flushing_ = 0;  // Span and log lanes that are still flushing.
     bool stopping_ = false;
     std::function<void()> done_;
-    TaskId limit_;
-    TaskId report_;
+    Task limit_;
+    Task report_;
 };
 
 }  // namespace grapevine::io

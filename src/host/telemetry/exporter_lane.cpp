@@ -82,9 +82,9 @@ void ExportLane::poke() {
 }
 
 void ExportLane::schedule(base::Duration delay, State state) {
-    runtime_.cancel(timer_);
+    timer_.cancel();
     state_ = state;
-    timer_ = runtime_.at(runtime_.now() + delay, slack(delay), [this] { on_timer(); });
+    timer_.after(runtime_, delay, slack(delay), [this] { on_timer(); });
 }
 
 void ExportLane::on_timer() {
@@ -210,7 +210,7 @@ void ExportLane::end_flush() {
 }
 
 void ExportLane::abandon() {
-    runtime_.cancel(timer_);
+    timer_.cancel();
     client_.cancel(request_);
     if (state_ == State::over) return;
     state_ = State::over;

@@ -25,7 +25,7 @@
 #include "host/http/http_client.hpp"
 #include "host/stack/stack_types.hpp"
 #include "host/telemetry/otel_environment.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::io {
 
@@ -109,7 +109,7 @@ private:
     std::vector<std::pair<std::string, std::string>> headers_;
     State state_ = State::idle;
     bool hurried_ = false;  // The timer was moved because a full batch waits.
-    TaskId timer_;
+    Task timer_;
     HttpRequestId request_;
     ExportBatch batch_;
     base::TimePoint taken_at_;

@@ -45,10 +45,6 @@ LeakWatch::LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry:
                      std::function<void()> wake)
     : runtime_(runtime), node_(node), recorder_(recorder), wake_(std::move(wake)) {}
 
-LeakWatch::~LeakWatch() {
-    if (timer_) runtime_.cancel(*timer_);
-}
-
 telemetry::Census LeakWatch::census() const {
     telemetry::Census all = process_census().census;
     telemetry::add(all, node_);
@@ -84,12 +80,9 @@ void LeakWatch::check() {
         if (broken != nullptr && recorder_ != nullptr) telemetry::record(*recorder_, *broken);
         std::visit([this](const auto& event) { events_.emplace_back(event); }, change);
     }
-    if (timer_) runtime_.cancel(*std::exchange(timer_, std::nullopt));
+    timer_.cancel();
     if (!leak_limits_.is_waiting()) return;
-    timer_ = runtime_.at(*leak_limits_.next_deadline(), std::chrono::seconds(1), [this] {
-        timer_.reset();
-        wake_();
-    });
+    timer_.at(runtime_, *leak_limits_.next_deadline(), std::chrono::seconds(1), [this] { wake_(); });
 }
 
 std::optional<stack::Event> LeakWatch::poll_event() {

@@ -11,7 +11,7 @@
 
 #include "host/stack/stack_types.hpp"
 #include "platform/loop/process_ledger.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "telemetry/health.hpp"
 #include "telemetry/leak_limits.hpp"
 #include "telemetry/ledger.hpp"
@@ -24,7 +24,6 @@ public:
     // `runtime`, `node` (the node's ledger) and `recorder` (may be null) outlive this. `wake` schedules a turn.
     LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
               std::function<void()> wake);
-    ~LeakWatch();
     LeakWatch(const LeakWatch&) = delete;
     LeakWatch& operator=(const LeakWatch&) = delete;
 
@@ -46,7 +45,7 @@ private:
     ProcessLedgerEntry ledger_entry_{telemetry::Kind::node};
     telemetry::LeakLimits leak_limits_;
     std::deque<stack::Event> events_;
-    std::optional<TaskId> timer_;
+    Task timer_;
 };
 
 // Raises a health issue when a leak limit is exceeded, and clears it on recovery. Ignores other events.

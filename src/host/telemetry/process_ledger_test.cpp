@@ -78,11 +78,11 @@ TEST(ProcessLedger, KnowsWhatTheLoopWaitsFor) {
     Runtime runtime;
     const int foreign = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     const auto before = alive(Kind::descriptor);
-    const auto watch = runtime.watch(foreign, [] {});
+    auto watch = runtime.watch(foreign, [] {});
     ASSERT_TRUE(watch.has_value());
     expect_agreement("watched");
     EXPECT_EQ(runtime.ledger()[Kind::watch].alive(), 1U);
-    runtime.unwatch(*watch);
+    watch->reset();
     ::close(foreign);
     EXPECT_EQ(alive(Kind::descriptor), before);
     EXPECT_EQ(runtime.ledger()[Kind::watch].alive(), 0U);

@@ -15,11 +15,6 @@ constexpr int kIdleWaitsMax = 10;
 
 }  // namespace
 
-Output::~Output() {
-    if (watch_) runtime_.unwatch(*watch_);
-    if (retry_) runtime_.cancel(*retry_);
-}
-
 std::size_t Output::put(std::string_view data) {
     const std::size_t written = broken() ? 0 : writer_.write(data);
     error_ = broken() ? error_ : writer_.error();
@@ -36,21 +31,18 @@ void Output::write(std::string_view data) {
 void Output::wait_for_room() {
     if (waiting_ || pending() == 0 || broken()) return;
     waiting_ = true;
-    if (watch_) return runtime_.resume_reading(*watch_);
+    if (watch_) return watch_.resume_reading();
     room_ = writer_.watch_room();
-    if (const auto watch = runtime_.watch(room_.get(), [this] { pump(); })) {
-        watch_ = *watch;
+    if (auto watch = runtime_.watch(room_.get(), [this] { pump(); })) {
+        watch_ = std::move(*watch);
         return;
     }
-    retry_ = runtime_.at(runtime_.now() + kRetry, base::Duration(0), [this] {  // No descriptor was free.
-        retry_.reset();
-        pump();
-    });
+    retry_.after(runtime_, kRetry, {}, [this] { pump(); });  // No descriptor was free.
 }
 
 void Output::pump() {
     waiting_ = false;
-    if (watch_) runtime_.pause_reading(*watch_);
+    watch_.pause_reading();
     sent_ += put(std::string_view(buffer_).substr(sent_));
     if (broken() || pending() == 0 || sent_ >= kCompactAt) {
         buffer_.erase(0, broken() ? buffer_.size() : sent_);

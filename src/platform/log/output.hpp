@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "platform/log/stream_writer.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::io {
 
@@ -19,7 +19,6 @@ class Output {
 public:
     // `runtime` outlives this.
     Output(Runtime& runtime, int fd) : runtime_(runtime), writer_(fd) {}
-    ~Output();
     Output(const Output&) = delete;
     Output& operator=(const Output&) = delete;
 
@@ -46,8 +45,8 @@ private:
     std::string buffer_;
     std::size_t sent_ = 0;
     Fd room_;  // Readable while there is room.
-    std::optional<WatchId> watch_;
-    std::optional<TaskId> retry_;
+    FdWatch watch_;
+    Task retry_;
     bool waiting_ = false;
     int error_ = 0;  // The first error. It is permanent, because later output would follow a gap.
 };

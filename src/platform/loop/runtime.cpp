@@ -37,6 +37,7 @@ namespace {
 namespace asio = boost::asio;
 using Executor = asio::io_context::executor_type;
 using Descriptor = asio::posix::basic_stream_descriptor<Executor>;
+using WatchId = std::uint64_t;
 using SignalSet = asio::basic_signal_set<Executor>;
 
 struct Watch {
@@ -359,7 +360,7 @@ base::Result<int> Runtime::descriptor() {
     if (!wake_.valid()) {
         Fd event(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
         if (!event.valid()) return tl::unexpected(system_error("event", "cannot be made", errno));
-        const auto watched = watch(event.get(), [fd = event.get()] {
+        const auto watched = impl_->watch(event.get(), [fd = event.get()] {
             std::uint64_t count = 0;
             static_cast<void>(::read(fd, &count, sizeof count) > 0);
         });
@@ -431,23 +432,10 @@ TaskId Runtime::at(base::TimePoint when, base::Duration slack, Work work, teleme
 void Runtime::cancel(TaskId task) {
     impl_->cancel(task);
 }
-base::Result<WatchId> Runtime::watch(int fd, Work readable) {
-    return impl_->watch(fd, std::move(readable));
-}
-void Runtime::when_writable(WatchId watch, Work writable) {
-    impl_->wait_once(watch, Descriptor::wait_write, &Watch::writable, std::move(writable));
-}
-void Runtime::when_failed(WatchId watch, Work failed) {
-    impl_->wait_once(watch, Descriptor::wait_error, &Watch::failed, std::move(failed));
-}
-void Runtime::pause_reading(WatchId watch) {
-    impl_->set_reading(watch, false);
-}
-void Runtime::resume_reading(WatchId watch) {
-    impl_->set_reading(watch, true);
-}
-void Runtime::unwatch(WatchId watch) {
-    impl_->unwatch(watch);
+base::Result<FdWatch> Runtime::watch(int fd, Work readable) {
+    const auto id = impl_->watch(fd, std::move(readable));
+    if (!id) return tl::unexpected(id.error());
+    return FdWatch(*this, *id);
 }
 void Runtime::on_signal(std::initializer_list<int> signals, std::function<void(int)> handler) {
     impl_->on_signal(signals, std::move(handler));
@@ -469,6 +457,28 @@ const telemetry::Ledger& Runtime::ledger() const {
 }
 boost::asio::io_context& Runtime::context() {
     return impl_->context_;
+}
+
+FdWatch& FdWatch::operator=(FdWatch&& other) noexcept {
+    reset();
+    runtime_ = std::exchange(other.runtime_, nullptr);
+    id_ = other.id_;
+    return *this;
+}
+void FdWatch::reset() {
+    if (*this) std::exchange(runtime_, nullptr)->impl_->unwatch(id_);
+}
+void FdWatch::when_writable(Runtime::Work writable) const {
+    if (*this) runtime_->impl_->wait_once(id_, Descriptor::wait_write, &Watch::writable, std::move(writable));
+}
+void FdWatch::when_failed(Runtime::Work failed) const {
+    if (*this) runtime_->impl_->wait_once(id_, Descriptor::wait_error, &Watch::failed, std::move(failed));
+}
+void FdWatch::pause_reading() const {
+    if (*this) runtime_->impl_->set_reading(id_, false);
+}
+void FdWatch::resume_reading() const {
+    if (*this) runtime_->impl_->set_reading(id_, true);
 }
 
 base::WallTime Runtime::wall_now() const {

@@ -13,7 +13,8 @@
 // timers share one kernel timer. That is moved only if the next deadline comes closer, or recedes by more than
 // kRearmSlack.
 //
-// Callbacks are held by id. Cancelling an unknown id does nothing, and a callback may cancel itself.
+// Callbacks are held by id. Cancelling an unknown id does nothing, and a callback may cancel itself. An object that
+// schedules work for itself holds a Task (task.hpp) instead of the id.
 
 #include <atomic>
 #include <cstdint>
@@ -23,6 +24,7 @@
 #include <optional>
 #include <source_location>
 #include <string_view>
+#include <utility>
 
 #include "base/bytes.hpp"
 #include "base/result.hpp"
@@ -45,9 +47,33 @@ struct TaskId {
     std::uint64_t value = 0;
     friend auto operator<=>(const TaskId&, const TaskId&) = default;
 };
-struct WatchId {
-    std::uint64_t value = 0;
-    friend auto operator<=>(const WatchId&, const WatchId&) = default;
+class Runtime;
+
+// Owns the watch of one descriptor (Runtime::watch()). Destroy or reset it before the descriptor is closed and before
+// the runtime is destroyed. All functions of an empty one do nothing.
+class FdWatch {
+public:
+    FdWatch() = default;
+    FdWatch(FdWatch&& other) noexcept : runtime_(std::exchange(other.runtime_, nullptr)), id_(other.id_) {}
+    FdWatch& operator=(FdWatch&& other) noexcept;
+    ~FdWatch() { reset(); }
+
+    explicit operator bool() const { return runtime_ != nullptr; }
+    void reset();
+    // Calls `writable` once, when the descriptor can take data.
+    void when_writable(std::function<void()> writable) const;
+    // Calls `failed` once, when it has an error, has hung up or has urgent data; also while reading is paused.
+    void when_failed(std::function<void()> failed) const;
+    // Stops or resumes the calls of `readable`: back-pressure.
+    void pause_reading() const;
+    void resume_reading() const;
+
+private:
+    friend class Runtime;
+    FdWatch(Runtime& runtime, std::uint64_t id) : runtime_(&runtime), id_(id) {}
+
+    Runtime* runtime_ = nullptr;
+    std::uint64_t id_ = 0;
 };
 
 class Runtime {
@@ -92,18 +118,10 @@ public:
     TaskId at(base::TimePoint when, base::Duration slack, Work work, telemetry::Kind kind = telemetry::Kind::timer);
     void cancel(TaskId task);
 
-    // Calls `readable` whenever `fd` has something to read or an error to report; it must consume that or unwatch. The
-    // descriptor becomes non-blocking and stays the caller's, who must unwatch before closing it. A file that the
-    // kernel cannot watch counts as always readable. Errors: bad descriptor, or already watched.
-    base::Result<WatchId> watch(int fd, Work readable);
-    // Calls `writable` once, when the watched descriptor can take data.
-    void when_writable(WatchId watch, Work writable);
-    // Calls `failed` once, when it has an error, has hung up or has urgent data; also while reading is paused.
-    void when_failed(WatchId watch, Work failed);
-    // Stops or resumes the calls of `readable`: back-pressure.
-    void pause_reading(WatchId watch);
-    void resume_reading(WatchId watch);
-    void unwatch(WatchId watch);
+    // Calls `readable` whenever `fd` has something to read or an error to report; it must consume that or end the
+    // watch. The descriptor becomes non-blocking and stays the caller's. A file that the kernel cannot watch counts as
+    // always readable. Errors: bad descriptor, or already watched.
+    base::Result<FdWatch> watch(int fd, Work readable);
 
     // Calls `handler` in a turn for each of the signals, instead of their default action. Once per runtime.
     // SIGINT and SIGHUP that the process was started to ignore (nohup) stay ignored. After SIGINT or SIGTERM the
@@ -133,6 +151,7 @@ public:
     [[nodiscard]] boost::asio::io_context& context();
 
 private:
+    friend class FdWatch;
     class Impl;
     Fd wake_;                       // An eventfd that descriptor() creates on first use; outlives its watch.
     std::atomic<int> wake_fd_{-1};  // The same, for other threads.

@@ -162,17 +162,17 @@ TEST(Runtime, WatchReportsUntilConsumedAndCanUnwatchItself) {
     Runtime runtime;
     Pipe pipe;
     int calls = 0;
-    WatchId id;
-    const auto watch = runtime.watch(pipe.read.get(), [&] {
+    FdWatch id;
+    auto watch = runtime.watch(pipe.read.get(), [&] {
         char byte = 0;
         EXPECT_EQ(::read(pipe.read.get(), &byte, 1), 1);
         if (++calls == 3) {
-            runtime.unwatch(id);
+            id.reset();
             runtime.stop();
         }
     });
     ASSERT_TRUE(watch);
-    id = *watch;
+    id = std::move(*watch);
     ASSERT_EQ(write_fully(pipe.write.get(), "abcd"), 0);
     runtime.run();
     EXPECT_EQ(calls, 3);
@@ -184,26 +184,26 @@ TEST(Runtime, PausedWatchIsSilentUntilResumed) {
     Runtime runtime;
     Pipe pipe;
     int calls = 0;
-    const auto watch = runtime.watch(pipe.read.get(), [&] {
+    auto watch = runtime.watch(pipe.read.get(), [&] {
         char byte = 0;
         EXPECT_EQ(::read(pipe.read.get(), &byte, 1), 1);
         ++calls;
     });
     ASSERT_TRUE(watch);
-    runtime.pause_reading(*watch);
+    watch->pause_reading();
     ASSERT_EQ(write_fully(pipe.write.get(), "a"), 0);
     EXPECT_FALSE(run_until(runtime, [&] { return calls > 0; }, 20ms));
-    runtime.resume_reading(*watch);
+    watch->resume_reading();
     EXPECT_TRUE(run_until(runtime, [&] { return calls == 1; }));
 }
 
 TEST(Runtime, WritableIsReportedOnce) {
     Runtime runtime;
     Pipe pipe;
-    const auto watch = runtime.watch(pipe.write.get(), [] {});
+    auto watch = runtime.watch(pipe.write.get(), [] {});
     ASSERT_TRUE(watch);
     int calls = 0;
-    runtime.when_writable(*watch, [&] { ++calls; });
+    watch->when_writable([&] { ++calls; });
     EXPECT_TRUE(run_until(runtime, [&] { return calls == 1; }));
     EXPECT_FALSE(run_until(runtime, [&] { return calls > 1; }, 10ms));
 }

@@ -6,7 +6,7 @@
 #include <functional>
 #include <utility>
 
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::io {
 
@@ -17,13 +17,12 @@ public:
 
     // `runtime` must outlive this object. `look` is first called after kEvery.
     Upkeep(Runtime& runtime, std::function<void()> look) : runtime_(runtime), look_(std::move(look)) { wait(); }
-    ~Upkeep() { runtime_.cancel(timer_); }
     Upkeep(const Upkeep&) = delete;
     Upkeep& operator=(const Upkeep&) = delete;
 
 private:
     void wait() {
-        timer_ = runtime_.at(runtime_.now() + kEvery, kEvery, [this] {
+        timer_.after(runtime_, kEvery, kEvery, [this] {
             wait();
             look_();
         });
@@ -31,7 +30,7 @@ private:
 
     Runtime& runtime_;
     std::function<void()> look_;
-    TaskId timer_;
+    Task timer_;
 };
 
 }  // namespace grapevine::io

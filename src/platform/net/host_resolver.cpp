@@ -14,6 +14,7 @@
 #include <sys/time.h>
 
 #include "platform/loop/process_ledger.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/sockaddr.hpp"
 
 namespace grapevine::io {
@@ -76,7 +77,7 @@ public:
 
 private:
     struct Socket {
-        WatchId watch;
+        FdWatch watch;
         HeldFd held;  // c-ares opens and closes it.
         bool writing = false;
     };
@@ -102,9 +103,9 @@ private:
     std::optional<Outcome> outcome_;
     ares_channel channel_ = nullptr;
     std::map<int, Socket> sockets_;
-    TaskId timer_;
-    TaskId deadline_;
-    TaskId report_;
+    Task timer_;
+    Task deadline_;
+    Task report_;
 };
 
 bool Resolver::Impl::begin(const std::string& host, Settled done) {
@@ -121,9 +122,8 @@ bool Resolver::Impl::open(base::TimePoint deadline) {
         finish_later(tl::unexpected(opened.error()));
         return false;
     }
-    deadline_ = runtime_.at(deadline, base::Duration(0), [this] {
-        finish_later(base::fail("host '" + host_ + "': no name server answered in time"));
-    });
+    deadline_.at(runtime_, deadline, {},
+                 [this] { finish_later(base::fail("host '" + host_ + "': no name server answered in time")); });
     return true;
 }
 
@@ -151,7 +151,7 @@ void Resolver::Impl::lookup_txt(const std::string& name, base::TimePoint deadlin
 }
 
 void Resolver::Impl::cancel() {
-    runtime_.cancel(report_);
+    report_.cancel();
     done_ = nullptr;
     outcome_.reset();
     close_channel();
@@ -159,11 +159,9 @@ void Resolver::Impl::cancel() {
 
 // Closing calls on_answer() for the pending query, and on_socket() for the sockets.
 void Resolver::Impl::close_channel() {
-    runtime_.cancel(timer_);
-    runtime_.cancel(deadline_);
+    timer_.cancel();
+    deadline_.cancel();
     if (const ares_channel channel = std::exchange(channel_, nullptr); channel != nullptr) ares_destroy(channel);
-    for (const auto& [fd, socket] : sockets_)
-        runtime_.unwatch(socket.watch);
     sockets_.clear();
 }
 
@@ -220,22 +218,19 @@ void Resolver::Impl::on_text(int status, base::ByteView message) {
 void Resolver::Impl::on_socket(int fd, bool reads, bool writes) {
     const auto it = sockets_.find(fd);
     if (!reads && !writes) {  // It is about to be closed.
-        if (it != sockets_.end()) {
-            runtime_.unwatch(it->second.watch);
-            sockets_.erase(it);
-        }
+        if (it != sockets_.end()) sockets_.erase(it);
         return;
     }
     if (it == sockets_.end()) {
-        const auto watch = runtime_.watch(fd, [this, fd] { process(fd, ARES_SOCKET_BAD); });
+        auto watch = runtime_.watch(fd, [this, fd] { process(fd, ARES_SOCKET_BAD); });
         if (!watch) return;  // The query will time out.
-        sockets_.emplace(fd, Socket{*watch, HeldFd(fd), false});
+        sockets_.emplace(fd, Socket{std::move(*watch), HeldFd(fd), false});
     }
     sockets_.find(fd)->second.writing = writes;
 }
 
 void Resolver::Impl::wait_writable(int fd) {
-    runtime_.when_writable(sockets_.find(fd)->second.watch, [this, fd] { process(ARES_SOCKET_BAD, fd); });
+    sockets_.at(fd).watch.when_writable([this, fd] { process(ARES_SOCKET_BAD, fd); });
 }
 
 void Resolver::Impl::process(int readable, int writable) {
@@ -252,18 +247,17 @@ void Resolver::Impl::settle() {
 }
 
 void Resolver::Impl::arm_timer() {
-    runtime_.cancel(timer_);
+    timer_.cancel();
     timeval time{};
     if (ares_timeout(channel_, nullptr, &time) == nullptr) return;
     const base::Duration wait = std::chrono::seconds(time.tv_sec) + std::chrono::microseconds(time.tv_usec);
-    timer_ = runtime_.at(runtime_.now() + wait, std::chrono::milliseconds(10),
-                         [this] { process(ARES_SOCKET_BAD, ARES_SOCKET_BAD); });
+    timer_.after(runtime_, wait, std::chrono::milliseconds(10), [this] { process(ARES_SOCKET_BAD, ARES_SOCKET_BAD); });
 }
 
 void Resolver::Impl::finish_later(Outcome outcome) {
     close_channel();
     outcome_.reset();
-    report_ = runtime_.at(runtime_.now(), base::Duration(0), [this, outcome = std::move(outcome)]() mutable {
+    report_.at(runtime_, runtime_.now(), {}, [this, outcome = std::move(outcome)]() mutable {
         const Settled done = std::exchange(done_, nullptr);
         if (done) done(std::move(outcome));
     });

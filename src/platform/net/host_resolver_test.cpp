@@ -35,7 +35,6 @@ public:
         address_ = "127.0.0.1:" + std::to_string(ntohs(addr.sin_port));
         watch_ = *runtime_.watch(socket_.get(), [this] { on_question(); });
     }
-    ~NameServer() { runtime_.unwatch(watch_); }
     NameServer(const NameServer&) = delete;
     NameServer& operator=(const NameServer&) = delete;
 
@@ -78,7 +77,7 @@ private:
     Mood mood_;
     base::Rng rng_;
     Fd socket_;
-    WatchId watch_;
+    FdWatch watch_;
     std::string address_;
     int questions_ = 0;
 };

@@ -122,11 +122,7 @@ InterfaceWatch::InterfaceWatch(Runtime& runtime, std::function<void()> changed)
     local.nl_family = AF_NETLINK;
     local.nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
     if (!socket_.valid() || ::bind(socket_.get(), reinterpret_cast<sockaddr*>(&local), sizeof local) != 0) return;
-    if (const auto watch = runtime_.watch(socket_.get(), [this] { drain(); }); watch) watch_ = *watch;
-}
-
-InterfaceWatch::~InterfaceWatch() {
-    if (watch_) runtime_.unwatch(*watch_);
+    if (auto watch = runtime_.watch(socket_.get(), [this] { drain(); }); watch) watch_ = std::move(*watch);
 }
 
 // What changed does not matter: the addresses are read anew. An overrun of the socket is a change, too.

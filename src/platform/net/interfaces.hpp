@@ -47,7 +47,6 @@ bool is_on_this_machine(base::SocketAddr addr);
 class InterfaceWatch {
 public:
     InterfaceWatch(Runtime& runtime, std::function<void()> changed);
-    ~InterfaceWatch();
     InterfaceWatch(const InterfaceWatch&) = delete;
     InterfaceWatch& operator=(const InterfaceWatch&) = delete;
 
@@ -56,7 +55,7 @@ private:
     Runtime& runtime_;
     std::function<void()> changed_;
     Fd socket_;
-    std::optional<WatchId> watch_;
+    FdWatch watch_;
 };
 
 }  // namespace grapevine::io

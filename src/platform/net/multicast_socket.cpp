@@ -59,19 +59,15 @@ base::Result<std::unique_ptr<MulticastSocket>> MulticastSocket::open(Runtime& ru
     set_multicast(fd.get(), IP_MULTICAST_LOOP, 1);   // Other nodes of this machine.
     set_multicast(fd.get(), IP_MULTICAST_ALL, 0);    // Receive only on joined interfaces.
     std::unique_ptr<MulticastSocket> socket(new MulticastSocket(runtime, std::move(fd), std::move(sink)));
-    const auto watch = runtime.watch(socket->fd_.get(), [self = socket.get()] { self->read(); });
+    auto watch = runtime.watch(socket->fd_.get(), [self = socket.get()] { self->read(); });
     if (!watch) return tl::unexpected(watch.error());
-    socket->watch_ = *watch;
+    socket->watch_ = std::move(*watch);
     socket->join_interfaces();
     return socket;
 }
 
 MulticastSocket::MulticastSocket(Runtime& runtime, Fd fd, Sink sink)
     : runtime_(runtime), fd_(std::move(fd)), sink_(std::move(sink)) {}
-
-MulticastSocket::~MulticastSocket() {
-    runtime_.unwatch(watch_);
-}
 
 // The kernel drops memberships of removed interfaces. Joining an interface twice is harmless.
 void MulticastSocket::join_interfaces() {

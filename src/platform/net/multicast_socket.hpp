@@ -29,7 +29,6 @@ public:
 
     // `sink` must not destroy the socket.
     static base::Result<std::unique_ptr<MulticastSocket>> open(Runtime& runtime, Sink sink);
-    ~MulticastSocket();
     MulticastSocket(const MulticastSocket&) = delete;
     MulticastSocket& operator=(const MulticastSocket&) = delete;
 
@@ -46,7 +45,7 @@ private:
     Fd fd_;
     Sink sink_;
     std::map<int, std::uint32_t> interfaces_;  // By index: an IPv4 address of each, in network order.
-    WatchId watch_{};
+    FdWatch watch_{};
 };
 
 // Listens to the group 224.0.0.1 on the interface with this address, beside other processes. Invalid if that fails.

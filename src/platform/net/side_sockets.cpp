@@ -17,11 +17,6 @@ bool has_room_for_descriptor() {
 
 }  // namespace
 
-SideSockets::~SideSockets() {
-    for (auto& [port, socket] : sockets_)
-        close(socket);
-}
-
 void SideSockets::open_only(const std::set<std::uint16_t>& ports, const base::SocketAddr& like) {
     if (ports.empty() && sockets_.empty()) return;
     for (auto it = sockets_.begin(); it != sockets_.end();) {
@@ -29,7 +24,7 @@ void SideSockets::open_only(const std::set<std::uint16_t>& ports, const base::So
             ++it;
             continue;
         }
-        close(it->second);
+        if (it->second.udp) closed_ += it->second.udp->counters();
         it = sockets_.erase(it);
     }
     for (const std::uint16_t port : ports)
@@ -45,18 +40,12 @@ void SideSockets::open(std::uint16_t port, const base::SocketAddr& like) {
         ++refused_;
         return;
     }
-    const auto watch = runtime_.watch((*udp)->fd(), [this, &opened = **udp] { on_readable_(opened); });
+    auto watch = runtime_.watch((*udp)->fd(), [this, &opened = **udp] { on_readable_(opened); });
     if (!watch) {
         ++refused_;
         return;
     }
-    socket = {std::move(*udp), *watch, std::make_unique<ConnectionRoom>(1)};
-}
-
-void SideSockets::close(Socket& socket) {
-    if (!socket.udp) return;
-    runtime_.unwatch(socket.watch);
-    closed_ += socket.udp->counters();
+    socket = {std::move(*udp), std::move(*watch), std::make_unique<ConnectionRoom>(1)};
 }
 
 bool SideSockets::send(std::uint16_t port, const quic::Transmit& batch) {
@@ -65,16 +54,14 @@ bool SideSockets::send(std::uint16_t port, const quic::Transmit& batch) {
     UdpSocket& udp = *found->second.udp;
     const bool was_blocked = udp.blocked();
     udp.send(batch);
-    if (!was_blocked && udp.blocked()) await_writable(port, found->second.watch);
+    if (!was_blocked && udp.blocked()) await_writable(found->second);
     return true;
 }
 
-void SideSockets::await_writable(std::uint16_t port, WatchId watch) {
-    runtime_.when_writable(watch, [this, port, watch] {
-        const auto found = sockets_.find(port);
-        if (found == sockets_.end() || found->second.watch != watch) return;
-        found->second.udp->on_writable();
-        if (found->second.udp->blocked()) await_writable(port, watch);
+void SideSockets::await_writable(Socket& socket) {
+    socket.watch.when_writable([&socket] {
+        socket.udp->on_writable();
+        if (socket.udp->blocked()) await_writable(socket);
     });
 }
 

@@ -25,7 +25,6 @@ public:
     // `on_readable` receives from the socket; it must not destroy this, nor call open_only(). `runtime` outlives this.
     SideSockets(Runtime& runtime, std::function<void(UdpSocket&)> on_readable)
         : runtime_(runtime), on_readable_(std::move(on_readable)) {}
-    ~SideSockets();
     SideSockets(const SideSockets&) = delete;
     SideSockets& operator=(const SideSockets&) = delete;
 
@@ -42,12 +41,11 @@ public:
 private:
     struct Socket {
         std::unique_ptr<UdpSocket> udp;  // Null: it could not be opened.
-        WatchId watch{};
+        FdWatch watch{};
         std::unique_ptr<ConnectionRoom> room;
     };
     void open(std::uint16_t port, const base::SocketAddr& like);
-    void close(Socket& socket);
-    void await_writable(std::uint16_t port, WatchId watch);
+    static void await_writable(Socket& socket);
 
     Runtime& runtime_;
     std::function<void(UdpSocket&)> on_readable_;

@@ -120,27 +120,26 @@ base::Result<std::unique_ptr<ForwardListener>> ForwardListener::open(Runtime& ru
     if (!listener->marker_.valid()) return failure();
     if (::bind(listener->marker_.get(), marker.get(), marker.length) != 0 && errno != EADDRINUSE) return failure();
     if (::listen(socket.get(), SOMAXCONN) != 0) return failure();
-    const auto watch = runtime.watch(socket.get(), [self = listener.get()] { self->accept(); });
+    auto watch = runtime.watch(socket.get(), [self = listener.get()] { self->accept(); });
     if (!watch) return tl::unexpected(watch.error());
-    listener->watch_ = *watch;
+    listener->watch_ = std::move(*watch);
     return listener;
 }
 
 ForwardListener::~ForwardListener() {
-    runtime_.unwatch(watch_);
-    runtime_.cancel(retry_);
+    watch_.reset();
     socket_.reset();
     if (!file_.empty()) remove_if_stale(file_);
 }
 
 void ForwardListener::pause() {
     is_paused_ = true;
-    runtime_.pause_reading(watch_);
+    watch_.pause_reading();
 }
 
 void ForwardListener::resume() {
-    runtime_.cancel(retry_);
-    if (std::exchange(is_paused_, false)) runtime_.resume_reading(watch_);
+    retry_.cancel();
+    if (std::exchange(is_paused_, false)) watch_.resume_reading();
 }
 
 void ForwardListener::accept() {
@@ -152,7 +151,7 @@ void ForwardListener::accept() {
             if (errno == EAGAIN || errno == ECONNABORTED) return;
             accepted_(base::fail(errno_text(errno)), "");
             pause();
-            retry_ = runtime_.at(runtime_.now() + kSocketRetry, {}, [this] { resume(); });
+            retry_.after(runtime_, kSocketRetry, {}, [this] { resume(); });
             return;
         }
         const auto ip = from_native(*from.get());
@@ -167,11 +166,11 @@ void ForwardListener::accept() {
 BackendDial::BackendDial(Runtime& runtime, const wire::StreamAddr& backend, Done done)
     : runtime_(runtime), done_(std::move(done)) {
     const base::TimePoint deadline = runtime.now() + kBackendDialMax;
-    timeout_ = runtime.at(
-        deadline, {}, [this] { finish(base::fail(left_.empty() ? "no name server answers" : errno_text(ETIMEDOUT))); });
+    timeout_.at(runtime, deadline, {},
+                [this] { finish(base::fail(left_.empty() ? "no name server answers" : errno_text(ETIMEDOUT))); });
     if (const auto ip = base::SocketAddr::parse(backend.text()); ip || backend.is_unix()) {
         left_ = {ip ? to_native(*ip) : unix_addr(backend.host)};
-        next_ = runtime.defer([this] { connect(); });
+        next_.defer(runtime, [this] { connect(); });
         return;
     }
     resolver_ = std::make_unique<Resolver>(runtime);
@@ -179,14 +178,8 @@ BackendDial::BackendDial(Runtime& runtime, const wire::StreamAddr& backend, Done
                       [this](const base::Result<std::vector<base::SocketAddr>>& found) {
                           for (const base::SocketAddr& addr : found.value_or(std::vector<base::SocketAddr>()))
                               left_.push_back(to_native(addr));
-                          next_ = runtime_.defer([this] { connect(); });
+                          next_.defer(runtime_, [this] { connect(); });
                       });
-}
-
-BackendDial::~BackendDial() {
-    runtime_.unwatch(watch_);
-    runtime_.cancel(next_);
-    runtime_.cancel(timeout_);
 }
 
 void BackendDial::connect() {
@@ -198,22 +191,22 @@ void BackendDial::connect() {
     if (!prepare_connection(socket_)) return on_result(EMFILE);
     if (::connect(socket_.get(), addr.get(), addr.length) == 0) return on_result(0);
     if (errno == EAGAIN) {
-        next_ = runtime_.at(runtime_.now() + kSocketRetry, {}, [this] { connect(); });
+        next_.after(runtime_, kSocketRetry, {}, [this] { connect(); });
         return;
     }
     if (errno != EINPROGRESS) return on_result(errno);
-    const auto watch = runtime_.watch(socket_.get(), [] {});
+    auto watch = runtime_.watch(socket_.get(), [] {});
     if (!watch) return finish(tl::unexpected(watch.error()));
-    watch_ = *watch;
-    runtime_.pause_reading(watch_);
-    runtime_.when_writable(watch_, [this] {
+    watch_ = std::move(*watch);
+    watch_.pause_reading();
+    watch_.when_writable([this] {
         int unread = 0;  // If the backend sent data, the connect succeeded, even if it has since closed.
         on_result(::ioctl(socket_.get(), FIONREAD, &unread) == 0 && unread > 0 ? 0 : take_error(socket_));
     });
 }
 
 void BackendDial::on_result(int error) {
-    runtime_.unwatch(watch_);
+    watch_.reset();
     if (error == 0) return finish(std::move(socket_));
     left_.erase(left_.begin());
     left_.empty() ? finish(base::fail(errno_text(error))) : connect();

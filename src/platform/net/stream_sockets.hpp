@@ -13,7 +13,7 @@
 
 #include "net/wire/stream_addr.hpp"
 #include "platform/loop/process_ledger.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/net/host_resolver.hpp"
 #include "platform/net/sockaddr.hpp"
 
@@ -52,8 +52,8 @@ private:
     ConnectionRoom room_{2};
     Fd socket_, marker_;
     std::string file_;
-    WatchId watch_;
-    TaskId retry_;
+    FdWatch watch_;
+    Task retry_;
     bool is_paused_ = false;
 };
 
@@ -64,7 +64,6 @@ public:
 
     // `done` is called once, later, within kBackendDialMax. It may destroy this.
     BackendDial(Runtime& runtime, const wire::StreamAddr& backend, Done done);
-    ~BackendDial();
     BackendDial(const BackendDial&) = delete;
     BackendDial& operator=(const BackendDial&) = delete;
 
@@ -78,8 +77,8 @@ private:
     std::unique_ptr<Resolver> resolver_;
     std::vector<NativeAddr> left_;
     Fd socket_;
-    WatchId watch_;
-    TaskId next_, timeout_;
+    FdWatch watch_;
+    Task next_, timeout_;
 };
 
 }  // namespace grapevine::io

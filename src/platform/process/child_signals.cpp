@@ -12,17 +12,17 @@ ChildSignals::ChildSignals(Runtime& runtime, std::function<void()> changed) : ru
     ::pthread_sigmask(SIG_BLOCK, &child, &before_);
     fd_ = Fd(::signalfd(-1, &child, SFD_NONBLOCK | SFD_CLOEXEC));
     if (!fd_.valid()) return;
-    const auto watch = runtime_.watch(fd_.get(), [this, changed = std::move(changed)] {
+    auto watch = runtime_.watch(fd_.get(), [this, changed = std::move(changed)] {
         signalfd_siginfo info{};
         while (::read(fd_.get(), &info, sizeof info) > 0) {
         }
         changed();
     });
-    if (watch) watch_ = *watch;
+    if (watch) watch_ = std::move(*watch);
 }
 
 ChildSignals::~ChildSignals() {
-    if (watch_) runtime_.unwatch(*watch_);
+    watch_.reset();
     ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
 }
 

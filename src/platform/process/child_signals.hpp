@@ -27,7 +27,7 @@ private:
     Runtime& runtime_;
     sigset_t before_{};
     Fd fd_;
-    std::optional<WatchId> watch_;
+    FdWatch watch_;
 };
 
 }  // namespace grapevine::io

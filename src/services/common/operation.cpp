@@ -26,6 +26,9 @@ bool Parameter::accepts(const boost::json::value& value) const {
         case Type::texts:
             return value.is_array() && std::ranges::all_of(value.get_array(), &boost::json::value::is_string);
         case Type::text_map: return value.is_object() && std::ranges::all_of(value.get_object(), has_text);
+        case Type::object: return value.is_object();
+        case Type::objects:
+            return value.is_array() && std::ranges::all_of(value.get_array(), &boost::json::value::is_object);
         case Type::flag: return value.is_bool();
         case Type::integer:
             return value.is_int64() ? fits(value.get_int64()) : value.is_uint64() && fits(value.get_uint64());
@@ -40,6 +43,8 @@ std::string Parameter::rule() const {
         case Type::text: return range.high == 0 ? "a string" : "a string of " + low + " to " + high + " bytes";
         case Type::texts: return "a list of strings";
         case Type::text_map: return "an object of strings";
+        case Type::object: return "an object";
+        case Type::objects: return "a list of objects";
         case Type::flag: return "true or false";
         case Type::integer: return "a number " + (range.low == 0 ? "up" : "from " + low) + " to " + high;
         case Type::real: return "a number";

@@ -25,7 +25,7 @@ inline constexpr std::int64_t kExactInJsonMax = std::int64_t{1} << 53U;
 inline constexpr std::int64_t kNameArgumentMax = 256;  // Bytes.
 
 struct Parameter {
-    enum class Type : std::uint8_t { text, choice, texts, text_map, flag, integer, real };
+    enum class Type : std::uint8_t { text, choice, texts, text_map, flag, integer, real, object, objects };
     struct Range {
         std::int64_t low = 0, high = 0;
     };

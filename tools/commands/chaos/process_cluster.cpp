@@ -13,7 +13,7 @@
 #include "platform/net/stream_io.hpp"
 #include "platform/process/process_stat.hpp"
 #include "tools/chaos/evidence.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 
@@ -60,7 +60,7 @@ void ProcessCluster::wait(base::Duration duration) {
 std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
     std::vector<Process> out;
     auto supervisor = connect_supervisor(parsed_);
-    const auto reply = supervisor ? supervisor->ask(encode(ListRequest{})) : tl::unexpected(supervisor.error());
+    const auto reply = supervisor ? supervisor->ask(R"({"op":"list"})") : tl::unexpected(supervisor.error());
     if (!reply) {  // The supervisor is busy or gone. Use the last known state of the processes that still exist.
         const auto is_there = [](const Process& one) { return io::is_held_by(one.data_dir, one.pid); };
         std::ranges::copy_if(processes_, std::back_inserter(out), is_there);
@@ -232,7 +232,7 @@ base::Status ProcessCluster::supervise_for_now(const std::vector<std::string>& r
 
 base::Status ProcessCluster::release() {
     if (!holding_) return {};
-    const auto reply = holding_->ask(encode(ReleaseRequest{}));
+    const auto reply = holding_->ask(R"({"op":"release"})");
     holding_.reset();
     return reply ? base::Status{} : base::fail(reply.error().code, "grapevine up: " + reply.error().message);
 }

@@ -15,7 +15,7 @@
 
 #include "cli/toolkit/flags.hpp"
 #include "host/control/control.hpp"
-#include "tools/supervisor/experiment_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 namespace grapevine::apps {
 

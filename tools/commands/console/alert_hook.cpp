@@ -7,6 +7,7 @@
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "host/telemetry/otel_environment_value.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -53,9 +54,7 @@ public:
 
     Line(io::Runtime& runtime, std::string name, int tries_max, base::Duration try_again)
         : runtime_(runtime), name_(std::move(name)), tries_max_(tries_max), try_again_(try_again) {}
-    virtual ~Line() {
-        if (later_) runtime_.cancel(*later_);
-    }
+    virtual ~Line() { later_.cancel(); }
     Line(const Line&) = delete;
     Line& operator=(const Line&) = delete;
 
@@ -73,8 +72,7 @@ private:
 
     // Sends from a timer, so that the caller is neither blocked nor re-entered.
     void next(base::Duration delay) {
-        later_ = runtime_.at(runtime_.now() + delay, delay / 4, [this] {
-            later_.reset();
+        later_.after(runtime_, delay, delay / 4, [this] {
             ++waiting_.front().tries;
             send(waiting_.front(), [this](const std::string& trouble) { on_done(trouble); });
         });
@@ -101,7 +99,7 @@ private:
     base::Duration try_again_;
     std::deque<Item> waiting_;  // The front item is being sent.
     std::uint64_t left_out_ = 0;
-    std::optional<io::TaskId> later_;
+    io::Task later_;
 };
 
 class AlertHook::Command final : public Line {

@@ -198,22 +198,20 @@ ConsoleNode::ConsoleNode(Loop& loop, console::Console& console, NodeOptions opti
     : loop_(loop), console_(console), options_(std::move(options)), run_dir_(std::move(run_dir)) {}
 
 ConsoleNode::~ConsoleNode() {
-    if (joining_) loop_.runtime().cancel(*joining_);
     if (watcher_) console_.lose_own();
 }
 
 base::Status ConsoleNode::begin() {
     if (!options_.seeds.empty() || !options_.token.empty()) return join(options_.seeds);
-    if (!joining_)
+    if (!joining_.is_pending())
         tell(console::SourceState::down, "waits for a node of " + options_.mesh + " on this machine, or for --seed");
     return {};
 }
 
 // Defers the join, because the caller is reading the registry.
 void ConsoleNode::on_meshes(const std::set<std::string>& meshes) {
-    if (watcher_ || joining_ || !options_.seeds.empty() || !meshes.contains(options_.mesh)) return;
-    joining_ = loop_.runtime().defer([this] {
-        joining_.reset();
+    if (watcher_ || joining_.is_pending() || !options_.seeds.empty() || !meshes.contains(options_.mesh)) return;
+    joining_.defer(loop_.runtime(), [this] {
         std::vector<std::string> seeds = seeds_here(options_.mesh, run_dir_);
         if (seeds.empty()) return;
         if (const auto joined = join(std::move(seeds)); !joined)

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/console/console.hpp"
 
 #include <grapevine/loop.hpp>
@@ -54,7 +54,7 @@ private:
     console::Console& console_;
     NodeOptions options_;
     std::filesystem::path run_dir_;
-    std::optional<io::TaskId> joining_;
+    io::Task joining_;
     std::unique_ptr<Watcher> watcher_;
 };
 

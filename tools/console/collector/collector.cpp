@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include "host/files/data_dir.hpp"
+#include "platform/loop/task.hpp"
 #include "platform/process/process.hpp"
 #include "tools/console/api.hpp"
 #include "tools/console/collector/otlp_receiver.hpp"
@@ -77,7 +78,6 @@ public:
           api_(queries_, [this] { return runtime_.wall_now(); }, [this] { return status(); }) {}
 
     ~RunningCollector() override {
-        runtime_.cancel(maintenance_);
         if (record_.pid != 0) registry_.remove(record_);
     }
 
@@ -126,8 +126,8 @@ private:
         const bool more = store_->maintain(runtime_.wall_now());
         // Restore the registry entry, in case the user's temporary files were cleaned up.
         if (const auto registry = CollectorRegistry::open()) static_cast<void>(registry->keep(record_));
-        maintenance_ = runtime_.at(runtime_.now() + (more ? kMaintainMore : kMaintainEvery), std::chrono::seconds(1),
-                                   [this] { maintain(); });
+        maintenance_.after(runtime_, (more ? kMaintainMore : kMaintainEvery), std::chrono::seconds(1),
+                           [this] { maintain(); });
     }
 
     io::Runtime& runtime_;
@@ -140,7 +140,7 @@ private:
     Api api_;
     std::unique_ptr<httpd::HttpServer> server_;
     CollectorRecord record_;
-    io::TaskId maintenance_;
+    io::Task maintenance_;
 };
 
 }  // namespace

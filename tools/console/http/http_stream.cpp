@@ -32,7 +32,7 @@ HttpStream::HttpStream(io::Runtime& runtime, Socket socket, const io::TlsIdentit
 void HttpStream::expires_after(base::Duration time) {
     expires_never();
     if (!socket_.is_open()) return;
-    timer_ = runtime_.at(runtime_.now() + time, base::Duration(0), [this] {
+    timer_.after(runtime_, time, {}, [this] {
         expired_ = true;
         error_code ignored;
         socket_.cancel(ignored);  // Pending operations retry and fail.
@@ -40,7 +40,7 @@ void HttpStream::expires_after(base::Duration time) {
 }
 
 void HttpStream::expires_never() {
-    runtime_.cancel(timer_);
+    timer_.cancel();
     expired_ = false;
 }
 

@@ -26,7 +26,7 @@
 
 #include "base/time.hpp"
 #include "host/http/tls_stream.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 
 namespace grapevine::httpd {
 
@@ -97,7 +97,7 @@ private:
     io::Runtime& runtime_;
     Socket socket_;
     std::unique_ptr<io::ByteStream> stream_;
-    io::TaskId timer_;
+    io::Task timer_;
     bool expired_ = false;
     bool greeted_ = false;  // The client's first byte was that of a TLS handshake.
 };

@@ -25,12 +25,6 @@ bool is_issue(const boost::json::object& event) {
 Feed::Feed(io::Runtime& runtime, WorldInput& world, std::function<void()> changed)
     : runtime_(runtime), world_(world), changed_(std::move(changed)) {}
 
-Feed::~Feed() {
-    if (watch_) runtime_.unwatch(*watch_);
-    for (const auto& task : {scan_, refresh_})
-        if (task) runtime_.cancel(*task);
-}
-
 base::Status Feed::start() {
     auto directory = io::registry_dir();
     if (!directory) return tl::unexpected(directory.error());
@@ -38,12 +32,12 @@ base::Status Feed::start() {
     auto changes = io::watch_folder("registry", registry_);
     if (!changes) return tl::unexpected(changes.error());
     registry_changes_ = std::move(*changes);
-    const auto watch = runtime_.watch(registry_changes_.get(), [this] {
+    auto watch = runtime_.watch(registry_changes_.get(), [this] {
         io::drain(registry_changes_.get(), [](std::string_view) {});
         scan_soon();
     });
     if (!watch) return tl::unexpected(watch.error());
-    watch_ = *watch;
+    watch_ = std::move(*watch);
     starting_ = true;
     scan();
     refresh();
@@ -51,12 +45,7 @@ base::Status Feed::start() {
 }
 
 void Feed::scan_soon() {
-    if (!scan_) {
-        scan_ = runtime_.at(runtime_.now() + kScanDelay, base::Duration::zero(), [this] {
-            scan_.reset();
-            scan();
-        });
-    }
+    if (!scan_.is_pending()) scan_.after(runtime_, kScanDelay, {}, [this] { scan(); });
 }
 
 // Rescans the registry. Nodes that have disappeared are treated as ended.
@@ -239,10 +228,7 @@ bool Feed::looked() const {
 void Feed::attend() {
     const bool before = looked();
     looked_ = runtime_.now();
-    if (!before && refresh_) {
-        runtime_.cancel(*refresh_);
-        refresh();
-    }
+    if (!before && refresh_.is_pending()) refresh();
 }
 
 void Feed::refresh() {
@@ -254,7 +240,7 @@ void Feed::refresh() {
         }
     }
     const base::Duration every = looked() ? kRefreshEvery : kRowsIdle;
-    refresh_ = runtime_.at(runtime_.now() + every, every / 4, [this] { refresh(); });
+    refresh_.after(runtime_, every, every / 4, [this] { refresh(); });
 }
 
 std::optional<std::filesystem::path> Feed::data_dir(const base::EndpointId& id) const {

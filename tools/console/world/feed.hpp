@@ -28,7 +28,7 @@
 #include "host/control/node_registry.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/process_ledger.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/console/world/world_input.hpp"
 
 namespace grapevine::console {
@@ -47,7 +47,6 @@ public:
 
     // `changed` is called after each update of the world.
     Feed(io::Runtime& runtime, WorldInput& world, std::function<void()> changed);
-    ~Feed();
     Feed(const Feed&) = delete;
     Feed& operator=(const Feed&) = delete;
 
@@ -96,9 +95,9 @@ private:
     std::function<void(std::set<std::string>)> on_meshes_;
     std::filesystem::path registry_;
     io::Fd registry_changes_;
-    std::optional<io::WatchId> watch_;
-    std::optional<io::TaskId> scan_;
-    std::optional<io::TaskId> refresh_;
+    io::FdWatch watch_;
+    io::Task scan_;
+    io::Task refresh_;
     std::optional<base::TimePoint> looked_;
     std::size_t left_out_ = 0;
     bool starting_ = false;

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/utf8.hpp"
-#include "host/control/control.hpp"
 #include "services/common/operation.hpp"
 
 namespace grapevine::console {
@@ -15,31 +14,21 @@ base::Status NodeAsker::ask(const std::vector<Query>& questions, Done done) {
     Job& job = jobs_[id];
     job.done = std::move(done);
     job.open = questions.size();
-    for (const Query& question : questions) {
-        const auto finish = [this, id, member = question.member](const base::Result<std::string>& line) {
-            finish_one(id, member, line);
-        };
-        auto client = io::ControlClient::connect(question.data_dir, io::ControlAsk::kSendDeadline);
-        auto ask =
-            client ? io::ControlAsk::start(runtime_, std::move(*client), question.request, question.deadline, finish)
-                   : base::Result<std::unique_ptr<io::ControlAsk>>(tl::unexpected(client.error()));
-        if (ask)
-            job.asks.push_back(std::move(*ask));
-        else
-            runtime_.post([finish, error = ask.error()] { finish(tl::unexpected(error)); });
-    }
+    for (const Query& question : questions)
+        job.asks.emplace_back(runtime_).ask(
+            question.data_dir, question.request, question.deadline,
+            [this, id, member = question.member](const auto& line) { finish_one(id, member, line); });
     return {};
 }
 
-// A request may be destroyed inside its own reply handler.
 void NodeAsker::finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line) {
     Job& job = jobs_.at(id);
     auto answer = line ? services::decode_control_answer("node", *line) : tl::unexpected(line.error());
     job.answers[member] = answer ? boost::json::value(std::move(*answer)) : nullptr;
     if (!answer) job.errors[member] = base::repaired_utf8(answer.error().message);
     if (--job.open > 0) return;
-    const Job finished = std::move(jobs_.extract(id).mapped());
-    finished.done(finished.answers, finished.errors);
+    const auto finished = jobs_.extract(id);
+    job.done(job.answers, job.errors);
 }
 
 }  // namespace grapevine::console

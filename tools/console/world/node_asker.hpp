@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -18,7 +19,7 @@
 
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "host/control/control_ask.hpp"
+#include "host/control/control_stream.hpp"
 #include "platform/loop/process_ledger.hpp"
 #include "platform/loop/runtime.hpp"
 
@@ -50,7 +51,7 @@ private:
     struct Job {
         std::size_t open = 0;
         boost::json::object answers, errors;
-        std::vector<std::unique_ptr<io::ControlAsk>> asks;
+        std::list<io::ControlStream> asks;
         Done done;
     };
     void finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line);

@@ -22,7 +22,6 @@ WatchFeed::WatchFeed(io::Runtime& runtime, WorldInput& world, MeshWatcher& watch
 
 WatchFeed::~WatchFeed() {
     watcher_.listen({});
-    if (refresh_) runtime_.cancel(*refresh_);
 }
 
 void WatchFeed::set_here(std::set<std::string> meshes) {
@@ -123,13 +122,9 @@ void WatchFeed::refresh_later() {
 
 void WatchFeed::refresh_in(base::Duration delay) {
     const base::TimePoint at = runtime_.now() + delay;
-    if (refresh_ && refresh_at_ <= at) return;
-    if (refresh_) runtime_.cancel(*refresh_);
+    if (refresh_.is_pending() && refresh_at_ <= at) return;
     refresh_at_ = at;
-    refresh_ = runtime_.at(at, delay / 4, [this] {
-        refresh_.reset();
-        take_dirty();
-    });
+    refresh_.at(runtime_, at, delay / 4, [this] { take_dirty(); });
 }
 
 bool WatchFeed::looked() const {

@@ -15,7 +15,7 @@
 #include <set>
 #include <string>
 
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/task.hpp"
 #include "tools/console/world/feed.hpp"
 #include "tools/console/world/mesh_watcher.hpp"
 #include "tools/console/world/world_input.hpp"
@@ -62,7 +62,7 @@ private:
     std::set<std::string> here_;
     std::map<std::string, Watch> watches_;
     std::optional<base::TimePoint> looked_;
-    std::optional<io::TaskId> refresh_;
+    io::Task refresh_;
     base::TimePoint refresh_at_{};
 };
 

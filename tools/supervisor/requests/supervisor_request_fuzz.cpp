@@ -13,7 +13,7 @@
 #include "base/overloaded.hpp"
 #include "kernel/wire/digest.hpp"
 #include "services/common/operation.hpp"
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 using namespace grapevine;
 
@@ -21,7 +21,7 @@ namespace {
 
 void check_place(const std::string& mesh, const std::string& type, std::size_t count) {
     GRAPEVINE_ASSERT(wire::parse_name("mesh", mesh) && wire::parse_name("type", type), "names are names");
-    GRAPEVINE_ASSERT(count >= 1 && count <= apps::Supervisor::kChildrenMax, "a count is within its bounds");
+    GRAPEVINE_ASSERT(count >= 1 && count <= apps::kChildrenMax, "a count is within its bounds");
 }
 
 void check_bootstrap(const apps::BootstrapRequest& request) {
@@ -32,7 +32,7 @@ void check_bootstrap(const apps::BootstrapRequest& request) {
             nodes += type.count;
         }
     }
-    GRAPEVINE_ASSERT(nodes >= 1 && nodes <= apps::Supervisor::kChildrenMax, "a layout fits");
+    GRAPEVINE_ASSERT(nodes >= 1 && nodes <= apps::kChildrenMax, "a layout fits");
 }
 
 // What becomes a command line: nothing of the request is an option, unless this program chose it.
@@ -75,8 +75,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                 [](const apps::ReleaseRequest&) {},
                                 [](const apps::ActionRequest& wanted) {
                                     const std::size_t count = wanted.nodes.size();
-                                    GRAPEVINE_ASSERT(count >= 1 && count <= apps::Supervisor::kChildrenMax,
-                                                     "nodes are bounded");
+                                    GRAPEVINE_ASSERT(count >= 1 && count <= apps::kChildrenMax, "nodes are bounded");
                                     check_again(wanted);
                                 },
                                 [](const apps::ExperimentRequest& wanted) { check_experiment(wanted); },

@@ -1,10 +1,8 @@
 #pragma once
 
-// Decodes the requests of the supervisor's socket, which docs/reference/supervisor.md specifies.
-//
-// The names of meshes and types are checked with wire::parse_name, so none can escape a directory or become an option.
-// Besides them, only numbers and the parsed parts of an experiment (experiment_request.hpp) reach a command line.
+// The requests of the supervisor's socket, which docs/reference/supervisor.md specifies.
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -12,15 +10,21 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "tools/supervisor/experiment_request.hpp"
-#include "tools/supervisor/supervisor.hpp"
 
 namespace grapevine::apps {
 
-inline constexpr std::size_t kNodeNameMax = 256;  // Bytes of a node's name in a request.
+inline constexpr std::size_t kChildrenMax = 256;            // Nodes that one supervisor runs at a time.
+inline constexpr std::size_t kExperimentCommandMax = 4096;  // Bytes.
+inline constexpr std::size_t kNodeNameMax = 256;            // Bytes of a node's name in a request.
 inline constexpr std::size_t kLogLinesMax = 10'000;
 inline constexpr std::size_t kLogLinesDefault = 100;
 inline constexpr std::uint32_t kMillicoresMax = 1'024'000;  // As of the setting cpu_budget_millicores.
+
+struct Budgets {  // 0: the program's default.
+    std::uint32_t cpu_millicores = 0;
+    std::uint32_t memory_kib = 0;
+    friend bool operator==(const Budgets&, const Budgets&) = default;
+};
 
 struct TypeCount {
     std::string type;
@@ -28,22 +32,18 @@ struct TypeCount {
     friend bool operator==(const TypeCount&, const TypeCount&) = default;
 };
 
-struct ListRequest {
-    static constexpr std::string_view kOp = "list";
-};
-struct EventsRequest {
-    static constexpr std::string_view kOp = "watch";
-};
+struct ListRequest {};
+struct EventsRequest {};
 
 struct SpawnRequest {
-    static constexpr std::string_view kOp = "spawn";
     std::string mesh;
     std::string type;
-    std::size_t count = 1;  // 1 to Supervisor::kChildrenMax.
+    std::size_t count = 1;  // 1 to kChildrenMax.
     Budgets budgets;
 };
 
 enum class Action : std::uint8_t { stop, kill, restart, wedge, resume };
+inline constexpr std::array<std::string_view, 5> kActions{"stop", "kill", "restart", "wedge", "resume"};
 std::string_view name(Action action);
 
 enum class Lasts : std::uint8_t {
@@ -52,44 +52,55 @@ enum class Lasts : std::uint8_t {
 };
 struct ActionRequest {
     Action action = Action::stop;
-    std::vector<std::string> nodes;  // Names, ids, or MESH.TYPE; 1 to Supervisor::kChildrenMax.
+    std::vector<std::string> nodes;  // Names, ids, or MESH.TYPE; 1 to kChildrenMax.
     bool is_list = false;            // They came as a list, and so does the answer.
     Lasts lasts = Lasts::until_undone;
 };
-struct ReleaseRequest {
-    static constexpr std::string_view kOp = "release";
-};
+struct ReleaseRequest {};
 
 struct MeshLayout {
     std::string mesh;
     std::vector<TypeCount> per_mesh;  // In the order of the request, each type once.
 };
 struct BootstrapRequest {
-    static constexpr std::string_view kOp = "bootstrap";
-    std::vector<MeshLayout> meshes;  // Each once; at most Supervisor::kChildrenMax nodes in all.
+    std::vector<MeshLayout> meshes;  // Each once; at most kChildrenMax nodes in all.
 };
 
 enum class Follow : std::uint8_t { no, yes };
 struct LogsRequest {
-    static constexpr std::string_view kOp = "logs";
     std::string node;
     std::size_t lines = kLogLinesDefault;  // Up to kLogLinesMax.
     Follow follow = Follow::no;
 };
 
+// An *experiment* is a fault, a soak or named tests.
+enum class ExperimentKind : std::uint8_t { chaos_run, chaos_soak, test };
+// "chaos-run", "chaos-soak", "test".
+std::string_view name(ExperimentKind kind);
+
+struct ExperimentRequest {
+    ExperimentKind kind = ExperimentKind::chaos_run;
+    std::vector<std::string> words{};  // The arguments after "grapevine", without --events and --up.
+    bool needs_faults = false;         // The nodes must allow faults.
+};
+// An event of a command that somebody else has started. Nothing of it is executed.
+struct ExperimentEventRequest {
+    ExperimentKind kind = ExperimentKind::chaos_run;
+    std::string command{};
+    std::string event{};  // As JSON.
+};
+struct StopExperimentRequest {};
+struct ExperimentsRequest {};
+
 using SupervisorRequest =
     std::variant<ListRequest, EventsRequest, SpawnRequest, ActionRequest, ReleaseRequest, BootstrapRequest, LogsRequest,
                  ExperimentRequest, ExperimentEventRequest, StopExperimentRequest, ExperimentsRequest>;
 
-// One line without its newline. Unknown operations and unknown members are errors, and named.
+// Decodes one line without its newline. An error quotes the member at fault first: "request: 'count' must be ...".
 base::Result<SupervisorRequest> decode_supervisor_request(std::string_view line);
 
-// A request as a client sends it: any but a BootstrapRequest and those of experiments.
-std::string encode(const ListRequest& request);
-std::string encode(const EventsRequest& request);
 std::string encode(const SpawnRequest& request);
 std::string encode(const ActionRequest& request);
-std::string encode(const ReleaseRequest& request);
 std::string encode(const LogsRequest& request);
 
 }  // namespace grapevine::apps

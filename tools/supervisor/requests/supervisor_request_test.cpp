@@ -1,4 +1,4 @@
-#include "tools/supervisor/supervisor_request.hpp"
+#include "tools/supervisor/requests/supervisor_request.hpp"
 
 #include <string>
 #include <utility>

@@ -1,0 +1,47 @@
+#pragma once
+
+// A client of a control socket on an event loop. The handler gets each line, and at the end one error: the connection
+// could not be made, or was closed. It is never called before open() or ask() returns, nor after close(). It may close,
+// reopen or destroy the stream.
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "host/control/control.hpp"
+#include "platform/loop/task.hpp"
+
+namespace grapevine::io {
+
+class ControlStream {
+public:
+    static constexpr base::Duration kSendDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
+    using Handler = std::function<void(const base::Result<std::string>& line)>;
+
+    // `runtime` outlives the stream.
+    explicit ControlStream(Runtime& runtime, ControlPeer peer = ControlPeer::node) : runtime_(runtime), peer_(peer) {}
+
+    // Connects to the socket in `dir`, and sends the requests at once. Closes an earlier connection.
+    void open(const std::filesystem::path& dir, const std::vector<std::string>& requests, Handler handler);
+    // The same for one request and one answer. If that has not come after `deadline`, the error is busy.
+    void ask(const std::filesystem::path& dir, const std::string& request, base::Duration deadline, Handler handler);
+    void close();
+    // Whether the handler is still to be called.
+    [[nodiscard]] bool is_open() const { return handler_ != nullptr; }
+
+private:
+    base::Status connect(const std::filesystem::path& dir, const std::vector<std::string>& requests);
+    void read();
+    void finish(const base::Result<std::string>& last);
+
+    Runtime& runtime_;
+    ControlPeer peer_;
+    Handler handler_;
+    std::optional<ControlClient> client_;
+    FdWatch watch_;
+    Task next_;      // Hands over a buffered line, or the error of connecting.
+    Task deadline_;  // Pending while ask() waits.
+};
+
+}  // namespace grapevine::io

@@ -1,0 +1,1 @@
+grapevine_layer(supervisor_requests DEPENDS services_common chaos)
