@@ -12,17 +12,13 @@
 #include "base/assert.hpp"
 #include "base/encoding.hpp"
 #include "base/ip_text.hpp"
+#include "host/http/tls_session.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::io {
 
 namespace {
 
-using State = StreamStep::State;
-
-// GnuTLS defaults, minus the versions that RFC 8996 deprecated.
-constexpr const char* kPriority = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
-constexpr int kWarningsMax = 4;  // Non-fatal alerts per handshake.
 constexpr std::size_t kFileBytesMax = 256U * 1024U;
 
 struct TrustFree {
@@ -145,62 +141,31 @@ bool is_no_record(int error) {
            error == GNUTLS_E_RECORD_OVERFLOW || error == GNUTLS_E_UNSUPPORTED_VERSION_PACKET;
 }
 
-// All connections share one priority cache, because it is immutable and takes 8 KB.
-gnutls_priority_t shared_priority() {
-    static const gnutls_priority_t shared = [] {
-        gnutls_priority_t made = nullptr;
-        GRAPEVINE_ASSERT(gnutls_priority_init(&made, kPriority, nullptr) == 0, "the library knows TLS 1.2 and 1.3");
-        return made;
-    }();
-    return shared;
-}
-
-// A client or server stream.
-class TlsStream : public ByteStream {
+class TlsClient final : public TlsSession {
 public:
-    TlsStream(int fd, unsigned side, const TlsIdentity& identity);
-    ~TlsStream() override { gnutls_deinit(session_); }
-    TlsStream(const TlsStream&) = delete;
-    TlsStream& operator=(const TlsStream&) = delete;
+    TlsClient(int fd, const TlsIdentity& identity) : TlsSession(fd, identity, TlsSide::client) {}
 
-    // Clients only: sets the expected host name and the trusted authorities.
+    // Sets the expected host name and the trusted authorities.
     base::Status expect(std::string host, std::string ca_file);
-
-    StreamStep handshake() override;
-    StreamStep read(std::span<std::uint8_t> out) override {
-        return step(gnutls_record_recv(session_, out.data(), out.size()));
-    }
-    StreamStep write(std::string_view data, More) override {
-        return step(gnutls_record_send(session_, data.data(), data.size()));
-    }
-    void close() override { gnutls_bye(session_, GNUTLS_SHUT_WR); }
     [[nodiscard]] std::optional<CertificateValidity> certificate() const override { return certificate_; }
 
 private:
-    StreamStep step(ssize_t result);
-    StreamStep failure(int error);
+    StreamStep failure(int error) override;
     void judge();
     int import_chain(Chain& chain) const;
 
-    gnutls_session_t session_ = nullptr;
     std::string host_;
     std::string ca_file_;
-    TlsIdentity own_;
     std::optional<CertificateValidity> certificate_;  // The server's.
     std::string refused_;                             // Why judge() refused.
 };
 
-TlsStream::TlsStream(int fd, unsigned side, const TlsIdentity& identity)
-    : session_(open_tls_session(side, identity)), own_(identity) {
-    gnutls_transport_set_int(session_, fd);
-}
-
-base::Status TlsStream::expect(std::string host, std::string ca_file) {
+base::Status TlsClient::expect(std::string host, std::string ca_file) {
     host_ = std::move(host);
     ca_file_ = std::move(ca_file);
     gnutls_session_set_ptr(session_, this);
-    gnutls_certificate_set_verify_function(own_.get(), [](gnutls_session_t session) {
-        auto& self = *static_cast<TlsStream*>(gnutls_session_get_ptr(session));
+    gnutls_session_set_verify_function(session_, [](gnutls_session_t session) {
+        auto& self = *static_cast<TlsClient*>(gnutls_session_get_ptr(session));
         self.judge();
         return self.refused_.empty() ? 0 : -1;
     });
@@ -209,7 +174,7 @@ base::Status TlsStream::expect(std::string host, std::string ca_file) {
     return status == 0 ? base::Status() : base::fail(std::string("TLS cannot be set up: ") + gnutls_strerror(status));
 }
 
-int TlsStream::import_chain(Chain& chain) const {
+int TlsClient::import_chain(Chain& chain) const {
     unsigned count = 0;
     const gnutls_datum_t* raw = gnutls_certificate_get_peers(session_, &count);
     int status = raw == nullptr || count == 0 ? GNUTLS_E_NO_CERTIFICATE_FOUND : 0;
@@ -220,7 +185,7 @@ int TlsStream::import_chain(Chain& chain) const {
     return status;
 }
 
-void TlsStream::judge() {
+void TlsClient::judge() {
     Chain chain;
     int status = import_chain(chain);
     const auto trust = status == 0 ? load_trust(ca_file_) : base::Result<Trust>(nullptr);
@@ -246,38 +211,16 @@ void TlsStream::judge() {
         certificate_ = dates_of(chain.certificates.front());
 }
 
-StreamStep TlsStream::handshake() {
-    int result = 0;
-    for (int i = 0; i <= kWarningsMax; ++i) {
-        result = gnutls_handshake(session_);
-        if (result == 0) return {State::done, 0, {}};
-        if (result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED || gnutls_error_is_fatal(result) != 0) break;
-    }
+StreamStep TlsClient::failure(int error) {
     // A load balancer whose backend is down accepts the connection and then closes it.
     const bool is_cut =
-        result == GNUTLS_E_PREMATURE_TERMINATION || result == GNUTLS_E_PULL_ERROR || result == GNUTLS_E_PUSH_ERROR;
-    return step(is_cut && !host_.empty() ? 0 : result);
-}
-
-// gnutls_record_get_direction() tells whether an interrupted call waits to read or to write.
-StreamStep TlsStream::step(ssize_t result) {
-    if (result > 0) return {State::done, static_cast<std::size_t>(result), {}};
-    if (result == 0) return {State::closed, 0, {}};
-    if (result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED)
-        return {gnutls_record_get_direction(session_) == 1 ? State::want_write : State::want_read, 0, {}};
-    return failure(static_cast<int>(result));
-}
-
-StreamStep TlsStream::failure(int error) {
-    std::string text = std::string("TLS: ") + gnutls_strerror(error);
-    if (error == GNUTLS_E_FATAL_ALERT_RECEIVED)
-        if (const char* alert = gnutls_alert_get_name(gnutls_alert_get(session_)); alert != nullptr)
-            text += std::string(" (") + alert + ')';
-    if (!host_.empty() && !certificate_ && is_no_record(error))
-        text = "answers without TLS, as a captive portal or a server for http:// does";
-    if (!refused_.empty()) text = "the certificate of '" + host_ + "' " + refused_;
-    gnutls_alert_send_appropriate(session_, error);  // The peer is told what it did wrong.
-    return {State::failed, 0, std::move(text)};
+        error == GNUTLS_E_PREMATURE_TERMINATION || error == GNUTLS_E_PULL_ERROR || error == GNUTLS_E_PUSH_ERROR;
+    if (is_cut && !is_established_) return {StreamStep::State::closed, 0, {}};
+    StreamStep step = TlsSession::failure(error);
+    if (!certificate_ && is_no_record(error))
+        step.error = "answers without TLS, as a captive portal or a server for http:// does";
+    if (!refused_.empty()) step.error = "the certificate of '" + host_ + "' " + refused_;
+    return step;
 }
 
 }  // namespace
@@ -287,18 +230,6 @@ base::Status check_tls_files(const TlsFiles& files) {
         if (const auto trust = load_trust(files.ca_file); !trust) return tl::unexpected(trust.error());
     if (const auto identity = load_client_identity(files); !identity) return tl::unexpected(identity.error());
     return {};
-}
-
-gnutls_session_t open_tls_session(unsigned side, const TlsIdentity& identity) {
-    gnutls_session_t session = nullptr;
-    GRAPEVINE_ASSERT(gnutls_init(&session, side | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) == 0, "out of memory");
-    GRAPEVINE_ASSERT(gnutls_priority_set(session, shared_priority()) == 0,
-                     "GnuTLS must accept the shared priority cache");
-    GRAPEVINE_ASSERT(gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, identity.get()) == 0, "out of memory");
-    const gnutls_datum_t http = datum_of("http/1.1");
-    GRAPEVINE_ASSERT(gnutls_alpn_set_protocols(session, &http, 1, 0) == 0, "out of memory");
-    gnutls_handshake_set_timeout(session, GNUTLS_INDEFINITE_TIMEOUT);  // The owner of the stream has a deadline.
-    return session;
 }
 
 base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certificate_path,
@@ -369,13 +300,9 @@ CertificateValidity validity_of(const TlsIdentity& identity) {
 base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files) {
     auto identity = load_client_identity(files);
     if (!identity) return tl::unexpected(identity.error());
-    auto stream = std::make_unique<TlsStream>(fd, GNUTLS_CLIENT, *identity);
+    auto stream = std::make_unique<TlsClient>(fd, *identity);
     if (const auto status = stream->expect(host, files.ca_file); !status) return tl::unexpected(status.error());
     return stream;
-}
-
-std::unique_ptr<ByteStream> open_tls_server(int fd, const TlsIdentity& identity) {
-    return std::make_unique<TlsStream>(fd, GNUTLS_SERVER, identity);
 }
 
 }  // namespace grapevine::io

@@ -19,7 +19,6 @@
 #include "platform/net/byte_stream.hpp"
 
 struct gnutls_certificate_credentials_st;
-struct gnutls_session_int;
 
 namespace grapevine::io {
 
@@ -45,11 +44,5 @@ CertificateValidity validity_of(const TlsIdentity& identity);
 
 // `fd` outlives the stream. Errors: unusable files.
 base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files);
-// `fd` outlives the stream.
-std::unique_ptr<ByteStream> open_tls_server(int fd, const TlsIdentity& identity);
-
-// Creates a session with our standard versions and ciphers, for classes that use GnuTLS directly. `side` holds GnuTLS
-// flags. The caller frees the session.
-gnutls_session_int* open_tls_session(unsigned side, const TlsIdentity& identity);
 
 }  // namespace grapevine::io

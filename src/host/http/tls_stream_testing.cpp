@@ -34,9 +34,9 @@ std::string host_of(const std::string& host, std::vector<unsigned char>& ip) {
     return host;
 }
 
-class TlsServerStream : public ByteStream {
+class TlsSession : public ByteStream {
 public:
-    TlsServerStream(int fd, const TestCertificate& own, const std::string& client_ca) {
+    TlsSession(int fd, const TestCertificate& own, const std::string& client_ca) {
         must(gnutls_certificate_allocate_credentials(&credentials_), "credentials");
         must(gnutls_certificate_set_x509_key_file(credentials_, own.certificate_file.c_str(), own.key_file.c_str(),
                                                   GNUTLS_X509_FMT_PEM),
@@ -51,12 +51,12 @@ public:
         }
         gnutls_transport_set_int(session_, fd);
     }
-    ~TlsServerStream() override {
+    ~TlsSession() override {
         gnutls_deinit(session_);
         gnutls_certificate_free_credentials(credentials_);
     }
-    TlsServerStream(const TlsServerStream&) = delete;
-    TlsServerStream& operator=(const TlsServerStream&) = delete;
+    TlsSession(const TlsSession&) = delete;
+    TlsSession& operator=(const TlsSession&) = delete;
 
     StreamStep handshake() override {
         const int result = gnutls_handshake(session_);
@@ -163,7 +163,7 @@ TestCertificate TestAuthority::issue(const std::string& host, Validity validity,
 }
 
 std::unique_ptr<ByteStream> make_tls_server_stream(int fd, const TestCertificate& own, const std::string& client_ca) {
-    return std::make_unique<TlsServerStream>(fd, own, client_ca);
+    return std::make_unique<TlsSession>(fd, own, client_ca);
 }
 
 }  // namespace grapevine::io

@@ -46,7 +46,7 @@ StreamStep write_plain(int fd, std::span<const base::ByteView> pieces) {
 struct RelayHost::Socket {
     Ref ref;
     Fd fd;
-    std::unique_ptr<TlsServerStream> tls;  // Null for plain TCP.
+    std::unique_ptr<TlsSession> tls;  // Null for plain TCP.
     SocketSet::Events wanted{.in = true};
     bool ready = false;    // The TLS handshake is over.
     bool blocked = false;  // The send buffer is full.
@@ -179,7 +179,7 @@ void RelayHost::add_client(Fd fd, const base::SocketAddr& from) {
     socket->ready = !certificate_;
     if (certificate_) {
         if (runtime_.now() - files_seen_ >= kFilesInterval) refresh_certificate();
-        socket->tls = std::make_unique<TlsServerStream>(fd.get(), certificate_->identity(), tls_spare_);
+        socket->tls = std::make_unique<TlsSession>(fd.get(), certificate_->identity(), TlsSide::server, &tls_spare_);
     }
     events_.add(fd, ref->value);
     socket->fd = std::move(fd);

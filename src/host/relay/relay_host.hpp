@@ -25,7 +25,7 @@
 #include "base/socket_addr.hpp"
 #include "host/faults/relay_fault.hpp"
 #include "host/http/served_certificate.hpp"
-#include "host/http/tls_server_stream.hpp"
+#include "host/http/tls_session.hpp"
 #include "net/relay/relay_server.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/readiness.hpp"

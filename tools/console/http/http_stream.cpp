@@ -1,4 +1,5 @@
 #include "tools/console/http/http_stream.hpp"
+#include "host/http/tls_session.hpp"
 
 #include <array>
 #include <string_view>
@@ -24,7 +25,7 @@ HttpStream::HttpStream(io::Runtime& runtime, Socket socket, const io::TlsIdentit
     error_code ignored;
     socket_.non_blocking(true, ignored);
     if (identity)
-        stream_ = io::open_tls_server(socket_.native_handle(), identity);
+        stream_ = std::make_unique<io::TlsSession>(socket_.native_handle(), identity, io::TlsSide::server);
     else
         stream_ = std::make_unique<io::PlainStream>(socket_.native_handle());
 }

@@ -1,4 +1,4 @@
-#include "host/http/tls_server_stream.hpp"
+#include "host/http/tls_session.hpp"
 
 #include <array>
 #include <filesystem>
@@ -19,7 +19,7 @@ namespace {
 using StreamState = StreamStep::State;
 
 // A server and a client at the two ends of a socket, after their handshake.
-class TlsServerStreamTest : public ::testing::Test {
+class TlsSessionTest : public ::testing::Test {
 protected:
     void SetUp() override {
         std::array<int, 2> ends{};
@@ -31,7 +31,7 @@ protected:
         auto identity = load_tls_identity(own.certificate_file, own.key_file);
         ASSERT_TRUE(identity) << identity.error().message;
         identity_ = std::move(*identity);
-        server_ = std::make_unique<TlsServerStream>(near_.get(), identity_, spare_);
+        server_ = std::make_unique<TlsSession>(near_.get(), identity_, TlsSide::server, &spare_);
         client_ = std::move(*open_tls_client(far_.get(), "localhost", {authority_.file(), {}, {}}));
         StreamState server = StreamState::want_read, client = StreamState::want_read;
         for (int i = 0; i < 20 && (server != StreamState::done || client != StreamState::done); ++i) {
@@ -65,12 +65,12 @@ protected:
     Fd near_, far_;
     TlsIdentity identity_;
     base::Bytes spare_;
-    std::unique_ptr<TlsServerStream> server_;
+    std::unique_ptr<TlsSession> server_;
     std::unique_ptr<ByteStream> client_;
     std::vector<std::size_t> record_bytes_;
 };
 
-TEST_F(TlsServerStreamTest, SmallPiecesShareRecords) {
+TEST_F(TlsSessionTest, SmallPiecesShareRecords) {
     const std::string text = some_text(40'000);
     std::vector<base::ByteView> pieces;
     for (std::size_t at = 0; at < text.size(); at += 1000)
@@ -82,7 +82,7 @@ TEST_F(TlsServerStreamTest, SmallPiecesShareRecords) {
     EXPECT_EQ(record_bytes_, (std::vector<std::size_t>{16384, 16384, 7232}));
 }
 
-TEST_F(TlsServerStreamTest, WhatTheSocketDoesNotTakeIsSentLater) {
+TEST_F(TlsSessionTest, WhatTheSocketDoesNotTakeIsSentLater) {
     const std::string text = some_text(3'000'000);
     std::size_t written = 0;
     std::string received;
@@ -90,7 +90,7 @@ TEST_F(TlsServerStreamTest, WhatTheSocketDoesNotTakeIsSentLater) {
         const std::array<base::ByteView, 1> piece{base::as_bytes(text).subspan(written)};
         const StreamStep step = server_->write(piece);
         ASSERT_EQ(step.state, StreamState::done);
-        ASSERT_LE(step.bytes, TlsServerStream::kWriteBytes);
+        ASSERT_LE(step.bytes, TlsSession::kWriteBytes);
         written += step.bytes;
         if (!server_->has_unsent()) continue;
         EXPECT_EQ(server_->write(piece).state, StreamState::want_write);
@@ -104,9 +104,9 @@ TEST_F(TlsServerStreamTest, WhatTheSocketDoesNotTakeIsSentLater) {
     EXPECT_TRUE(received + read_at_client() == text);
 }
 
-TEST_F(TlsServerStreamTest, RecordsMayComeInPieces) {
+TEST_F(TlsSessionTest, RecordsMayComeInPieces) {
     const std::string text = some_text(300'000);
-    std::vector<std::uint8_t> sealed(1000), out(2 * TlsServerStream::kRecordBytes);
+    std::vector<std::uint8_t> sealed(1000), out(2 * TlsSession::kRecordBytes);
     std::string received;
     for (std::size_t written = 0; received.size() < text.size();) {
         if (written < text.size()) {
@@ -120,7 +120,7 @@ TEST_F(TlsServerStreamTest, RecordsMayComeInPieces) {
     EXPECT_TRUE(received == text);
 }
 
-TEST_F(TlsServerStreamTest, WhatCameBeforeTheEndIsNotLost) {
+TEST_F(TlsSessionTest, WhatCameBeforeTheEndIsNotLost) {
     ASSERT_EQ(client_->write("last words", ByteStream::More::no).state, StreamState::done);
     client_->close();
     std::vector<std::uint8_t> sealed(100'000), out(100'000);
@@ -131,7 +131,7 @@ TEST_F(TlsServerStreamTest, WhatCameBeforeTheEndIsNotLost) {
     EXPECT_EQ(read_at_client(), "");
 }
 
-TEST_F(TlsServerStreamTest, GarbageFails) {
+TEST_F(TlsSessionTest, GarbageFails) {
     const std::string garbage(100, 'x');
     ASSERT_EQ(::send(far_.get(), garbage.data(), garbage.size(), 0), 100);
     std::vector<std::uint8_t> sealed(100'000), out(100'000);

@@ -1,38 +1,43 @@
 #pragma once
 
-// Server-side TLS for many busy connections, such as those of a relay.
-//
-// Rules
+// One side of a TLS connection. Besides the functions of a ByteStream, it has a read() and a write() for servers with
+// many busy connections, such as a relay. For these two:
 //  1. One system call reads or writes many records. The buffers for that are shared, so an idle connection costs only
 //     the 10 KB of GnuTLS.
 //  2. Bytes that write() accepted count as sent. If the socket did not take them all, has_unsent() is true until
 //     flush() has written the rest, which is at most kWriteBytes plus the overhead of TLS.
-//  3. The owner calls read() or write() once each time the socket is ready. Only an incomplete record stays buffered
-//     here.
+//  3. The owner calls each once when the socket is ready. Only an incomplete record stays buffered here.
 
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <type_traits>
 
 #include "base/bytes.hpp"
 #include "host/http/tls_stream.hpp"
 #include "platform/net/byte_stream.hpp"
 
+struct gnutls_session_int;
+
 namespace grapevine::io {
 
-class TlsServerStream {
+enum class TlsSide : std::uint8_t { client, server };
+
+class TlsSession : public ByteStream {
 public:
     static constexpr std::size_t kRecordBytes = 16U * 1024U;  // RFC 8446, section 5.1.
     static constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
 
     // `fd` and `spare` outlive the stream. `spare` is a scratch buffer for writes, which a thread's streams may share.
-    TlsServerStream(int fd, const TlsIdentity& identity, base::Bytes& spare);
-    ~TlsServerStream();
-    TlsServerStream(const TlsServerStream&) = delete;
-    TlsServerStream& operator=(const TlsServerStream&) = delete;
+    TlsSession(int fd, const TlsIdentity& identity, TlsSide side, base::Bytes* spare = nullptr);
+    ~TlsSession() override;
+    TlsSession(const TlsSession&) = delete;
+    TlsSession& operator=(const TlsSession&) = delete;
 
-    StreamStep handshake();
+    StreamStep handshake() override;
+    StreamStep read(std::span<std::uint8_t> out) override;
+    StreamStep write(std::string_view data, More more) override;
+    void close() override;
+
     // Reads the socket once, into `sealed`, and decrypts that into `out`, which is at least 2 * kRecordBytes long.
     // `bytes` may be more than zero in every state.
     StreamStep read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out);
@@ -43,22 +48,25 @@ public:
     [[nodiscard]] bool was_certificate_refused() const;
     // Returns done, want_write or failed.
     StreamStep::State flush();
-    // Shuts down gracefully as far as possible without blocking. Does not close the socket.
-    void close();
+
+protected:
+    virtual StreamStep failure(int error);
+
+    gnutls_session_int* session_ = nullptr;
+    bool is_established_ = false;
 
 private:
     struct Hooks;  // Called by GnuTLS.
-    StreamStep failure(int error);
     bool encrypt(base::ByteView data);
     StreamStep::State send_unsent();
 
     const int fd_;
     const TlsIdentity identity_;
-    gnutls_session_int* session_ = nullptr;
-    base::Bytes& spare_;
+    base::Bytes* spare_;
     base::Bytes unsent_;      // Encrypted records.
     base::ByteView arrived_;  // Input that GnuTLS has not consumed yet; only during read().
-    bool shaking_hands_ = true;
+    bool is_reading_batch_ = false;
+    std::size_t taken_ = 0;  // Of the data that a ByteStream's owner has to offer again.
 };
 
 }  // namespace grapevine::io
