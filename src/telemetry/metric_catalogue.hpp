@@ -10,15 +10,10 @@
 #include <string_view>
 #include <vector>
 
+#include "telemetry/counters.hpp"
 #include "telemetry/metrics.hpp"
 
 namespace grapevine::telemetry {
-
-// A named counter of a part of the node, as the control socket shows it.
-struct NamedCounter {
-    std::string name;
-    std::uint64_t value = 0;
-};
 
 // Selects the counters that become a metric's points. "quic.handshakes_*" matches by prefix, and "*.timeouts" matches
 // in every component. The label's value is the one given, else the text matched by the trailing '*', else everything

@@ -27,6 +27,7 @@
 
 #include "base/rng.hpp"
 #include "base/trace_context.hpp"
+#include "telemetry/counters.hpp"
 #include "telemetry/filter.hpp"
 #include "telemetry/ledger.hpp"
 #include "telemetry/record_ring.hpp"
@@ -67,9 +68,8 @@ struct RecorderConfig {
 };
 
 struct RecorderCounters {
-    std::uint64_t spans_recorded = 0, spans_dropped = 0, spans_unsampled = 0, spans_abandoned = 0;
-    std::uint64_t logs_recorded = 0, logs_dropped = 0;
-    std::uint64_t attributes_cut = 0;
+    GRAPEVINE_COUNTERS(spans_recorded, spans_dropped, spans_unsampled, spans_abandoned, logs_recorded, logs_dropped,
+                       attributes_cut);
 };
 
 // The caller's estimate of the parent's clock minus ours.

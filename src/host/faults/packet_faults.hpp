@@ -30,6 +30,7 @@
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 #include "net/quic/quic_types.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::io {
 
@@ -56,10 +57,8 @@ struct PacketRule {
 };
 
 struct PacketFaultCounters {
-    std::uint64_t dropped_in = 0, dropped_out = 0;
-    std::uint64_t delayed = 0;
-    std::uint64_t dropped_waiting = 0;
-    std::uint64_t dropped_places = 0;  // Peer addresses or flows dropped because a table was full.
+    GRAPEVINE_COUNTERS(dropped_in, dropped_out, delayed, dropped_waiting,
+                       dropped_places);  // Peer addresses or flows dropped because a table was full.
     friend bool operator==(const PacketFaultCounters&, const PacketFaultCounters&) = default;
 };
 

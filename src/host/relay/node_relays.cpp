@@ -120,16 +120,15 @@ void NodeRelays::on_peer_gone(const wire::RelayUrl&, const base::EndpointId&) {}
 
 std::vector<stack::NamedCounter> NodeRelays::named_counters() const {
     const RelayLinksCounters links = links_ ? links_->counters() : RelayLinksCounters();
-    const relay::RelayClientCounters& traffic = links.traffic;
     std::vector<stack::NamedCounter> all{
-        {"relay.datagrams_sent", traffic.datagrams_sent}, {"relay.datagrams_received", traffic.datagrams_received},
-        {"relay.bytes_sent", traffic.bytes_sent},         {"relay.bytes_received", traffic.bytes_received},
-        {"relay.dropped_full", traffic.dropped_full},     {"relay.dropped_too_large", traffic.dropped_too_large},
-        {"relay.dropped_pongs", traffic.dropped_pongs},   {"relay.dropped_links_full", links.dropped_links_full},
-        {"relay.dropped_refused", links.dropped_refused}, {"relay.dropped_candidates", links.candidates_ignored},
-        {"relay.dropped_tries", links.tries_refused},     {"relay.dropped_unknown_peer", unknown_},
+        {"relay.dropped_links_full", links.dropped_links_full},
+        {"relay.dropped_refused", links.dropped_refused},
+        {"relay.dropped_candidates", links.candidates_ignored},
+        {"relay.dropped_tries", links.tries_refused},
+        {"relay.dropped_unknown_peer", unknown_},
         {"relay.bytes_offered", bytes_offered_},
     };
+    append(all, "relay.", links.traffic);
     if (!served_) return all;
     const relay::RelayServer& server = served_->server();
     const relay::RelayServerCounters& served = server.counters();

@@ -93,7 +93,7 @@ std::string RelayLink::token() const {
 
 relay::RelayClientCounters RelayLink::counters() const {
     relay::RelayClientCounters sum = former_;
-    if (client_) sum += client_->counters();
+    if (client_) sum.add(client_->counters());
     return sum;
 }
 
@@ -245,7 +245,7 @@ void RelayLink::on_status(wire::RelayStatus status) {
 }
 
 void RelayLink::disconnect() {
-    if (client_) former_ += client_->counters();
+    if (client_) former_.add(client_->counters());
     client_.reset();
     stream_.close();
     ledger_entry_ = {};

@@ -90,7 +90,7 @@ void RelayLinks::make_room() {
 }
 
 RelayLinks::Links::iterator RelayLinks::drop_link(Links::iterator it) {
-    counters_.traffic += it->second->counters();
+    counters_.traffic.add(it->second->counters());
     std::erase(written_, it->second.get());
     return links_.erase(it);
 }
@@ -333,7 +333,7 @@ std::vector<RelayRow> RelayLinks::rows() const {
 RelayLinksCounters RelayLinks::counters() const {
     RelayLinksCounters sum = counters_;
     for (const auto& [url, link] : links_)
-        sum.traffic += link->counters();
+        sum.traffic.add(link->counters());
     return sum;
 }
 

@@ -28,6 +28,7 @@
 #include "kernel/transport/session_types.hpp"
 #include "net/paths/peer_paths.hpp"
 #include "net/quic/quic_types.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::stack {
 
@@ -119,7 +120,8 @@ struct HistoryConnection {
 };
 
 struct PeerHistoryCounters {
-    std::uint64_t events = 0, events_forgotten = 0, subjects_forgotten = 0, dials_unwatched = 0;
+    GRAPEVINE_COUNTERS(events_forgotten, subjects_forgotten, dials_unwatched);
+    std::uint64_t events = 0;
 };
 
 class PeerHistory {

@@ -180,12 +180,7 @@ std::vector<stack::NamedCounter> Exporter::named_counters() const {
     std::uint64_t held = 0;
     for (const ExportLane* lane : lanes_) {
         const ExportLaneCounters& counters = lane->counters();
-        sum.batches_sent += counters.batches_sent;
-        sum.bytes_sent += counters.bytes_sent;
-        sum.failed_status += counters.failed_status;
-        sum.failed_timeout += counters.failed_timeout;
-        sum.failed_transport += counters.failed_transport;
-        sum.retries += counters.retries;
+        sum.add(counters);
         held += lane->holds_batch() ? 1 : 0;
     }
     std::uint64_t connections = 0, reconnects = 0, connected = 0;
@@ -194,13 +189,8 @@ std::vector<stack::NamedCounter> Exporter::named_counters() const {
         reconnects += client->counters().reconnects;
         connected += client->connected() ? 1 : 0;
     }
-    out.insert(out.end(), {{"export.batches_sent", sum.batches_sent},
-                           {"export.batches_held", held},
-                           {"export.bytes_sent", sum.bytes_sent},
-                           {"export.failed_status", sum.failed_status},
-                           {"export.failed_timeout", sum.failed_timeout},
-                           {"export.failed_transport", sum.failed_transport},
-                           {"export.retries", sum.retries},
+    append(out, "export.", sum);
+    out.insert(out.end(), {{"export.batches_held", held},
                            {"export.connections", connections},
                            {"export.reconnects", reconnects},
                            {"export.connected", connected}});

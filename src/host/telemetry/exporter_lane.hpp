@@ -26,6 +26,7 @@
 #include "host/stack/stack_types.hpp"
 #include "host/telemetry/otel_environment.hpp"
 #include "platform/loop/task.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::io {
 
@@ -35,10 +36,10 @@ struct ExportBatch {
 };
 
 struct ExportLaneCounters {
-    std::uint64_t items_sent = 0, batches_sent = 0, bytes_sent = 0;  // Accepted; bytes of bodies, compressed.
-    // Failed attempts, by cause: an error status, a timeout, or anything else.
-    std::uint64_t failed_status = 0, failed_timeout = 0, failed_transport = 0;
-    std::uint64_t retries = 0;
+    GRAPEVINE_COUNTERS(batches_sent, bytes_sent,  // Accepted; bytes of bodies, compressed.
+                       // Attempts that were answered with an error, were not answered in time, or failed otherwise.
+                       failed_status, failed_timeout, failed_transport, retries);
+    std::uint64_t items_sent = 0;
     // Items lost, by cause.
     std::uint64_t dropped_refused = 0;   // The receiver answered that it does not want them.
     std::uint64_t dropped_rejected = 0;  // Rejected in a partial-success response.

@@ -8,29 +8,6 @@ namespace grapevine::io {
 
 namespace {
 
-struct CounterName {
-    const char* name;
-    std::uint64_t UdpCounters::* member;
-};
-
-constexpr CounterName kCounterNames[] = {
-    {"udp.gso_batches_sent", &UdpCounters::gso_batches_sent},
-    {"udp.datagrams_sent", &UdpCounters::datagrams_sent},
-    {"udp.bytes_sent", &UdpCounters::bytes_sent},
-    {"udp.gso_batches_received", &UdpCounters::gso_batches_received},
-    {"udp.datagrams_received", &UdpCounters::datagrams_received},
-    {"udp.bytes_received", &UdpCounters::bytes_received},
-    {"udp.read_calls", &UdpCounters::reads},
-    {"udp.send_calls", &UdpCounters::sends},
-    {"udp.gso_batches_deferred", &UdpCounters::deferred},
-    {"udp.dropped_queue", &UdpCounters::dropped_queue},
-    {"udp.dropped_too_large", &UdpCounters::dropped_too_large},
-    {"udp.dropped_unreachable", &UdpCounters::dropped_unreachable},
-    {"udp.dropped_kernel", &UdpCounters::dropped_kernel},
-    {"udp.dropped_truncated", &UdpCounters::dropped_truncated},
-    {"udp.unreachable_hints", &UdpCounters::unreachable_hints},
-};
-
 struct FeatureName {
     const char* name;
     bool UdpFeatures::* member;
@@ -57,10 +34,10 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
             total += value_of(*socket.udp);
         return total;
     };
-    const UdpCounters beside = side_sockets_.counters();
-    for (const CounterName& counter : kCounterNames)
-        all.push_back({counter.name, beside.*counter.member +
-                                         sum([&](const UdpSocket& udp) { return udp.counters().*counter.member; })});
+    UdpCounters udp_counters = side_sockets_.counters();
+    for (const Socket& socket : sockets_)
+        udp_counters.add(socket.udp->counters());
+    append(all, "udp.", udp_counters);
     all.push_back({"udp.sockets", sockets_.size()});
     all.push_back({"udp.side_sockets", side_sockets_.size()});
     all.push_back({"udp.side_sockets_refused", side_sockets_.refused()});
@@ -68,11 +45,7 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
         all.push_back({feature.name, sum([&](const UdpSocket& udp) { return udp.features().*feature.member; })});
     all.push_back({"udp.dropped_unroutable", unroutable_});
     all.push_back({"udp.dropped_relayed_source", relayed_sources_});
-    all.push_back({"faults.dropped_in", fault_counters_.dropped_in});
-    all.push_back({"faults.dropped_out", fault_counters_.dropped_out});
-    all.push_back({"faults.dropped_waiting", fault_counters_.dropped_waiting});
-    all.push_back({"faults.dropped_places", fault_counters_.dropped_places});
-    all.push_back({"faults.delayed", fault_counters_.delayed});
+    append(all, "faults.", fault_counters_);
     for (stack::NamedCounter& counter : relays_->named_counters())
         all.push_back(std::move(counter));
     if (forwarding_) forwarder().add_counters(all);

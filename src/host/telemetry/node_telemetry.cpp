@@ -63,14 +63,12 @@ void NodeTelemetry::stop(base::Duration limit, std::function<void()> done) {
 }
 
 std::vector<stack::NamedCounter> NodeTelemetry::named_counters() const {
-    const telemetry::RecorderCounters& c = recorder_.counters();
     std::vector<stack::NamedCounter> all{
-        {"telemetry.spans_recorded", c.spans_recorded},       {"telemetry.spans_dropped", c.spans_dropped},
-        {"telemetry.spans_unsampled", c.spans_unsampled},     {"telemetry.spans_abandoned", c.spans_abandoned},
-        {"telemetry.logs_recorded", c.logs_recorded},         {"telemetry.logs_dropped", c.logs_dropped},
-        {"telemetry.attributes_cut", c.attributes_cut},       {"telemetry.spans_waiting", recorder_.spans_waiting()},
-        {"telemetry.logs_waiting", recorder_.logs_waiting()}, {"telemetry.bytes_waiting", recorder_.bytes_waiting()},
+        {"telemetry.spans_waiting", recorder_.spans_waiting()},
+        {"telemetry.logs_waiting", recorder_.logs_waiting()},
+        {"telemetry.bytes_waiting", recorder_.bytes_waiting()},
     };
+    append(all, "telemetry.", recorder_.counters());
     if (exporter_)
         for (auto& counter : exporter_->named_counters())
             all.push_back(std::move(counter));

@@ -46,6 +46,7 @@
 #include "kernel/broadcast/message_store.hpp"
 #include "kernel/broadcast/missing_messages.hpp"
 #include "kernel/wire/gossip.hpp"
+#include "telemetry/counters.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::broadcast {
@@ -133,20 +134,17 @@ struct Quality {
 };
 
 struct Counters {
-    std::uint64_t payload_sent = 0;
+    GRAPEVINE_COUNTERS(payload_sent, prunes_sent, grafts_sent, optimizations,
+                       spoofed,                // The id is not the hash of the content.
+                       strangers,              // Messages from peers that are no neighbours.
+                       announcements_refused,  // The missing-message table hit its total or per-peer limit.
+                       lazy_queue_dropped);
     std::uint64_t prunes_received = 0;
     std::uint64_t grafts_received = 0;
     std::uint64_t announcements_received = 0;  // Ids in IHave messages.
-    std::uint64_t prunes_sent = 0;
-    std::uint64_t grafts_sent = 0;
     std::uint64_t announcements_sent = 0;
     std::uint64_t grafts_unanswered = 0;  // A graft named what is no longer cached.
-    std::uint64_t optimizations = 0;
-    std::uint64_t spoofed = 0;    // The id is not the hash of the content.
-    std::uint64_t strangers = 0;  // Messages from peers that are no neighbours.
     std::uint64_t oversize_forwards = 0;
-    std::uint64_t announcements_refused = 0;  // The missing-message table hit its total or per-peer limit.
-    std::uint64_t lazy_queue_dropped = 0;
     std::uint64_t broadcasts_refused = 0;   // Own messages over the size limit.
     std::uint64_t broadcasts_repeated = 0;  // Own messages that the swarm had already.
 };

@@ -17,6 +17,7 @@
 #include "base/trace_context.hpp"
 #include "base/verification_memo.hpp"
 #include "kernel/wire/digest.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::directory {
 
@@ -284,33 +285,24 @@ using Effect = std::variant<BroadcastSignedMessage, EntryAdded, EntryUpdated, En
 using Effects = std::vector<Effect>;
 
 struct Counters {
+    GRAPEVINE_COUNTERS(accepted, emitted_first, emitted_change, emitted_refresh,
+                       emitted_urgent,  // Refutations and jumps.
+                       refutations,     // Accusations against this node that were answered.
+                       accusations_made, confirmations_made, died, left, stale, displaced, expelled,
+                       returned,  // Entries that came back from the dead.
+                       forwarded,
+                       probes,        // Of members that are cut off, and of random ones.
+                       comparisons);  // With neighbours, while the directory is inconsistent.
     std::array<std::uint64_t, kRefusals> refused{};
-    std::uint64_t accepted = 0;
-    std::uint64_t emitted_first = 0;
-    std::uint64_t emitted_change = 0;
-    std::uint64_t emitted_refresh = 0;
-    std::uint64_t emitted_urgent = 0;  // Refutations and jumps.
-    std::uint64_t refutations = 0;     // Accusations against this node that were answered.
     std::uint64_t sequence_jumps = 0;
-    std::uint64_t accusations_made = 0;
     std::uint64_t accusations_dropped = 0;  // suspicions_max reached.
-    std::uint64_t confirmations_made = 0;
     std::uint64_t contests_made = 0;
-    std::uint64_t died = 0;
-    std::uint64_t left = 0;
-    std::uint64_t stale = 0;
-    std::uint64_t displaced = 0;
-    std::uint64_t expelled = 0;
     std::uint64_t unlisted = 0;
-    std::uint64_t returned = 0;  // Entries that came back from the dead.
-    std::uint64_t forwarded = 0;
     std::uint64_t forwards_spared = 0;   // Not forwarded, because the mesh already had the message.
     std::uint64_t forwards_dropped = 0;  // forwards_max reached.
     std::uint64_t tombstones_displaced = 0;
     std::uint64_t orphans_displaced = 0;
     std::uint64_t surveys = 0;
-    std::uint64_t probes = 0;       // Of members that are cut off, and of random ones.
-    std::uint64_t comparisons = 0;  // With neighbours, while the directory is inconsistent.
 
     [[nodiscard]] std::uint64_t operator[](Refusal refusal) const { return refused[static_cast<std::size_t>(refusal)]; }
     friend bool operator==(const Counters&, const Counters&) = default;

@@ -57,6 +57,7 @@
 #include "kernel/membership/eviction.hpp"
 #include "kernel/membership/views.hpp"
 #include "kernel/wire/gossip.hpp"
+#include "telemetry/counters.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::membership {
@@ -165,20 +166,20 @@ using Effects = std::vector<Effect>;
 inline constexpr std::size_t kMessageKinds = std::variant_size_v<wire::MembershipMessage>;
 
 struct Counters {
+    GRAPEVINE_COUNTERS(refused_own_id,         // A message from us, or that names us as newcomer or origin.
+                       refused_data_oversize,  // PeerData over kPeerDataBytesMax; the rest of the message is used.
+                       refused_list_excess,    // Peers beyond kShuffleTakenMax in one message.
+                       refused_rate,           // Joins and walks beyond the budget of their host.
+                       request_timeouts,
+                       evictions,  // Peers evicted from the active view.
+                       isolations);
     std::array<std::uint64_t, kMessageKinds> received{};  // By wire::MembershipMessage index.
     std::array<std::uint64_t, kMessageKinds> sent{};
-    std::uint64_t refused_own_id = 0;         // A message from us, or that names us as newcomer or origin.
-    std::uint64_t refused_data_oversize = 0;  // PeerData over kPeerDataBytesMax; the rest of the message is used.
-    std::uint64_t refused_list_excess = 0;    // Peers beyond kShuffleTakenMax in one message.
     std::uint64_t refused_requests_full = 0;  // Neighbor messages not sent: kRequestsMax.
     std::uint64_t refused_view_full = 0;      // Low-priority Neighbor without room, as the paper wants.
-    std::uint64_t refused_rate = 0;           // Joins and walks beyond the budget of their host.
     std::uint64_t passive_replaced = 0;       // Entries evicted from a full passive view.
-    std::uint64_t request_timeouts = 0;
-    std::uint64_t evictions = 0;       // Peers evicted from the active view.
-    std::uint64_t take_backs = 0;      // Requests to former neighbours.
-    std::uint64_t strangers_told = 0;  // Peers told that they are not our neighbours.
-    std::uint64_t isolations = 0;
+    std::uint64_t take_backs = 0;             // Requests to former neighbours.
+    std::uint64_t strangers_told = 0;         // Peers told that they are not our neighbours.
 };
 
 class HyParView {

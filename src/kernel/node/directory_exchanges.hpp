@@ -25,6 +25,7 @@
 #include "kernel/directory/reconcile.hpp"
 #include "kernel/node/service.hpp"
 #include "kernel/node/tracer.hpp"
+#include "telemetry/counters.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::node {
@@ -38,7 +39,8 @@ inline constexpr base::Duration kAskedElsewhere = std::chrono::seconds(2);
 inline constexpr base::Duration kAskedElsewhereLater = std::chrono::seconds(20);
 
 struct DirectoryExchangeCounters {
-    std::uint64_t opened = 0, served = 0, refused = 0, failed = 0;
+    GRAPEVINE_COUNTERS(opened, refused, failed);
+    std::uint64_t served = 0;
 };
 
 class DirectoryExchanges final : public Service {

@@ -28,14 +28,14 @@
 #include "kernel/node/service.hpp"
 #include "kernel/wire/mesh.hpp"
 #include "net/paths/observed_addresses.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::node {
 
 inline constexpr std::size_t kLocatesMax = 32;  // Limit on pending requests; further ones are not sent.
 
 struct PunchCounters {
-    std::uint64_t sought = 0, answered = 0, introduced = 0, nats_opened = 0;
-    std::uint64_t locates = 0, located_for_others = 0;
+    GRAPEVINE_COUNTERS(sought, answered, introduced, nats_opened, locates, located_for_others);
 };
 
 class HolePunching final : public Service {

@@ -31,9 +31,4 @@ DirectoryRow to_row(directory::Row& row) {
     return out;
 }
 
-void append(std::vector<NamedCounter>& counters, std::string_view prefix, std::initializer_list<NamedCounter> own) {
-    for (const auto& counter : own)
-        counters.push_back({std::string(prefix) + counter.name, counter.value});
-}
-
 }  // namespace grapevine::node

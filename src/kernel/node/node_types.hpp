@@ -259,7 +259,7 @@ std::string text_of(directory::Source source);
 DirectoryRow to_row(directory::Row& row);
 
 // A named counter ("gossip.duplicates"); telemetry/metric_catalogue.hpp says what each is exported as.
+using telemetry::append;
 using telemetry::NamedCounter;
-void append(std::vector<NamedCounter>& counters, std::string_view prefix, std::initializer_list<NamedCounter> own);
 
 }  // namespace grapevine::node

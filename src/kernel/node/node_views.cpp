@@ -91,60 +91,27 @@ using node::append;
 
 void append(std::vector<NamedCounter>& counters, const std::string& prefix, const Swarm& swarm) {
     const auto& quality = swarm.broadcast().quality();
-    const auto& c = swarm.broadcast().counters();
+    append(counters, prefix, swarm.broadcast().counters());
     append(counters, prefix,
            {{"payload_received", quality.payload_received},
-            {"payload_sent", c.payload_sent},
             {"duplicates", quality.duplicates},
             {"deliveries", quality.deliveries},
             {"rmr_ppm", static_cast<std::uint64_t>(quality.redundancy() * 1e6)},
             {"ldh_last", quality.delivery_hop},
             {"ldh_max", quality.delivery_hop_max},
             {"control_received", quality.control_received},
-            {"control_sent", quality.control_sent},
-            {"grafts_sent", c.grafts_sent},
-            {"prunes_sent", c.prunes_sent},
-            {"optimizations", c.optimizations},
-            {"spoofed", c.spoofed},
-            {"strangers", c.strangers},
-            {"lazy_queue_dropped", c.lazy_queue_dropped},
-            {"announcements_refused", c.announcements_refused}});
-    const auto& m = swarm.membership().counters();
-    append(counters, prefix,
-           {{"active_view", swarm.membership().active().size()},
-            {"passive_view", swarm.membership().passive().size()},
-            {"evictions", m.evictions},
-            {"isolations", m.isolations},
-            {"request_timeouts", m.request_timeouts},
-            {"refused_rate", m.refused_rate},
-            {"refused_own_id", m.refused_own_id},
-            {"refused_data_oversize", m.refused_data_oversize},
-            {"refused_list_excess", m.refused_list_excess}});
+            {"control_sent", quality.control_sent}});
+    append(counters, prefix, swarm.membership().counters());
+    append(
+        counters, prefix,
+        {{"active_view", swarm.membership().active().size()}, {"passive_view", swarm.membership().passive().size()}});
 }
 
 void append(std::vector<NamedCounter>& counters, const directory::Directory& directory) {
     const auto& c = directory.counters();
+    append(counters, "directory.", c);
     append(counters, "directory.",
-           {{"size", directory.size()},
-            {"suspicions", directory.suspicions()},
-            {"cut_off", directory.cut_off()},
-            {"probes", c.probes},
-            {"comparisons", c.comparisons},
-            {"accepted", c.accepted},
-            {"emitted_first", c.emitted_first},
-            {"emitted_change", c.emitted_change},
-            {"emitted_refresh", c.emitted_refresh},
-            {"emitted_urgent", c.emitted_urgent},
-            {"refutations", c.refutations},
-            {"accusations_made", c.accusations_made},
-            {"confirmations_made", c.confirmations_made},
-            {"died", c.died},
-            {"left", c.left},
-            {"stale", c.stale},
-            {"displaced", c.displaced},
-            {"expelled", c.expelled},
-            {"returned", c.returned},
-            {"forwarded", c.forwarded}});
+           {{"size", directory.size()}, {"suspicions", directory.suspicions()}, {"cut_off", directory.cut_off()}});
     for (std::size_t i = 0; i < directory::kRefusals; ++i)
         counters.push_back(
             {"directory.refused." + std::string(name(static_cast<directory::Refusal>(i))), c.refused[i]});
@@ -187,28 +154,18 @@ std::vector<NamedCounter> Node::named_counters() const {
             {"remembered", mesh_->remembered.size()},
             {"remembered_tried", mesh_->remembered.counters().tried}});
     const auto& exchanges = mesh_->exchanges.counters();
-    append(counters, "sync.",
-           {{"opened", exchanges.opened},
-            {"refused", exchanges.refused},
-            {"failed", exchanges.failed},
-            {"open", mesh_->exchanges.size()}});
+    append(counters, "sync.", exchanges);
+    append(counters, "sync.", {{"open", mesh_->exchanges.size()}});
     append(counters, "mesh.",
            {{"refused_rate", refusals_.rate},
             {"refused_visitor", refusals_.visitor},
             {"refused_host", refusals_.host},
             {"refused_stray", refusals_.stray},
-            {"pings_answered", mesh_->pings.counters().pings_answered},
-            {"echoes_answered", mesh_->pings.counters().echoes_answered},
             {"syncs_served", exchanges.served}});
+    append(counters, "mesh.", mesh_->pings.counters());
     const auto& punching = mesh_->punching.counters();
-    append(counters, "punching.",
-           {{"sought", punching.sought},
-            {"answered", punching.answered},
-            {"introduced", punching.introduced},
-            {"nats_opened", punching.nats_opened},
-            {"locates", punching.locates},
-            {"refused", mesh_->punching.assistance().refused()},
-            {"located_for_others", punching.located_for_others}});
+    append(counters, "punching.", punching);
+    append(counters, "punching.", {{"refused", mesh_->punching.assistance().refused()}});
     append_rates(counters, limits_.counters());
     append(counters, mesh_->directory);
     for (const Service* service : mesh_->services)

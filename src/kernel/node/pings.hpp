@@ -19,6 +19,7 @@
 #include "kernel/node/service.hpp"
 #include "kernel/wire/mesh.hpp"
 #include "net/paths/observed_addresses.hpp"
+#include "telemetry/counters.hpp"
 #include "telemetry/metrics.hpp"
 #include "telemetry/recorder.hpp"
 
@@ -28,7 +29,7 @@ inline constexpr base::Duration kPingMax = std::chrono::seconds(5);
 inline constexpr std::size_t kPingSpansMax = 64;
 
 struct PingCounters {
-    std::uint64_t pings_answered = 0, echoes_answered = 0;
+    GRAPEVINE_COUNTERS(pings_answered, echoes_answered);
 };
 
 class Pings final : public Service {

@@ -40,6 +40,7 @@
 #include "kernel/transport/swarm_pacing.hpp"
 #include "kernel/wire/gossip.hpp"
 #include "net/quic/endpoint.hpp"
+#include "telemetry/counters.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::transport {
@@ -89,10 +90,9 @@ using LinkEffect = std::variant<GossipReceived, LinkUp, LinkLost, PeerSendsElsew
 using LinkEffects = std::vector<LinkEffect>;
 
 struct LinkCounters {
-    std::uint64_t messages_sent = 0, messages_received = 0, bytes_sent = 0, bytes_received = 0;
-    std::uint64_t dropped_queue_full = 0, dropped_pending_full = 0, dropped_no_address = 0, dropped_peer_limit = 0;
-    std::uint64_t dropped_oversize = 0;
-    std::uint64_t bad_frames = 0, bad_headers = 0, dials = 0, dial_failures = 0, superseded = 0;
+    GRAPEVINE_COUNTERS(messages_sent, messages_received, bytes_sent, bytes_received, dropped_queue_full,
+                       dropped_pending_full, dropped_no_address, dropped_peer_limit, dropped_oversize, bad_frames,
+                       bad_headers, dials, dial_failures, superseded);
 };
 
 class GossipLinks {

@@ -17,6 +17,7 @@
 #include "kernel/node/node_types.hpp"
 #include "kernel/wire/mesh.hpp"
 #include "net/quic/quic_types.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::transport {
 
@@ -110,12 +111,11 @@ using SessionEffect = std::variant<FrameCame, ExchangeOver, SessionDialled, Sess
 using SessionEffects = std::vector<SessionEffect>;
 
 struct SessionCounters {
-    std::uint64_t dials = 0, members_greeted = 0, visitors_greeted = 0;
-    std::uint64_t refused_version = 0, refused_by_peer = 0, refused_outsider = 0;
-    std::uint64_t closed_by_admission = 0, bad_frames = 0, unknown_frames = 0, stream_timeouts = 0;
-    std::uint64_t requests_dropped = 0, connections_refused = 0, silent = 0;
-    std::uint64_t dropped_for_room = 0;  // Sessions.
-    std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
+    GRAPEVINE_COUNTERS(dials, members_greeted, visitors_greeted, refused_version, refused_by_peer, refused_outsider,
+                       closed_by_admission, bad_frames, unknown_frames, stream_timeouts, requests_dropped,
+                       connections_refused, silent,
+                       dropped_for_room,  // Sessions.
+                       frames_sent, frames_received, bytes_sent, bytes_received);
 };
 
 }  // namespace grapevine::transport

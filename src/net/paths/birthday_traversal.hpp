@@ -51,6 +51,7 @@
 #include "net/paths/observed_addresses.hpp"
 #include "net/paths/peer_paths.hpp"
 #include "net/wire/outer_ports.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::paths {
 
@@ -110,9 +111,9 @@ struct GuessRow {
 };
 
 struct BirthdayTraversalCounters {
-    std::uint64_t begun = 0, hit = 0, missed = 0, challenges = 0, ports_opened = 0, ports_lent = 0;
-    std::uint64_t refused_full = 0;      // Refusals and evictions at the limits on peers, paths and lent ports.
-    std::uint64_t refused_disputed = 0;  // Witnesses disagreed.
+    GRAPEVINE_COUNTERS(begun, hit, missed, challenges, ports_opened, ports_lent,
+                       refused_full,       // Refusals and evictions at the limits on peers, paths and lent ports.
+                       refused_disputed);  // Witnesses disagreed.
     friend bool operator==(const BirthdayTraversalCounters&, const BirthdayTraversalCounters&) = default;
 };
 

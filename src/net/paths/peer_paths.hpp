@@ -57,6 +57,7 @@
 #include "base/token_bucket.hpp"
 #include "net/paths/path_search.hpp"
 #include "net/wire/path_probe.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::paths {
 
@@ -159,10 +160,8 @@ struct PathRow {
 };
 
 struct PeerPathsCounters {
-    std::uint64_t challenges_sent = 0, challenges_received = 0, answers_received = 0;
-    std::uint64_t moved = 0, lost = 0;
-    std::uint64_t refused_full = 0, refused_unverified = 0;
-    std::uint64_t dropped_stranger = 0, dropped_forged = 0, dropped_late = 0;
+    GRAPEVINE_COUNTERS(challenges_sent, challenges_received, answers_received, moved, lost, refused_full,
+                       refused_unverified, dropped_stranger, dropped_forged, dropped_late);
     friend bool operator==(const PeerPathsCounters&, const PeerPathsCounters&) = default;
 };
 

@@ -18,6 +18,7 @@
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 #include "net/quic/traffic.hpp"
+#include "telemetry/counters.hpp"
 
 struct gnutls_certificate_credentials_st;
 
@@ -261,27 +262,26 @@ struct SendState {
 
 // What the endpoint counted since it was made. Every drop has a cause.
 struct Counters {
-    std::uint64_t datagrams_received = 0, datagrams_sent = 0, bytes_received = 0, bytes_sent = 0;
-    std::uint64_t stream_bytes_written = 0;  // Taken by write().
-    std::uint64_t stream_memory_bytes = 0;   // Currently held by isolated streams.
-    std::uint64_t handshakes_started = 0, handshakes_completed = 0, handshakes_failed = 0;
-    std::uint64_t retries_sent = 0, version_negotiations_sent = 0, stateless_resets_sent = 0, resets_received = 0;
-    std::uint64_t dropped_malformed = 0, dropped_unknown_connection = 0, dropped_bad_token = 0;
-    std::uint64_t dropped_connection_limit = 0, dropped_handshake_limit = 0, dropped_peer_limit = 0;
-    std::uint64_t dropped_datagram_queue = 0, wrong_peer = 0, path_changes = 0;
-    std::uint64_t dropped_event_queue = 0;     // Datagrams (UDP or RFC 9221) refused because events wait to be polled.
-    std::uint64_t dropped_wrong_path = 0;      // From an address that is not the one the dial settled on.
-    std::uint64_t dropped_rate_limit = 0;      // Answers (reset, version negotiation, Retry) not sent: too many.
-    std::uint64_t dropped_peer_addresses = 0;  // An iroh endpoint's addresses beyond the limit of 32.
-    std::uint64_t dropped_shutdown = 0;        // New connections refused after shutdown().
-    std::uint64_t dropped_source_limit = 0;    // New connections of a host that has used up its budget.
-    std::uint64_t dropped_unproven = 0;        // Unproven connections that were evicted or timed out.
-    std::uint64_t dropped_amplification = 0;   // Packets not sent to an address that has not answered.
-    std::uint64_t dropped_gaps = 0;            // Connections whose peers left too many gaps in their streams.
-    std::uint64_t dials_retried = 0;           // Started again because a wrong candidate had answered.
-    std::uint64_t tickets_received = 0;        // Session tickets kept for the next dial.
-    std::uint64_t tickets_dropped = 0;         // Received or issued tickets that were evicted or too large.
-    std::uint64_t early_data_accepted = 0, early_data_rejected = 0;  // Connections, both origins.
+    GRAPEVINE_COUNTERS(datagrams_received, datagrams_sent, bytes_received, bytes_sent,
+                       stream_memory_bytes,  // Currently held by isolated streams.
+                       handshakes_started, handshakes_completed, handshakes_failed, retries_sent,
+                       version_negotiations_sent, stateless_resets_sent, resets_received, dropped_malformed,
+                       dropped_unknown_connection, dropped_bad_token, dropped_connection_limit, dropped_handshake_limit,
+                       dropped_peer_limit, dropped_datagram_queue, wrong_peer, path_changes,
+                       dropped_event_queue,     // Datagrams (UDP or RFC 9221) refused because events wait to be polled.
+                       dropped_wrong_path,      // From an address that is not the one the dial settled on.
+                       dropped_rate_limit,      // Answers (reset, version negotiation, Retry) not sent: too many.
+                       dropped_peer_addresses,  // An iroh endpoint's addresses beyond the limit of 32.
+                       dropped_shutdown,        // New connections refused after shutdown().
+                       dropped_source_limit,    // New connections of a host that has used up its budget.
+                       dropped_unproven,        // Unproven connections that were evicted or timed out.
+                       dropped_amplification,   // Packets not sent to an address that has not answered.
+                       dropped_gaps,            // Connections whose peers left too many gaps in their streams.
+                       dials_retried,           // Started again because a wrong candidate had answered.
+                       tickets_received,        // Session tickets kept for the next dial.
+                       tickets_dropped,         // Received or issued tickets that were evicted or too large.
+                       early_data_accepted, early_data_rejected);  // Connections, both origins.
+    std::uint64_t stream_bytes_written = 0;                        // Taken by write().
 };
 
 // The state of a connection, for display and for the failure detector.

@@ -35,17 +35,6 @@ std::uint64_t datagrams_in(const wire::RelayDatagrams& batch) {
     return (batch.payload.size() + batch.segment_bytes - 1) / batch.segment_bytes;
 }
 
-RelayClientCounters& RelayClientCounters::operator+=(const RelayClientCounters& other) {
-    datagrams_sent += other.datagrams_sent;
-    datagrams_received += other.datagrams_received;
-    bytes_sent += other.bytes_sent;
-    bytes_received += other.bytes_received;
-    dropped_full += other.dropped_full;
-    dropped_too_large += other.dropped_too_large;
-    dropped_pongs += other.dropped_pongs;
-    return *this;
-}
-
 RelayClient::RelayClient(const wire::RelayUrl& url, RelayClientConfig config, const base::SecretKey& key,
                          base::Rng& rng, base::TimePoint now)
     : config_(std::move(config)),

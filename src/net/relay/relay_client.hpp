@@ -31,6 +31,7 @@
 #include "net/relay/upgrade.hpp"
 #include "net/relay/websocket.hpp"
 #include "net/wire/relay.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::relay {
 
@@ -59,12 +60,11 @@ using RelayClientEvent = std::variant<RelayAccepted, wire::RelayDatagrams, Relay
                                       wire::RelayStatus, wire::RelayRestarting, RelayFailed>;
 
 struct RelayClientCounters {
-    std::uint64_t datagrams_sent = 0, datagrams_received = 0;  // A batch counts each of its datagrams.
-    std::uint64_t bytes_sent = 0, bytes_received = 0;          // Datagram payloads only.
-    std::uint64_t dropped_full = 0;                            // A batch may be dropped in part.
-    std::uint64_t dropped_too_large = 0;                       // Longer than a frame can hold.
-    std::uint64_t dropped_pongs = 0;
-    RelayClientCounters& operator+=(const RelayClientCounters& other);
+    GRAPEVINE_COUNTERS(datagrams_sent, datagrams_received,  // A batch counts each of its datagrams.
+                       bytes_sent, bytes_received,          // Datagram payloads only.
+                       dropped_full,                        // A batch may be dropped in part.
+                       dropped_too_large,                   // Longer than a frame can hold.
+                       dropped_pongs);
 };
 
 std::uint64_t datagrams_in(const wire::RelayDatagrams& batch);

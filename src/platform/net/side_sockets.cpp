@@ -24,7 +24,7 @@ void SideSockets::open_only(const std::set<std::uint16_t>& ports, const base::So
             ++it;
             continue;
         }
-        if (it->second.udp) closed_ += it->second.udp->counters();
+        if (it->second.udp) closed_.add(it->second.udp->counters());
         it = sockets_.erase(it);
     }
     for (const std::uint16_t port : ports)
@@ -68,7 +68,7 @@ void SideSockets::await_writable(Socket& socket) {
 UdpCounters SideSockets::counters() const {
     UdpCounters sum = closed_;
     for (const auto& [port, socket] : sockets_)
-        if (socket.udp) sum += socket.udp->counters();
+        if (socket.udp) sum.add(socket.udp->counters());
     return sum;
 }
 

@@ -56,16 +56,6 @@ base::Result<base::SocketAddr> bound_addr(int fd, const base::SocketAddr& asked)
 
 }  // namespace
 
-UdpCounters& UdpCounters::operator+=(const UdpCounters& more) {
-    using C = UdpCounters;
-    for (auto member :
-         {&C::gso_batches_sent, &C::datagrams_sent, &C::bytes_sent, &C::gso_batches_received, &C::datagrams_received,
-          &C::bytes_received, &C::reads, &C::sends, &C::deferred, &C::dropped_queue, &C::dropped_too_large,
-          &C::dropped_unreachable, &C::dropped_kernel, &C::dropped_truncated, &C::unreachable_hints})
-        this->*member += more.*member;
-    return *this;
-}
-
 struct UdpSocket::ReadBatch {
     std::array<mmsghdr, kReadsPerCall> headers;
     std::array<iovec, kReadsPerCall> vectors;
@@ -156,7 +146,7 @@ std::size_t UdpSocket::read_batch(ReadBatch& batch, std::span<std::uint8_t> scra
         header.msg_control = batch.controls[i].bytes;
         header.msg_controllen = sizeof batch.controls[i].bytes;
     }
-    ++counters_.reads;
+    ++counters_.read_calls;
     const int count = ::recvmmsg(fd_.get(), batch.headers.data(), kReadsPerCall, MSG_DONTWAIT, nullptr);
     return count > 0 ? static_cast<std::size_t>(count) : 0;
 }
@@ -269,7 +259,7 @@ UdpSocket::Sent UdpSocket::try_send(const quic::Transmit& chunk) {
     write_control(header, control, family_, chunk, choose_source);
     // An ICMP error about an earlier datagram fails one send, whatever its errno. So each send has a second try.
     for (int attempt = 0; attempt < 2; ++attempt) {
-        ++counters_.sends;
+        ++counters_.send_calls;
         if (::sendmsg(fd_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
             ++counters_.gso_batches_sent;
             counters_.datagrams_sent += segments_of(chunk);
@@ -306,7 +296,7 @@ void UdpSocket::queue(const quic::Transmit& chunk) {
         counters_.dropped_queue += segments_of(chunk);
         return;
     }
-    ++counters_.deferred;
+    ++counters_.gso_batches_deferred;
     pending_bytes_ += chunk.payload.size();
     pending_.push_back(Pending{chunk.local, chunk.remote, chunk.ecn, chunk.segment_bytes,
                                base::Bytes(chunk.payload.begin(), chunk.payload.end()), chunk.hop_limit});

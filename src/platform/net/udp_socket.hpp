@@ -22,22 +22,19 @@
 #include "base/socket_addr.hpp"
 #include "net/quic/quic_types.hpp"
 #include "platform/files/fd.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::io {
 
 struct UdpCounters {
-    std::uint64_t gso_batches_sent = 0, datagrams_sent = 0, bytes_sent = 0;
-    std::uint64_t gso_batches_received = 0, datagrams_received = 0, bytes_received = 0;
-    std::uint64_t reads = 0, sends = 0;     // System calls.
-    std::uint64_t deferred = 0;             // Batches that waited for the socket to become writable.
-    std::uint64_t dropped_queue = 0;        // Datagrams beyond the bounded queue, or that the device dropped.
-    std::uint64_t dropped_too_large = 0;    // Larger than the path MTU; mostly MTU probes.
-    std::uint64_t dropped_unreachable = 0;  // No route, no permission, network down.
-    std::uint64_t dropped_kernel = 0;       // Received by the kernel but lost for want of buffer.
-    std::uint64_t dropped_truncated = 0;
-    std::uint64_t unreachable_hints = 0;
-
-    UdpCounters& operator+=(const UdpCounters& more);
+    GRAPEVINE_COUNTERS(gso_batches_sent, datagrams_sent, bytes_sent, gso_batches_received, datagrams_received,
+                       bytes_received, read_calls, send_calls,  // System calls.
+                       gso_batches_deferred,  // Batches that waited for the socket to become writable.
+                       dropped_queue,         // Datagrams beyond the bounded queue, or that the device dropped.
+                       dropped_too_large,     // Larger than the path MTU; mostly MTU probes.
+                       dropped_unreachable,   // No route, no permission, network down.
+                       dropped_kernel,        // Received by the kernel but lost for want of buffer.
+                       dropped_truncated, unreachable_hints);
 };
 
 struct UdpFeatures {

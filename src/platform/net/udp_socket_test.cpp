@@ -117,7 +117,7 @@ TEST_P(UdpSocketFamilies, ATrainIsOneCallEachWay) {
     const base::Bytes payload = pattern(40 * 1200 + 300);
     a->send({a->local(), b->local(), quic::Ecn::ect0, payload, 1200});
     ASSERT_TRUE(reader.wait_for(41));
-    EXPECT_EQ(a->counters().sends, 1U);
+    EXPECT_EQ(a->counters().send_calls, 1U);
     EXPECT_EQ(a->counters().datagrams_sent, 41U);
     EXPECT_EQ(joined(reader.batches), payload);
     EXPECT_EQ(b->counters().datagrams_received, 41U);
@@ -145,7 +145,7 @@ TEST_P(UdpSocketFamilies, WithoutGsoTheSameDatagramsArrive) {
     const base::Bytes payload = pattern(10 * 1200 + 5);
     a->send({a->local(), b->local(), quic::Ecn::not_ect, payload, 1200});
     ASSERT_TRUE(reader.wait_for(11));
-    EXPECT_EQ(a->counters().sends, 11U);
+    EXPECT_EQ(a->counters().send_calls, 11U);
     EXPECT_EQ(joined(reader.batches), payload);
 }
 
@@ -211,7 +211,7 @@ TEST(UdpSocket, AFullSendQueueIsBoundedAndDrainsInOrder) {
     const UdpCounters& counters = a->counters();
     if (!a->blocked()) GTEST_SKIP() << "this kernel delivers on loopback before it counts";
     EXPECT_GT(counters.dropped_queue, 0U);
-    EXPECT_LE(counters.deferred, UdpSocket::kPendingBatchesMax);
+    EXPECT_LE(counters.gso_batches_deferred, UdpSocket::kPendingBatchesMax);
     Reader reader(*b);
     while (a->blocked()) {
         pollfd entry{a->fd(), POLLOUT, 0};

@@ -370,28 +370,21 @@ std::vector<base::EndpointId> Admission::members_by(const base::EndpointId& auth
 
 void Admission::add_counters(std::vector<node::NamedCounter>& counters) const {
     const auto& keeper = state_.gatekeeper().counters();
+    append(counters, "admission.", keeper);
     for (std::size_t i = 0; i < admission::kCauses; ++i) {
         const auto cause = static_cast<admission::Cause>(i);
         counters.push_back({"admission.denied." + std::string(admission::name(cause)), keeper.denied[i]});
     }
     const auto& own = state_.counters();
+    append(counters, "admission.", own);
     for (std::size_t i = 0; i < admission::kCauses; ++i) {
         const auto cause = static_cast<admission::Cause>(i);
         counters.push_back({"admission.foreign_denied." + std::string(admission::name(cause)), own.foreign_denied[i]});
     }
     node::append(counters, "admission.",
-                 {{"granted", keeper.granted},
-                  {"revoked", keeper.revoked},
-                  {"expired", keeper.expired},
-                  {"withdrawn", keeper.withdrawn},
-                  {"members", state_.gatekeeper().holders().size(admission::Use::member)},
+                 {{"members", state_.gatekeeper().holders().size(admission::Use::member)},
                   {"visitors", state_.gatekeeper().holders().size(admission::Use::visitor)},
-                  {"put_out", own.put_out},
-                  {"strangers", own.strangers},
-                  {"introductions", own.introductions},
-                  {"introductions_failed", own.introductions_failed},
-                  {"records", state_.gatekeeper().records().size()},
-                  {"held_dropped", own.held_dropped}});
+                  {"records", state_.gatekeeper().records().size()}});
 }
 
 base::Status Admission::admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,

@@ -52,6 +52,7 @@
 #include "services/admission/admission_events.hpp"
 #include "services/admission/core/gatekeeper.hpp"
 #include "services/fabric/core/fabric_types.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::services {
 
@@ -64,12 +65,12 @@ inline constexpr std::size_t kHostsMax = 1024;
 inline constexpr std::size_t kVisitsMax = 256;  // Meshes with a visitor ticket; adding more fails.
 
 struct AdmissionCounters {
-    std::uint64_t strangers = 0;      // Gossip dropped because its sender has no grant.
-    std::uint64_t introductions = 0;  // Hello exchanges started.
-    std::uint64_t introductions_failed = 0;
-    std::uint64_t held_dropped = 0;  // Outgoing messages dropped because they could not be held.
+    GRAPEVINE_COUNTERS(strangers,      // Gossip dropped because its sender has no grant.
+                       introductions,  // Hello exchanges started.
+                       introductions_failed,
+                       held_dropped,  // Outgoing messages dropped because they could not be held.
+                       put_out);      // Members and visitors that were cut off, for whatever reason.
     std::array<std::uint64_t, admission::kCauses> foreign_denied{};  // Gateways and members of other meshes.
-    std::uint64_t put_out = 0;  // Members and visitors that were cut off, for whatever reason.
 };
 
 class MeshAdmission final : public directory::Admission, public fabric::Admits {

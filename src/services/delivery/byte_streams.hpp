@@ -42,11 +42,9 @@ inline constexpr base::Duration kStreamHeadMax = std::chrono::seconds(10);
 inline constexpr base::Duration kStreamAnswerMax = delivery::kDeadlineMax + std::chrono::seconds(5);
 
 struct ByteStreamCounters : StreamFaults {
-    std::uint64_t opened = 0, accepted = 0;  // By us, by peers.
-    std::uint64_t finished = 0, reset = 0, lost = 0;
-    std::uint64_t busy_peer = 0, busy_all = 0,
-                  no_credit = 0;  // Streams that had to wait for QUIC stream credit.
-    std::uint64_t bytes_sent = 0, bytes_received = 0;
+    GRAPEVINE_COUNTERS(opened, accepted,  // By us, by peers.
+                       no_credit,         // It had to wait for a QUIC stream.
+                       finished, reset, lost, busy_peer, busy_all, bytes_sent, bytes_received);
 };
 
 enum class ByteStreamState : std::uint8_t {

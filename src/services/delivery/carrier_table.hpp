@@ -20,6 +20,7 @@
 #include "kernel/transport/streams.hpp"
 #include "services/delivery/delivery_effects.hpp"
 #include "services/delivery/wire/delivery.hpp"
+#include "telemetry/counters.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace grapevine::services {
@@ -36,7 +37,7 @@ struct StreamCarrier {
     telemetry::LedgerEntry ledger_entry;
 };
 struct StreamFaults {
-    std::uint64_t timeouts = 0, violations = 0, unknown_frames = 0;
+    GRAPEVINE_COUNTERS(timeouts, violations, unknown_frames);
 };
 
 // `Carrier` must derive from StreamCarrier, and `Counters` from StreamFaults.

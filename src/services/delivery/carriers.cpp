@@ -17,50 +17,6 @@ delivery::SessionEnd end_of(transport::SessionEnd end) {
     return end == transport::SessionEnd::lost ? delivery::SessionEnd::lost : delivery::SessionEnd::unreachable;
 }
 
-std::vector<node::NamedCounter> counters_of(const DeliveryCounters& c) {
-    return {
-        {"delivery.frames_sent", c.frames_sent},
-        {"delivery.frames_received", c.frames_received},
-        {"delivery.bytes_sent", c.bytes_sent},
-        {"delivery.bytes_received", c.bytes_received},
-        {"delivery.dropped_no_stream", c.dropped_no_stream},
-        {"delivery.unknown_frames", c.unknown_frames},
-        {"delivery.violations", c.violations},
-    };
-}
-
-std::vector<node::NamedCounter> counters_of(const ByteStreamCounters& c) {
-    return {
-        {"streams.opened", c.opened},
-        {"streams.accepted", c.accepted},
-        {"streams.finished", c.finished},
-        {"streams.reset", c.reset},
-        {"streams.lost", c.lost},
-        {"streams.busy_peer", c.busy_peer},
-        {"streams.busy_all", c.busy_all},
-        {"streams.no_credit", c.no_credit},
-        {"streams.timeouts", c.timeouts},
-        {"streams.unknown_frames", c.unknown_frames},
-        {"streams.violations", c.violations},
-        {"streams.bytes_sent", c.bytes_sent},
-        {"streams.bytes_received", c.bytes_received},
-    };
-}
-
-std::vector<node::NamedCounter> counters_of(const PayloadCounters& c) {
-    return {
-        {"payloads.sent", c.sent},
-        {"payloads.received", c.received},
-        {"payloads.bytes_sent", c.bytes_sent},
-        {"payloads.bytes_received", c.bytes_received},
-        {"payloads.not_wanted", c.not_wanted},
-        {"payloads.no_credit", c.no_credit},
-        {"payloads.timeouts", c.timeouts},
-        {"payloads.unknown_frames", c.unknown_frames},
-        {"payloads.violations", c.violations},
-    };
-}
-
 }  // namespace
 
 Carriers::Carriers(const node::Context& context, transport::StreamTable& table, Delivery& delivery,
@@ -273,9 +229,11 @@ void Carriers::reset(const ByteStreamRef& stream, std::uint32_t code, base::Time
 }
 
 void Carriers::add_counters(std::vector<node::NamedCounter>& counters) const {
-    for (const auto& more :
-         {counters_of(small_.counters()), counters_of(named_.counters()), counters_of(large_.counters())})
-        counters.insert(counters.end(), more.begin(), more.end());
+    append(counters, "delivery.", small_.counters());
+    append(counters, "streams.", named_.counters());
+    telemetry::append<StreamFaults>(counters, "streams.", named_.counters());
+    append(counters, "payloads.", large_.counters());
+    telemetry::append<StreamFaults>(counters, "payloads.", large_.counters());
     counters.push_back({"payloads.live", large_.streams()});
     counters.push_back({"streams.live", named_.live() + local_.live()});
 }

@@ -292,7 +292,9 @@ void Delivery::on_writable(const base::EndpointId& peer) {
 
 void Delivery::add_counters(std::vector<node::NamedCounter>& counters) const {
     const auto& outbox = mesh_.outbox().counters();
+    append(counters, "delivery.", outbox);
     const auto& inbox = mesh_.inbox().counters();
+    append(counters, "delivery.", inbox);
     for (std::size_t i = 0; i < delivery::kEndings; ++i) {
         const auto ending = static_cast<delivery::Ending>(i);
         counters.push_back({"delivery.ended." + std::string(delivery::name(ending)), outbox[ending]});
@@ -302,19 +304,13 @@ void Delivery::add_counters(std::vector<node::NamedCounter>& counters) const {
         counters.push_back({"delivery.busy." + std::string(delivery::name(cause)), inbox[cause]});
     }
     node::append(counters, "delivery.",
-                 {{"written", outbox.written},
-                  {"written_again", outbox.written_again},
-                  {"waiting", mesh_.outbox().size()},
+                 {{"waiting", mesh_.outbox().size()},
                   {"waiting_bytes", mesh_.outbox().bytes()},
                   {"refused_full", outbox.refused_full + outbox.refused_name_full},
-                  {"accepted", inbox.accepted},
-                  {"handed_over", inbox.handed_over},
-                  {"answered", inbox.answered},
                   {"repeated", inbox.repeated_answered + inbox.repeated_open},
                   {"open", mesh_.inbox().open_messages()},
                   {"open_bytes", mesh_.inbox().open_bytes()},
                   {"large_bytes", mesh_.inbox().large_bytes()},
-                  {"no_handler", inbox.no_handler},
                   {"late", inbox.late_waiting + inbox.late_running}});
 }
 

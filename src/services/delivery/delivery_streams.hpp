@@ -30,6 +30,7 @@
 #include "services/delivery/core/delivery_types.hpp"
 #include "services/delivery/delivery_effects.hpp"
 #include "services/delivery/wire/delivery.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::services {
 
@@ -38,8 +39,8 @@ inline constexpr wire::Window kFirstWindow{8, 64U * 1024U};  // delivery::InboxC
 inline constexpr std::size_t kAnswerBytesMax = delivery::InboxConfig{}.sender_reply_bytes_max + (4U << 20U);
 
 struct DeliveryCounters {
-    std::uint64_t frames_sent = 0, frames_received = 0, bytes_sent = 0, bytes_received = 0;
-    std::uint64_t dropped_no_stream = 0, violations = 0, unknown_frames = 0;
+    GRAPEVINE_COUNTERS(frames_sent, frames_received, bytes_sent, bytes_received, dropped_no_stream, violations,
+                       unknown_frames);
 };
 
 class DeliveryStreams {

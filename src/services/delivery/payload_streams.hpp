@@ -38,10 +38,10 @@ namespace grapevine::services {
 inline constexpr std::size_t kPayloadsAtOnce = 4;  // A send buffer of 1 MiB each.
 
 struct PayloadCounters : StreamFaults {
-    std::uint64_t sent = 0, received = 0;  // Whole payloads.
-    std::uint64_t bytes_sent = 0, bytes_received = 0;
-    std::uint64_t not_wanted = 0;  // Incoming payloads that the inbox did not request.
-    std::uint64_t no_credit = 0;   // The peer allows no more QUIC streams.
+    GRAPEVINE_COUNTERS(sent, received,  // Whole payloads.
+                       not_wanted,      // Announced by peers, and not asked for.
+                       no_credit,       // The peer allows no more QUIC streams.
+                       bytes_sent, bytes_received);
 };
 
 enum class PayloadState : std::uint8_t {

@@ -16,6 +16,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "services/topics/health_codes.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::services::topics {
 
@@ -89,11 +90,11 @@ struct Incident {
 using Report = std::variant<DiskOp, Readable, Acknowledged, PublishRoom, Warning, LogTrouble>;
 
 struct Counters {
-    std::uint64_t published = 0, refused = 0, received = 0, kept = 0, gaps = 0;   // All but `gaps` count events.
-    std::uint64_t duplicates = 0, dropped_uncopied = 0;                           // Events.
-    std::uint64_t bytes_sent = 0, bytes_received = 0;                             // Of batches.
-    std::uint64_t forged = 0, stalls = 0, readers_refused = 0, wakes = 0;         // Of other nodes.
-    std::uint64_t syncs = 0, disk_errors = 0, damaged = 0, segments_expired = 0;  // Of the logs here.
+    GRAPEVINE_COUNTERS(published, refused, received, kept, gaps,        // All but `gaps` count events.
+                       duplicates, dropped_uncopied,                    // Events.
+                       bytes_sent, bytes_received,                      // Of batches.
+                       forged, stalls, readers_refused, wakes,          // Of other nodes.
+                       syncs, disk_errors, damaged, segments_expired);  // Of the logs here.
 };
 
 }  // namespace grapevine::services::topics

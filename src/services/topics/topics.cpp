@@ -265,33 +265,16 @@ std::optional<base::TimePoint> Topics::next_deadline() const {
 }
 
 void Topics::add_counters(std::vector<node::NamedCounter>& counters) const {
-    const topics::Counters& own = engine_.counters();
+    append(counters, "events.", engine_.counters());
     std::uint64_t bytes = 0;
     for (const auto& [id, log] : engine_.store().logs())
         bytes += log.bytes;
     const wire::Shortfall lack = engine_.shortfall();
     node::append(counters, "events.",
-                 {{"published", own.published},
-                  {"refused", own.refused},
-                  {"received", own.received},
-                  {"kept", own.kept},
-                  {"gaps", own.gaps},
-                  {"duplicates", own.duplicates},
-                  {"dropped_uncopied", own.dropped_uncopied},
-                  {"missing", lack.missing},
+                 {{"missing", lack.missing},
                   {"under_copied", lack.under_copied},
                   {"uncopied", lack.uncopied},
                   {"uncopied_age_s", lack.uncopied_age_s},
-                  {"bytes_sent", own.bytes_sent},
-                  {"bytes_received", own.bytes_received},
-                  {"forged", own.forged},
-                  {"stalls", own.stalls},
-                  {"readers_refused", own.readers_refused},
-                  {"wakes", own.wakes},
-                  {"syncs", own.syncs},
-                  {"disk_errors", own.disk_errors},
-                  {"damaged", own.damaged},
-                  {"segments_expired", own.segments_expired},
                   {"links", carriers_.size()},
                   {"stored_bytes", bytes},
                   {"unwritten_bytes", engine_.store().unwritten_bytes()}});

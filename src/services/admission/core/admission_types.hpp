@@ -19,6 +19,7 @@
 #include "base/verification_memo.hpp"
 #include "kernel/wire/mesh.hpp"
 #include "services/admission/wire/admission.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::admission {
 
@@ -148,12 +149,12 @@ using Effect =
 using Effects = std::vector<Effect>;
 
 struct Counters {
+    GRAPEVINE_COUNTERS(granted,
+                       revoked,     // Grants ended by revocation.
+                       expired,     // Grants ended by expiry.
+                       withdrawn);  // Grants ended by a policy change.
     std::array<std::uint64_t, kCauses> denied{};
-    std::uint64_t granted = 0;
     std::uint64_t unrecorded = 0;  // Granted in an open mesh whose table of holders was full.
-    std::uint64_t revoked = 0;     // Grants ended by revocation.
-    std::uint64_t expired = 0;     // Grants ended by expiry.
-    std::uint64_t withdrawn = 0;   // Grants ended by a policy change.
 
     [[nodiscard]] std::uint64_t operator[](Cause cause) const { return denied[static_cast<std::size_t>(cause)]; }
     friend bool operator==(const Counters&, const Counters&) = default;

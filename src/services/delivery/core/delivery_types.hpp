@@ -18,6 +18,7 @@
 #include "base/time.hpp"
 #include "base/trace_context.hpp"
 #include "services/delivery/wire/delivery.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::delivery {
 
@@ -194,15 +195,15 @@ struct OutboxConfig {
 };
 
 struct OutboxCounters {
+    GRAPEVINE_COUNTERS(written,
+                       written_again);  // To the same incarnation after a session was lost.
     std::array<std::uint64_t, kEndings> ended{};
     std::uint64_t submitted = 0;
     std::uint64_t refused_full = 0;
     std::uint64_t refused_name_full = 0;
     std::uint64_t refused_invalid = 0;  // Too large, bad name, bad deadline.
     std::uint64_t refused_leaving = 0;
-    std::uint64_t written = 0;
     std::uint64_t written_large = 0;
-    std::uint64_t written_again = 0;  // To the same incarnation after a session was lost.
     std::uint64_t retries_busy = 0;
     std::uint64_t retries_refused = 0;
     std::uint64_t retries_unreachable = 0;
@@ -325,11 +326,8 @@ inline constexpr std::size_t kBusyCauses = static_cast<std::size_t>(BusyCause::c
 std::string_view name(BusyCause cause);
 
 struct InboxCounters {
+    GRAPEVINE_COUNTERS(accepted, handed_over, answered, no_handler);
     std::array<std::uint64_t, kBusyCauses> busy{};
-    std::uint64_t accepted = 0;
-    std::uint64_t handed_over = 0;
-    std::uint64_t answered = 0;
-    std::uint64_t no_handler = 0;
     std::uint64_t too_large = 0;
     std::uint64_t repeated_answered = 0;  // Duplicates whose outcome was resent.
     std::uint64_t repeated_open = 0;      // Duplicates of unanswered messages.

@@ -36,6 +36,7 @@
 #include "services/fabric/core/routes.hpp"
 #include "services/fabric/watch/watch_types.hpp"
 #include "services/fabric/watch/watched_directory.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::services {
 
@@ -79,8 +80,8 @@ using WatchEffect =
 using WatchEffects = std::vector<WatchEffect>;
 
 struct WatchCounters {
-    std::uint64_t refused_full = 0, opened = 0, not_opened = 0, ended = 0, silent = 0, liars = 0, rounds_failed = 0;
-    std::uint64_t frames = 0, unknown_frames = 0, bytes = 0;
+    GRAPEVINE_COUNTERS(refused_full, opened, not_opened, ended, silent, liars, rounds_failed, frames, unknown_frames,
+                       bytes);
 };
 
 class MeshWatches {

@@ -212,31 +212,12 @@ std::vector<std::string> Watch::known_meshes() const {
 
 void Watch::add_counters(std::vector<node::NamedCounter>& counters) const {
     const auto& told = server_.counters();
-    const auto& own = watches_.counters();
+    append(counters, "watchers.", told);
+    append(counters, "watch.", watches_.counters());
     for (std::size_t i = 0; i < kWatchRefusals; ++i)
         counters.push_back({"watchers.refused." + std::string(name(static_cast<WatchRefusal>(i))), told.refused[i]});
-    counters.push_back({"watchers.replaced", told.replaced});
-    node::append(counters, "watchers.",
-                 {{"taken", told.taken},
-                  {"slow", told.slow},
-                  {"rubbish", told.rubbish},
-                  {"signed_messages", told.signed_messages},
-                  {"bytes", told.bytes},
-                  {"live", server_.size()},
-                  {"waiting_bytes", server_.waiting_bytes()}});
-    node::append(counters, "watch.",
-                 {{"refused_full", own.refused_full},
-                  {"opened", own.opened},
-                  {"not_opened", own.not_opened},
-                  {"ended", own.ended},
-                  {"silent", own.silent},
-                  {"liars", own.liars},
-                  {"rounds_failed", own.rounds_failed},
-                  {"frames", own.frames},
-                  {"unknown_frames", own.unknown_frames},
-                  {"bytes", own.bytes},
-                  {"live", watches_.size()},
-                  {"entries", watches_.entries()}});
+    node::append(counters, "watchers.", {{"live", server_.size()}, {"waiting_bytes", server_.waiting_bytes()}});
+    node::append(counters, "watch.", {{"live", watches_.size()}, {"entries", watches_.entries()}});
 }
 
 }  // namespace grapevine::services

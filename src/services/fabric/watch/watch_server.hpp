@@ -36,6 +36,7 @@
 #include "services/fabric/core/backbone.hpp"
 #include "services/fabric/watch/watch_types.hpp"
 #include "services/fabric/wire/watch.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::services {
 
@@ -63,8 +64,8 @@ inline constexpr std::size_t kWatchRefusals = static_cast<std::size_t>(WatchRefu
 std::string_view name(WatchRefusal refusal);
 
 struct WatchServerCounters {
+    GRAPEVINE_COUNTERS(taken, replaced, slow, rubbish, signed_messages, bytes);
     std::array<std::uint64_t, kWatchRefusals> refused{};
-    std::uint64_t taken = 0, replaced = 0, slow = 0, rubbish = 0, signed_messages = 0, bytes = 0;
     [[nodiscard]] std::uint64_t operator[](WatchRefusal refusal) const {
         return refused[static_cast<std::size_t>(refusal)];
     }
