@@ -8,52 +8,37 @@
 
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
-#include "tools/sim/gossip_network.hpp"
 
 namespace grapevine::sim {
 
 namespace {
 
-base::Bytes content(const std::string& text) {
-    const base::ByteView view = base::as_bytes(text);
-    return {view.begin(), view.end()};
-}
-
-std::vector<GossipNetwork::Sent> messages_of_round(GossipTraffic traffic, std::size_t round, std::size_t sender,
-                                                   std::size_t nodes) {
-    std::vector<GossipNetwork::Sent> messages;
+std::vector<GossipRounds::Sent> messages_of_round(GossipTraffic traffic, std::size_t round, std::size_t sender,
+                                                  std::size_t nodes) {
+    std::vector<GossipRounds::Sent> messages;
     if (traffic != GossipTraffic::all) {
-        messages.push_back({sender, content("m" + std::to_string(round))});
+        messages.push_back({sender, base::to_bytes("m" + std::to_string(round))});
         return messages;
     }
     for (std::size_t node = 0; node < nodes; ++node)
-        messages.push_back({node, content(std::to_string(round) + ":0." + std::to_string(node))});
+        messages.push_back({node, base::to_bytes(std::to_string(round) + ":0." + std::to_string(node))});
     return messages;
 }
 
-void inspect_overlay(const GossipNetwork& network, SeedFigures& figures) {
+void inspect_overlay(const SwarmNetwork& network, SeedFigures& figures) {
     std::size_t links = 0;
     for (std::size_t i = 0; i < network.size(); ++i) {
-        const std::size_t active = network.swarm(i).membership().active().size();
+        const std::size_t active = network.swarm(i)->membership().active().size();
         links += active;
         figures.without_neighbors += active == 0 ? 1 : 0;
     }
     figures.active_mean = static_cast<double>(links) / static_cast<double>(network.size());
 }
 
-void add_round(const GossipNetwork& network, const RoundFigures& round, SeedFigures& figures) {
-    figures.rounds.push_back(round);
-    figures.missed += round.missed;
-    for (std::size_t i = 0; i < network.size(); ++i) {
-        const broadcast::Quality& quality = network.swarm(i).broadcast().quality();
-        figures.control_received += quality.control_received;
-        figures.payload_received += quality.payload_received;
-    }
-}
-
 void take_means(SeedFigures& figures) {
     const double rounds = static_cast<double>(std::max<std::size_t>(figures.rounds.size(), 1));
     for (const RoundFigures& round : figures.rounds) {
+        figures.missed += round.missed;
         figures.ldh_mean += round.ldh / rounds;
         figures.rmr_mean += round.rmr / rounds;
         figures.duration_ms_mean += std::chrono::duration<double, std::milli>(round.duration).count() / rounds;
@@ -78,6 +63,42 @@ Spread spread(const std::vector<SeedFigures>& seeds, const std::function<double(
 }
 
 }  // namespace
+
+GossipRounds::GossipRounds(const GossipScenario& scenario, std::uint64_t seed)
+    : round_timeout_(scenario.round_timeout),
+      network_({{scenario.latency_min, scenario.latency_max}, scenario.swarm, 0}, seed, *this) {
+    GRAPEVINE_ASSERT(scenario.nodes >= 3, "the figures need three nodes");
+    const std::size_t first = scenario.bootstrap_set > 0 ? scenario.bootstrap_set : scenario.nodes;
+    for (std::size_t i = 0; i < scenario.nodes; ++i) {
+        if (i == first) network_.run_for(7 * scenario.latency_max);
+        base::EndpointId id;
+        network_.rng().fill(id.bytes);
+        network_.start(network_.add(id, {}));
+        const base::EndpointId& contact = network_.id(i < first ? 0 : network_.rng().index(first));
+        network_.join(i, i == 0 ? std::vector<base::EndpointId>() : std::vector{contact});
+    }
+    network_.run_for(20 * scenario.latency_max);
+}
+
+RoundFigures GossipRounds::round(const std::vector<Sent>& messages) {
+    for (std::size_t i = 0; i < network_.size(); ++i)
+        network_.swarm(i)->reset_quality();
+    const base::TimePoint start = network_.now();
+    const std::uint64_t expected = messages.size() * (network_.size() - 1);
+    delivered_ = 0;
+    for (const Sent& sent : messages)
+        GRAPEVINE_ASSERT(network_.broadcast(sent.sender, sent.content).has_value(), "the messages are small");
+    network_.run_until(start + round_timeout_, [&] { return delivered_ >= expected; });
+    RoundFigures figures{.missed = expected - delivered_, .duration = network_.now() - start};
+    double payload = 0.0;
+    for (std::size_t i = 0; i < network_.size(); ++i) {
+        const broadcast::Quality& quality = network_.swarm(i)->broadcast().quality();
+        payload += static_cast<double>(quality.payload_received);
+        figures.ldh = std::max(figures.ldh, static_cast<double>(quality.delivery_hop_max));
+    }
+    figures.rmr = payload / (static_cast<double>(delivered_) - 1.0) - 1.0;
+    return figures;
+}
 
 std::string_view name(GossipTraffic traffic) {
     switch (traffic) {
@@ -143,15 +164,15 @@ std::optional<GossipBaseline> iroh_gossip_baseline(const GossipScenario& scenari
 }
 
 SeedFigures run_gossip_seed(const GossipScenario& scenario, std::uint64_t seed) {
-    GossipNetwork network(scenario, seed);
-    network.bootstrap();
+    GossipRounds rounds(scenario, seed);
+    SwarmNetwork& network = rounds.network();
     SeedFigures figures;
     figures.seed = seed;
     inspect_overlay(network, figures);
     std::size_t sender = network.rng().index(scenario.nodes);
     for (std::size_t round = 0; round < scenario.rounds; ++round) {
         if (scenario.traffic == GossipTraffic::multi) sender = network.rng().index(scenario.nodes);
-        add_round(network, network.round(messages_of_round(scenario.traffic, round, sender, scenario.nodes)), figures);
+        figures.rounds.push_back(rounds.round(messages_of_round(scenario.traffic, round, sender, scenario.nodes)));
     }
     take_means(figures);
     figures.events = network.events();

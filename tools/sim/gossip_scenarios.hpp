@@ -6,8 +6,7 @@
 // The model is that simulator's:
 // - Latency is uniform in [latency_min, latency_max), drawn once for each unordered pair, then constant. No loss, no
 //   bandwidth. Events at equal times run in the order in which they were made.
-// - A connection exists from the first message received until one side lets go of it; the other side learns that one
-//   latency and a microsecond later.
+// - A connection needs no handshake. When one side lets go of it, the other learns that one latency later.
 // - Bootstrap: node 0 enters alone; nodes 1 to n - 1 join through it, one after another, at time 0; then 20 times the
 //   largest latency pass. With bootstrap_set > 0 that many nodes join first, 7 largest latencies pass, and the others
 //   join through a random one of them.
@@ -29,7 +28,7 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "kernel/node/swarm.hpp"
+#include "tools/sim/swarm_network.hpp"
 
 namespace grapevine::sim {
 
@@ -66,17 +65,35 @@ struct RoundFigures {
     friend bool operator==(const RoundFigures&, const RoundFigures&) = default;
 };
 
+// The swarm of a scenario, after its bootstrap.
+class GossipRounds final : private SwarmOwner {
+public:
+    struct Sent {
+        std::size_t sender;
+        base::Bytes content;
+    };
+
+    GossipRounds(const GossipScenario& scenario, std::uint64_t seed);
+    RoundFigures round(const std::vector<Sent>& messages);
+    [[nodiscard]] SwarmNetwork& network() { return network_; }
+
+private:
+    void on_delivered(std::size_t /*node*/, const broadcast::Deliver& /*message*/) override { ++delivered_; }
+
+    base::Duration round_timeout_;
+    SwarmNetwork network_;
+    std::uint64_t delivered_ = 0;  // In this round.
+};
+
 struct SeedFigures {
     std::uint64_t seed = 0;
     std::vector<RoundFigures> rounds;
     double ldh_mean = 0.0;
     double rmr_mean = 0.0;
     double duration_ms_mean = 0.0;
-    std::uint64_t missed = 0;            // Sum over rounds.
-    std::size_t without_neighbors = 0;   // Nodes with an empty active view after the bootstrap.
-    double active_mean = 0.0;            // Size of the active view after the bootstrap.
-    std::uint64_t control_received = 0;  // Prune, Graft and IHave messages over all rounds.
-    std::uint64_t payload_received = 0;
+    std::uint64_t missed = 0;           // Sum over rounds.
+    std::size_t without_neighbors = 0;  // Nodes with an empty active view after the bootstrap.
+    double active_mean = 0.0;           // Size of the active view after the bootstrap.
     std::uint64_t events = 0;
     std::uint64_t trace_hash = 0;  // Of every event in order: equal runs have equal hashes.
     friend bool operator==(const SeedFigures&, const SeedFigures&) = default;

@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "tools/sim/gossip_network.hpp"
-
 namespace grapevine::sim {
 namespace {
 
@@ -82,29 +80,28 @@ TEST(GossipScenarios, AreNoWorseThanTheOriginalsRecordedMeans) {
 }
 
 // After the mass join has settled every link is known to both ends and the overlay is one piece.
-TEST(GossipNetwork, ViewsBecomeSymmetricAndConnected) {
+TEST(GossipRounds, ViewsBecomeSymmetricAndConnected) {
     for (const std::uint64_t seed : {1ULL, 2ULL, 3ULL}) {
-        GossipNetwork network(scenario(GossipTraffic::single, 100, 1), seed);
-        network.bootstrap();
+        GossipRounds rounds(scenario(GossipTraffic::single, 100, 1), seed);
         for (std::uint8_t round = 0; round < 5; ++round)
-            EXPECT_EQ(network.round({{round, base::Bytes{round}}}).missed, 0U);
+            EXPECT_EQ(rounds.round({{round, base::Bytes{round}}}).missed, 0U);
+        const SwarmNetwork& network = rounds.network();
         std::size_t one_sided = 0;
         for (std::size_t i = 0; i < network.size(); ++i) {
-            for (const base::EndpointId& neighbor : network.swarm(i).membership().active()) {
-                const std::size_t j = network.index_of(neighbor);
-                one_sided += network.swarm(j).membership().is_active(network.id(i)) ? 0 : 1;
+            for (const base::EndpointId& neighbor : network.swarm(i)->membership().active()) {
+                const std::size_t j = *network.find(neighbor);
+                one_sided += network.swarm(j)->membership().is_active(network.id(i)) ? 0 : 1;
             }
         }
         EXPECT_LE(one_sided, 8U) << "seed " << seed;  // Of about 430: requests of the refill timers under way.
     }
 }
 
-TEST(GossipNetwork, ASteadySenderCostsNoDuplicates) {
-    GossipNetwork network(scenario(GossipTraffic::single, 100, 1), 5);
-    network.bootstrap();
+TEST(GossipRounds, ASteadySenderCostsNoDuplicates) {
+    GossipRounds rounds(scenario(GossipTraffic::single, 100, 1), 5);
     RoundFigures figures;
     for (std::uint8_t round = 0; round < 20; ++round)
-        figures = network.round({{7, base::Bytes{round}}});
+        figures = rounds.round({{7, base::Bytes{round}}});
     EXPECT_LT(figures.rmr, 0.05);
 }
 

@@ -110,10 +110,12 @@ void SwarmNetwork::at(std::size_t node, base::TimePoint when, std::function<void
     });
 }
 
-void SwarmNetwork::run_until(base::TimePoint end) {
+void SwarmNetwork::run_until(base::TimePoint end, const std::function<bool()>& is_done) {
     notify();
-    while (!queue_.empty() && queue_.next_at() <= end)
+    while (!queue_.empty() && queue_.next_at() <= end) {
         step();
+        if (is_done && is_done()) return;
+    }
     now_ = end;
 }
 
@@ -220,7 +222,7 @@ void SwarmNetwork::send(std::size_t from, const base::EndpointId& peer, const wi
         const bool believes = now_ < edge.believed_to && nodes_[from].started < edge.broken_at;
         if (believes) charge(from, *to, edge, message);
         if (!believes && receiver.runs) {
-            edge = {true, edge.generation + 1, now_ + 2 * latency, {}, {}, {}};
+            edge = {true, edge.generation + 1, now_ + 2 * config_.handshake_trips * latency, {}, {}, {}};
             nodes_[from].connected.insert(*to);
             receiver.connected.insert(from);
             ++cost_.connections;

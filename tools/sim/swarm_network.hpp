@@ -6,7 +6,7 @@
 // The model:
 //  1. Latency is constant for each pair (tools/sim/network.hpp). Streams are reliable and ordered; data is lost only
 //     when a process ends.
-//  2. The first message between two nodes opens a connection, which takes an extra round trip. When one side closes it,
+//  2. The first message between two nodes opens a connection, which takes `handshake_trips`. When one side closes it,
 //     the other learns that one latency later.
 //  3. A stopped process sends no goodbye. Its peers notice after `death_noticed`, or by a reset at their next message
 //     if it has restarted. A dial to a stopped node fails after a round trip, and one to an unknown id after
@@ -44,6 +44,7 @@ inline constexpr std::size_t kDatagramPayload = 1200;  // Stream bytes per datag
 struct SwarmNetworkConfig {
     NetworkConfig network;  // Its latencies.
     node::SwarmConfig swarm;
+    int handshake_trips = 1;
     base::Duration death_noticed = std::chrono::seconds(2);  // Between the 1.7 and 2.7 s of net/paths/link_monitor.hpp.
     base::Duration dial_fails = std::chrono::seconds(10);    // As MessageWorld's kDialTimeout.
 };
@@ -66,12 +67,12 @@ class SwarmOwner {
 public:
     virtual ~SwarmOwner() = default;
     virtual void on_delivered(std::size_t node, const broadcast::Deliver& message) = 0;
-    virtual void on_neighbor_up(std::size_t node, const base::EndpointId& peer) = 0;
-    virtual void on_neighbor_down(std::size_t node, const base::EndpointId& peer) = 0;
+    virtual void on_neighbor_up(std::size_t /*node*/, const base::EndpointId& /*peer*/) {}
+    virtual void on_neighbor_down(std::size_t /*node*/, const base::EndpointId& /*peer*/) {}
     virtual void on_message(std::size_t /*node*/, std::size_t /*from*/, const wire::SwarmMessage& /*message*/) {}
     // The owner's own deadline for this node; after on_deadline it lies in the future.
-    [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t node) const = 0;
-    virtual void on_deadline(std::size_t node) = 0;
+    [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t /*node*/) const { return std::nullopt; }
+    virtual void on_deadline(std::size_t /*node*/) {}
 };
 
 class SwarmNetwork {
@@ -98,7 +99,8 @@ public:
     void at(base::TimePoint when, std::function<void()> action);
     // Schedules `action`. It runs only if the node is still in the same incarnation.
     void at(std::size_t node, base::TimePoint when, std::function<void()> action);
-    void run_until(base::TimePoint end);
+    // Stops earlier when `is_done` holds.
+    void run_until(base::TimePoint end, const std::function<bool()>& is_done = {});
     void run_for(base::Duration time) { run_until(now_ + time); }
 
     [[nodiscard]] base::TimePoint now() const { return now_; }
@@ -108,6 +110,8 @@ public:
     [[nodiscard]] bool runs(std::size_t node) const { return nodes_[node].runs; }
     // Null when the node is not in the swarm.
     [[nodiscard]] const node::Swarm* swarm(std::size_t node) const { return nodes_[node].swarm.get(); }
+    [[nodiscard]] node::Swarm* swarm(std::size_t node) { return nodes_[node].swarm.get(); }
+    [[nodiscard]] std::optional<std::size_t> find(const base::EndpointId& id) const;
     [[nodiscard]] const WireCost& cost() const { return cost_; }
     [[nodiscard]] std::uint64_t bytes_sent(std::size_t node) const { return nodes_[node].bytes_sent; }
     // The bytes that were sent to this node.
@@ -171,7 +175,6 @@ private:
     void fail(std::size_t from, const base::EndpointId& peer, std::uint64_t generation, base::Duration after);
     void note(std::uint64_t word);
     [[nodiscard]] Link& link(std::size_t a, std::size_t b);
-    [[nodiscard]] std::optional<std::size_t> find(const base::EndpointId& id) const;
 
     SwarmNetworkConfig config_;
     Network network_;

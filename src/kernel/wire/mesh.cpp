@@ -176,7 +176,6 @@ Hello read_hello(Reader& in) {
     hello.version = in.u8("version");
     hello.mesh = read_name(in, "mesh");
     hello.type = read_name(in, "type");
-    if (in.ok() && in.remaining() == 0) return hello;  // Of a build older than the first release.
     hello.incarnation = in.u64("incarnation");
     const base::ByteView ticket = in.bytes("ticket", kAdmissionTicketMax);
     hello.ticket.assign(ticket.begin(), ticket.end());
