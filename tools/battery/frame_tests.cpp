@@ -7,6 +7,7 @@
 
 #include "base/wire/frame_splitter.hpp"
 #include "kernel/transport/session_types.hpp"
+#include "services/fabric/wire/resolve.hpp"
 #include "tools/battery/battery.hpp"
 
 namespace grapevine::apps {
@@ -33,10 +34,11 @@ base::Status check_echo(Visitor& visitor, const Place& place, base::Bytes payloa
 }
 
 base::Status check_question(Visitor& visitor, const Place& place) {
-    const auto answer = visitor.ask(wire::Resolve{place.name, 1});
+    const auto answer = visitor.ask(wire::frame_of(wire::Resolve{place.name, 1}));
     if (!answer) return tl::unexpected(answer.error());
-    const auto* resolved = std::get_if<wire::Resolved>(&*answer);
-    if (resolved == nullptr) return base::invalid(place.name + ": answered a query with the wrong frame");
+    const auto* frame = wire::service_frame(*answer, wire::kResolvedKind);
+    const auto resolved = frame != nullptr ? wire::decode_resolved(*frame) : base::invalid("");
+    if (!resolved) return base::invalid(place.name + ": answered a query with the wrong frame");
     if (resolved->code != wire::ResolveCode::found || resolved->digests.size() != 1)
         return base::fail(place.name + ": cannot resolve its own name: " + std::string(wire::name(resolved->code)));
     return {};

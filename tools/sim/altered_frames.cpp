@@ -9,8 +9,10 @@
 #include "kernel/node/node.hpp"
 #include "kernel/wire/digest.hpp"
 #include "kernel/wire/mesh.hpp"
+#include "services/admission/wire/admission_messages.hpp"
 #include "services/delivery/wire/delivery.hpp"
 #include "services/fabric/core/duty.hpp"
+#include "services/fabric/wire/resolve.hpp"
 #include "services/fabric/wire/summary.hpp"
 #include "services/fabric/wire/watch.hpp"
 #include "services/topics/wire/event_frames.hpp"
@@ -158,9 +160,9 @@ private:
             case 5: return wire::SyncTurn{{{{}, wire::Fingerprint{}}}, {id}, {}};
             case 6: return wire::SyncTurn{{{{}, std::vector<wire::KnownEntry>{{id, any_sequence()}}}}, {}, {}};
             case 7: return wire::SyncTurn{{}, {id}, {signed_message()}};
-            case 8: return wire::Resolve{any_name(), static_cast<std::uint8_t>(rng_.below(4))};
-            case 9: return wire::Resolved{wire::ResolveCode::found, {{1, digest_of(peer_)}}, ""};
-            case 10: return wire::AdmissionFrame{peer_.ticket};
+            case 8: return wire::frame_of(wire::Resolve{any_name(), static_cast<std::uint8_t>(rng_.below(4))});
+            case 9: return wire::frame_of(wire::Resolved{wire::ResolveCode::found, {{1, digest_of(peer_)}}, ""});
+            case 10: return wire::ServiceFrame{wire::kAdmissionKind, peer_.ticket};
             case 11: return wire::ObservedAddress{peer_.address};
             case 12: return wire::PunchMe{id, here, static_cast<wire::OuterPorts>(rng_.below(3))};
             case 13: return wire::Introduce{id, here};

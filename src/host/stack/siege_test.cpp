@@ -81,7 +81,7 @@ protected:
                 wire::encode(wire::Echo{base::to_bytes("echo")}),
                 wire::encode(turn),
                 wire::encode(wants),
-                wire::encode(wire::AdmissionFrame{wire::encode_admission_message(wire::OfferRecords{})}),
+                wire::encode(wire::admission_frame(wire::OfferRecords{})),
                 wire::encode(wire::DeliveryFrame(deliver(1))),
                 wire::encode(wire::DeliveryFrame(wire::OpenStream{})),
                 wire::encode(wire::DeliveryFrame(wire::Window{8, 8})),

@@ -23,6 +23,7 @@ void Node::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame frame
         if (begins && terms->members_only && from.standing != PeerRole::member) return refuse(refusals_.visitor);
         return service->on_frame(from, exchange, frame, now_, work_);
     }
+    if (std::holds_alternative<wire::ServiceFrame>(frame)) return work_.tell(EndExchange{exchange, EndCause::refused});
     work_.tell(EndExchange{exchange, EndCause::violated, "an unexpected frame"});
 }
 

@@ -21,7 +21,7 @@ std::optional<quic::TrafficClass> class_of(const wire::MeshFrame& frame) {
         base::Overloaded{
             [](const wire::Ping& ping) -> Class { return ping.nonce == wire::kGreetingNonce ? membership : data; },
             [](const wire::Echo&) -> Class { return data; },
-            [](const wire::Resolve&) -> Class { return data; },
+            [](const wire::ServiceFrame& it) { return it.kind >= wire::ServiceFrame::kFirstDataKind ? data : Class(); },
             [](const wire::SyncTurn&) -> Class { return membership; },
             [](const wire::PunchMe&) -> Class { return paths; },
             [](const wire::Introduce&) -> Class { return paths; },

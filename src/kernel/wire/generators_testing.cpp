@@ -168,8 +168,6 @@ MeshFrame any_mesh_frame(base::Rng& rng) {
         case 2: return Ping{any_integer<std::uint64_t>(rng), any_context(rng)};
         case 3: return Pong{any_integer<std::uint64_t>(rng), any_context(rng), any_times(rng)};
         case 4: return Echo{any_bytes(rng, 2000)};
-        case 5: return any_resolve(rng);
-        case 6: return any_resolved(rng);
         case 8: return ObservedAddress{any_socket_addr(rng)};
         case 9:
             return PunchMe{any_id<base::EndpointId>(rng),
@@ -182,24 +180,9 @@ MeshFrame any_mesh_frame(base::Rng& rng) {
         case 12:
             return Located{rng.chance(0.5) ? std::optional(any_socket_addr(rng)) : std::nullopt,
                            any_integer<std::uint16_t>(rng)};
-        case 13: return AdmissionFrame{any_bytes(rng, 100)};
+        case 13: return ServiceFrame{any_integer<std::uint8_t>(rng), any_bytes(rng, 100), any_context(rng)};
         default: return any_turn(rng);
     }
-}
-
-Resolve any_resolve(base::Rng& rng) {
-    return {any_name(rng) + "." + any_name(rng), any_integer<std::uint8_t>(rng), any_context(rng)};
-}
-
-Resolved any_resolved(base::Rng& rng) {
-    Resolved resolved;
-    resolved.code = static_cast<ResolveCode>(rng.below(kResolveCodes));
-    resolved.digests = any_list<AgedDigest>(
-        rng, 6, [](base::Rng& r) { return AgedDigest{any_integer<std::uint32_t>(r), any_bytes(r, 400)}; });
-    resolved.text = any_name(rng);
-    resolved.context = any_context(rng);
-    resolved.times = any_times(rng);
-    return resolved;
 }
 
 }  // namespace grapevine::wire::testing

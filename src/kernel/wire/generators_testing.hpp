@@ -9,7 +9,6 @@
 #include "base/rng.hpp"
 #include "kernel/wire/gossip.hpp"
 #include "kernel/wire/mesh.hpp"
-#include "kernel/wire/resolve.hpp"
 #include "net/wire/addr_testing.hpp"
 
 namespace grapevine::wire::testing {
@@ -20,7 +19,5 @@ SwarmMessage any_swarm_message(base::Rng& rng);
 std::string any_name(base::Rng& rng);
 Claim any_claim(base::Rng& rng);
 MeshFrame any_mesh_frame(base::Rng& rng);
-Resolve any_resolve(base::Rng& rng);
-Resolved any_resolved(base::Rng& rng);
 
 }  // namespace grapevine::wire::testing

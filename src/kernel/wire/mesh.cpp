@@ -12,7 +12,7 @@ namespace {
 enum class Tag : std::uint8_t {
     hello = 0x01,
     refused = 0x02,
-    admission = 0x04,
+    service = 0x04,
     ping = 0x10,
     pong = 0x11,
     echo = 0x12,
@@ -22,15 +22,13 @@ enum class Tag : std::uint8_t {
     locate = 0x16,
     located = 0x17,
     sync = 0x20,
-    resolve = kResolveTag,
-    resolved = kResolvedTag,
 };
 enum RangeContent : std::uint8_t { kNothing = 0, kSummary = 1, kEntries = 2 };
 
 Tag tag_of(const MeshFrame& frame) {
     constexpr std::array<Tag, std::variant_size_v<MeshFrame>> kTags{
-        Tag::hello,    Tag::refused,  Tag::ping,     Tag::pong,      Tag::echo,   Tag::sync,    Tag::resolve,
-        Tag::resolved, Tag::observed, Tag::punch_me, Tag::introduce, Tag::locate, Tag::located, Tag::admission};
+        Tag::hello,    Tag::refused,  Tag::ping,      Tag::pong,   Tag::echo,    Tag::sync,
+        Tag::observed, Tag::punch_me, Tag::introduce, Tag::locate, Tag::located, Tag::service};
     return kTags[frame.index()];
 }
 
@@ -42,9 +40,7 @@ std::optional<FrameRule> rule_of(std::uint8_t tag) {
         case Tag::pong: return FrameRule{"pong", kMeshSmallFrameMax};
         case Tag::echo: return FrameRule{"echo", kMeshFrameMax};
         case Tag::sync: return FrameRule{"sync turn", kMeshFrameMax};
-        case Tag::resolve: return FrameRule{"resolve", kMeshSmallFrameMax};
-        case Tag::resolved: return FrameRule{"resolved", kMeshFrameMax};
-        case Tag::admission: return FrameRule{"admission", kMeshFrameMax};
+        case Tag::service: return FrameRule{"service frame", kMeshFrameMax};
         case Tag::observed: return FrameRule{"observed address", kMeshSmallFrameMax};
         case Tag::punch_me: return FrameRule{"punch me", kMeshSmallFrameMax};
         case Tag::introduce: return FrameRule{"introduce", kMeshSmallFrameMax};
@@ -74,8 +70,10 @@ void write(Writer& out, const Refused& refused) {
     if (!refused.detail.empty()) TrailingFields(out).present().bytes(refused.detail);
 }
 
-void write(Writer& out, const AdmissionFrame& frame) {
+void write(Writer& out, const ServiceFrame& frame) {
+    out.u8(frame.kind);
     out.bytes(frame.message);
+    write_context(out, frame.context);
 }
 
 void write(Writer& out, const Ping& ping) {
@@ -316,9 +314,8 @@ MeshFrame read_frame(Tag tag, Reader& in) {
         case Tag::ping: return read_ping(in);
         case Tag::pong: return read_pong(in);
         case Tag::echo: return read_echo(in);
-        case Tag::resolve: return read_resolve(in);
-        case Tag::resolved: return read_resolved(in);
-        case Tag::admission: return AdmissionFrame{copy_of(in.bytes("message", kAdmissionMessageMax))};
+        case Tag::service:
+            return ServiceFrame{in.u8("kind"), copy_of(in.bytes("message", kServiceMessageMax)), read_context(in)};
         case Tag::observed: return ObservedAddress{read_socket_addr(in)};
         case Tag::punch_me: return read_punch_me(in);
         case Tag::introduce: return read_introduce(in);

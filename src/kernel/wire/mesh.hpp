@@ -11,9 +11,8 @@
 //   Ping               nonce u64, context
 //   Pong               nonce u64, context, times
 //   Echo               bytes
-//   AdmissionFrame     bytes
+//   ServiceFrame       kind u8, message (bytes), context
 //   SyncTurn           lists of ranges, wanted ids, signed messages and tombstones (id, sequence); context
-//   Resolve, Resolved  see resolve.hpp
 //   ObservedAddress    an address: `00`, 4 bytes and port u16, or `01`, 16 bytes and port
 //   PunchMe            id, list of addresses, optionally ports u8
 //   Introduce          id, list of addresses
@@ -43,7 +42,6 @@
 #include "base/wire/trace_codec.hpp"
 #include "kernel/wire/digest.hpp"
 #include "kernel/wire/release.hpp"
-#include "kernel/wire/resolve.hpp"
 #include "net/wire/outer_ports.hpp"
 
 namespace grapevine::wire {
@@ -53,7 +51,7 @@ inline constexpr std::size_t kMeshFrameMax = 64U * 1024U;  // Bytes of one paylo
 inline constexpr std::size_t kMeshSmallFrameMax = 1024;    // The limit for frame types that have no specific one.
 // The only reason that an outsider is given, so that guessing reveals nothing.
 inline constexpr std::string_view kDenialText = "not admitted";
-inline constexpr std::size_t kAdmissionMessageMax = 60U * 1024U;
+inline constexpr std::size_t kServiceMessageMax = 60U * 1024U;
 inline constexpr std::size_t kEchoMax = 32U * 1024U;
 inline constexpr std::size_t kPunchAddrsMax = 16;  // As many as a dial tries at once.
 inline constexpr std::size_t kRefusalTextMax = 256;
@@ -126,9 +124,16 @@ struct SyncTurn {  // Tag 0x20.
     friend bool operator==(const SyncTurn&, const SyncTurn&) = default;
 };
 
-struct AdmissionFrame {   // Tag 0x04.
-    base::Bytes message;  // Unexamined, at most kAdmissionMessageMax (admission_messages.hpp).
-    friend bool operator==(const AdmissionFrame&, const AdmissionFrame&) = default;
+// A message of a service, which the kernel passes on without decoding it. Each service declares its kinds beside its
+// formats. A node that has no service for the kind resets the stream.
+struct ServiceFrame {  // Tag 0x04.
+    // Kinds from this one on count as the application's traffic, and those below it as upkeep.
+    static constexpr std::uint8_t kFirstDataKind = 0x40;
+
+    std::uint8_t kind = 0;
+    base::Bytes message;  // At most kServiceMessageMax.
+    base::TraceContext context{};
+    friend bool operator==(const ServiceFrame&, const ServiceFrame&) = default;
 };
 
 // The receiver's address as the sender sees it, which a node behind a NAT cannot otherwise know. Sent once per new
@@ -173,8 +178,14 @@ struct Located {                              // Tag 0x17.
 // The nonce of an internal Ping, whose only purpose is to make two nodes exchange hellos.
 inline constexpr std::uint64_t kGreetingNonce = 0;
 
-using MeshFrame = std::variant<Hello, Refused, Ping, Pong, Echo, SyncTurn, Resolve, Resolved, ObservedAddress, PunchMe,
-                               Introduce, Locate, Located, AdmissionFrame>;
+using MeshFrame = std::variant<Hello, Refused, Ping, Pong, Echo, SyncTurn, ObservedAddress, PunchMe, Introduce, Locate,
+                               Located, ServiceFrame>;
+
+// Returns the frame if it is a ServiceFrame of this kind, or null.
+inline const ServiceFrame* service_frame(const MeshFrame& frame, std::uint8_t kind) {
+    const auto* found = std::get_if<ServiceFrame>(&frame);
+    return found != nullptr && found->kind == kind ? found : nullptr;
+}
 
 // The caller must respect the limits above. A SyncTurn can exceed kMeshFrameMax even with each list within its limit,
 // and the peer would refuse it, so check payload_size() too.

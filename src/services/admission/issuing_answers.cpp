@@ -73,18 +73,18 @@ wire::TicketAnswer Issuing::with_issuers(wire::TicketAnswer answer) const {
 }
 
 std::optional<node::Terms> Issuing::terms(const wire::MeshFrame& frame) const {
-    const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
+    const auto* own = wire::service_frame(frame, wire::kAdmissionKind);
     if (own == nullptr || !wire::is_admission_message<wire::RenewTicket>(own->message)) return std::nullopt;
     return node::Terms{node::FrameClass::ticket, true};
 }
 
 void Issuing::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,
                        node::Work& work) {
-    const auto message = wire::decode_admission_message(std::get<wire::AdmissionFrame>(frame).message);
+    const auto message = wire::decode_admission_message(std::get<wire::ServiceFrame>(frame).message);
     if (!message) return work.tell(node::EndExchange{exchange, node::EndCause::violated, message.error().message});
     const auto answer = renew(from.id, std::get<wire::RenewTicket>(*message).ticket);
     if (!answer) return work.tell(node::EndExchange{exchange, node::EndCause::refused});
-    work.tell(node::SendFrame{exchange, wire::AdmissionFrame{wire::encode_admission_message(*answer)}});
+    work.tell(node::SendFrame{exchange, wire::admission_frame(*answer)});
 }
 
 }  // namespace grapevine::services

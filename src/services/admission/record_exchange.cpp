@@ -11,10 +11,6 @@ namespace {
 
 constexpr std::uint8_t kStoredRecordsVersion = 1;
 
-wire::AdmissionFrame record_frame(const wire::AdmissionMessage& message) {
-    return {wire::encode_admission_message(message)};
-}
-
 }  // namespace
 
 base::Result<StoredRecords> decode_stored_records(base::ByteView bytes) {
@@ -114,7 +110,7 @@ std::uint64_t RecordExchange::fingerprint(std::string_view mesh) const {
 void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::SessionChoice session) {
     const node::ExchangeId exchange = work_.next_exchange();
     const wire::OfferRecords message{offer.own_mesh, fingerprint(offer.own_mesh)};
-    work_.tell(node::BeginExchange{exchange, peer, record_frame(message), node::Last::no, session});
+    work_.tell(node::BeginExchange{exchange, peer, wire::admission_frame(message), node::Last::no, session});
     offers_[exchange] = std::move(offer);
 }
 
@@ -140,7 +136,7 @@ void RecordExchange::offer_to_mesh(const std::string& mesh) {
 }
 
 std::optional<node::Terms> RecordExchange::terms(const wire::MeshFrame& frame) const {
-    const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
+    const auto* own = wire::service_frame(frame, wire::kAdmissionKind);
     if (own == nullptr) return std::nullopt;
     if (!wire::is_admission_message<wire::OfferRecords, wire::KnownRecords, wire::RecordPage>(own->message))
         return std::nullopt;
@@ -149,7 +145,7 @@ std::optional<node::Terms> RecordExchange::terms(const wire::MeshFrame& frame) c
 
 void RecordExchange::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame,
                               base::TimePoint, node::Work& work) {
-    auto message = wire::decode_admission_message(std::get<wire::AdmissionFrame>(frame).message);
+    auto message = wire::decode_admission_message(std::get<wire::ServiceFrame>(frame).message);
     if (!message) return work.tell(node::EndExchange{exchange, node::EndCause::violated, message.error().message});
     const auto* offered = std::get_if<wire::OfferRecords>(&*message);
     if (offered != nullptr && !exchange.is_ours() && !fetches_.contains(exchange))
@@ -172,7 +168,7 @@ void RecordExchange::on_offer(const node::Peer& from, node::ExchangeId exchange,
     for (const admission::KeptRecord* kept : records_of(offer.mesh))
         if (known.ids.size() < wire::kKnownRecordsMax) known.ids.push_back(kept->id);
     fetches_[exchange] = false;
-    work_.tell(node::SendFrame{exchange, record_frame(known), node::Last::no});
+    work_.tell(node::SendFrame{exchange, wire::admission_frame(known), node::Last::no});
 }
 
 // Sends the records that the peer lacks, followed by an empty page as the end marker.
@@ -181,14 +177,14 @@ void RecordExchange::on_known(node::ExchangeId exchange, const Offer& offer, wir
     wire::RecordPage page;
     std::size_t bytes = 0;
     const auto send_page = [&](node::Last last) {
-        work_.tell(node::SendFrame{exchange, record_frame(std::exchange(page, {})), last});
+        work_.tell(node::SendFrame{exchange, wire::admission_frame(std::exchange(page, {})), last});
         bytes = 0;
     };
     for (const admission::KeptRecord* kept : records_of(offer.own_mesh)) {
         if (std::ranges::binary_search(known.ids, kept->id)) continue;
         page.envelopes.push_back(kept->record.envelope);
         bytes += kept->record.envelope.size() + wire::kVarint16Max;
-        const bool is_full = bytes + 2 * wire::kMeshRecordMax > wire::kAdmissionMessageMax;
+        const bool is_full = bytes + 2 * wire::kMeshRecordMax > wire::kServiceMessageMax;
         if (is_full || page.envelopes.size() == wire::kPageRecordsMax) send_page(node::Last::no);
     }
     if (!page.envelopes.empty()) send_page(node::Last::no);

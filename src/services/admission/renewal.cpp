@@ -62,9 +62,7 @@ void Renewal::plan() {
             look_after(is_first && !is_due ? kRenewalBackoffMin : kAfterRefusal);
         }
         for (const auto& [host, sessions] : hosts_)
-            work_.tell(
-                node::BeginExchange{work_.next_exchange(), host,
-                                    wire::AdmissionFrame{wire::encode_admission_message(wire::ShowTicket{own})}});
+            work_.tell(node::BeginExchange{work_.next_exchange(), host, wire::admission_frame(wire::ShowTicket{own})});
     }
     watch_issuers();
 }
@@ -115,7 +113,7 @@ void Renewal::ask() {
     std::vector<wire::EndpointAddr> issuers = issuing_.issuers();
     std::erase_if(issuers, [&](const auto& one) { return !issuing_.present_issuers().contains(one.id); });
     if (issuers.empty()) return;
-    const wire::AdmissionFrame frame{wire::encode_admission_message(wire::RenewTicket{plan_->ticket})};
+    const wire::ServiceFrame frame = wire::admission_frame(wire::RenewTicket{plan_->ticket});
     work_.tell(node::BeginExchange{work_.next_exchange(), issuers[rng_.index(issuers.size())].id, frame,
                                    node::Last::yes, node::SessionChoice::dial_again, true});
 }
@@ -159,14 +157,14 @@ void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) 
 }
 
 std::optional<node::Terms> Renewal::terms(const wire::MeshFrame& frame) const {
-    const auto* own = std::get_if<wire::AdmissionFrame>(&frame);
+    const auto* own = wire::service_frame(frame, wire::kAdmissionKind);
     return own != nullptr ? std::optional(node::Terms{node::FrameClass::ticket}) : std::nullopt;
 }
 
 // This is the last service to be offered the frame, so unknown messages from later releases arrive here.
 void Renewal::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint,
                        node::Work& work) {
-    auto message = wire::decode_admission_message(std::get<wire::AdmissionFrame>(frame).message);
+    auto message = wire::decode_admission_message(std::get<wire::ServiceFrame>(frame).message);
     if (auto* answer = message ? std::get_if<wire::TicketAnswer>(&*message) : nullptr;
         answer != nullptr && exchange.is_ours())
         return plan_ ? take(std::move(*answer)) : void();

@@ -28,9 +28,9 @@
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 #include "kernel/node/tracer.hpp"
-#include "kernel/wire/resolve.hpp"
 #include "services/delivery/core/delivery_types.hpp"
 #include "services/fabric/core/query.hpp"
+#include "services/fabric/wire/resolve.hpp"
 #include "services/topics/wire/event_batch.hpp"
 #include "telemetry/recorder.hpp"
 

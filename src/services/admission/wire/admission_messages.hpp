@@ -1,6 +1,6 @@
 #pragma once
 
-// The messages about tickets and records in a closed mesh. Each is the payload of an AdmissionFrame (mesh.hpp), or the
+// The messages about tickets and records in a closed mesh. Each is the payload of an ServiceFrame (mesh.hpp), or the
 // detail of a Refused. In postcard: the variant's index u8, then its fields in order. Bytes after the known fields are
 // ignored.
 
@@ -79,6 +79,11 @@ base::Result<AdmissionMessage> decode_admission_message(base::ByteView payload);
 template <typename... Messages>
 [[nodiscard]] bool is_admission_message(base::ByteView payload) {
     return !payload.empty() && ((payload.front() == AdmissionMessage(Messages{}).index()) || ...);
+}
+
+inline constexpr std::uint8_t kAdmissionKind = 0x01;  // Of its ServiceFrames.
+inline ServiceFrame admission_frame(const AdmissionMessage& message) {
+    return {kAdmissionKind, encode_admission_message(message)};
 }
 
 }  // namespace grapevine::wire

@@ -19,9 +19,9 @@
 #include "base/verification_memo.hpp"
 #include "kernel/wire/digest.hpp"
 #include "kernel/wire/names.hpp"
-#include "kernel/wire/resolve.hpp"
 #include "net/wire/addr.hpp"
 #include "services/fabric/core/fabric_types.hpp"
+#include "services/fabric/wire/resolve.hpp"
 
 namespace grapevine::fabric {
 

@@ -6,7 +6,7 @@
 
 #include "base/overloaded.hpp"
 #include "kernel/wire/names.hpp"
-#include "kernel/wire/resolve.hpp"
+#include "services/fabric/wire/resolve.hpp"
 
 namespace grapevine::services {
 
@@ -181,7 +181,7 @@ void Lookup::carry_out(fabric::ResolverEffects& effects) {
                        [&](fabric::Answer& e) {
                            spans_.query_answered(e.ref, e.resolved);
                            theirs_.erase(node::ExchangeId{e.ref.value});
-                           work_.tell(node::SendFrame{node::ExchangeId{e.ref.value}, std::move(e.resolved)});
+                           work_.tell(node::SendFrame{node::ExchangeId{e.ref.value}, wire::frame_of(e.resolved)});
                        },
                        [&](fabric::Done& e) { on_done(e); },
                        [&](fabric::Lied& e) { report_(std::move(e)); },
@@ -199,7 +199,8 @@ void Lookup::send(fabric::SendQuery& query) {
     ours_[exchange] = query.id;
     by_try_[query.id] = exchange;
     const wire::Resolve resolve{query.name, query.hops, spans_.asking(query.name)};
-    work_.tell(node::BeginExchange{exchange, query.to.id, resolve, node::Last::yes, node::SessionChoice::dial_again});
+    work_.tell(node::BeginExchange{exchange, query.to.id, wire::frame_of(resolve), node::Last::yes,
+                                   node::SessionChoice::dial_again});
 }
 
 void Lookup::drop(fabric::TryId query) {
@@ -210,25 +211,31 @@ void Lookup::drop(fabric::TryId query) {
 }
 
 std::optional<node::Terms> Lookup::terms(const wire::MeshFrame& frame) const {
-    if (std::holds_alternative<wire::Resolve>(frame)) return node::Terms{node::FrameClass::lookup};
-    return std::holds_alternative<wire::Resolved>(frame) ? std::optional(node::Terms{}) : std::nullopt;
+    if (wire::service_frame(frame, wire::kResolveKind) != nullptr) return node::Terms{node::FrameClass::lookup};
+    return wire::service_frame(frame, wire::kResolvedKind) != nullptr ? std::optional(node::Terms{}) : std::nullopt;
 }
 
 void Lookup::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                       node::Work& work) {
-    if (const auto* query = std::get_if<wire::Resolve>(&frame)) {
-        if (!theirs_.insert(exchange).second)
-            return work.tell(
-                node::EndExchange{exchange, node::EndCause::violated, "a query on a stream that is in use"});
+    const auto violate = [&](std::string rule) {
+        work.tell(node::EndExchange{exchange, node::EndCause::violated, std::move(rule)});
+    };
+    const auto& own = std::get<wire::ServiceFrame>(frame);
+    if (own.kind == wire::kResolveKind) {
+        const auto query = wire::decode_resolve(own);
+        if (!query) return violate(query.error().message);
+        if (!theirs_.insert(exchange).second) return violate("a query on a stream that is in use");
         ++served_;
         const fabric::AskRef ref{exchange.value};
         spans_.query_came(from.id, ref, *query, now);
         return fabric_.resolver().on_query(from.id, ref, query->name, query->hops, now, resolver_wants_);
     }
+    const auto answer = wire::decode_resolved(own);
+    if (!answer) return violate(answer.error().message);
     const auto asked = ours_.extract(exchange);
-    if (asked.empty()) return work.tell(node::EndExchange{exchange, node::EndCause::violated, "an unsolicited answer"});
+    if (asked.empty()) return violate("an unsolicited answer");
     by_try_.erase(asked.mapped());
-    fabric_.resolver().on_answer(asked.mapped(), std::get<wire::Resolved>(frame), now, resolver_wants_);
+    fabric_.resolver().on_answer(asked.mapped(), *answer, now, resolver_wants_);
 }
 
 void Lookup::on_exchange_over(const base::EndpointId& peer, node::ExchangeId exchange, std::string_view,

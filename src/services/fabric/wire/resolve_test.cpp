@@ -1,4 +1,4 @@
-#include "kernel/wire/resolve.hpp"
+#include "services/fabric/wire/resolve.hpp"
 
 #include <gtest/gtest.h>
 #include <rapidcheck.h>
@@ -16,20 +16,30 @@ using testing::hex;
 
 template <typename Frame>
 base::Bytes bytes_of(const Frame& frame) {
-    Writer out;
-    write(out, frame);
-    return out.take();
+    return frame_of(frame).message;
 }
 
 base::Result<Resolve> resolve_of(base::ByteView bytes) {
-    Reader in("resolve", bytes);
-    Resolve resolve = read_resolve(in);
-    return in.finish(std::move(resolve));
+    return decode_resolve({kResolveKind, {bytes.begin(), bytes.end()}});
 }
 base::Result<Resolved> resolved_of(base::ByteView bytes) {
-    Reader in("resolved", bytes);
-    Resolved resolved = read_resolved(in);
-    return in.finish(std::move(resolved));
+    return decode_resolved({kResolvedKind, {bytes.begin(), bytes.end()}});
+}
+
+Resolve any_resolve(base::Rng& rng) {
+    return {testing::any_name(rng) + "." + testing::any_name(rng), static_cast<std::uint8_t>(rng.next()),
+            testing::any_context(rng)};
+}
+
+Resolved any_resolved(base::Rng& rng) {
+    Resolved resolved;
+    resolved.code = static_cast<ResolveCode>(rng.below(kResolveCodes));
+    for (std::size_t left = rng.index(7); left > 0; --left)
+        resolved.digests.push_back({static_cast<std::uint32_t>(rng.next()), base::Bytes(rng.index(400), 7)});
+    resolved.text = testing::any_name(rng);
+    resolved.context = testing::any_context(rng);
+    resolved.times = testing::any_times(rng);
+    return resolved;
 }
 
 Resolve query() {
@@ -47,8 +57,8 @@ TEST(Resolve, BytesOfAQueryArePinned) {
     EXPECT_EQ(resolve_of(hex(kQueryHex)), query());
     Resolve traced = query();
     traced.context = testing::sampled_context();
-    EXPECT_EQ(bytes_of(traced), hex(concat({kQueryHex, testing::kContextHex})));
-    EXPECT_EQ(resolve_of(hex(concat({kQueryHex, testing::kContextHex}))), traced);
+    EXPECT_EQ(encode(frame_of(traced)), hex(concat({"04 32 40 0e", kQueryHex, testing::kContextHex})));
+    EXPECT_EQ(decode_resolve(frame_of(traced)), traced);
 }
 
 TEST(Resolved, BytesOfAnAnswerArePinned) {
@@ -97,7 +107,7 @@ TEST(Resolved, TheLargestFitsAFrame) {
     largest.context = testing::sampled_context();
     largest.times = AnswerTimes{~std::uint64_t{0}, ~std::uint64_t{0}};
     const base::Bytes bytes = bytes_of(largest);
-    EXPECT_LE(bytes.size(), kMeshFrameMax);
+    EXPECT_LE(bytes.size(), kServiceMessageMax);
     EXPECT_EQ(resolved_of(bytes), largest);
 }
 
@@ -117,9 +127,9 @@ TEST(Resolved, EveryCodeHasAName) {
 TEST(Resolve, RoundTrips) {
     EXPECT_TRUE(rc::check([](std::uint64_t seed) {
         base::Rng rng(seed);
-        const Resolve asked = testing::any_resolve(rng);
-        RC_ASSERT(resolve_of(bytes_of(asked)) == asked);
-        const Resolved answered = testing::any_resolved(rng);
+        const Resolve asked = any_resolve(rng);
+        RC_ASSERT(decode_resolve(frame_of(asked)) == asked);
+        const Resolved answered = any_resolved(rng);
         RC_ASSERT(resolved_of(bytes_of(answered)) == answered);
     }));
 }

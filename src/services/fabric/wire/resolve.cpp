@@ -1,9 +1,9 @@
-#include "kernel/wire/resolve.hpp"
+#include "services/fabric/wire/resolve.hpp"
 
 #include <algorithm>
 
+#include "base/wire/postcard.hpp"
 #include "kernel/wire/digest.hpp"
-#include "kernel/wire/mesh.hpp"
 
 namespace grapevine::wire {
 
@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kResolvedMax = 1 + 1 + kResolvedDigestsMax * (kVarint32Max + 2 + kSignedMessageMax) + 2 +
                                      kResolveTextMax + kContextBytes + 1 + 2 * sizeof(std::uint64_t);
-static_assert(kResolvedMax <= kMeshFrameMax);
+static_assert(kResolvedMax <= kServiceMessageMax);
 
 std::string read_printable(Reader& in, std::string_view field, std::size_t limit) {
     std::string text = base::to_text(in.bytes(field, limit));
@@ -48,13 +48,15 @@ std::string_view name(ResolveCode code) {
     return "unknown";
 }
 
-void write(Writer& out, const Resolve& resolve) {
+ServiceFrame frame_of(const Resolve& resolve) {
+    Writer out;
     out.text(resolve.name);
     out.u8(resolve.hops);
-    write_context(out, resolve.context);
+    return {kResolveKind, out.take(), resolve.context};
 }
 
-void write(Writer& out, const Resolved& resolved) {
+ServiceFrame frame_of(const Resolved& resolved) {
+    Writer out;
     out.u8(static_cast<std::uint8_t>(resolved.code));
     out.varint(resolved.digests.size());
     for (const auto& digest : resolved.digests) {
@@ -63,18 +65,21 @@ void write(Writer& out, const Resolved& resolved) {
     }
     out.text(resolved.text);
     write_answer(out, resolved.context, resolved.times);
+    return {kResolvedKind, out.take()};
 }
 
-Resolve read_resolve(Reader& in) {
+base::Result<Resolve> decode_resolve(const ServiceFrame& frame) {
+    Reader in("resolve", frame.message);
     Resolve resolve;
     resolve.name = read_printable(in, "name", kResolveNameMax);
     if (resolve.name.empty()) in.fail("name", "must not be empty");
     resolve.hops = in.u8("hops");
-    resolve.context = read_context(in);
-    return resolve;
+    resolve.context = frame.context;
+    return in.finish(std::move(resolve));
 }
 
-Resolved read_resolved(Reader& in) {
+base::Result<Resolved> decode_resolved(const ServiceFrame& frame) {
+    Reader in("resolved", frame.message);
     Resolved resolved;
     resolved.code = static_cast<ResolveCode>(
         in.discriminant_or("code", kResolveCodes, static_cast<std::uint32_t>(ResolveCode::unreachable)));
@@ -82,7 +87,7 @@ Resolved read_resolved(Reader& in) {
     resolved.text = read_printable(in, "text", kResolveTextMax);
     resolved.context = read_context(in);
     resolved.times = read_answer_times(in);
-    return resolved;
+    return in.finish(std::move(resolved));
 }
 
 }  // namespace grapevine::wire

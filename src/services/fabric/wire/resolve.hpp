@@ -3,7 +3,7 @@
 // The frames of a name lookup on ALPN grapevine/mesh/1. Each lookup has its own stream. Resolve is answered with
 // Resolved, or with Refused (kernel/wire/mesh.hpp).
 //
-//   Resolve   name, hops u8, context
+//   Resolve   name, hops u8; its context is that of its ServiceFrame
 //   Resolved  code u8, list of (age u32, envelope), text, context, times
 //
 // Bytes after the known fields are ignored. base/wire/trace_codec.hpp describes the context and the times.
@@ -21,13 +21,13 @@
 
 #include "base/bytes.hpp"
 #include "base/trace_context.hpp"
-#include "base/wire/postcard.hpp"
 #include "base/wire/trace_codec.hpp"
+#include "kernel/wire/mesh.hpp"
 
 namespace grapevine::wire {
 
-inline constexpr std::uint8_t kResolveTag = 0x21;
-inline constexpr std::uint8_t kResolvedTag = 0x22;
+inline constexpr std::uint8_t kResolveKind = ServiceFrame::kFirstDataKind;
+inline constexpr std::uint8_t kResolvedKind = kResolveKind + 1;
 inline constexpr std::size_t kResolveNameMax = 200;  // Bytes; the longest name has 192.
 inline constexpr std::size_t kResolvedDigestsMax = 16;
 inline constexpr std::size_t kResolveTextMax = 256;
@@ -67,10 +67,10 @@ struct Resolved {
     friend bool operator==(const Resolved&, const Resolved&) = default;
 };
 
-// Payload codecs. The caller must respect the limits above, which keep a payload within kMeshFrameMax.
-void write(Writer& out, const Resolve& resolve);
-void write(Writer& out, const Resolved& resolved);
-Resolve read_resolve(Reader& in);
-Resolved read_resolved(Reader& in);
+// The caller must respect the limits above, which keep a message within kServiceMessageMax.
+ServiceFrame frame_of(const Resolve& resolve);
+ServiceFrame frame_of(const Resolved& resolved);
+base::Result<Resolve> decode_resolve(const ServiceFrame& frame);
+base::Result<Resolved> decode_resolved(const ServiceFrame& frame);
 
 }  // namespace grapevine::wire
