@@ -4,7 +4,6 @@
 //
 // Nothing can be asked of its nodes, which do not exist.
 
-#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <string>
@@ -87,7 +86,7 @@ int run(const Arguments& arguments) {
     fabric.begin((*console)->input(), (*console)->moment());
     const std::uint64_t changes = std::max<std::uint64_t>(1, arguments.number("--changes"));
     const Churn churn(runtime, **console, fabric, std::chrono::nanoseconds(std::chrono::seconds(1)) / changes);
-    runtime.on_signal({SIGINT, SIGTERM}, [&](int) { runtime.stop(); });
+    runtime.on_signal({io::Signal::interrupt, io::Signal::terminate}, [&](io::Signal) { runtime.stop(); });
     const std::string& url = (*console)->record().url;
     std::printf("{\"url\":\"%s\",\"link\":\"%s%s\"}\n", url.c_str(), url.c_str(), fragment.c_str());
     std::fflush(stdout);

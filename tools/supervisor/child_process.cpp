@@ -110,8 +110,8 @@ void ChildProcess::on_exit() {
     handlers.on_exit(status);
 }
 
-void ChildProcess::signal(int number) const {
-    if (running()) io::send_signal(process_, number);
+void ChildProcess::signal(io::Signal signal) const {
+    if (running()) io::send_signal(process_, signal);
 }
 
 std::optional<bool> ChildProcess::stop_since() const {
@@ -120,9 +120,9 @@ std::optional<bool> ChildProcess::stop_since() const {
 
 void ChildProcess::terminate(base::Duration grace) {
     if (!running() || kill_task_.is_pending()) return;
-    signal(SIGTERM);
-    signal(SIGCONT);  // A stopped process cannot handle SIGTERM.
-    kill_task_.after(runtime_, grace, {}, [this] { signal(SIGKILL); });
+    signal(io::Signal::terminate);
+    signal(io::Signal::resume);  // A stopped process cannot handle SIGTERM.
+    kill_task_.after(runtime_, grace, {}, [this] { signal(io::Signal::kill); });
 }
 
 }  // namespace grapevine::apps

@@ -52,7 +52,7 @@ public:
     [[nodiscard]] bool running() const { return process_.pid != 0; }
     [[nodiscard]] int pid() const { return process_.pid; }  // 0 once it has been waited for.
     [[nodiscard]] base::TimePoint started() const { return started_; }
-    void signal(int number) const;
+    void signal(io::Signal signal) const;
     // Returns true if the child was stopped since the last call, false if it was continued, and nullopt if neither.
     [[nodiscard]] std::optional<bool> stop_since() const;
     // SIGTERM, and SIGKILL after `grace`. Once; more calls do nothing.

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <cerrno>
-#include <csignal>
 #include <fstream>
 #include <functional>
 #include <iterator>
@@ -51,7 +50,7 @@ TEST_F(ChildProcessTest, SaysItsFirstLineAndHowItEnded) {
     EXPECT_FALSE(child->running());
     EXPECT_EQ(child->pid(), 0);
     EXPECT_EQ(logged(), "trouble\ngrapevine up: ended, exit code 3\n");
-    child->signal(SIGKILL);  // Reaches nobody.
+    child->signal(io::Signal::kill);  // Reaches nobody.
     child->terminate();
 }
 

@@ -1,7 +1,6 @@
 #include "tools/supervisor/console_child.hpp"
 
 #include <algorithm>
-#include <csignal>
 #include <cstdlib>
 #include <utility>
 
@@ -44,7 +43,7 @@ void ConsoleChild::begin() {
     timer_.after(runtime_, kReadyWithin, {}, [this] {
         choice_ = Choice::made;
         say_("console: was not ready in time; continuing without it");
-        process_->signal(SIGKILL);
+        process_->signal(io::Signal::kill);
         decide();
     });
 }

@@ -1,7 +1,6 @@
 #include "tools/supervisor/supervisor.hpp"
 
 #include <algorithm>
-#include <csignal>
 #include <utility>
 
 #include "base/encoding.hpp"
@@ -88,7 +87,7 @@ Supervisor::Supervisor(io::Runtime& runtime, std::filesystem::path programs, Lis
 // All are killed before the first is waited for.
 Supervisor::~Supervisor() {
     for (auto& [id, entry] : entries_)
-        if (entry->process) entry->process->signal(SIGKILL);
+        if (entry->process) entry->process->signal(io::Signal::kill);
 }
 
 std::vector<std::string> Supervisor::command_of(const NodeSpec& spec, const Seeds& seeds) const {
@@ -254,7 +253,7 @@ void Supervisor::begin_end(Entry& entry, Intent intent) {
     child.intent = intent;
     if (child.state == ChildState::waiting) return end_without_process(entry, "before it was started");
     const bool first = std::exchange(child.state, ChildState::stopping) != ChildState::stopping;
-    intent == Intent::kill ? entry.process->signal(SIGKILL) : entry.process->terminate();
+    intent == Intent::kill ? entry.process->signal(io::Signal::kill) : entry.process->terminate();
     if (first) listener_(child, Event::stopping);
 }
 
@@ -286,7 +285,7 @@ base::Status Supervisor::wedge(ChildId id) {
     Entry* found = entry(id);
     if (found == nullptr) return base::fail(base::ErrorCode::not_found, "node: is forgotten");
     if (auto possible = can_wedge(found->child); !possible) return possible;
-    found->process->signal(SIGSTOP);
+    found->process->signal(io::Signal::stop);
     found->child.state = ChildState::wedged;
     listener_(found->child, Event::wedged);
     return {};
@@ -296,7 +295,7 @@ base::Status Supervisor::resume(ChildId id) {
     Entry* found = entry(id);
     if (found == nullptr) return base::fail(base::ErrorCode::not_found, "node: is forgotten");
     if (auto possible = can_resume(found->child); !possible) return possible;
-    found->process->signal(SIGCONT);
+    found->process->signal(io::Signal::resume);
     found->child.state = ChildState::ready;
     listener_(found->child, Event::resumed);
     return {};

@@ -42,7 +42,7 @@ void TestCatalogue::ask(Ready ready) {
         ChildProcess::start(runtime_, {program_.string(), "test", "ls", "--json"}, log_, std::move(handlers));
     if (!process) return settle(process.error().message);
     process_ = std::move(*process);
-    late_.after(runtime_, kWithin, {}, [this] { process_->signal(SIGKILL); });
+    late_.after(runtime_, kWithin, {}, [this] { process_->signal(io::Signal::kill); });
 }
 
 void TestCatalogue::settle(std::string why) {

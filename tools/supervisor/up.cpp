@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <memory>
 #include <optional>
 #include <string>
@@ -54,7 +53,7 @@ public:
                    [this](Cluster::Event event, const Child* child) { on_event(event, child); }) {}
 
     int run() {
-        runtime_.on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int) { on_signal(); });
+        runtime_.on_signal(io::kEndSignals, [this](io::Signal) { on_signal(); });
         if (options_.console) {
             console_.emplace(runtime_, console_config(), [this](const std::string& line) { say(line); });
             console_->start([this] { boot(); });

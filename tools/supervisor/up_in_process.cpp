@@ -1,6 +1,5 @@
 #include "tools/supervisor/up_in_process.hpp"
 
-#include <csignal>
 #include <optional>
 #include <string>
 
@@ -29,8 +28,8 @@ public:
     explicit UpInProcess(const UpOptions& options) : options_(options), plan_(*options.in_process) {}
 
     int run() {
-        runtime_.on_signal({SIGINT, SIGTERM, SIGHUP},
-                           [this](int) { stop(options_.duration ? verdict() : cli::Exit::done); });
+        runtime_.on_signal(io::kEndSignals,
+                           [this](io::Signal) { stop(options_.duration ? verdict() : cli::Exit::done); });
         if (options_.json) states_.emplace(runtime_, io::kStdout);
         cluster_.emplace(plan_, options_.cluster.root, io::usable_cores());
         if (const auto seconds = cluster_->probe_interval().count(); seconds > 1)

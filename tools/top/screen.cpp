@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <csignal>
 #include <utility>
 
 #include "cli/shared/terminal.hpp"
@@ -130,7 +129,7 @@ void TopScreen::forget() {
 
 void TopScreen::suspend() {
     leave();
-    std::raise(SIGSTOP);
+    io::stop_this_process();
     enter();
 }
 

@@ -1,7 +1,6 @@
 // `grapevine top`: a live view of all meshes in the terminal.
 
 #include <algorithm>
-#include <csignal>
 #include <memory>
 #include <optional>
 #include <string>
@@ -81,8 +80,9 @@ private:
         if (auto started = feed_.start(); !started) return started;
         supervisor_.start({&world_, [this] { return moment(); }, [this] { changed(); }});
         if (screen_) {
-            runtime_.on_signal({SIGINT, SIGTERM, SIGHUP, SIGTSTP, SIGCONT, SIGWINCH},
-                               [this](int signal) { on_signal(signal); });
+            runtime_.on_signal({io::Signal::interrupt, io::Signal::terminate, io::Signal::hangup, io::Signal::suspend,
+                                io::Signal::resume, io::Signal::resize},
+                               [this](io::Signal signal) { on_signal(signal); });
             tick();
         } else {
             deadline_.after(runtime_, kOnceWithin, {}, [this] { report(); });
@@ -176,11 +176,11 @@ private:
         draw_within(kAnswerEvery);
     }
 
-    void on_signal(int signal) {
+    void on_signal(io::Signal signal) {
         switch (signal) {
-            case SIGTSTP: screen_->suspend(); break;
-            case SIGCONT: screen_->resume(); break;
-            case SIGWINCH: break;
+            case io::Signal::suspend: screen_->suspend(); break;
+            case io::Signal::resume: screen_->resume(); break;
+            case io::Signal::resize: break;
             default: end(); return;
         }
         draw_within(kAnswerEvery);

@@ -1,4 +1,3 @@
-#include <csignal>
 #include <source_location>
 #include <utility>
 
@@ -38,9 +37,10 @@ void Loop::after(std::chrono::nanoseconds delay, std::function<void()> work) {
 
 void Loop::on_terminate(std::function<void(int)> handler) {
     runtime_->check_thread(std::source_location::current());
-    runtime_->on_signal({SIGINT, SIGTERM}, [this, handler = std::move(handler)](int signal) {
-        run_user_code(*runtime_, "Loop::on_terminate", [&] { handler(signal); });
-    });
+    runtime_->on_signal({io::Signal::interrupt, io::Signal::terminate},
+                        [this, handler = std::move(handler)](io::Signal signal) {
+                            run_user_code(*runtime_, "Loop::on_terminate", [&] { handler(io::number_of(signal)); });
+                        });
 }
 
 io::Runtime& Loop::runtime() {

@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <chrono>
 #include <climits>
-#include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -112,8 +111,8 @@ public:
           has_terminal_(io::has_controlling_terminal()) {
         for (const char* name : {"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"})
             io::unset_variable(name);  // They are not for the processes that this one starts.
-        loop_.runtime().on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int signal) {
-            signal == SIGHUP && !has_terminal_ ? reload() : on_terminate();
+        loop_.runtime().on_signal(io::kEndSignals, [this](io::Signal signal) {
+            signal == io::Signal::hangup && !has_terminal_ ? reload() : on_terminate();
         });
     }
 

@@ -5,7 +5,6 @@
 // by line, as text or JSON.
 
 #include <algorithm>
-#include <csignal>
 #include <deque>
 #include <map>
 #include <memory>
@@ -134,7 +133,7 @@ public:
     Ls& operator=(const Ls&) = delete;
 
     int run() {
-        if (watch_) runtime_.on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int) { end(0); });
+        if (watch_) runtime_.on_signal(io::kEndSignals, [this](io::Signal) { end(0); });
         look();
         runtime_.run();
         return code_;

@@ -1,6 +1,5 @@
 // `grapevine relay`: a relay for nodes that cannot reach each other directly.
 
-#include <csignal>
 #include <memory>
 #include <set>
 #include <string>
@@ -182,8 +181,8 @@ int run_relay(const cli::Parsed& parsed) {
     // At boot, addresses may come after this start.
     const io::InterfaceWatch interfaces(runtime, [&] { name_by_addresses(parsed, host); });
     bool ending = false;
-    runtime.on_signal({SIGINT, SIGTERM, SIGHUP}, [&](int signal) {
-        if (signal == SIGHUP) {
+    runtime.on_signal(io::kEndSignals, [&](io::Signal signal) {
+        if (signal == io::Signal::hangup) {
             host.refresh_certificate();
             return reload_access(parsed, host, runtime.log());
         }

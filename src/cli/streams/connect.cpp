@@ -2,7 +2,6 @@
 
 #include <array>
 #include <chrono>
-#include <csignal>
 #include <map>
 #include <optional>
 
@@ -107,7 +106,7 @@ public:
         if (!connection) return tl::unexpected(connection.error());
         connection_ = *connection;
         host_->touch();
-        runtime_.on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int) {
+        runtime_.on_signal(io::kEndSignals, [this](io::Signal) {
             io::note_end_asked();
             on_terminate();
         });

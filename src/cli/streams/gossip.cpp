@@ -1,6 +1,5 @@
 // `grapevine iroh gossip`: the C++ counterpart of iroh-gossip's chat example.
 
-#include <csignal>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -47,7 +46,7 @@ public:
         emit(endpoint_ready_line(endpoint_->id(), endpoint_->ticket(), endpoint_->addresses()));
         input_.emplace(loop_.runtime(), io::kStdin, [this](std::string_view data) { on_input(data); });
         neighbors_ == 0 ? input_->pause() : input_->resume();
-        loop_.runtime().on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int) {
+        loop_.runtime().on_signal(io::kEndSignals, [this](io::Signal) {
             io::note_end_asked();
             on_terminate();
         });

@@ -1,7 +1,6 @@
 // `grapevine iroh listen`: an endpoint that echoes, or one stream joined to standard input and output.
 
 #include <compare>
-#include <csignal>
 #include <map>
 #include <optional>
 #include <set>
@@ -183,7 +182,7 @@ public:
         host_ = std::move(*host);
         echo_.emplace(*host_);
         settings.relays.empty() ? announce() : announce_once_online(host_->now() + kOnlineWithin);
-        runtime_.on_signal({SIGINT, SIGTERM, SIGHUP}, [this](int) {
+        runtime_.on_signal(io::kEndSignals, [this](io::Signal) {
             io::note_end_asked();
             on_terminate();
         });

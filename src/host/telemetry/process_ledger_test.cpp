@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <csignal>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -57,7 +56,7 @@ TEST(ProcessLedger, KnowsWhatTheLoopOpensForItself) {
     {
         Runtime runtime;
         expect_agreement("a loop");
-        runtime.on_signal({SIGUSR1}, [](int) {});
+        runtime.on_signal({Signal::resize}, [](Signal) {});
         expect_agreement("its signals");
         {
             Runtime second;

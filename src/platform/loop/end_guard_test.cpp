@@ -27,7 +27,7 @@ TEST_F(EndGuardDeathTest, OneSignalEndsAProcessWhoseLoopIsStuck) {
     EXPECT_EXIT(
         {
             Runtime runtime;
-            runtime.on_signal({SIGINT, SIGTERM}, [](int) {});
+            runtime.on_signal({Signal::interrupt, Signal::terminate}, [](Signal) {});
             runtime.post([] {
                 ::raise(SIGTERM);
                 be_stuck();
@@ -42,8 +42,8 @@ TEST_F(EndGuardDeathTest, ALoopThatGetsStuckLaterIsNoticedToo) {
     EXPECT_EXIT(
         {
             Runtime runtime;
-            runtime.on_signal({SIGINT, SIGTERM},
-                              [&](int) { runtime.at(runtime.now() + 10ms, 0ms, [] { be_stuck(); }); });
+            runtime.on_signal({Signal::interrupt, Signal::terminate},
+                              [&](Signal) { runtime.at(runtime.now() + 10ms, 0ms, [] { be_stuck(); }); });
             runtime.post([] { ::raise(SIGTERM); });
             runtime.run();
         },
@@ -54,7 +54,7 @@ TEST_F(EndGuardDeathTest, ALoopThatOnlyWaitsIsNotStuck) {
     EXPECT_EXIT(
         {
             Runtime runtime;
-            runtime.on_signal({SIGINT, SIGTERM}, [&](int) {
+            runtime.on_signal({Signal::interrupt, Signal::terminate}, [&](Signal) {
                 runtime.at(runtime.now() + kEndPatience + 1s, 0ms, [&] { runtime.stop(); });
             });
             runtime.post([] { ::raise(SIGTERM); });
@@ -69,7 +69,7 @@ TEST_F(EndGuardDeathTest, IgnoredHangupsStayIgnored) {
         {
             std::signal(SIGHUP, SIG_IGN);
             Runtime runtime;
-            runtime.on_signal({SIGHUP, SIGTERM}, [&](int signal) { ::_exit(signal); });
+            runtime.on_signal({Signal::hangup, Signal::terminate}, [&](Signal signal) { ::_exit(number_of(signal)); });
             runtime.post([] {
                 ::raise(SIGHUP);
                 ::raise(SIGTERM);

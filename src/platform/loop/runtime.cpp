@@ -72,7 +72,7 @@ public:
     void wait_once(WatchId id, Descriptor::wait_type event, Work Watch::* slot, Work work);
     void set_reading(WatchId id, bool reading);
     void unwatch(WatchId id);
-    void on_signal(std::initializer_list<int> signals, std::function<void(int)> handler);
+    void on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler);
     base::TimePoint now() const { return in_turn_ ? now_ : read_clock(); }
 
     LibraryFds library_fds_;  // Outlive the context, which closes them.
@@ -117,7 +117,7 @@ private:
     std::optional<Descriptor> timer_;
     std::optional<base::TimePoint> armed_;
     std::optional<SignalSet> signals_;
-    std::function<void(int)> signal_handler_;
+    std::function<void(Signal)> signal_handler_;
     SignalEcho echo_;
 };
 
@@ -322,10 +322,11 @@ void Runtime::Impl::unwatch(WatchId id) {
     watches_.erase(it);
 }
 
-void Runtime::Impl::on_signal(std::initializer_list<int> signals, std::function<void(int)> handler) {
+void Runtime::Impl::on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler) {
     signal_fds_.emplace();
     signals_.emplace(context_.get_executor());
-    for (const int signal : signals) {
+    for (const Signal wanted : signals) {
+        const int signal = number_of(wanted);
         if (!stays_ignored(signal)) {
             signals_->add(signal);
             guard_end(signal);
@@ -341,7 +342,7 @@ void Runtime::Impl::wait_signal() {
         if (error) return;
         wait_signal();
         turn([this, signal] {
-            if (!echo_.is_echo(signal, now_)) signal_handler_(signal);
+            if (!echo_.is_echo(signal, now_)) signal_handler_(signal_of(signal));
         });
     });
 }
@@ -437,7 +438,7 @@ base::Result<FdWatch> Runtime::watch(int fd, Work readable) {
     if (!id) return tl::unexpected(id.error());
     return FdWatch(*this, *id);
 }
-void Runtime::on_signal(std::initializer_list<int> signals, std::function<void(int)> handler) {
+void Runtime::on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler) {
     impl_->on_signal(signals, std::move(handler));
 }
 base::TimePoint Runtime::now() const {

@@ -33,6 +33,7 @@
 #include "platform/log/log.hpp"
 #include "platform/loop/loop_lag.hpp"
 #include "platform/loop/loop_owner.hpp"
+#include "platform/process/signals.hpp"
 #include "telemetry/ledger.hpp"
 
 namespace boost::asio {
@@ -126,7 +127,7 @@ public:
     // Calls `handler` in a turn for each of the signals, instead of their default action. Once per runtime.
     // SIGINT and SIGHUP that the process was started to ignore (nohup) stay ignored. After SIGINT or SIGTERM the
     // process ends even if the loop is stuck (end_guard.hpp).
-    void on_signal(std::initializer_list<int> signals, std::function<void(int)> handler);
+    void on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler);
 
     // The time at which this turn began; outside a turn, the time now.
     [[nodiscard]] base::TimePoint now() const;

@@ -1,7 +1,6 @@
 #include "platform/loop/runtime.hpp"
 
 #include <array>
-#include <csignal>
 #include <thread>
 #include <vector>
 
@@ -231,13 +230,13 @@ TEST(Runtime, PostAndStopWorkFromOtherThreads) {
 TEST(Runtime, SignalsBecomeCallbacks) {
     Runtime runtime;
     int seen = 0;
-    runtime.on_signal({SIGUSR1}, [&](int signal) {
-        seen = signal;
+    runtime.on_signal({Signal::resize}, [&](Signal signal) {
+        seen = number_of(signal);
         runtime.stop();
     });
-    ::raise(SIGUSR1);
+    ::raise(SIGWINCH);
     runtime.run();
-    EXPECT_EQ(seen, SIGUSR1);
+    EXPECT_EQ(seen, SIGWINCH);
 }
 
 TEST(Runtime, ScratchMemoryBeginsWithAPage) {

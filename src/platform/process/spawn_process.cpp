@@ -155,8 +155,8 @@ int reap(const SpawnedProcess& process) {
     return status;
 }
 
-void send_signal(const SpawnedProcess& process, int number) {
-    ::kill(process.pid, number);
+void send_signal(const SpawnedProcess& process, Signal signal) {
+    ::kill(process.pid, number_of(signal));
 }
 
 std::optional<bool> stop_since(const SpawnedProcess& process) {

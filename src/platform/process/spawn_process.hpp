@@ -12,6 +12,7 @@
 #include "base/result.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/net/stream_io.hpp"
+#include "platform/process/signals.hpp"
 
 namespace grapevine::io {
 
@@ -33,7 +34,7 @@ base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& comma
 [[nodiscard]] bool has_exited(const SpawnedProcess& process);
 // Waits until it has ended, and returns its status.
 int reap(const SpawnedProcess& process);
-void send_signal(const SpawnedProcess& process, int number);
+void send_signal(const SpawnedProcess& process, Signal signal);
 // True if it was stopped since the last call, false if it was continued.
 [[nodiscard]] std::optional<bool> stop_since(const SpawnedProcess& process);
 // Kills the process and its group, and waits for it. Returns its status, and sets its `pid` to 0.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <csignal>
 #include <memory>
 #include <optional>
 #include <set>
@@ -235,7 +234,7 @@ int run_console(const cli::Parsed& parsed) {
     if (const auto begun = own ? own->begin() : base::Status{}; !begun) return cli::fail_with(begun.error());
     shown.on_alert([&hook](const console::AlertNotice& notice) { hook.tell(notice); });
     supervisor.start({&shown.input(), [&shown] { return shown.moment(); }, [&shown] { shown.changed(); }});
-    runtime.on_signal({SIGINT, SIGTERM, SIGHUP}, [&](int) {
+    runtime.on_signal(io::kEndSignals, [&](io::Signal) {
         if (own)
             own->leave([&loop] { loop.stop(); });
         else

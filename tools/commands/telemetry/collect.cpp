@@ -1,8 +1,6 @@
 // `grapevine telemetry collect`: receives OTLP/HTTP into a bounded store, and serves the queries of the other telemetry
 // commands.
 
-#include <csignal>
-
 #include <boost/json/object.hpp>
 
 #include "cli/toolkit/json.hpp"
@@ -32,7 +30,7 @@ int run_collect(const cli::Parsed& parsed) {
     const auto config = collector_options(parsed, kCollectListen, kCollectStore);
     if (!config) return cli::fail_with(config.error());
     io::Runtime runtime;
-    runtime.on_signal({SIGINT, SIGTERM, SIGHUP}, [&](int) { runtime.stop(); });
+    runtime.on_signal(io::kEndSignals, [&](io::Signal) { runtime.stop(); });
     const auto collector = console::Collector::start(runtime, *config);
     if (!collector) return cli::fail_with(collector.error());
     if (!config->listen.is_loopback())
