@@ -125,8 +125,7 @@ base::Error unknown_scenario(const sim::CommandOptions& options) {
 base::Status check_scenario(const sim::CommandOptions& options) {
     const auto scenario = sim::load_scenario(options);
     if (scenario) return {};
-    const bool is_name = options.scenario.find('/') == std::string::npos && !options.scenario.ends_with(".toml");
-    const bool is_unknown = is_name && scenario.error().code == base::ErrorCode::not_found;
+    const bool is_unknown = !sim::is_file_name(options.scenario) && scenario.error().code == base::ErrorCode::not_found;
     return tl::unexpected(is_unknown ? unknown_scenario(options) : scenario.error());
 }
 
@@ -134,10 +133,7 @@ base::Result<sim::CommandOptions> options_of(const cli::Parsed& parsed) {
     sim::CommandOptions options;
     options.folder = folder_of(parsed);
     options.output = parsed.has("--json") ? sim::Output::json : sim::Output::text;
-    if (parsed.has("--list")) {
-        options.task = sim::Task::list;
-        return options;
-    }
+    if (parsed.has("--list")) return options;
     if (parsed.positionals.empty()) return base::invalid("SCENARIO: is required; see grapevine lab sim --list");
     options.scenario = parsed.positionals[0];
     if (parsed.has("--seed")) {
@@ -262,7 +258,6 @@ struct Owned {
 };
 
 base::Status check_flags(const cli::Parsed& parsed, const sim::CommandOptions& options) {
-    const std::string_view scenario = options.task == sim::Task::run ? std::string_view(options.scenario) : "";
     const Owned table[] = {
         {{"--only", "--without", "--case"},
          {sim::kWorkloadName},
@@ -276,9 +271,8 @@ base::Status check_flags(const cli::Parsed& parsed, const sim::CommandOptions& o
         {{"--for", "--jobs", "--out"}, {sim::kHuntName}, "--for, --jobs and --out: apply only to the scenario 'hunt'"},
     };
     for (const Owned& one : table) {
-        const bool is_given =
-            std::any_of(one.flags.begin(), one.flags.end(), [&](auto flag) { return parsed.has(flag); });
-        const bool is_owner = std::find(one.scenarios.begin(), one.scenarios.end(), scenario) != one.scenarios.end();
+        const bool is_given = std::ranges::any_of(one.flags, [&](auto flag) { return parsed.has(flag); });
+        const bool is_owner = std::ranges::count(one.scenarios, options.scenario) > 0;
         if (is_given && !is_owner) return base::invalid(std::string(one.error));
     }
     return {};
@@ -288,20 +282,20 @@ int run_sim(const cli::Parsed& parsed) {
     const auto options = options_of(parsed);
     if (!options) return cli::fail_with(options.error());
     if (const auto flags = check_flags(parsed, *options); !flags) return cli::fail_with(flags.error());
-    if (options->task == sim::Task::run && options->scenario == sim::kWorkloadName) {
+    if (options->scenario == sim::kWorkloadName) {
         const auto workload = workload_of(parsed, *options);
         if (!workload) return cli::fail_with(workload.error());
         return with_streams(
             [&](std::ostream& out, std::ostream&) { return sim::run_workload_command(*workload, out); });
     }
-    if (options->task == sim::Task::run && options->scenario == sim::kHuntName) return run_hunt(parsed, *options);
-    if (options->task == sim::Task::run && options->scenario == sim::kChaosName) return run_chaos(parsed, *options);
-    if (options->task == sim::Task::run && options->scenario == sim::kReachName) {
+    if (options->scenario == sim::kHuntName) return run_hunt(parsed, *options);
+    if (options->scenario == sim::kChaosName) return run_chaos(parsed, *options);
+    if (options->scenario == sim::kReachName) {
         const sim::ReachCommand reach{parsed.has("--seed") ? std::optional(options->seeds) : std::nullopt,
                                       options->output};
         return with_streams([&](std::ostream& out, std::ostream&) { return sim::run_reach_command(reach, out); });
     }
-    if (options->task == sim::Task::list) return list(*options);
+    if (parsed.has("--list")) return list(*options);
     const auto checked = check_scenario(*options);
     if (!checked) return cli::fail_with(checked.error());
     return with_streams([&](std::ostream& out, std::ostream& err) { return sim::run_command(*options, out, err); });

@@ -31,10 +31,6 @@ private:
     std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
 };
 
-bool is_file_name(std::string_view scenario) {
-    return scenario.find('/') != std::string_view::npos || scenario.ends_with(".toml");
-}
-
 int exit_code(const base::Error& error) {
     return error.code == base::ErrorCode::failed ? kExitFailed : kExitUsage;
 }
@@ -77,22 +73,11 @@ bool run_one(const Scenario& scenario, std::uint64_t seed, Output output, const 
     return figures.failures.empty();
 }
 
-int list(const CommandOptions& options, std::ostream& out, std::ostream& err) {
-    const auto names = list_scenarios(options.folder);
-    if (!names) {
-        err << "sim: " << names.error().message << "\n";
-        return kExitFailed;
-    }
-    for (const auto& name : *names) {
-        CommandOptions one = options;
-        one.scenario = name;
-        const auto scenario = load_scenario(one);
-        out << name << "  " << (scenario ? scenario->title : scenario.error().message) << "\n";
-    }
-    return 0;
-}
-
 }  // namespace
+
+bool is_file_name(std::string_view scenario) {
+    return scenario.find('/') != std::string_view::npos || scenario.ends_with(".toml");
+}
 
 std::string quote(std::string_view text) {
     std::string out = "\"";
@@ -153,7 +138,6 @@ base::Result<Scenario> load_scenario(const CommandOptions& options) {
 }
 
 int run_command(const CommandOptions& options, std::ostream& out, std::ostream& err) {
-    if (options.task == Task::list) return list(options, out, err);
     const auto scenario = load_scenario(options);
     if (!scenario) {
         err << "sim: " << scenario.error().message << "\n";

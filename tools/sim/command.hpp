@@ -25,17 +25,17 @@ struct SeedRange {
 };
 
 enum class Output : std::uint8_t { text, json };
-enum class Task : std::uint8_t { run, list };
 
 struct CommandOptions {
-    Task task = Task::run;
-    std::string scenario;  // A name in `folder`, or a file (has a slash or ends in .toml).
+    std::string scenario;  // A name in `folder`, or a file.
     std::string folder = "scenarios";
     SeedRange seeds;  // --seed N or N..M.
     Output output = Output::text;
     std::optional<std::string> trace;  // A file for the event log of the first seed.
 };
 
+// True if it has a slash or ends in .toml.
+bool is_file_name(std::string_view scenario);
 // Quotes `text` as a JSON string.
 std::string quote(std::string_view text);
 // Errors name the kind of file and its path.
