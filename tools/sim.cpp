@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <ostream>
@@ -18,9 +17,9 @@
 #include "cli/shared/programs.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/toolkit/json.hpp"
-#include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "tools/chaos/primitive.hpp"
+#include "tools/commands/chaos/arena.hpp"
 #include "tools/program.hpp"
 #include "tools/sim/chaos_command.hpp"
 #include "tools/sim/command.hpp"
@@ -211,13 +210,6 @@ int run_chaos(const cli::Parsed& parsed, const sim::CommandOptions& options) {
     return with_streams([&](std::ostream& out, std::ostream&) { return sim::run_chaos_command(command, out); });
 }
 
-volatile std::sig_atomic_t interrupted = 0;  // NOLINT: signals have nothing else.
-
-// Ctrl-C ends the run as --for does: the totals are saved and printed.
-void end_on_signals() {
-    io::on_first_interrupt([](int) { interrupted = 1; });
-}
-
 base::Result<sim::HuntCommand> hunt_of(const cli::Parsed& parsed, const sim::CommandOptions& options) {
     sim::HuntCommand hunt;
     hunt.output = options.output;
@@ -246,7 +238,7 @@ base::Result<sim::HuntCommand> hunt_of(const cli::Parsed& parsed, const sim::Com
 int run_hunt(const cli::Parsed& parsed, const sim::CommandOptions& options) {
     const auto hunt = hunt_of(parsed, options);
     if (!hunt) return cli::fail_with(hunt.error());
-    end_on_signals();
+    end_on_signals();  // Ctrl-C ends the run as --for does: the totals are saved and printed.
     return with_streams([&](std::ostream& out, std::ostream& err) { return sim::run_hunt(*hunt, out, err); });
 }
 
