@@ -42,7 +42,6 @@ public:
 
     // Returns true once the evidence has been seen. `contact` is null if needs_contact() is false.
     bool look(const View& view, const Contact* contact);
-    [[nodiscard]] bool has_noticed() const { return noticed_; }
     [[nodiscard]] const Check& check() const { return check_; }
     // A health issue that the observer did not have before; empty if there is none.
     [[nodiscard]] std::string new_issue(const View& view) const;

@@ -33,10 +33,6 @@ constexpr const char* kCodes =
     "0 passed, 1 not, 2 usage, 3 skipped, inconclusive or interrupted, 4 no nodes or grapevine up, 5 denied";
 constexpr std::size_t kWordsMax = 80;  // Of one fault.
 
-std::string limit_text(const chaos::Limit& limit) {
-    return duration_text(limit.within);
-}
-
 std::string parameters_text(const chaos::PrimitiveSpec& spec) {
     std::string text;
     for (const chaos::ParameterSpec& one : spec.parameters) {
@@ -60,8 +56,8 @@ int run_chaos_ls(const cli::Parsed& parsed) {
                                  {"healed_within_ms", base::in_ms(spec.heal.within)}});
         rows.push_back({{std::string(spec.name), Tint::bold},
                         {parameters_text(spec)},
-                        {limit_text(spec.notice)},
-                        {limit_text(spec.heal)},
+                        {duration_text(spec.notice.within)},
+                        {duration_text(spec.heal.within)},
                         {std::string(spec.summary)}});
     }
     if (parsed.has("--json")) return print(lines);

@@ -10,29 +10,21 @@ namespace grapevine::apps {
 namespace {
 
 using boost::json::object;
+using boost::json::serialize;
 using chaos::Parameter;
 using chaos::Primitive;
 
 constexpr std::int64_t kFlapCycles = 10'000;  // The most that a node accepts. The fault is reverted sooner.
 constexpr std::int64_t kSeed = 1;             // The same packets are lost each time.
 
-std::string serialized(object request) {
-    return boost::json::serialize(request);
-}
-
 std::string id_of(const std::string& name, const std::vector<Known>& everybody) {
-    const auto it =
-        std::find_if(everybody.begin(), everybody.end(), [&](const Known& one) { return one.name == name; });
+    const auto it = std::ranges::find(everybody, name, &Known::name);
     return it == everybody.end() ? std::string() : it->id;
 }
 
-bool is_target(const chaos::Fault& fault, const std::string& name) {
-    return std::find(fault.targets.begin(), fault.targets.end(), name) != fault.targets.end();
-}
-
 std::string supervise(std::string_view op, const std::vector<std::string>& nodes) {
-    return serialized(
-        {{"op", op}, {"nodes", boost::json::array(nodes.begin(), nodes.end())}, {"while_connected", true}});
+    return serialize(
+        object{{"op", op}, {"nodes", boost::json::array(nodes.begin(), nodes.end())}, {"while_connected", true}});
 }
 
 object packets(const boost::json::array& peers, object what) {
@@ -49,14 +41,14 @@ FaultRequests requests_for(const chaos::Fault& fault, const std::vector<Known>& 
     FaultRequests out;
     const auto at_targets = [&](const object& request) {
         for (const std::string& target : fault.targets)
-            out.nodes.push_back({target, serialized(request)});
+            out.nodes.push_back({target, serialize(request)});
     };
     // A link fault is injected only at the first node, which sees the traffic in both directions.
     const auto between = [&](object what) {
         if (fault.targets.size() < 2) return;
         out.nodes.push_back(
             {fault.targets[0],
-             serialized(packets({boost::json::string(id_of(fault.targets[1], everybody))}, std::move(what)))});
+             serialize(packets({boost::json::string(id_of(fault.targets[1], everybody))}, std::move(what)))});
     };
     switch (fault.primitive) {
         case Primitive::kill_node:
@@ -71,7 +63,7 @@ FaultRequests requests_for(const chaos::Fault& fault, const std::vector<Known>& 
         case Primitive::partition_subset: {
             boost::json::array others;
             for (const Known& node : everybody)
-                if (!is_target(fault, node.name)) others.emplace_back(node.id);
+                if (std::ranges::count(fault.targets, node.name) == 0) others.emplace_back(node.id);
             at_targets(packets(others, {{"loss", 1.0}}));
             break;
         }
@@ -93,8 +85,8 @@ FaultRequests requests_for(const chaos::Fault& fault, const std::vector<Known>& 
             for (const std::string& relay : fault.targets)
                 out.nodes.push_back(
                     {server_of(relay),
-                     serialized(
-                         {{"op", "fault"}, {"relay", fault.primitive == Primitive::relay_killed ? "shut" : "drop"}})});
+                     serialize(object{{"op", "fault"},
+                                      {"relay", fault.primitive == Primitive::relay_killed ? "shut" : "drop"}})});
             break;
         case Primitive::count_: break;
     }

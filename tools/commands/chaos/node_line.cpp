@@ -18,12 +18,16 @@ chaos::Member member_of(const boost::json::object& row) {
 
 }  // namespace
 
+base::Status NodeLine::connect(std::optional<io::ControlClient>& socket) {
+    if (socket) return {};
+    auto opened = io::ControlClient::connect(data_dir_, kConnectMax);
+    if (!opened) return tl::unexpected(opened.error());
+    socket = std::move(*opened);
+    return {};
+}
+
 base::Result<boost::json::object> NodeLine::ask(std::string_view request) {
-    if (!asking_) {
-        auto socket = io::ControlClient::connect(data_dir_, kConnectMax);
-        if (!socket) return tl::unexpected(socket.error());
-        asking_ = std::move(*socket);
-    }
+    if (const auto open = connect(asking_); !open) return tl::unexpected(open.error());
     auto reply = read_reply(asking_->ask(request, kNodeAnswerMax));
     if (reply) return std::move(reply->value);
     asking_.reset();
@@ -80,24 +84,18 @@ std::optional<std::uint16_t> NodeLine::port() {
     return std::nullopt;
 }
 
-OpenContact NodeLine::begin(const std::string& request, base::TimePoint now) {
-    OpenContact contact{std::nullopt, now};
-    if (idle_.empty()) {
-        if (auto socket = io::ControlClient::connect(data_dir_, kConnectMax)) contact.socket = std::move(*socket);
-    } else {
-        contact.socket = std::move(idle_.back());
+std::optional<io::ControlClient> NodeLine::begin(const std::string& request) {
+    std::optional<io::ControlClient> socket;
+    if (!idle_.empty()) {
+        socket = std::move(idle_.back());
         idle_.pop_back();
     }
-    if (contact.socket && !contact.socket->send(request, kConnectMax)) contact.socket.reset();
-    return contact;
+    if (!connect(socket) || !socket->send(request, kConnectMax)) return std::nullopt;
+    return socket;
 }
 
 base::Status NodeLine::begin_fault(const std::string& request) {
-    if (!holding_) {
-        auto socket = io::ControlClient::connect(data_dir_, kConnectMax);
-        if (!socket) return tl::unexpected(socket.error());
-        holding_ = std::move(*socket);
-    }
+    if (auto open = connect(holding_); !open) return open;
     const auto reply = read_reply(holding_->ask(request, kNodeAnswerMax));
     return reply ? base::Status{} : tl::unexpected(reply.error());
 }

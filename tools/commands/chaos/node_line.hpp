@@ -22,12 +22,6 @@ namespace grapevine::apps {
 inline constexpr base::Duration kNodeAnswerMax = std::chrono::seconds(1);
 inline constexpr base::Duration kViewAgeMax = std::chrono::seconds(2);
 
-// A pending probe. `socket` is empty if it could not be sent.
-struct OpenContact {
-    std::optional<io::ControlClient> socket;
-    base::TimePoint since;
-};
-
 class NodeLine {
 public:
     explicit NodeLine(std::string data_dir) : data_dir_(std::move(data_dir)) {}
@@ -39,7 +33,8 @@ public:
     std::optional<std::uint16_t> port();
 
     // Sends a small request to another node; `request` is {"op":"ping"} or {"op":"send"}. Sockets are used again.
-    OpenContact begin(const std::string& request, base::TimePoint now);
+    // Returns the socket on which the answer will come, or nothing if the request could not be sent.
+    std::optional<io::ControlClient> begin(const std::string& request);
     void give_back(io::ControlClient socket) { idle_.push_back(std::move(socket)); }
 
     // A fault that lasts until end_faults(), or until this process ends.
@@ -47,6 +42,8 @@ public:
     base::Status end_faults();
 
 private:
+    // Opens `socket` unless it is open.
+    base::Status connect(std::optional<io::ControlClient>& socket);
     base::Result<boost::json::object> ask(std::string_view request);
     void listen();
 

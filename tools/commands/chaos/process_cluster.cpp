@@ -23,10 +23,6 @@ using boost::json::object;
 
 constexpr base::Duration kSupervisorMax = std::chrono::seconds(35);  // The supervisor times out after 30 s.
 
-std::string as_line(const object& request) {
-    return boost::json::serialize(request);
-}
-
 }  // namespace
 
 base::Result<std::unique_ptr<ProcessCluster>> ProcessCluster::open(const cli::Parsed& parsed) {
@@ -59,8 +55,7 @@ void ProcessCluster::wait(base::Duration duration) {
 
 std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
     std::vector<Process> out;
-    auto supervisor = connect_supervisor(parsed_);
-    const auto reply = supervisor ? supervisor->ask(R"({"op":"list"})") : tl::unexpected(supervisor.error());
+    const auto reply = apps::ask(connect_supervisor(parsed_), R"({"op":"list"})");
     if (!reply) {  // The supervisor is busy or gone. Use the last known state of the processes that still exist.
         const auto is_there = [](const Process& one) { return io::is_held_by(one.data_dir, one.pid); };
         std::ranges::copy_if(processes_, std::back_inserter(out), is_there);
@@ -107,8 +102,7 @@ void ProcessCluster::look() {
 bool ProcessCluster::allows_faults(const Process& process) {
     const std::string life = process.node.name + ' ' + std::to_string(process.pid);
     if (const auto known = allows_.find(life); known != allows_.end()) return known->second;
-    auto node = connect_to(process.data_dir, kNodeAnswerMax);
-    const auto status = node ? node->ask(R"({"op":"status"})") : tl::unexpected(node.error());
+    const auto status = apps::ask(connect_to(process.data_dir, kNodeAnswerMax), R"({"op":"status"})");
     return status ? allows_.emplace(life, flag_in(status->value, "allows_faults")).first->second : true;
 }
 
@@ -161,19 +155,19 @@ std::vector<std::string> ProcessCluster::relays() {
 
 // Within a mesh, probes with a ping, which also reports the clock offset. Across meshes, sends a message.
 std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair> pairs) {
-    std::vector<OpenContact> open;
+    std::vector<std::optional<io::ControlClient>> open;  // By pair, until it has its answer.
     for (const auto& [from, to] : pairs) {
         const Process *one = find(from), *other = find(to);
         NodeLine* line = one == nullptr || other == nullptr ? nullptr : line_to(from);
         if (line == nullptr) {
-            open.push_back({std::nullopt, now()});
+            open.emplace_back();
             continue;
         }
         const bool is_near = one->node.mesh == other->node.mesh;
         const object request =
             is_near ? object{{"op", "ping"}, {"name", other->id}}
                     : object{{"op", "send"}, {"name", to}, {"deadline_ms", base::in_ms(chaos::kContactMax)}};
-        open.push_back(line->begin(as_line(request), now()));
+        open.push_back(line->begin(boost::json::serialize(request)));
     }
     std::vector<chaos::Contact> out(pairs.size());
     for (auto& contact : out)
@@ -181,13 +175,13 @@ std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair>
     const base::TimePoint end = now() + chaos::kContactMax;
     while (true) {
         std::vector<io::Awaited> waiting;
-        for (const OpenContact& one : open)
-            if (one.socket) waiting.push_back({one.socket->fd()});
+        for (const auto& socket : open)
+            if (socket) waiting.push_back({socket->fd()});
         const auto left = base::in_ms(end - now());
         if (waiting.empty() || left <= 0 || !io::wait_for(waiting, std::chrono::milliseconds(left))) break;
         for (std::size_t i = 0; i < open.size(); ++i) {
-            if (!open[i].socket) continue;
-            auto line = open[i].socket->try_line();
+            if (!open[i]) continue;
+            auto line = open[i]->try_line();
             if (line && !*line) continue;
             const auto reply = line ? read_reply(**line) : tl::unexpected(line.error());
             const bool is_sent = reply && reply->value.contains("ending");
@@ -199,8 +193,8 @@ std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair>
                 if (has_number(reply->value, "clock_ahead_ms"))
                     out[i].clock_ahead = std::chrono::milliseconds(integer_in(reply->value, "clock_ahead_ms"));
             }
-            if (line) line_to(pairs[i].first)->give_back(std::move(*open[i].socket));
-            open[i].socket.reset();
+            if (line) line_to(pairs[i].first)->give_back(std::move(*open[i]));
+            open[i].reset();
         }
     }
     return out;
