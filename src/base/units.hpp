@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
 
 #include "base/time.hpp"
 
@@ -14,6 +15,10 @@ inline std::int64_t in_ms(Duration duration) {
 }
 inline std::int64_t in_us(Duration duration) {
     return std::chrono::duration_cast<std::chrono::microseconds>(duration).count();
+}
+// "250 ms", for messages.
+inline std::string ms_text(Duration duration) {
+    return std::to_string(in_ms(duration)) + " ms";
 }
 
 }  // namespace grapevine::base

@@ -6,6 +6,7 @@
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/units.hpp"
 
 namespace grapevine::chaos {
 
@@ -29,7 +30,7 @@ base::Result<std::int64_t> parse_time(std::string_view text, const ParameterSpec
                                     std::chrono::milliseconds(furthest)};
     const auto time = base::parse_duration(name(rule.parameter), is_negative ? text.substr(1) : text, range);
     if (!time) return tl::unexpected(time.error());
-    const std::int64_t value = std::chrono::duration_cast<std::chrono::milliseconds>(*time).count();
+    const std::int64_t value = base::in_ms(*time);
     return is_negative ? -value : value;
 }
 

@@ -14,6 +14,7 @@
 #include <sstream>
 
 #include "base/encoding.hpp"
+#include "base/units.hpp"
 #include "tools/sim/expected_failures.hpp"
 #include "tools/sim/workload_case.hpp"
 #include "tools/sim/workload_search.hpp"
@@ -40,7 +41,7 @@ public:
         options.operations = command_.operations;
         const WorkloadReport report = try_workload(options, command_.run);
         Catch one;
-        const auto lived = std::chrono::duration_cast<std::chrono::milliseconds>(report.simulated).count();
+        const auto lived = base::in_ms(report.simulated);
         one.done = {1, report.operations, report.faults, 0, static_cast<std::uint64_t>(lived) * report.nodes, seed + 1};
         if (report.findings.empty() || expected_failure(report) != nullptr) return one;
         one.done.failed = 1;

@@ -4,16 +4,13 @@
 #include <utility>
 
 #include "base/overloaded.hpp"
+#include "base/units.hpp"
 
 namespace grapevine::sim {
 
 namespace {
 
 constexpr std::size_t kNotesMax = 20;
-
-std::string seconds(base::TimePoint at) {
-    return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count()) + " ms";
-}
 
 std::string_view name(Change change) {
     switch (change) {
@@ -96,10 +93,9 @@ void Observer::on_report(std::size_t node, Report& report) {
                    [&](node::SuspicionChanged& e) { on_suspicion(node, e); },
                    [&](node::SeedRetry& e) {
                        ++seed_retries_;
-                       const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(e.delay).count();
                        world_.note("node " + std::to_string(node) + " tries seed " +
                                    std::to_string(world_.find(e.seed).value_or(world_.size())) + " again in " +
-                                   std::to_string(ms) + " ms: " + e.reason);
+                                   base::ms_text(e.delay) + ": " + e.reason);
                    },
                    [&](node::SwarmNeighborChanged& e) {
                        if (!world_.spec(node).mesh) on_neighbor(node, e.change, e.peer);
@@ -161,8 +157,9 @@ void Observer::judge_removal(std::size_t node, std::size_t subject, const node::
     const std::string_view cause = change.change == node::EntryChange::died    ? "died"
                                    : change.change == node::EntryChange::stale ? "went stale"
                                                                                : "left";
-    std::string line = "node " + std::to_string(node) + " says at " + seconds(world_.now()) + " that node " +
-                       std::to_string(subject) + " " + std::string(cause) + ", although it is alive; accused by";
+    std::string line = "node " + std::to_string(node) + " says at " + base::ms_text(world_.now().time_since_epoch()) +
+                       " that node " + std::to_string(subject) + " " + std::string(cause) +
+                       ", although it is alive; accused by";
     for (const auto& accuser : change.accusers) {
         const auto index = world_.find(accuser);
         line += " " + (index ? std::to_string(*index) : std::string("?"));
@@ -184,9 +181,8 @@ void Observer::settle_watches() {
     std::erase_if(watches_, [&](const Watch& watch) {
         if (!is_settled(watch)) return false;
         times_[watch.change].push_back(world_.now() - watch.since);
-        const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(world_.now() - watch.since);
         world_.note(std::string(name(watch.change)) + (watch.node ? " of node " + std::to_string(*watch.node) : "") +
-                    " known to all after " + std::to_string(took.count()) + " ms");
+                    " known to all after " + base::ms_text(world_.now() - watch.since));
         return true;
     });
 }
@@ -201,7 +197,7 @@ std::string Observer::describe_pending() const {
                    std::to_string(tracker_.wrong_about(*watch.node)) + " directories)";
         else
             out += " (" + std::to_string(tracker_.wrong()) + " wrong entries)";
-        out += " since " + seconds(watch.since);
+        out += " since " + base::ms_text(watch.since.time_since_epoch());
     }
     return out;
 }

@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "base/units.hpp"
 #include "tools/sim/runner_impl.hpp"
 
 namespace grapevine::sim {
@@ -12,10 +13,6 @@ namespace {
 
 double to_seconds(base::Duration duration) {
     return std::chrono::duration<double>(duration).count();
-}
-
-std::string in_ms(base::Duration duration) {
-    return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()) + " ms";
 }
 
 // A table that peers can fill, and its limit per swarm that the node has joined.
@@ -185,7 +182,8 @@ void Runner::judge_times(std::string_view what, const Times& times, const std::o
     if (!limit) return;
     if (times.count == 0) fail(std::string(what) + ": nothing was measured");
     if (times.max > *limit)
-        fail(std::string(what) + ": took " + in_ms(times.max) + ", at most " + in_ms(*limit) + " expected");
+        fail(std::string(what) + ": took " + base::ms_text(times.max) + ", at most " + base::ms_text(*limit) +
+             " expected");
 }
 
 void Runner::judge_number(std::string_view what, double value, const std::optional<double>& limit) {

@@ -5,6 +5,7 @@
 #include <numeric>
 
 #include "base/hashes.hpp"
+#include "base/units.hpp"
 #include "services/admission/wire/admission.hpp"
 #include "tools/sim/workload_impl.hpp"
 
@@ -261,10 +262,8 @@ void Workload::perform(const WorkloadStep& step) {
     if (what.empty()) return;
     ++report_.operations;
     report_.faults += operation->purpose != Purpose::use ? 1 : 0;
-    std::string line =
-        std::to_string(step.number) + " at " +
-        std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(now().time_since_epoch()).count()) +
-        " ms: node " + std::to_string(node) + ": " + step.operation + " " + what;
+    std::string line = std::to_string(step.number) + " at " + std::to_string(base::in_ms(now().time_since_epoch())) +
+                       " ms: node " + std::to_string(node) + ": " + step.operation + " " + what;
     world_.note(line);
     report_.done.push_back(std::move(line));
     if (is_running(node)) world_.turn(node);

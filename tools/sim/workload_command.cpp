@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "base/encoding.hpp"
+#include "base/units.hpp"
 #include "tools/sim/expected_failures.hpp"
 #include "tools/sim/workload_search.hpp"
 
@@ -75,21 +76,21 @@ void print_tally(const Tally& tally, Output output, std::ostream& out) {
             out << "expected failure " << name << ": " << seeds.size() << " seeds, the first is " << seeds.front()
                 << "\n";
     }
-    const auto ms = [](base::Duration d) { return std::chrono::duration_cast<std::chrono::milliseconds>(d).count(); };
     if (output == Output::json) {
         out << "{\"seeds\": " << tally.seeds << ", \"operations\": " << tally.operations
             << ", \"failed\": " << tally.failed << ", \"expected\": " << expected
-            << ", \"simulated_s\": " << ms(tally.simulated) / 1000 << ", \"healed_ms_max\": " << ms(tally.healed)
-            << ", \"turns_max\": " << tally.hardest.turns << ", \"events_max\": " << tally.hardest.events
-            << ", \"datagrams_max\": " << tally.hardest.datagrams << "}\n"
+            << ", \"simulated_s\": " << base::in_ms(tally.simulated) / 1000
+            << ", \"healed_ms_max\": " << base::in_ms(tally.healed) << ", \"turns_max\": " << tally.hardest.turns
+            << ", \"events_max\": " << tally.hardest.events << ", \"datagrams_max\": " << tally.hardest.datagrams
+            << "}\n"
             << std::flush;
         return;
     }
-    out << tally.seeds << " seeds, " << tally.operations << " operations, " << ms(tally.simulated) / 1000
+    out << tally.seeds << " seeds, " << tally.operations << " operations, " << base::in_ms(tally.simulated) / 1000
         << " s simulated: "
         << (tally.failed == 0 ? (expected == 0 ? "nothing found" : "nothing else found")
                               : std::to_string(tally.failed) + " failed")
-        << "\n  healed after " << ms(tally.healed) << " ms at most; in one instant a node had at most "
+        << "\n  healed after " << base::in_ms(tally.healed) << " ms at most; in one instant a node had at most "
         << tally.hardest.turns << " turns, " << tally.hardest.events << " events and " << tally.hardest.datagrams
         << " datagrams\n"
         << std::flush;

@@ -1,4 +1,5 @@
 #include "tools/sim/workload_judge.hpp"
+#include "base/units.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -8,10 +9,6 @@
 namespace grapevine::sim {
 
 namespace {
-
-std::string ms_text(base::Duration duration) {
-    return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()) + " ms";
-}
 
 std::uint64_t pattern_word(std::uint64_t number, std::size_t at) {
     return (number + at / 8) * 0x9e3779b97f4a7c15ULL;
@@ -75,7 +72,8 @@ void WorkloadJudge::end(Promise kind, const NodeRun& life, std::uint64_t number,
     const std::string which = to_text(life) + ": " + std::string(name(kind)) + " " + std::to_string(number);
     if (found == open_.end()) return find(which + " has an outcome, but was never started or had already finished");
     if (found->second.due < now)
-        find(which + " (" + found->second.what + ") had its outcome " + ms_text(now - found->second.due) + " late");
+        find(which + " (" + found->second.what + ") had its outcome " + base::ms_text(now - found->second.due) +
+             " late");
     open_.erase(found);
 }
 
@@ -107,7 +105,7 @@ void WorkloadJudge::check_overdue(base::TimePoint now) {
         const auto& [key, owed] = item;
         if (owed.due >= now) return false;
         find(to_text(key.first) + ": " + std::string(name(key.second.first)) + " " + std::to_string(key.second.second) +
-             " (" + owed.what + ") has no outcome, " + ms_text(now - owed.due) + " after its time");
+             " (" + owed.what + ") has no outcome, " + base::ms_text(now - owed.due) + " after its time");
         return true;
     });
 }
@@ -172,7 +170,7 @@ void WorkloadJudge::finished(const NodeRun& from, const delivery::Finished& end_
     judge_end(known->second, sent);
     if (should_have_learnt(sent, now))
         find(describe(known->second, sent) + " ended deadline, and " + to_text(sent.done_by) + " had handled it " +
-             ms_text(now - sent.done_at) + " before");
+             base::ms_text(now - sent.done_at) + " before");
 }
 
 bool WorkloadJudge::should_have_learnt(const Sent& sent, base::TimePoint now) const {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/units.hpp"
 #include "tools/console/collector/store.hpp"
 
 namespace grapevine::console {
@@ -147,7 +148,7 @@ base::Status Store::trim_series(std::int64_t cut_ms, Cause cause) {
 // Runs inside the transaction of the request.
 base::Status Store::make_room(Kind kind, const std::uint64_t& rows, std::uint64_t rows_max) {
     if (rows < rows_max) return {};
-    const std::int64_t cut = now_ms_ - std::chrono::duration_cast<std::chrono::milliseconds>(kUnused).count();
+    const std::int64_t cut = now_ms_ - base::in_ms(kUnused);
     base::Status done;
     if (kind == Kind::series) {
         done = trim_series(cut, Cause::size);
@@ -165,7 +166,7 @@ base::Status Store::make_room(Kind kind, const std::uint64_t& rows, std::uint64_
 
 bool Store::maintain(base::WallTime now) {
     const auto now_ms = static_cast<std::int64_t>(std::min<std::uint64_t>(now.unix_ms, kNever));
-    const std::int64_t age = std::chrono::duration_cast<std::chrono::milliseconds>(limits_.age_max).count();
+    const std::int64_t age = base::in_ms(limits_.age_max);
     database_.limit_time(base::Duration::zero());
     const auto more = trim_age(now_ms - age);
     if (bytes_used() > limits_.bytes_max / 10 * 9) (void)trim_to(limits_.bytes_max / 10 * 8, now_ms);
