@@ -65,10 +65,8 @@ const Place& model_of(const Ground& ground) {
 }
 
 std::string text_of(const chaos::StepResult& step) {
-    std::string faults;
-    for (const chaos::Fault& fault : step.step.faults)
-        faults += (faults.empty() ? "" : " + ") + chaos::to_text(fault);
-    return faults + ": " + std::string(chaos::name(step.result.verdict)) + ": " + step.result.why;
+    return chaos::to_text(step.step.faults) + ": " + std::string(chaos::name(step.result.verdict)) + ": " +
+           step.result.why;
 }
 
 // Excludes relay faults if the cluster has no relay.

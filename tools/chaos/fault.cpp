@@ -136,4 +136,8 @@ std::string to_text(const Fault& fault) {
     return text;
 }
 
+std::string to_text(const std::vector<Fault>& faults) {
+    return base::joined(faults, " + ", [](const Fault& fault) { return to_text(fault); });
+}
+
 }  // namespace grapevine::chaos

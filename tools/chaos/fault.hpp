@@ -37,5 +37,7 @@ struct Fault {
 // names the word and the rule. The cluster checks whether the targets exist.
 base::Result<Fault> parse_fault(std::string_view line);
 [[nodiscard]] std::string to_text(const Fault& fault);
+// The faults of one step, joined by " + ".
+[[nodiscard]] std::string to_text(const std::vector<Fault>& faults);
 
 }  // namespace grapevine::chaos

@@ -6,6 +6,8 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/encoding.hpp"
+#include "base/json.hpp"
+#include "base/units.hpp"
 
 namespace grapevine::chaos {
 
@@ -16,52 +18,44 @@ namespace json = boost::json;
 constexpr std::size_t kNodesMax = 1024;
 constexpr std::int64_t kPauseMax = 86'400'000;  // Milliseconds.
 
-std::int64_t ms(base::Duration duration) {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
-}
-
 json::value ms(const std::optional<base::Duration>& duration) {
-    return duration ? json::value(ms(*duration)) : json::value(nullptr);
+    return duration ? json::value(base::in_ms(*duration)) : json::value(nullptr);
 }
 
 json::array texts(const std::vector<std::string>& list) {
-    json::array out;
-    for (const std::string& text : list)
-        out.emplace_back(text);
-    return out;
+    return json::array(list.begin(), list.end());
 }
 
-json::object object_of(const StepResult& done) {
-    json::array faults;
-    for (const Fault& fault : done.step.faults)
-        faults.emplace_back(to_text(fault));
-    json::array notices;
-    for (const Notice& notice : done.result.notices)
-        notices.push_back(json::object{{"observer", notice.observer},
-                                       {"subject", notice.subject},
-                                       {"of", spec(notice.primitive).name},
-                                       {"after_ms", ms(notice.after)}});
+json::object notice_object(const Notice& notice) {
+    return {{"observer", notice.observer},
+            {"subject", notice.subject},
+            {"of", spec(notice.primitive).name},
+            {"after_ms", ms(notice.after)}};
+}
+
+json::object step_object(const StepResult& done) {
     return {{"at_ms", ms(done.at)},
             {"pause_ms", ms(done.step.pause)},
-            {"faults", std::move(faults)},
+            {"faults", base::array_of(done.step.faults, [](const Fault& fault) { return to_text(fault); })},
             {"verdict", name(done.result.verdict)},
             {"why", done.result.why},
-            {"noticed", std::move(notices)},
+            {"noticed", base::array_of(done.result.notices, notice_object)},
             {"noticed_ms", ms(done.result.noticed_after())},
             {"healed_ms", ms(done.result.healed_after)},
             {"running_before", texts(done.result.running_before)},
             {"running_after", texts(done.result.running_after)}};
 }
 
-json::array usage_of(const SoakReport& report) {
-    json::array out;
-    for (const UsageSample& sample : report.usage)
-        out.push_back(json::object{{"at_ms", ms(sample.at)},
-                                   {"node", sample.node},
-                                   {"memory_bytes", sample.usage.memory_bytes},
-                                   {"cpu_ms", ms(sample.usage.cpu)},
-                                   {"descriptors", sample.usage.descriptors}});
-    return out;
+json::object usage_object(const UsageSample& sample) {
+    return {{"at_ms", ms(sample.at)},
+            {"node", sample.node},
+            {"memory_bytes", sample.usage.memory_bytes},
+            {"cpu_ms", ms(sample.usage.cpu)},
+            {"descriptors", sample.usage.descriptors}};
+}
+
+json::object node_object(const Node& node) {
+    return {{"name", node.name}, {"mesh", node.mesh}, {"type", node.type}, {"running", node.is_running}};
 }
 
 json::object counts_of(const SoakReport& report) {
@@ -100,10 +94,7 @@ public:
         return text(value == nullptr ? json::value() : *value, key);
     }
     std::uint64_t number(const json::object& in, std::string_view key) {
-        const json::value* value = in.if_contains(key);
-        if (value != nullptr && value->is_uint64()) return value->get_uint64();
-        if (value != nullptr && value->is_int64() && value->get_int64() >= 0)
-            return static_cast<std::uint64_t>(value->get_int64());
+        if (const auto number = base::unsigned_member(in, key)) return *number;
         refuse(key, "must be a whole number, 0 or more");
         return 0;
     }
@@ -144,15 +135,8 @@ Step read_step(const json::value& value, Reader& reader) {
 }  // namespace
 
 std::string to_json(const SoakReport& report) {
-    json::array steps, nodes, chosen;
-    for (const StepResult& done : report.steps)
-        steps.push_back(object_of(done));
-    for (const Node& node : report.nodes)
-        nodes.push_back(
-            json::object{{"name", node.name}, {"mesh", node.mesh}, {"type", node.type}, {"running", node.is_running}});
-    for (const Primitive primitive : report.plan.primitives)
-        chosen.emplace_back(spec(primitive).name);
-    const json::object plan{{"primitives", std::move(chosen)},
+    const auto name_of = [](Primitive primitive) { return spec(primitive).name; };
+    const json::object plan{{"primitives", base::array_of(report.plan.primitives, name_of)},
                             {"spared", texts(report.plan.spared)},
                             {"pause_min_ms", ms(report.plan.pause_min)},
                             {"pause_max_ms", ms(report.plan.pause_max)},
@@ -165,10 +149,10 @@ std::string to_json(const SoakReport& report) {
                                         {"passed", report.passed()},
                                         {"counts", counts_of(report)},
                                         {"plan", plan},
-                                        {"nodes", std::move(nodes)},
+                                        {"nodes", base::array_of(report.nodes, node_object)},
                                         {"relays", texts(report.relays)},
-                                        {"steps", std::move(steps)},
-                                        {"usage", usage_of(report)}});
+                                        {"steps", base::array_of(report.steps, step_object)},
+                                        {"usage", base::array_of(report.usage, usage_object)}});
 }
 
 base::Result<SoakReport> read_report(std::string_view text) {

@@ -11,7 +11,7 @@ namespace grapevine::sim {
 namespace {
 
 std::string json_of(const Expectation& expected) {
-    const std::string causes = base::joined(expected.causes, ", ", [](std::string_view cause) { return quote(cause); });
+    const std::string causes = base::joined(expected.causes, ", ", quote);
     const auto text = [](bool must) { return must ? "true" : "false"; };
     return std::string("{\"a\": ") + text(expected.a_reaches_b) + ", \"b\": " + text(expected.b_reaches_a) +
            ", \"causes\": [" + causes + "]}";
@@ -25,10 +25,7 @@ void print_case_json(std::uint64_t seed, const ReachCase& reach, const ReachRepo
         << ", \"after\": " << json_of(expectation_of(reach, Phase::after)) << ", \"through\": " << report.through
         << ", \"stopped\": " << report.stopped << ", \"direct\": " << (report.is_direct ? "true" : "false");
     if (report.recovered_after) out << ", \"recovered_ms\": " << *report.recovered_after / std::chrono::milliseconds(1);
-    out << ", \"findings\": [";
-    for (std::size_t i = 0; i < report.findings.size(); ++i)
-        out << (i == 0 ? "" : ", ") << quote(report.findings[i]);
-    out << "]}\n";
+    out << ", \"findings\": [" << base::joined(report.findings, ", ", quote) << "]}\n";
 }
 
 void print_case(std::uint64_t seed, const ReachCase& reach, const ReachReport& report, std::ostream& out) {

@@ -43,9 +43,7 @@ std::string to_text(const WorkloadCase& what) {
     for (const Feature feature : features_of(what.options))
         features += (features.empty() ? "" : ", ") + quote(kFeatureNames[static_cast<std::size_t>(feature)]);
     if (!features.empty()) text += "features = [" + features + "]\n";
-    std::string absent;
-    for (const std::size_t node : what.options.absent)
-        absent += (absent.empty() ? "" : ", ") + std::to_string(node);
+    const std::string absent = base::joined(what.options.absent, ", ", [](auto node) { return std::to_string(node); });
     if (!absent.empty()) text += "absent = [" + absent + "]\n";
     for (const WorkloadStep& step : *what.options.steps)
         text += "\n[[step]]\nnumber = " + std::to_string(step.number) + "\nat-ns = " + std::to_string(step.at.count()) +

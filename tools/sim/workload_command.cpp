@@ -37,10 +37,7 @@ struct Tally {
 };
 
 std::string list_of(const std::vector<std::size_t>& numbers) {
-    std::string text;
-    for (const std::size_t number : numbers)
-        text += (text.empty() ? "" : ",") + std::to_string(number);
-    return text.empty() ? "0" : text;
+    return base::joined(numbers, ",", [](std::size_t number) { return std::to_string(number); });
 }
 
 std::string replay(const WorkloadOptions& options) {

@@ -6,6 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "base/json.hpp"
 #include "base/units.hpp"
 #include "cli/toolkit/json.hpp"
 #include "tools/chaos/primitive.hpp"
@@ -67,16 +68,11 @@ std::string encode_experiment_news(const ExperimentRun& run, const object* news,
 }
 
 std::string encode_experiments(const std::deque<ExperimentRun>& runs, const TestCatalogue& tests, bool allow_faults) {
-    array primitives, list;
-    for (const chaos::PrimitiveSpec& spec : chaos::primitives())
-        primitives.emplace_back(primitive_object(spec));
+    array list;
     for (const ExperimentRun& run : runs) {
         if (run.state == ExperimentRun::State::starting) continue;
-        array events;
-        for (const std::string& event : run.events)
-            events.push_back(boost::json::parse(event));
         object row = run_object(run);
-        row["events"] = std::move(events);
+        row["events"] = base::array_of(run.events, [](const std::string& event) { return boost::json::parse(event); });
         row["left_out"] = run.left_out;
         list.emplace_back(std::move(row));
     }
@@ -85,7 +81,7 @@ std::string encode_experiments(const std::deque<ExperimentRun>& runs, const Test
         names.emplace_back(object{{"name", cli::json_text(test.name)}, {"summary", cli::json_text(test.summary)}});
     return boost::json::serialize(object{{"ok", true},
                                          {"allows_faults", allow_faults},
-                                         {"primitives", std::move(primitives)},
+                                         {"primitives", base::array_of(chaos::primitives(), primitive_object)},
                                          {"tests", std::move(names)},
                                          {"why_no_tests", text_or_null(tests.why_none())},
                                          {"runs", std::move(list)}});

@@ -3,6 +3,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "base/json.hpp"
 #include "base/units.hpp"
 #include "cli/toolkit/json.hpp"
 #include "services/common/operation.hpp"
@@ -49,10 +50,7 @@ object child_object(const Child& child, base::TimePoint now) {
 }
 
 array objects_of(const std::vector<const Child*>& children, base::TimePoint now) {
-    array out;
-    for (const Child* child : children)
-        out.emplace_back(child_object(*child, now));
-    return out;
+    return base::array_of(children, [now](const Child* child) { return child_object(*child, now); });
 }
 
 // Empty for an event of a whole cluster.

@@ -81,13 +81,10 @@ object notice_object(const chaos::Notice& notice) {
 object trial_object(const chaos::Fault& fault, const chaos::TrialResult& result) {
     boost::json::value healed;
     if (result.healed_after) healed = base::in_ms(*result.healed_after);
-    boost::json::array notices;
-    for (const chaos::Notice& notice : result.notices)
-        notices.emplace_back(notice_object(notice));
     return {{"fault", cli::json_text(chaos::to_text(fault))},
             {"verdict", cli::json_text(std::string(chaos::name(result.verdict)))},
             {"why", cli::json_text(result.why)},
-            {"noticed", std::move(notices)},
+            {"noticed", base::array_of(result.notices, notice_object)},
             {"healed_after_ms", healed}};
 }
 
@@ -137,10 +134,7 @@ chaos::TrialOptions trial_options(const cli::Parsed& parsed, EventLines& events)
 }
 
 int run_trial_command(const cli::Parsed& parsed) {
-    std::string words;
-    for (const std::string& word : parsed.positionals)
-        words += (words.empty() ? "" : " ") + word;
-    auto fault = chaos::parse_fault(words);
+    auto fault = chaos::parse_fault(base::joined(parsed.positionals, " "));
     if (!fault) return cli::fail_with(fault.error());
     const auto seed = base::parse_number("--seed", parsed.text("--seed", "1"), 0, UINT64_MAX);
     if (!seed) return cli::fail_with(seed.error());
@@ -169,10 +163,8 @@ int run_trial_command(const cli::Parsed& parsed) {
 // One line a step, as it ends.
 void show_step(const chaos::StepResult& step) {
     const Terminal terminal = inspect_terminal(io::kStdout);
-    std::string faults;
-    for (const chaos::Fault& fault : step.step.faults)
-        faults += (faults.empty() ? "" : " + ") + chaos::to_text(fault);
-    std::string line = duration_text(step.at) + "  " + faults + ": " + verdict_text(terminal, step.result);
+    std::string line =
+        duration_text(step.at) + "  " + chaos::to_text(step.step.faults) + ": " + verdict_text(terminal, step.result);
     if (const auto noticed = step.result.noticed_after()) line += ", noticed after " + time_or_dash(noticed);
     if (step.result.healed_after) line += ", healed after " + time_or_dash(step.result.healed_after);
     (void)print(line + "\n");

@@ -2,6 +2,7 @@
 
 #include <boost/json/array.hpp>
 
+#include "base/json.hpp"
 #include "base/units.hpp"
 #include "cli/toolkit/json.hpp"
 
@@ -12,10 +13,7 @@ using boost::json::array;
 using boost::json::object;
 
 array fault_texts(std::span<const chaos::Fault> faults) {
-    array out;
-    for (const chaos::Fault& fault : faults)
-        out.emplace_back(cli::json_text(chaos::to_text(fault)));
-    return out;
+    return base::array_of(faults, [](const chaos::Fault& fault) { return cli::json_text(chaos::to_text(fault)); });
 }
 
 array targets_of(std::span<const chaos::Fault> faults) {

@@ -166,11 +166,11 @@ base::Result<std::vector<IssueFact>> decode_issues(std::string_view line) {
 
 std::optional<LoadFact> decode_load(std::string_view line) {
     const auto object = base::parse_json_object("status", line);
-    const json::value* load = object ? object->if_contains("load") : nullptr;
-    const json::value* counters = object ? object->if_contains("counters") : nullptr;
-    if (load == nullptr || !load->is_object() || counters == nullptr || !counters->is_object()) return std::nullopt;
-    const LoadFact out{load_of(load->get_object()), base::number_in(counters->get_object(), "gossip.payload_sent"),
-                       base::number_in(counters->get_object(), "gossip.payload_received")};
+    const json::object* load = object ? base::object_in(*object, "load") : nullptr;
+    const json::object* counters = object ? base::object_in(*object, "counters") : nullptr;
+    if (load == nullptr || counters == nullptr) return std::nullopt;
+    const LoadFact out{load_of(*load), base::number_in(*counters, "gossip.payload_sent"),
+                       base::number_in(*counters, "gossip.payload_received")};
     return out.load.memory_kib == 0 ? std::nullopt : std::optional(out);  // It has not measured yet.
 }
 

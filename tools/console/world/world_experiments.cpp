@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/encoding.hpp"
 #include "tools/console/world/world.hpp"
 
 namespace grapevine::console {
@@ -32,8 +33,7 @@ void World::on_experiment(const ExperimentFact& fact, const Moment& at) {
     if (fact.event != "applied" || fact.is_control) return;
     TimelineEvent event;
     event.kind = "fault";
-    for (const std::string& fault : fact.faults)
-        event.text += (event.text.empty() ? "" : " + ") + fault;
+    event.text = base::joined(fact.faults, " + ");
     for (const std::string& target : fact.targets)
         event.who.push_back(id_named(target));
     if (!event.who.empty()) {
