@@ -9,10 +9,6 @@ namespace grapevine::io {
 
 namespace {
 
-std::string ms_text(base::Duration time) {
-    return std::to_string(base::in_ms(time)) + " ms";
-}
-
 std::string percent_text(double share) {
     const auto thousandths = static_cast<long>(std::lround(share * 100'000));
     std::string text = std::to_string(thousandths / 1000);
@@ -40,11 +36,11 @@ void describe_packets(const PacketRule& rule, std::vector<std::string>& parts) {
         parts.push_back("drops " + what);
     else if (rule.loss > 0)
         parts.push_back("loses " + percent_text(rule.loss) + " of " + what);
-    if (rule.delay > base::Duration::zero()) parts.push_back("delays " + what + " by " + ms_text(rule.delay));
+    if (rule.delay > base::Duration::zero()) parts.push_back("delays " + what + " by " + base::ms_text(rule.delay));
     if (rule.firewall != Firewall::none) parts.emplace_back("a firewall lets in answers only");
     if (rule.flapping) {
-        parts.back() += ", " + std::to_string(rule.flapping->cycles) + " times for " + ms_text(rule.flapping->down) +
-                        " with " + ms_text(rule.flapping->up) + " between";
+        parts.back() += ", " + std::to_string(rule.flapping->cycles) + " times for " +
+                        base::ms_text(rule.flapping->down) + " with " + base::ms_text(rule.flapping->up) + " between";
     }
 }
 
@@ -55,7 +51,7 @@ std::string describe(const FaultSpec& spec) {
     if (spec.packets) describe_packets(*spec.packets, parts);
     if (spec.clock_skew != base::Duration::zero()) {
         const bool is_ahead = spec.clock_skew > base::Duration::zero();
-        parts.push_back("the clock is " + ms_text(is_ahead ? spec.clock_skew : -spec.clock_skew) +
+        parts.push_back("the clock is " + base::ms_text(is_ahead ? spec.clock_skew : -spec.clock_skew) +
                         (is_ahead ? " fast" : " slow"));
     }
     if (spec.disk == DiskFault::full) parts.emplace_back("the disk is full");
