@@ -36,13 +36,7 @@ std::string wrong_in_overlay(const std::string& name, const Views& views, const 
             links[node].insert(other);
             links[other].insert(node);
         }
-    Names seen;
-    std::vector<std::string> open{*mesh.begin()};
-    while (!open.empty()) {
-        const std::string next = std::move(open.back());
-        open.pop_back();
-        if (seen.insert(next).second) open.insert(open.end(), links[next].begin(), links[next].end());
-    }
+    const Names seen = reachable(links, *mesh.begin());
     if (seen == mesh) return "";
     return "the overlay of " + name + " is split; one part has " + std::to_string(seen.size()) + " of " +
            std::to_string(mesh.size()) + " nodes";

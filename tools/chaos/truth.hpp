@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,20 @@ namespace grapevine::chaos {
 
 // Keyed by name. Nodes that do not answer are left out.
 using Views = std::map<std::string, View>;
+
+// The nodes to which a chain of links leads from `first`, including `first`.
+template <typename Id>
+[[nodiscard]] std::set<Id> reachable(const std::map<Id, std::set<Id>>& links, const Id& first) {
+    std::set<Id> seen;
+    std::vector<Id> open{first};
+    while (!open.empty()) {
+        const Id next = std::move(open.back());
+        open.pop_back();
+        if (seen.insert(next).second && links.contains(next))
+            open.insert(open.end(), links.at(next).begin(), links.at(next).end());
+    }
+    return seen;
+}
 
 // Queries all running nodes.
 [[nodiscard]] Views ask_all(Cluster& cluster, const std::vector<Node>& nodes);

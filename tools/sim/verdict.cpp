@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/units.hpp"
+#include "tools/chaos/truth.hpp"
 #include "tools/sim/runner_impl.hpp"
 
 namespace grapevine::sim {
@@ -112,22 +113,19 @@ void Runner::judge_overlay() {
             if (!observer_.tracker().member(peer).present)
                 fail("node " + std::to_string(node) + " has the dead node " + std::to_string(peer) + " as a neighbour");
     }
+    std::map<std::size_t, std::set<std::size_t>> links;
+    for (std::size_t node = 0; node < world_->size(); ++node)
+        links[node] = observer_.neighbors(node);
+    for (const std::size_t node : nodes)
+        for (const std::size_t peer : observer_.neighbors(node))
+            links[peer].insert(node);
     std::map<std::pair<std::size_t, std::size_t>, std::size_t> parts;  // By mesh and group.
     std::set<std::size_t> seen;
     for (const std::size_t node : nodes) {
         if (seen.contains(node)) continue;
         const auto& member = observer_.tracker().member(node);
         ++parts[{member.mesh, member.group}];
-        std::vector<std::size_t> open{node};
-        while (!open.empty()) {
-            const std::size_t next = open.back();
-            open.pop_back();
-            if (!seen.insert(next).second) continue;
-            for (const std::size_t peer : observer_.neighbors(next))
-                open.push_back(peer);
-            for (const std::size_t peer : nodes)
-                if (observer_.neighbors(peer).contains(next)) open.push_back(peer);
-        }
+        seen.merge(chaos::reachable(links, node));
     }
     for (const auto& [mesh, count] : parts)
         if (count != 1)

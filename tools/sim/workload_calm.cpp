@@ -6,6 +6,7 @@
 #include "host/stack/duplicate_key_silence.hpp"
 #include "host/stack/services.hpp"
 #include "services/common/caller.hpp"
+#include "tools/chaos/truth.hpp"
 #include "tools/sim/workload_impl.hpp"
 
 namespace grapevine::sim {
@@ -69,17 +70,11 @@ std::string Workload::wrong_in_overlay() {
         }
     }
     for (const std::string& mesh : meshes()) {
-        std::set<std::size_t> members, seen;
+        std::set<std::size_t> members;
         for (std::size_t node = 0; node < size(); ++node)
             if (is_member(node) && members_[node].mesh == mesh) members.insert(node);
         if (members.empty()) continue;
-        std::vector<std::size_t> open{*members.begin()};
-        while (!open.empty()) {
-            const std::size_t next = open.back();
-            open.pop_back();
-            if (!seen.insert(next).second) continue;
-            open.insert(open.end(), links[next].begin(), links[next].end());
-        }
+        const std::set<std::size_t> seen = chaos::reachable(links, *members.begin());
         if (seen != members) return "the overlay of " + mesh + " is split; one part is" + text_of(seen);
     }
     return "";
