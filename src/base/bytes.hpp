@@ -34,4 +34,23 @@ inline std::string to_text(ByteView bytes) {
     return std::string(as_text(bytes));
 }
 
+// The number in at most eight bytes, the most significant first. Zero if there are none.
+inline std::uint64_t big_endian(ByteView bytes) {
+    std::uint64_t value = 0;
+    for (const std::uint8_t byte : bytes)
+        value = value << 8U | byte;
+    return value;
+}
+
+// Fills `out` with the low bytes of `value`, the most significant first.
+inline void put_big_endian(std::span<std::uint8_t> out, std::uint64_t value) {
+    for (std::size_t i = out.size(); i-- > 0; value >>= 8U)
+        out[i] = static_cast<std::uint8_t>(value);
+}
+
+inline void append_big_endian(Bytes& out, std::uint64_t value, std::size_t width) {
+    while (width-- > 0)
+        out.push_back(static_cast<std::uint8_t>(value >> (8 * width)));
+}
+
 }  // namespace grapevine::base

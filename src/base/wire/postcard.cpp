@@ -142,10 +142,7 @@ std::uint64_t read_eight(Reader& in, std::string_view field) {
 }
 
 std::uint64_t first_eight(base::ByteView bytes) {
-    std::uint64_t value = 0;
-    for (const std::uint8_t byte : bytes.first(8))
-        value = value << 8U | byte;
-    return value;
+    return base::big_endian(bytes.first(8));
 }
 
 }  // namespace grapevine::wire

@@ -8,18 +8,6 @@ namespace {
 
 constexpr std::uint8_t kSampled = 1;
 
-void write_time(Writer& out, std::uint64_t unix_ns) {
-    for (int shift = 56; shift >= 0; shift -= 8)
-        out.u8(static_cast<std::uint8_t>(unix_ns >> static_cast<unsigned>(shift)));
-}
-
-std::uint64_t read_time(Reader& in, std::string_view field) {
-    std::uint64_t unix_ns = 0;
-    for (const std::uint8_t byte : in.array<8>(field))
-        unix_ns = unix_ns << 8U | byte;
-    return unix_ns;
-}
-
 }  // namespace
 
 base::TraceContext carried(const base::TraceContext& context) {
@@ -32,14 +20,14 @@ void write_context(TrailingFields& fields, const base::TraceContext& context) {
     out.raw(context.trace.bytes);
     out.raw(context.span.bytes);
     out.u8(context.sampled ? kSampled : std::uint8_t{0});
-    write_time(out, context.sent_unix_ns);
+    write_eight(out, context.sent_unix_ns);
 }
 
 void write_times(TrailingFields& fields, const std::optional<AnswerTimes>& times) {
     if (!times) return fields.absent();
     Writer& out = fields.present();
-    write_time(out, times->received_unix_ns);
-    write_time(out, times->sent_unix_ns);
+    write_eight(out, times->received_unix_ns);
+    write_eight(out, times->sent_unix_ns);
 }
 
 void write_context(Writer& out, const base::TraceContext& context) {
@@ -59,15 +47,15 @@ base::TraceContext read_context(Reader& in) {
     context.trace.bytes = in.array<16>("trace id");
     context.span.bytes = in.array<8>("span id");
     context.sampled = (in.u8("trace flags") & kSampled) != 0;
-    context.sent_unix_ns = read_time(in, "sent time");
+    context.sent_unix_ns = read_eight(in, "sent time");
     return in.ok() ? carried(context) : base::TraceContext{};
 }
 
 std::optional<AnswerTimes> read_answer_times(Reader& in) {
     if (!in.has_trailing("times")) return std::nullopt;
     AnswerTimes times;
-    times.received_unix_ns = read_time(in, "received time");
-    times.sent_unix_ns = read_time(in, "sent time");
+    times.received_unix_ns = read_eight(in, "received time");
+    times.sent_unix_ns = read_eight(in, "sent time");
     return times;
 }
 

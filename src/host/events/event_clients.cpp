@@ -14,9 +14,7 @@ namespace grapevine::io {
 
 base::Result<std::optional<base::ByteView>> peek_client_frame(base::ByteView buffer) {
     if (buffer.size() < kClientFrameHeadBytes) return std::nullopt;
-    std::size_t size = 0;
-    for (const std::uint8_t byte : buffer.first(kClientFrameHeadBytes))
-        size = size << 8U | byte;
+    const std::size_t size = base::big_endian(buffer.first(kClientFrameHeadBytes));
     if (const auto fits = wire::check_event(size, {}); !fits) return tl::unexpected(fits.error());
     if (buffer.size() - kClientFrameHeadBytes < size) return std::nullopt;
     return std::optional(buffer.subspan(kClientFrameHeadBytes, size));

@@ -190,10 +190,7 @@ SwarmMessage read_swarm_message(Reader& in) {
 }
 
 std::size_t read_length(base::ByteView prefix) {
-    std::size_t length = 0;
-    for (std::size_t i = 0; i < kFramePrefixBytes; ++i)
-        length = (length << 8U) | prefix[i];
-    return length;
+    return base::big_endian(prefix.first(kFramePrefixBytes));
 }
 
 }  // namespace
@@ -217,8 +214,7 @@ base::Result<SwarmMessage> decode_swarm_message(base::ByteView body) {
 base::Bytes encode_frame(base::ByteView body) {
     base::Bytes frame;
     frame.reserve(kFramePrefixBytes + body.size());
-    for (unsigned shift = 32; shift > 0; shift -= 8)
-        frame.push_back(static_cast<std::uint8_t>(body.size() >> (shift - 8)));
+    base::append_big_endian(frame, body.size(), kFramePrefixBytes);
     frame.insert(frame.end(), body.begin(), body.end());
     return frame;
 }

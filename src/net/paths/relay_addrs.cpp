@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/blake3.hpp"
+#include "base/bytes.hpp"
 #include "net/wire/relay.hpp"
 
 namespace grapevine::paths {
@@ -64,9 +65,7 @@ base::SocketAddr RelayAddrs::of(const RelayedPeer& peer) {
     }
     std::array<std::uint8_t, 16> ip{};
     std::copy(kPrefix.begin(), kPrefix.end(), ip.begin());
-    ++last_;
-    for (unsigned i = 0; i < 8; ++i)
-        ip[15 - i] = static_cast<std::uint8_t>(last_ >> (8 * i));
+    base::put_big_endian(std::span(ip).last(8), ++last_);
     const base::SocketAddr addr = base::SocketAddr::v6(ip, kPort);
     peers_.emplace(peer, Known{addr, by_use_.insert(by_use_.end(), peer)});
     by_addr_.emplace(addr, peer);

@@ -102,8 +102,7 @@ public:
         address.family = family;
         const base::ByteView ip = take(family == base::IpFamily::v4 ? 4 : 16);
         std::copy(ip.begin(), ip.end(), address.ip.begin());
-        const base::ByteView port = take(2);
-        if (!port.empty()) address.port = static_cast<std::uint16_t>(port[0] << 8U | port[1]);
+        address.port = static_cast<std::uint16_t>(base::big_endian(take(2)));
         return address;
     }
     [[nodiscard]] std::size_t at() const { return at_; }
@@ -227,15 +226,13 @@ bool take_extension(FrameReader& in, std::uint64_t type, ExtensionNews& news) {
 void put(base::Bytes& out, std::uint64_t value) {
     const unsigned form = value < 1U << 6U ? 0 : value < 1U << 14U ? 1 : value < 1U << 30U ? 2 : 3;
     const unsigned bytes = 1U << form;
-    for (unsigned i = bytes; i-- > 0;)
-        out.push_back(static_cast<std::uint8_t>(value >> (8 * i)));
+    base::append_big_endian(out, value, bytes);
     out[out.size() - bytes] |= static_cast<std::uint8_t>(form << 6U);
 }
 
 void put(base::Bytes& out, const base::SocketAddr& address) {
     out.insert(out.end(), address.ip.begin(), address.ip.begin() + (address.family == base::IpFamily::v4 ? 4 : 16));
-    out.push_back(static_cast<std::uint8_t>(address.port >> 8U));
-    out.push_back(static_cast<std::uint8_t>(address.port));
+    base::append_big_endian(out, address.port, 2);
 }
 
 }  // namespace

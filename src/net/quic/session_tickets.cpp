@@ -27,12 +27,7 @@ public:
         view_ = view_.subspan(count);
         return out;
     }
-    std::size_t number(std::size_t width) {
-        std::size_t value = 0;
-        for (const std::uint8_t byte : bytes(width))
-            value = (value << 8U) | byte;
-        return value;
-    }
+    std::size_t number(std::size_t width) { return base::big_endian(bytes(width)); }
     // A vector with a length of `width` bytes before it.
     base::ByteView vector(std::size_t width) { return bytes(number(width)); }
     [[nodiscard]] bool good() const { return good_; }

@@ -65,15 +65,13 @@ base::Bytes sha1(base::ByteView input) {
     padded.push_back(0x80);
     padded.resize((padded.size() + 8 + 63) / 64 * 64, 0);
     const std::uint64_t bits = std::uint64_t{input.size()} * 8;
-    for (std::size_t i = 0; i < 8; ++i)
-        padded[padded.size() - 1 - i] = static_cast<std::uint8_t>(bits >> (8 * i));
+    base::put_big_endian(std::span(padded).last(8), bits);
     Sha1State state;
     for (std::size_t at = 0; at < padded.size(); at += 64)
         state.add_block(padded.data() + at);
     base::Bytes out;
     for (const std::uint32_t word : state.h)
-        for (const unsigned shift : {24U, 16U, 8U, 0U})
-            out.push_back(static_cast<std::uint8_t>(word >> shift));
+        base::append_big_endian(out, word, 4);
     return out;
 }
 

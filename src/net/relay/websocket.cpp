@@ -21,13 +21,6 @@ bool is_known(std::uint8_t opcode) {
     return opcode <= 2 || (opcode >= 8 && opcode <= 10);
 }
 
-std::uint64_t read_length(base::ByteView bytes) {
-    std::uint64_t value = 0;
-    for (const std::uint8_t byte : bytes)
-        value = (value << 8U) | byte;
-    return value;
-}
-
 tl::unexpected<base::Error> broken(const std::string& rule) {
     return base::invalid("WebSocket frame: " + rule);
 }
@@ -50,7 +43,7 @@ base::Result<WebSocketReader::Head> WebSocketReader::read_head(base::ByteView fr
     const std::size_t length_bytes = short_length == 126 ? 2 : short_length == 127 ? 8 : 0;
     head.bytes += length_bytes + (masked ? 4 : 0);
     if (from.size() < head.bytes) return head;
-    const std::uint64_t length = length_bytes == 0 ? short_length : read_length(from.subspan(2, length_bytes));
+    const std::uint64_t length = length_bytes == 0 ? short_length : base::big_endian(from.subspan(2, length_bytes));
     if (length > payload_max_)
         return broken("has " + std::to_string(length) + " bytes, at most " + std::to_string(payload_max_));
     if (length_bytes != 0 && length < (length_bytes == 2 ? 126U : 65536U))
@@ -158,8 +151,7 @@ std::size_t write_websocket_head(WebSocketOpcode opcode, std::size_t payload_byt
     const std::size_t length_bytes = payload_bytes < 126 ? 0 : payload_bytes < 65536 ? 2 : 8;
     const std::size_t short_length = length_bytes == 0 ? payload_bytes : length_bytes == 2 ? 126 : 127;
     out[1] = static_cast<std::uint8_t>(short_length | (mask != nullptr ? kMasked : 0U));
-    for (std::size_t i = 0; i < length_bytes; ++i)
-        out[2 + i] = static_cast<std::uint8_t>(std::uint64_t{payload_bytes} >> (8 * (length_bytes - 1 - i)));
+    base::put_big_endian(std::span(out).subspan(2, length_bytes), payload_bytes);
     if (mask == nullptr) return 2 + length_bytes;
     std::copy(mask->begin(), mask->end(), out.begin() + 2 + static_cast<std::ptrdiff_t>(length_bytes));
     return 2 + length_bytes + mask->size();

@@ -37,8 +37,7 @@ base::Bytes encode(const PathProbe& probe, const ProbeKey& key, std::size_t size
     Writer out(std::max(size, kProbeBytesMin));
     out.u8(static_cast<std::uint8_t>(kFirstByte | static_cast<std::uint8_t>(probe.kind)));
     out.raw(key.tag.bytes);
-    for (int shift = 56; shift >= 0; shift -= 8)
-        out.u8(static_cast<std::uint8_t>(probe.nonce >> static_cast<unsigned>(shift)));
+    write_eight(out, probe.nonce);
     if (probe.kind == ProbeKind::answer) {
         if (probe.seen_at)
             write(out, *probe.seen_at);

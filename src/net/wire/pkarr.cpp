@@ -40,8 +40,7 @@ PkarrPacket make_pkarr(const base::SecretKey& key, EndpointTxt txt, std::uint64_
 
 base::Bytes encode(const PkarrPacket& packet) {
     base::Bytes body(packet.signature.begin(), packet.signature.end());
-    for (int shift = 56; shift >= 0; shift -= 8)
-        body.push_back(static_cast<std::uint8_t>(packet.timestamp_us >> static_cast<unsigned>(shift)));
+    base::append_big_endian(body, packet.timestamp_us, 8);
     body.insert(body.end(), packet.dns.begin(), packet.dns.end());
     return body;
 }
@@ -51,8 +50,7 @@ base::Result<PkarrPacket> decode_pkarr(const base::EndpointId& signer, base::Byt
     if (body.size() > kPkarrBodyMax) in.fail("DNS message", "more than 1000 bytes");
     PkarrPacket packet;
     packet.signature = in.array<64>("signature");
-    for (const std::uint8_t byte : in.array<8>("timestamp"))
-        packet.timestamp_us = packet.timestamp_us << 8U | byte;
+    packet.timestamp_us = read_eight(in, "timestamp");
     const base::ByteView dns = in.raw("DNS message", in.remaining());
     packet.dns.assign(dns.begin(), dns.end());
     if (in.ok() && !base::verify(signer, pkarr_signed_bytes(packet.timestamp_us, dns), packet.signature))

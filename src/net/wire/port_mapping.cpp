@@ -42,10 +42,7 @@ void put_big(Writer& out, std::uint64_t value, unsigned bytes) {
 
 template <typename Integer>
 Integer get_big(Reader& in, std::string_view field) {
-    std::uint64_t value = 0;
-    for (const std::uint8_t byte : in.raw(field, sizeof(Integer)))
-        value = value << 8U | byte;
-    return static_cast<Integer>(value);
+    return static_cast<Integer>(base::big_endian(in.raw(field, sizeof(Integer))));
 }
 
 void put_mapped_address(Writer& out, const Ipv4& address) {

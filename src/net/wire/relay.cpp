@@ -37,18 +37,6 @@ FrameType type_of(const RelayDatagrams& datagrams, RelaySide from) {
     return batch ? FrameType::to_client_batch : FrameType::to_client;
 }
 
-std::uint32_t big_endian(base::ByteView bytes) {
-    std::uint32_t value = 0;
-    for (const std::uint8_t byte : bytes)
-        value = (value << 8U) | byte;
-    return value;
-}
-
-void append_u32(std::uint32_t value, base::Bytes& out) {
-    for (const unsigned shift : {24U, 16U, 8U, 0U})
-        out.push_back(static_cast<std::uint8_t>(value >> shift));
-}
-
 void append(base::ByteView bytes, base::Bytes& out) {
     out.insert(out.end(), bytes.begin(), bytes.end());
 }
@@ -58,7 +46,7 @@ RelayDatagrams read_datagrams(Reader& in, bool batch) {
     datagrams.peer = in.id<base::EndpointId>("id");
     datagrams.ecn = in.u8("ecn") & 3U;
     if (batch) {
-        datagrams.segment_bytes = static_cast<std::uint16_t>(big_endian(in.raw("segment size", 2)));
+        datagrams.segment_bytes = static_cast<std::uint16_t>(base::big_endian(in.raw("segment size", 2)));
         if (datagrams.segment_bytes == 0) in.fail("segment size", "must not be 0");
     }
     if (in.ok()) datagrams.payload = in.raw("payload", in.remaining());
@@ -109,8 +97,8 @@ std::optional<RelayFrame> read_from_relay(Reader& in, FrameType type) {
             return gone;
         }
         case FrameType::restarting: {
-            const std::uint32_t reconnect_in = big_endian(in.raw("reconnect in", 4));
-            const std::uint32_t try_for = big_endian(in.raw("try for", 4));
+            const auto reconnect_in = static_cast<std::uint32_t>(base::big_endian(in.raw("reconnect in", 4)));
+            const auto try_for = static_cast<std::uint32_t>(base::big_endian(in.raw("try for", 4)));
             end(in);
             return RelayRestarting{reconnect_in, try_for};
         }
@@ -200,8 +188,8 @@ void append_relay_frame(const RelayFrame& frame, RelaySide from, base::Bytes& ou
                    [&](const RelayPong& it) { whole(FrameType::pong, it.bytes); },
                    [&](const RelayRestarting& it) {
                        begin(FrameType::restarting);
-                       append_u32(it.reconnect_in_ms, out);
-                       append_u32(it.try_for_ms, out);
+                       base::append_big_endian(out, it.reconnect_in_ms, 4);
+                       base::append_big_endian(out, it.try_for_ms, 4);
                    },
                    [&](const RelayStatus& it) {
                        begin(FrameType::status);

@@ -22,10 +22,8 @@ constexpr std::size_t kShortBodyMax = 1024;
 
 base::SipKey part_key(const Position& first) {
     base::SipKey key{};
-    for (unsigned i = 0; i < kWordBytes; ++i) {
-        key[i] = static_cast<std::uint8_t>(first.epoch >> (56 - 8 * i));
-        key[kWordBytes + i] = static_cast<std::uint8_t>(first.offset >> (56 - 8 * i));
-    }
+    base::put_big_endian(std::span(key).first(kWordBytes), first.epoch);
+    base::put_big_endian(std::span(key).last(kWordBytes), first.offset);
     return key;
 }
 

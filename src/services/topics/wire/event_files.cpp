@@ -28,13 +28,6 @@ void put_number(std::span<std::uint8_t> place, std::uint64_t number) {
         place[--i] = static_cast<std::uint8_t>(number);
 }
 
-std::uint64_t number_in(base::ByteView place) {
-    std::uint64_t number = 0;
-    for (const std::uint8_t byte : place)
-        number = number << 8U | byte;
-    return number;
-}
-
 std::uint32_t checksum_of(const LogId& log, base::ByteView record) {
     base::SipKey key{};
     std::copy_n(log.publisher.bytes.begin(), key.size(), key.begin());
@@ -191,16 +184,17 @@ ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t f
     if (file_left < kRecordHeadBytes) return {ScannedRecord::Kind::damaged, data.size()};
     if (data.size() < kRecordHeadBytes) return {ScannedRecord::Kind::partial, kRecordHeadBytes};
     const auto kind = static_cast<RecordKind>(data[kRecordMagic.size()]);
-    const std::uint64_t size = number_in(data.subspan(kSizeAt, kStoredAt - kSizeAt));
+    const std::uint64_t size = base::big_endian(data.subspan(kSizeAt, kStoredAt - kSizeAt));
     if (!base::as_text(data).starts_with(kRecordMagic) || (kind != RecordKind::batch && kind != RecordKind::ticket) ||
         size > kBatchBytesMax || kRecordHeadBytes + size > file_left)
         return skip_damage(data);
     const std::size_t bytes = kRecordHeadBytes + size;
     if (data.size() < bytes) return {ScannedRecord::Kind::partial, bytes};
-    if (checksum_of(log, data.first(bytes)) != number_in(data.subspan(kChecksumAt, kSizeAt - kChecksumAt)))
+    if (checksum_of(log, data.first(bytes)) != base::big_endian(data.subspan(kChecksumAt, kSizeAt - kChecksumAt)))
         return skip_damage(data);
     return {kind == RecordKind::batch ? ScannedRecord::Kind::batch : ScannedRecord::Kind::ticket, bytes,
-            number_in(data.subspan(kStoredAt, kRecordHeadBytes - kStoredAt)), data.subspan(kRecordHeadBytes, size)};
+            base::big_endian(data.subspan(kStoredAt, kRecordHeadBytes - kStoredAt)),
+            data.subspan(kRecordHeadBytes, size)};
 }
 
 base::Bytes encode(const EventState& state) {
