@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <numeric>
 #include <vector>
 #include "base/encoding.hpp"
@@ -29,13 +28,12 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
 
 Result<std::uint64_t> parse_number(std::string_view what, std::string_view text, std::uint64_t low,
                                    std::uint64_t high) {
-    std::uint64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc{} || end != text.data() + text.size() || value < low || value > high) {
+    const auto value = to_number<std::uint64_t>(text);
+    if (!value || *value < low || *value > high) {
         return invalid(std::string(what) + ": '" + printable(text) + "' is not a number from " + std::to_string(low) +
                        " to " + std::to_string(high));
     }
-    return value;
+    return *value;
 }
 
 Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text) {

@@ -2,12 +2,30 @@
 
 // Parses the numbers and sizes that users write, and suggests what a mistyped word meant.
 
+#include <algorithm>
+#include <charconv>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include "base/result.hpp"
 
 namespace grapevine::base {
+
+// The decimal number that is all of `text`; nothing if there is none, or if it does not fit.
+template <typename Number>
+std::optional<Number> to_number(std::string_view text) {
+    Number value{};
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+    return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
+}
+
+// Returns the text before the first `end`, and removes both from `text`. Without an `end` it takes all.
+inline std::string_view take_until(std::string_view& text, char end) {
+    const std::string_view taken = text.substr(0, text.find(end));
+    text.remove_prefix(std::min(taken.size() + 1, text.size()));
+    return taken;
+}
 
 // A decimal number within [low, high]; errors name `what` and the bounds.
 Result<std::uint64_t> parse_number(std::string_view what, std::string_view text, std::uint64_t low, std::uint64_t high);

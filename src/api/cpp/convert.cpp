@@ -1,12 +1,12 @@
 #include "api/cpp/convert.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <variant>
 
 #include "base/encoding.hpp"
 #include "base/ip_text.hpp"
+#include "base/parsing.hpp"
 #include "host/host.hpp"
 #include "host/http/tls_stream.hpp"
 
@@ -27,10 +27,8 @@ bool is_host_name(std::string_view text) {
 std::optional<std::pair<std::string_view, std::uint16_t>> split_host(std::string_view text) {
     const std::size_t colon = text.rfind(':');
     if (colon == std::string_view::npos || !is_host_name(text.substr(0, colon))) return std::nullopt;
-    std::uint16_t port = 0;
-    const char* end = text.data() + text.size();
-    const auto parsed = std::from_chars(text.data() + colon + 1, end, port);
-    if (parsed.ec != std::errc() || parsed.ptr != end || port == 0) return std::nullopt;
+    const std::uint16_t port = base::to_number<std::uint16_t>(text.substr(colon + 1)).value_or(0);
+    if (port == 0) return std::nullopt;
     return std::pair(text.substr(0, colon), port);
 }
 

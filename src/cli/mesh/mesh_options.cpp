@@ -5,6 +5,7 @@
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "cli/toolkit/json.hpp"
 #include "host/files/admission_files.hpp"
 #include "net/wire/addr.hpp"
@@ -148,11 +149,8 @@ base::Result<Admitted> admit_to(const std::filesystem::path& run_dir, const std:
 
 std::vector<std::string> split_commas(std::string_view text) {
     std::vector<std::string> items;
-    while (!text.empty()) {
-        const std::size_t comma = text.find(',');
-        items.emplace_back(text.substr(0, comma));
-        text.remove_prefix(comma == std::string_view::npos ? text.size() : comma + 1);
-    }
+    while (!text.empty())
+        items.emplace_back(base::take_until(text, ','));
     return items;
 }
 

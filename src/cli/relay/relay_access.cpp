@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::apps {
@@ -36,12 +37,9 @@ base::Status read_access_line(std::string_view line, relay::RelayAccess& access)
 
 base::Result<relay::RelayAccess> parse_relay_access(std::string_view text) {
     relay::RelayAccess access;
-    for (std::size_t number = 1; !text.empty(); ++number) {
-        const std::size_t end = std::min(text.find('\n'), text.size());
-        if (const auto status = read_access_line(text.substr(0, end), access); !status)
+    for (std::size_t number = 1; !text.empty(); ++number)
+        if (const auto status = read_access_line(base::take_until(text, '\n'), access); !status)
             return base::invalid("line " + std::to_string(number) + ": " + status.error().message);
-        text.remove_prefix(std::min(end + 1, text.size()));
-    }
     if (access.everyone()) return base::invalid("names no key and no token");
     std::sort(access.ids.begin(), access.ids.end());
     access.ids.erase(std::unique(access.ids.begin(), access.ids.end()), access.ids.end());

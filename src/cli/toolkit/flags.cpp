@@ -108,10 +108,8 @@ std::string usage(const Entry& entry) {
 std::string paragraphs(std::string_view text, std::size_t columns) {
     std::string out;
     while (!text.empty()) {
-        const std::size_t end = text.find('\n');
-        const std::string_view one = text.substr(0, end);
+        const std::string_view one = base::take_until(text, '\n');
         out += wrapped(one, columns, one.starts_with("Exit codes") ? 2 : 0) + "\n";
-        text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     }
     return out;
 }

@@ -4,7 +4,6 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 #include <system_error>
 #include <utility>
@@ -57,8 +56,7 @@ std::string wrapped(std::string_view text, std::size_t columns, std::size_t inde
     std::string out;
     std::size_t used = indent;
     while (!text.empty()) {
-        const std::size_t space = text.find(' ');
-        const std::string_view word = text.substr(0, space);
+        const std::string_view word = base::take_until(text, ' ');
         if (used > indent && used + 1 + word.size() > columns) {
             out += "\n" + std::string(indent, ' ');
             used = indent;
@@ -68,7 +66,6 @@ std::string wrapped(std::string_view text, std::size_t columns, std::size_t inde
         }
         out += word;
         used += word.size();
-        text.remove_prefix(space == std::string_view::npos ? text.size() : space + 1);
     }
     return out;
 }

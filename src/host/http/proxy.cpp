@@ -1,12 +1,12 @@
 #include "host/http/proxy.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <utility>
 #include <vector>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "base/socket_addr.hpp"
 #include "host/http/text.hpp"
 #include "net/wire/http_head.hpp"
@@ -22,12 +22,6 @@ std::string bracketed(std::string_view host) {
 std::optional<base::SocketAddr> ip_in(std::string_view host) {
     const auto addr = base::SocketAddr::parse(bracketed(host) + ":0");
     return addr ? std::optional(*addr) : std::nullopt;
-}
-
-std::optional<std::uint16_t> small_number(std::string_view text) {
-    std::uint16_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return error == std::errc{} && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
 }
 
 struct HostAndPort {
@@ -60,7 +54,7 @@ std::string plain_name(std::string_view name) {
 
 bool is_in_network(std::string_view network, std::string_view length, std::string_view host) {
     const auto prefix = ip_in(split_port(network).host), ip = ip_in(host);
-    const auto bits = small_number(length);
+    const auto bits = base::to_number<std::uint16_t>(length);
     if (!prefix || !ip || !bits || prefix->family != ip->family) return false;
     if (*bits > (ip->family == base::IpFamily::v4 ? 32 : 128)) return false;
     for (std::size_t bit = 0; bit < *bits; ++bit)
@@ -73,7 +67,7 @@ bool exempts(std::string_view entry, std::string_view host, std::uint16_t port) 
     if (const std::size_t slash = entry.find('/'); slash != std::string_view::npos)
         return is_in_network(entry.substr(0, slash), entry.substr(slash + 1), host);
     const HostAndPort wanted = split_port(entry);
-    if (wanted.port && small_number(*wanted.port) != port) return false;
+    if (wanted.port && base::to_number<std::uint16_t>(*wanted.port) != port) return false;
     if (const auto ip = ip_in(host)) return ip == ip_in(wanted.host);
     const std::string domain = plain_name(wanted.host), name = plain_name(host);
     return !domain.empty() && (name == domain || name.ends_with('.' + domain));
@@ -116,7 +110,7 @@ base::Result<Proxy> parse_proxy(std::string_view variable, std::string_view url)
     if (url.ends_with('/')) url.remove_suffix(1);
     const HostAndPort place = split_port(url);
     proxy.host = base::lower_case(place.host);
-    if (place.port) proxy.port = small_number(*place.port).value_or(0);
+    if (place.port) proxy.port = base::to_number<std::uint16_t>(*place.port).value_or(0);
     if (!is_proxy_host(proxy.host) || proxy.port == 0) return refuse("it must be http://[USER:PASSWORD@]HOST[:PORT]");
     return proxy;
 }

@@ -1,9 +1,9 @@
 #include "host/telemetry/otel_environment_value.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "base/utf8.hpp"
 #include "host/http/text.hpp"
 
@@ -28,20 +28,12 @@ std::vector<std::string_view> split(std::string_view text, char by) {
 }  // namespace
 
 std::optional<std::uint64_t> parse_otel_number(std::string_view text) {
-    text = base::trimmed(text);
-    std::uint64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    return value;
+    return base::to_number<std::uint64_t>(base::trimmed(text));
 }
 
 std::optional<double> parse_otel_ratio(std::string_view text) {
-    text = base::trimmed(text);
-    double value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    if (!(value >= 0.0 && value <= 1.0)) return std::nullopt;
-    return value;
+    const auto value = base::to_number<double>(base::trimmed(text));
+    return value && *value >= 0.0 && *value <= 1.0 ? value : std::nullopt;
 }
 
 std::vector<std::string> parse_otel_list(std::string_view text) {

@@ -4,6 +4,7 @@
 
 #include "base/encoding.hpp"
 #include "base/hashes.hpp"
+#include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::wire {
@@ -57,9 +58,7 @@ base::Status check_pattern(std::string_view pattern) {
 }
 
 std::string_view take_part(std::string_view& rest) {
-    const std::string_view part = rest.substr(0, rest.find('/'));
-    rest.remove_prefix(std::min(part.size() + 1, rest.size()));
-    return part;
+    return base::take_until(rest, '/');
 }
 
 bool covers(std::string_view wide, std::string_view narrow) {

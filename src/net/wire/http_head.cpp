@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::wire {
 
@@ -61,12 +62,8 @@ std::string_view HttpHead::field(std::string_view name) const {
 bool HttpHead::has_token(std::string_view name, std::string_view token) const {
     for (const auto& [key, value] : fields) {
         if (!same_letters(key, name)) continue;
-        std::string_view rest = value;
-        while (!rest.empty()) {
-            const std::size_t comma = std::min(rest.find(','), rest.size());
-            if (same_letters(base::trimmed(rest.substr(0, comma)), token)) return true;
-            rest.remove_prefix(std::min(comma + 1, rest.size()));
-        }
+        for (std::string_view rest = value; !rest.empty();)
+            if (same_letters(base::trimmed(base::take_until(rest, ',')), token)) return true;
     }
     return false;
 }

@@ -1,10 +1,10 @@
 // RelayUrl::parse: the normal form of an http or https URL as far as a relay's URL needs it (WHATWG URL, section 4).
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "net/wire/addr.hpp"
 
 namespace grapevine::wire {
@@ -32,10 +32,9 @@ bool host_is_well_formed(std::string_view host) {
 // ":<port>" in normal form, or nothing for an empty or default port; nullopt when it is no port.
 std::optional<std::string> normal_port(std::string_view text, const Scheme& scheme) {
     if (text.empty()) return std::string();
-    std::uint16_t port = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    return port == scheme.default_port ? std::string() : ':' + std::to_string(port);
+    const auto port = base::to_number<std::uint16_t>(text);
+    if (!port) return std::nullopt;
+    return *port == scheme.default_port ? std::string() : ':' + std::to_string(*port);
 }
 
 std::optional<std::string> normal_authority(std::string_view authority, const Scheme& scheme) {

@@ -1,9 +1,9 @@
 #include "net/wire/upnp.hpp"
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 namespace grapevine::wire {
@@ -29,9 +29,8 @@ bool begins_with_word(std::string_view text, std::string_view lower_case) {
 // The value of a header, or nothing. `name` is in lower case and ends in ':'.
 std::string_view header_value(std::string_view head, std::string_view name) {
     while (!head.empty()) {
-        const std::string_view line = head.substr(0, head.find('\n'));
+        const std::string_view line = base::take_until(head, '\n');
         if (begins_with_word(line, name)) return without_whitespace(line.substr(name.size()));
-        head.remove_prefix(std::min(head.size(), line.size() + 1));
     }
     return {};
 }
@@ -175,11 +174,7 @@ base::Result<Ipv4> decode_upnp_address(std::string_view xml) {
 }
 
 std::optional<unsigned> decode_upnp_error(std::string_view xml) {
-    const std::string_view text = first_element(xml, "errorCode");
-    unsigned code = 0;
-    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), code);
-    if (text.empty() || parsed.ec != std::errc() || parsed.ptr != text.data() + text.size()) return std::nullopt;
-    return code;
+    return base::to_number<unsigned>(first_element(xml, "errorCode"));
 }
 
 }  // namespace grapevine::wire

@@ -1,7 +1,6 @@
 #include "platform/process/service_manager.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstring>
 
@@ -9,6 +8,7 @@
 #include <sys/un.h>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::io {
 
@@ -22,10 +22,8 @@ std::string_view value_of(const ServiceManager::Environment& environment, const 
 }
 
 std::optional<std::uint64_t> parse_positive(std::string_view text) {
-    std::uint64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc() || end != text.data() + text.size() || value == 0) return std::nullopt;
-    return value;
+    const auto value = base::to_number<std::uint64_t>(text);
+    return value == 0U ? std::nullopt : value;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::services {
@@ -16,11 +17,8 @@ tl::unexpected<base::Error> refuse(const Setting& setting, const std::string& wh
 
 std::vector<std::string> split_list(std::string_view text) {
     std::vector<std::string> items;
-    while (!text.empty()) {
-        const std::size_t comma = text.find(',');
-        if (comma != 0) items.emplace_back(text.substr(0, comma));
-        text.remove_prefix(comma == std::string_view::npos ? text.size() : comma + 1);
-    }
+    while (!text.empty())
+        if (const std::string_view item = base::take_until(text, ','); !item.empty()) items.emplace_back(item);
     return items;
 }
 
@@ -45,12 +43,8 @@ base::Status check_switch(const Setting& setting, const std::string& text) {
 }
 
 base::Status check_choice(const Setting& setting, const std::string& text) {
-    std::string_view rest = setting.value;
-    while (!rest.empty()) {
-        const std::size_t bar = rest.find('|');
-        if (rest.substr(0, bar) == text) return {};
-        rest.remove_prefix(bar == std::string_view::npos ? rest.size() : bar + 1);
-    }
+    for (std::string_view rest = setting.value; !rest.empty();)
+        if (base::take_until(rest, '|') == text) return {};
     return refuse(setting, "'" + base::printable(text) + "' is none of " + std::string(setting.value));
 }
 

@@ -1,7 +1,6 @@
 #include "host/stack/state/network_file.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -9,6 +8,7 @@
 
 #include "base/encoding.hpp"
 #include "base/ip_text.hpp"
+#include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 #include "net/wire/addr.hpp"
 
@@ -33,20 +33,13 @@ void append_peers(std::string& text, std::string_view word, const std::vector<Kn
     }
 }
 
-std::string_view take_until(std::string_view& text, char end) {
-    const std::size_t at = text.find(end);
-    const std::string_view taken = text.substr(0, at);
-    text.remove_prefix(at == std::string_view::npos ? text.size() : at + 1);
-    return taken;
-}
-
 // Parses a file line by line. take() returns an error text, or nullopt for a good line.
 class Reader {
 public:
     explicit Reader(std::uint64_t now_s) : now_s_(now_s) {}
 
     std::optional<std::string> take(std::string_view line) {
-        const std::string_view word = take_until(line, ' ');
+        const std::string_view word = base::take_until(line, ' ');
         if (word == "node") return keep(base::EndpointId::parse(line), state.node);
         if (word == "mesh") return keep(wire::parse_name("mesh", line), state.mesh);
         if (word == "fabric") return keep(wire::parse_name("fabric", line), state.fabric);
@@ -78,14 +71,12 @@ private:
 
     [[nodiscard]] base::Result<KnownPeer> peer(std::string_view rest,
                                                paths::Parting parting = paths::Parting::lost) const {
-        const std::string_view digits = take_until(rest, ' ');
-        std::uint64_t alive_s = 0;
-        const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), alive_s);
-        if (error != std::errc() || end != digits.data() + digits.size())
-            return base::invalid("'" + base::printable(digits) + "' is no date");
+        const std::string_view digits = base::take_until(rest, ' ');
+        const auto alive_s = base::to_number<std::uint64_t>(digits);
+        if (!alive_s) return base::invalid("'" + base::printable(digits) + "' is no date");
         auto addr = wire::parse_ticket(rest);
         if (!addr) return tl::unexpected(addr.error());
-        const std::uint64_t ago_s = std::min(now_s_ - std::min(now_s_, alive_s), kAgeMaxS);
+        const std::uint64_t ago_s = std::min(now_s_ - std::min(now_s_, *alive_s), kAgeMaxS);
         return KnownPeer{std::move(*addr), std::chrono::seconds(ago_s), parting};
     }
 
@@ -112,11 +103,11 @@ base::Result<NetworkState> decode_network_state(std::string_view subject, std::s
     if (!text.starts_with(kHeading))
         return base::invalid(prefix + "is damaged: its first line must be 'grapevine network 1'");
     text.remove_prefix(kHeading.size());
-    if (const std::string_view version = take_until(text, '\n'); version != kVersion)
+    if (const std::string_view version = base::take_until(text, '\n'); version != kVersion)
         return base::invalid(prefix + "has version '" + base::printable(version, 16) + "' of the format, not 1");
     Reader reader(now.unix_ms / 1000);
     for (int number = 2; !text.empty(); ++number) {
-        const std::string_view line = take_until(text, '\n');
+        const std::string_view line = base::take_until(text, '\n');
         if (line == "end") return std::move(reader.state);
         if (const auto wrong = reader.take(line))
             return base::invalid(prefix + "line " + std::to_string(number) + ": " + *wrong);

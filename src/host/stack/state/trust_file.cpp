@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 #include "kernel/wire/names.hpp"
 
@@ -26,14 +27,6 @@ std::optional<Trust> parse_trust(std::string_view text) {
     return second && *second != *first ? std::optional(Trust{*first, *second}) : std::nullopt;
 }
 
-// Returns the text before `end`, and consumes both.
-std::string_view take_word(std::string_view& text, char end) {
-    const std::size_t at = text.find(end);
-    const std::string_view word = text.substr(0, at);
-    text.remove_prefix(at == std::string_view::npos ? text.size() : at + 1);
-    return word;
-}
-
 }  // namespace
 
 std::string encode_trust(const KeptTrust& kept) {
@@ -41,9 +34,9 @@ std::string encode_trust(const KeptTrust& kept) {
 }
 
 base::Result<KeptTrust> decode_trust(std::string_view subject, std::string_view text) {
-    std::string_view line = take_word(text, '\n');
-    const auto mesh = wire::parse_name("mesh", take_word(line, ' '));
-    const auto configured = parse_trust(take_word(line, ' '));
+    std::string_view line = base::take_until(text, '\n');
+    const auto mesh = wire::parse_name("mesh", base::take_until(line, ' '));
+    const auto configured = parse_trust(base::take_until(line, ' '));
     const auto now = parse_trust(line);
     if (!mesh || !configured || !now || !text.empty()) {
         return base::invalid(std::string(subject) +

@@ -1,6 +1,7 @@
 #include "services/admission/wire/card.hpp"
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 
 namespace grapevine::wire {
@@ -17,11 +18,7 @@ base::Result<Peering> parse_card(std::string_view text) {
         return base::invalid("card: " + why + "; 'grapevine peers' in the other mesh prints it");
     };
     text = base::trimmed(text);
-    const auto next = [&] {
-        const std::string_view part = text.substr(0, text.find(':'));
-        text.remove_prefix(std::min(text.size(), part.size() + 1));
-        return part;
-    };
+    const auto next = [&] { return base::take_until(text, ':'); };
     const auto mesh = parse_name("mesh", next());
     const auto authority = base::EndpointId::parse(next());
     if (!mesh || !authority) return refuse("must begin with MESH:AUTHORITY");
