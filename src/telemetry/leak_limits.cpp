@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/units.hpp"
 #include "telemetry/catalogue.hpp"
 
 namespace grapevine::telemetry {
@@ -18,10 +19,6 @@ bool breaks(const Count& count, const Allowance& allowed, base::TimePoint now) {
 
 std::string seconds_text(base::Duration duration) {
     return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(duration).count()) + " s";
-}
-
-std::int64_t milliseconds(base::Duration duration) {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(duration).count();
 }
 
 }  // namespace
@@ -43,8 +40,8 @@ void record(Recorder& recorder, const LimitExceeded& broken) {
     span.set("kind", name(broken.kind)).set("invariant", invariant(broken.kind));
     span.set("alive", static_cast<std::int64_t>(broken.alive));
     span.set("limit", static_cast<std::int64_t>(broken.allowed.alive_max));
-    span.set("oldest_ms", milliseconds(broken.oldest));
-    if (broken.allowed.age_max) span.set("oldest_limit_ms", milliseconds(*broken.allowed.age_max));
+    span.set("oldest_ms", base::in_ms(broken.oldest));
+    if (broken.allowed.age_max) span.set("oldest_limit_ms", base::in_ms(*broken.allowed.age_max));
     span.fail(describe(broken));
     recorder.end(std::move(span));
 }

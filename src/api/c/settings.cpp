@@ -32,9 +32,7 @@ void add(cli::Parsed& flags, const std::string& key, const std::string& value) {
     const auto& table = cli::settings_table();
     const auto setting = std::ranges::find(table, key, &cli::Setting::key);
     if (setting == table.end()) {
-        std::string keys;
-        for (const cli::Setting& known : table)
-            keys += (keys.empty() ? "" : ", ") + std::string(known.key);
+        const std::string keys = base::joined(table, ", ", &cli::Setting::key);
         refuse(base::printable(key), "is not a setting; the settings are " + keys);
     }
     if (setting->arity == cli::Setting::Arity::none && value == "false") return;

@@ -3,6 +3,7 @@
 #include <cmath>
 #include <vector>
 
+#include "base/encoding.hpp"
 #include "base/units.hpp"
 
 namespace grapevine::io {
@@ -58,10 +59,7 @@ std::string describe(const FaultSpec& spec) {
     if (spec.port == PortFault::shifted) parts.emplace_back("the UDP port has changed");
     if (spec.relay == RelayFault::drop) parts.emplace_back("the relay drops everything");
     if (spec.relay == RelayFault::shut) parts.emplace_back("the relay is shut");
-    std::string text;
-    for (const std::string& part : parts)
-        text += (text.empty() ? "" : "; ") + part;
-    return text;
+    return base::joined(parts, "; ");
 }
 
 }  // namespace grapevine::io

@@ -10,18 +10,13 @@
 #include <boost/beast/http/string_body.hpp>
 
 #include "base/assert.hpp"
+#include "net/wire/http_head.hpp"
 
 namespace grapevine::io {
 
 namespace {
 
 namespace http = boost::beast::http;
-
-bool same_name(std::string_view a, std::string_view b) {
-    return a.size() == b.size() && std::equal(a.begin(), a.end(), b.begin(), [](unsigned char x, unsigned char y) {
-               return std::tolower(x) == std::tolower(y);
-           });
-}
 
 bool is_limit(const boost::system::error_code& error) {
     return error == http::error::header_limit || error == http::error::body_limit ||
@@ -32,7 +27,7 @@ bool is_limit(const boost::system::error_code& error) {
 
 std::string_view HttpAnswer::header(std::string_view name) const {
     for (const auto& [key, value] : headers)
-        if (same_name(key, name)) return value;
+        if (wire::same_letters(key, name)) return value;
     return {};
 }
 

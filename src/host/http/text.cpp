@@ -1,17 +1,7 @@
 #include "host/http/text.hpp"
+#include "base/encoding.hpp"
 
 namespace grapevine::io {
-
-namespace {
-
-int hex_digit(char c) {
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
-}
-
-}  // namespace
 
 std::optional<std::string> decode_percent(std::string_view text) {
     std::string out;
@@ -22,10 +12,9 @@ std::optional<std::string> decode_percent(std::string_view text) {
             continue;
         }
         if (text.size() - i < 3) return std::nullopt;
-        const int high = hex_digit(text[i + 1]);
-        const int low = hex_digit(text[i + 2]);
-        if (high < 0 || low < 0) return std::nullopt;
-        out += static_cast<char>(high * 16 + low);
+        const auto byte = base::hex_decode(text.substr(i + 1, 2));
+        if (!byte) return std::nullopt;
+        out += base::as_text(*byte);
         i += 2;
     }
     return out;

@@ -15,13 +15,6 @@ constexpr std::uint16_t kClassIn = 1;
 constexpr std::uint16_t kClassTop = 0x8000;  // Multicast DNS: wants_unicast, or flush_cache.
 constexpr std::uint8_t kPointerMark = 0xc0;
 
-std::string dns_lower(std::string_view text) {
-    std::string out(text);
-    for (char& c : out)
-        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    return out;
-}
-
 std::uint16_t read_u16(Reader& in, std::string_view field) {
     const base::ByteView bytes = in.raw(field, 2);
     return in.ok() ? static_cast<std::uint16_t>(bytes[0] << 8U | bytes[1]) : std::uint16_t{0};
@@ -62,7 +55,7 @@ private:
         if (length > kDnsLabelBytesMax) in.fail(field, "unknown kind of label");
         size += length + std::size_t{1};
         if (size > kDnsNameBytesMax) in.fail(field, "name is longer than 255 bytes");
-        if (in.ok()) name.labels.push_back(dns_lower(base::as_text(label)));
+        if (in.ok()) name.labels.push_back(base::lower_case(base::as_text(label)));
         return in.ok();
     }
 
@@ -250,14 +243,14 @@ base::Result<DnsName> DnsName::parse(std::string_view text) {
         const std::string_view label = text.substr(0, text.find('.'));
         if (label.empty() || label.size() > kDnsLabelBytesMax)
             return base::invalid(subject + "has a label that is empty or longer than 63 characters");
-        name.labels.push_back(dns_lower(label));
+        name.labels.push_back(base::lower_case(label));
         if (label.size() == text.size()) return name;
         text.remove_prefix(label.size() + 1);
     }
 }
 
 DnsName DnsName::under(std::string_view label, const DnsName& rest) {
-    DnsName name{{dns_lower(label)}};
+    DnsName name{{base::lower_case(label)}};
     name.labels.insert(name.labels.end(), rest.labels.begin(), rest.labels.end());
     return name;
 }

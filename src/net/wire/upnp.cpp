@@ -15,13 +15,6 @@ constexpr std::array<std::string_view, 3> kForwardingServices{"urn:schemas-upnp-
                                                               "urn:schemas-upnp-org:service:WANIPConnection:2",
                                                               "urn:schemas-upnp-org:service:WANPPPConnection:1"};
 
-std::string_view without_whitespace(std::string_view text) {
-    constexpr std::string_view kBlank = " \t\r\n";
-    const std::size_t first = text.find_first_not_of(kBlank);
-    if (first == std::string_view::npos) return {};
-    return text.substr(first, text.find_last_not_of(kBlank) - first + 1);
-}
-
 bool begins_with_word(std::string_view text, std::string_view lower_case) {
     return base::lower_case(text.substr(0, lower_case.size())) == lower_case;
 }
@@ -30,7 +23,7 @@ bool begins_with_word(std::string_view text, std::string_view lower_case) {
 std::string_view header_value(std::string_view head, std::string_view name) {
     while (!head.empty()) {
         const std::string_view line = base::take_until(head, '\n');
-        if (begins_with_word(line, name)) return without_whitespace(line.substr(name.size()));
+        if (begins_with_word(line, name)) return base::trimmed(line.substr(name.size()));
     }
     return {};
 }
@@ -46,7 +39,7 @@ std::optional<std::string_view> next_element(std::string_view& xml, std::string_
         if (begin == std::string_view::npos || end == std::string_view::npos || end < begin) break;
         const std::string_view content = xml.substr(begin + 1, end - begin - 1);
         xml.remove_prefix(end + close.size());
-        return without_whitespace(content);
+        return base::trimmed(content);
     }
     xml = {};
     return std::nullopt;

@@ -111,9 +111,7 @@ base::Result<Cursor> decode_cursor(base::ByteView bytes) {
 }
 
 base::Result<Cursor> parse_cursor(std::string_view text, std::string_view pattern) {
-    constexpr std::string_view kSpace = " \t\r\n";
-    text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-    text = text.substr(0, text.find_last_not_of(kSpace) + 1);
+    text = base::trimmed(text);
     const std::string subject = "cursor '" + base::printable(text, 24) + "': ";
     if (!text.starts_with(kCursorPrefix)) return base::invalid(subject + "must begin with 'cursor'");
     if (text.size() > kCursorTextMax) return base::invalid(subject + "is too long");
