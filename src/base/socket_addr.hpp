@@ -25,6 +25,7 @@ struct SocketAddr {
     // "127.0.0.1:80" or "[::1]:80"; an address without port, a host name or a port over 65535 is an error.
     static Result<SocketAddr> parse(std::string_view text);
     [[nodiscard]] std::string text() const;
+    [[nodiscard]] SocketAddr without_port() const { return {family, ip, 0}; }
 
     [[nodiscard]] bool is_unspecified() const;
     [[nodiscard]] bool is_loopback() const;

@@ -99,7 +99,6 @@ public:
     // Keeps looking the node up until it is found.
     void want(const base::EndpointId& id, base::TimePoint now);
     void unwant(const base::EndpointId& id) { wanted_.erase(id); }
-    [[nodiscard]] bool wants_any() const { return !wanted_.empty(); }
     void set_connectivity(Connectivity connectivity, base::TimePoint now);
     enum class Answer : std::uint8_t { none, came };
     void on_attempt_over(const base::EndpointId& id, Answer answer, base::TimePoint now);

@@ -14,11 +14,6 @@ constexpr base::Duration kHour = std::chrono::hours(1);
 constexpr std::uint16_t kOuterPortMin = 1024;  // NATs do not allocate the well-known ports below this.
 constexpr std::uint16_t kSidePortMin = 49152;  // Dynamic ports (RFC 6335 section 6).
 
-base::SocketAddr host_of(base::SocketAddr addr) {
-    addr.port = 0;
-    return addr;
-}
-
 wire::OuterPorts ports_of(NatMapping own) {
     switch (own) {
         case NatMapping::none:  // A stateful firewall filters incoming packets as a NAT does.
@@ -61,7 +56,7 @@ bool BirthdayTraversal::may_begin(const Peer& peer, base::TimePoint now) const {
     if (static_cast<std::size_t>(recent) >= config_.hourly_max) return false;
     if (!peer.last || peer.last->state == GuessState::hit) return true;
     if (now - peer.last->begun_at >= config_.missed_wait) return true;
-    return peer.seen && host_of(*peer.seen) != host_of(peer.last->peer_at);
+    return peer.seen && peer.seen->without_port() != peer.last->peer_at.without_port();
 }
 
 bool BirthdayTraversal::is_witnessed(const Peer& peer, base::TimePoint now) const {
@@ -83,7 +78,7 @@ void BirthdayTraversal::on_witnessed(const base::EndpointId& id, const base::Soc
     if (peer == nullptr || !peer->asked_at || !is_outside || at.family != base::IpFamily::v4) return;
     const bool is_first = !peer->seen || peer->seen_at < *peer->asked_at;
     if (!is_first) {
-        if (peer->is_disputed || host_of(at) == host_of(*peer->seen)) return;
+        if (peer->is_disputed || at.without_port() == peer->seen->without_port()) return;
         ++counters_.refused_disputed;
         peer->is_disputed = true;
         if (running_ && running_->peer == id) end(GuessState::missed);

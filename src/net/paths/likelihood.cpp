@@ -11,15 +11,6 @@ namespace {
 using base::IpFamily;
 using base::SocketAddr;
 
-SocketAddr without_port(SocketAddr addr) {
-    addr.port = 0;
-    return addr;
-}
-
-bool same_ip(const SocketAddr& a, const SocketAddr& b) {
-    return a.family == b.family && a.ip == b.ip;
-}
-
 bool same_network(const SocketAddr& a, const SocketAddr& b) {
     const std::ptrdiff_t bytes = a.family == IpFamily::v4 ? 3 : 8;
     return a.family == b.family && std::equal(a.ip.begin(), a.ip.begin() + bytes, b.ip.begin());
@@ -48,7 +39,7 @@ void OwnAddresses::set(std::span<const SocketAddr> addrs) {
 void OwnAddresses::add_former(std::span<const SocketAddr> addrs) {
     for (const SocketAddr& addr : addrs) {
         if (addr.is_loopback() || addr.is_unspecified() || has_ip(addr) || was_here(addr)) continue;
-        former_.push_back(without_port(addr));
+        former_.push_back(addr.without_port());
         if (former_.size() > kFormerMax) former_.pop_front();
     }
 }
@@ -56,12 +47,12 @@ void OwnAddresses::add_former(std::span<const SocketAddr> addrs) {
 std::vector<SocketAddr> OwnAddresses::machine() const {
     std::set<SocketAddr> all(former_.begin(), former_.end());
     for (const SocketAddr& addr : present_)
-        if (!addr.is_loopback()) all.insert(without_port(addr));
+        if (!addr.is_loopback()) all.insert(addr.without_port());
     return {all.begin(), all.end()};
 }
 
 bool OwnAddresses::has_ip(const SocketAddr& addr) const {
-    return std::any_of(present_.begin(), present_.end(), [&](const SocketAddr& own) { return same_ip(own, addr); });
+    return std::ranges::find(present_, addr.without_port(), &SocketAddr::without_port) != present_.end();
 }
 
 bool OwnAddresses::has(base::IpFamily family) const {
@@ -70,7 +61,7 @@ bool OwnAddresses::has(base::IpFamily family) const {
 }
 
 bool OwnAddresses::was_here(const SocketAddr& addr) const {
-    return std::find(former_.begin(), former_.end(), without_port(addr)) != former_.end();
+    return std::find(former_.begin(), former_.end(), addr.without_port()) != former_.end();
 }
 
 Likelihood OwnAddresses::judge(const SocketAddr& addr) const {

@@ -12,11 +12,6 @@ namespace grapevine::paths {
 
 namespace {
 
-base::SocketAddr ip_of(base::SocketAddr addr) {
-    addr.port = 0;
-    return addr;
-}
-
 constexpr base::EndpointId kSeenByRelay{};  // Placeholder id: a relay does not authenticate with a key.
 
 bool is_inside(const base::SocketAddr& addr) {
@@ -40,17 +35,20 @@ std::string_view name(NatMapping mapping) {
 }
 
 void ObservedAddresses::set_local(std::span<const base::SocketAddr> local) {
-    const auto is_present = [&](const base::SocketAddr& ip) { return std::ranges::count(local, ip, ip_of) != 0; };
+    const auto is_present = [&](const base::SocketAddr& ip) {
+        return std::ranges::count(local, ip, &base::SocketAddr::without_port) != 0;
+    };
     std::vector<base::SocketAddr> lost;
     for (const base::SocketAddr& addr : local_)
-        if (is_private(addr) && !is_present(ip_of(addr))) lost.push_back(ip_of(addr));
+        if (is_private(addr) && !is_present(addr.without_port())) lost.push_back(addr.without_port());
     if (!lost.empty()) lost_ = std::move(lost);
     std::erase_if(lost_, is_present);
     local_.assign(local.begin(), local.end());
 }
 
 void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAddr& address, Vantage vantage) {
-    if (!can_be_a_node(address) || is_relayed(address) || std::ranges::count(lost_, ip_of(address)) != 0) return;
+    if (!can_be_a_node(address) || is_relayed(address) || std::ranges::count(lost_, address.without_port()) != 0)
+        return;
     // Drop the relay's report. The relay may be this same peer, which must not count twice, and it reports no changes.
     if (by != kSeenByRelay && !is_inside(address))
         std::erase_if(observations_, [](const Observation& old) { return old.by == kSeenByRelay; });
@@ -78,9 +76,10 @@ void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAd
 }
 
 void ObservedAddresses::judge_steadiness(const base::SocketAddr& reported, Vantage vantage) {
-    if (ip_of(reported) != outer_ip()) return;
+    if (reported.without_port() != outer_ip()) return;
     const base::SocketAddr before = std::exchange(last_, reported);
-    if (ip_of(before) != ip_of(reported) || std::ranges::count(observations_, reported, &Observation::address) > 1)
+    if (before.without_port() != reported.without_port() ||
+        std::ranges::count(observations_, reported, &Observation::address) > 1)
         is_unsteady_ = was_random_ = false;
     else if (before.port != reported.port)
         is_unsteady_ = true;
@@ -118,19 +117,19 @@ ObservedAddresses::Seen ObservedAddresses::seen(base::IpFamily family) const {
     Seen best;
     std::size_t most = 0;
     for (const Observation& observation : words) {
-        const base::SocketAddr ip = ip_of(observation.address);
+        const base::SocketAddr ip = observation.address.without_port();
         const std::size_t count = ++times[ip];
         if (count < most) continue;
         most = count;
         best.ip = ip;
     }
     for (const Observation& observation : words)
-        if (most > 0 && ip_of(observation.address) == best.ip) best.ports.push_back(observation.address.port);
+        if (most > 0 && observation.address.without_port() == best.ip) best.ports.push_back(observation.address.port);
     return best;
 }
 
 bool ObservedAddresses::is_own(const base::SocketAddr& addr) const {
-    const auto same_ip = [&](const base::SocketAddr& own) { return ip_of(own) == ip_of(addr); };
+    const auto same_ip = [&](const base::SocketAddr& own) { return own.without_port() == addr.without_port(); };
     return addr.is_loopback() || std::any_of(own_.begin(), own_.end(), same_ip) ||
            std::any_of(local_.begin(), local_.end(), same_ip);
 }

@@ -1,4 +1,5 @@
 #include "net/paths/router.hpp"
+#include "net/paths/likelihood.hpp"
 
 namespace grapevine::paths {
 
@@ -14,10 +15,8 @@ bool pcp_epoch_goes_on(std::int64_t server_delta, std::int64_t client_delta) {
 }  // namespace
 
 bool is_public(const wire::Ipv4& ip) {
-    const bool is_private = ip[0] == 10 || (ip[0] == 172 && (ip[1] & 0xf0) == 16) || (ip[0] == 192 && ip[1] == 168);
-    const bool is_shared = ip[0] == 100 && (ip[1] & 0xc0) == 64;
-    const bool is_link_local = ip[0] == 169 && ip[1] == 254;
-    return !is_private && !is_shared && !is_link_local && ip[0] != 0 && ip[0] != 127 && ip[0] < 224;
+    const auto addr = base::SocketAddr::v4(ip[0], ip[1], ip[2], ip[3], 0);
+    return !is_private(addr) && ip[0] != 0 && ip[0] != 127 && ip[0] < 224;
 }
 
 std::string text(const wire::Ipv4& ip) {

@@ -1,18 +1,10 @@
 #include "net/relay/host_shares.hpp"
-
-#include <algorithm>
+#include "base/strangers.hpp"
 
 namespace grapevine::relay {
 
-base::SocketAddr HostShares::host_of(base::SocketAddr addr) {
-    constexpr std::ptrdiff_t kNetworkBytes = 8;
-    addr.port = 0;
-    if (addr.family == base::IpFamily::v6) std::fill(addr.ip.begin() + kNetworkBytes, addr.ip.end(), std::uint8_t{0});
-    return addr;
-}
-
 void HostShares::add(const base::SocketAddr& from, RelayClientRef client) {
-    const base::SocketAddr host = host_of(from);
+    const base::SocketAddr host = base::host_of(from);
     auto& clients = clients_[host];
     sizes_.erase({clients.size(), host});
     clients.insert(client);
@@ -20,7 +12,7 @@ void HostShares::add(const base::SocketAddr& from, RelayClientRef client) {
 }
 
 void HostShares::remove(const base::SocketAddr& from, RelayClientRef client) {
-    const auto it = clients_.find(host_of(from));
+    const auto it = clients_.find(base::host_of(from));
     if (it == clients_.end()) return;
     sizes_.erase({it->second.size(), it->first});
     it->second.erase(client);
@@ -32,7 +24,7 @@ void HostShares::remove(const base::SocketAddr& from, RelayClientRef client) {
 
 std::optional<RelayClientRef> HostShares::newest_of_largest(const base::SocketAddr& from) const {
     if (sizes_.empty()) return std::nullopt;
-    const auto own = clients_.find(host_of(from));
+    const auto own = clients_.find(base::host_of(from));
     const auto& [size, host] = *sizes_.rbegin();
     if (size <= (own == clients_.end() ? 0 : own->second.size()) + 1) return std::nullopt;
     return *clients_.at(host).rbegin();

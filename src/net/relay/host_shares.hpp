@@ -23,8 +23,6 @@ public:
     [[nodiscard]] std::optional<RelayClientRef> newest_of_largest(const base::SocketAddr& from) const;
 
 private:
-    static base::SocketAddr host_of(base::SocketAddr addr);
-
     std::map<base::SocketAddr, std::set<RelayClientRef>> clients_;
     std::set<std::pair<std::size_t, base::SocketAddr>> sizes_;  // Of the sets in clients_.
 };
