@@ -8,6 +8,7 @@
 #include "base/wire/envelope.hpp"
 #include "base/wire/postcard.hpp"
 #include "base/wire/trace_codec.hpp"
+#include "kernel/wire/signed_checks.hpp"
 #include "net/wire/addr_codec.hpp"
 
 namespace grapevine::wire {
@@ -121,35 +122,11 @@ std::vector<base::EndpointId> read_neighbors(Reader& in) {
     return out;
 }
 
-// Holds the first validation error. Parse errors are held by the Reader.
-struct Check {
-    std::optional<SignedMessageError> error;
-    void refuse(SignedMessageFault fault, std::string message) {
-        if (!error) error = SignedMessageError{fault, std::move(message)};
-    }
-};
-
-void check_version(std::uint8_t version, const Reader& in, Check& check) {
-    if (in.ok() && version != kDigestVersion)
-        check.refuse(SignedMessageFault::unknown_version, "signed message: version " + std::to_string(version) +
-                                                              " where " + std::to_string(kDigestVersion) + " is known");
-}
-
-// Any length is read, so that a name that is too long counts as a bad name and not as a broken body.
-std::string read_name(Reader& in, std::string_view what, Check& check) {
-    const base::ByteView text = in.bytes(what, kSignedMessageMax);
-    auto name = parse_name(what, base::as_text(text));
-    if (name) return *std::move(name);
-    if (in.ok()) check.refuse(SignedMessageFault::bad_name, "signed message: " + name.error().message);
-    return {};
-}
-
-Digest read_digest(Reader& in, Check& check) {
+Digest read_digest(Reader& in, BodyCheck& check) {
     Digest digest;
-    digest.version = in.u8("version");
-    check_version(digest.version, in, check);
-    digest.mesh = read_name(in, "mesh", check);
-    digest.type = read_name(in, "type", check);
+    digest.version = check.read_version(in, kDigestVersion);
+    digest.mesh = check.read_name(in, "mesh");
+    digest.type = check.read_name(in, "type");
     digest.sequence = Sequence{in.u64("sequence")};
     digest.presence = static_cast<Presence>(in.discriminant_or("presence", 2, 0));
     digest.started_unix_ms = in.u64("start time");
@@ -165,7 +142,7 @@ Digest read_digest(Reader& in, Check& check) {
     digest.is_observed = in.has_trailing("observed");
     digest.services.resize(in.has_trailing("services") ? in.count("services", kDigestServiceBytesMax / 2) : 0);
     for (std::string& service : digest.services)
-        service = read_name(in, "service", check);
+        service = check.read_name(in, "service");
     if (!check_services(digest.services)) in.fail("services", "are too many");
     if (in.has_trailing("holdings"))
         digest.holdings = {
@@ -173,11 +150,10 @@ Digest read_digest(Reader& in, Check& check) {
     return digest;
 }
 
-Accusation read_accusation(Reader& in, Check& check) {
+Accusation read_accusation(Reader& in, BodyCheck& check) {
     Accusation accusation;
-    accusation.version = in.u8("version");
-    check_version(accusation.version, in, check);
-    accusation.mesh = read_name(in, "mesh", check);
+    accusation.version = check.read_version(in, kDigestVersion);
+    accusation.mesh = check.read_name(in, "mesh");
     accusation.accused = in.id<base::EndpointId>("accused");
     accusation.sequence = Sequence{in.u64("sequence")};
     accusation.phase = static_cast<AccusationPhase>(in.discriminant("phase", 2));
@@ -186,13 +162,9 @@ Accusation read_accusation(Reader& in, Check& check) {
     return accusation;
 }
 
-tl::unexpected<SignedMessageError> refuse(SignedMessageFault fault, std::string message) {
-    return tl::unexpected<SignedMessageError>(SignedMessageError{fault, std::move(message)});
-}
-
 tl::expected<Claim, SignedMessageError> read_claim(std::uint8_t kind, base::ByteView body) {
     Reader in(kind == kDigestKind ? "digest" : "accusation", body);
-    Check check;
+    BodyCheck check{"signed message", kSignedMessageMax};
     Claim claim;
     if (kind == kDigestKind)
         claim = read_digest(in, check);
@@ -200,7 +172,7 @@ tl::expected<Claim, SignedMessageError> read_claim(std::uint8_t kind, base::Byte
         claim = read_accusation(in, check);
     // Report a bad version or name before any parse error, since a later version may have a different format.
     if (check.error) return tl::unexpected(*check.error);
-    if (!in.ok()) return refuse(SignedMessageFault::malformed, in.error().message);
+    if (!in.ok()) return refuse_signed(SignedMessageFault::malformed, in.error().message);
     return claim;
 }
 
@@ -262,19 +234,19 @@ std::string_view name(SignedMessageFault fault) {
 tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView bytes,
                                                                     base::VerificationMemo* memo) {
     if (bytes.size() > kSignedMessageMax)
-        return refuse(SignedMessageFault::oversized, "signed message: " + std::to_string(bytes.size()) +
-                                                         " bytes where " + std::to_string(kSignedMessageMax) +
-                                                         " are allowed");
+        return refuse_signed(SignedMessageFault::oversized, "signed message: " + std::to_string(bytes.size()) +
+                                                                " bytes where " + std::to_string(kSignedMessageMax) +
+                                                                " are allowed");
     const auto envelope = read_envelope("signed message", bytes, kSignedMessageMax);
-    if (!envelope) return refuse(SignedMessageFault::malformed, envelope.error().message);
+    if (!envelope) return refuse_signed(SignedMessageFault::malformed, envelope.error().message);
     if (envelope->kind != kDigestKind && envelope->kind != kAccusationKind)
-        return refuse(SignedMessageFault::unknown_kind,
-                      "signed message: unknown kind " + std::to_string(envelope->kind));
+        return refuse_signed(SignedMessageFault::unknown_kind,
+                             "signed message: unknown kind " + std::to_string(envelope->kind));
     auto claim = read_claim(envelope->kind, envelope->body);
     if (!claim) return tl::unexpected(claim.error());
     if (!signature_holds(kDomain, *envelope, bytes, memo))
-        return refuse(SignedMessageFault::bad_signature,
-                      "signed message: not signed by " + envelope->signer.short_hex());
+        return refuse_signed(SignedMessageFault::bad_signature,
+                             "signed message: not signed by " + envelope->signer.short_hex());
     return SignedMessage{envelope->signer, *std::move(claim), base::Bytes(bytes.begin(), bytes.end())};
 }
 

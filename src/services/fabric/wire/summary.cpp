@@ -8,6 +8,7 @@
 #include "base/wire/postcard.hpp"
 #include "base/wire/trace_codec.hpp"
 #include "kernel/wire/gossip.hpp"
+#include "kernel/wire/signed_checks.hpp"
 #include "net/wire/addr_codec.hpp"
 
 namespace grapevine::wire {
@@ -59,31 +60,6 @@ void write(Writer& out, const Summary& summary) {
     out.varint(summary.holdings.version);
 }
 
-// Holds the first validation error. Parse errors are held by the Reader.
-struct Check {
-    std::optional<SignedMessageError> error;
-    void refuse(SignedMessageFault fault, std::string message) {
-        if (!error) error = SignedMessageError{fault, std::move(message)};
-    }
-};
-
-std::uint8_t read_version(Reader& in, Check& check) {
-    const std::uint8_t version = in.u8("version");
-    if (in.ok() && version != kSummaryVersion)
-        check.refuse(SignedMessageFault::unknown_version, "summary: version " + std::to_string(version) + " where " +
-                                                              std::to_string(kSummaryVersion) + " is known");
-    return version;
-}
-
-// Reads a name of any length, so that an overlong name is reported as a bad name, not as a malformed body.
-std::string read_name(Reader& in, std::string_view what, Check& check) {
-    const base::ByteView text = in.bytes(what, kSummaryMax);
-    auto name = parse_name(what, base::as_text(text));
-    if (name) return *std::move(name);
-    if (in.ok()) check.refuse(SignedMessageFault::bad_name, "summary: " + name.error().message);
-    return {};
-}
-
 std::vector<TransportAddr> read_addrs(Reader& in) {
     auto addrs = read_transport_addrs(in, kSummaryAddrsMax);
     const bool fits = std::all_of(addrs.begin(), addrs.end(),
@@ -106,12 +82,12 @@ std::vector<EndpointAddr> read_gateways(Reader& in) {
     return gateways;
 }
 
-std::vector<TypeCount> read_members(Reader& in, Check& check) {
+std::vector<TypeCount> read_members(Reader& in, BodyCheck& check) {
     const std::size_t count = in.count("members", kSummaryTypesMax);
     std::vector<TypeCount> members;
     for (std::size_t i = 0; i < count && in.ok(); ++i) {
         TypeCount member;
-        member.type = read_name(in, "type", check);
+        member.type = check.read_name(in, "type");
         member.count = in.u32("count");
         if (!members.empty() && in.ok() && !check.error && member.type <= members.back().type)
             in.fail("members", "types must ascend");
@@ -120,11 +96,11 @@ std::vector<TypeCount> read_members(Reader& in, Check& check) {
     return members;
 }
 
-Summary read_summary(Reader& in, Check& check) {
+Summary read_summary(Reader& in, BodyCheck& check) {
     Summary summary;
-    summary.version = read_version(in, check);
-    summary.fabric = read_name(in, "fabric", check);
-    summary.mesh = read_name(in, "mesh", check);
+    summary.version = check.read_version(in, kSummaryVersion);
+    summary.fabric = check.read_name(in, "fabric");
+    summary.mesh = check.read_name(in, "mesh");
     summary.sequence = Sequence{in.u64("sequence")};
     summary.gateways = read_gateways(in);
     summary.members = read_members(in, check);
@@ -138,16 +114,12 @@ Summary read_summary(Reader& in, Check& check) {
     return summary;
 }
 
-tl::unexpected<SignedMessageError> refuse(SignedMessageFault fault, std::string message) {
-    return tl::unexpected<SignedMessageError>(SignedMessageError{fault, std::move(message)});
-}
-
 tl::expected<Summary, SignedMessageError> read_body(base::ByteView body) {
     Reader in("summary", body);
-    Check check;
+    BodyCheck check{"summary", kSummaryMax};
     Summary summary = read_summary(in, check);
     if (check.error) return tl::unexpected(*check.error);
-    if (!in.ok()) return refuse(SignedMessageFault::malformed, in.error().message);
+    if (!in.ok()) return refuse_signed(SignedMessageFault::malformed, in.error().message);
     return summary;
 }
 
@@ -198,16 +170,19 @@ SignedSummary sign(const base::SecretKey& key, Summary summary) {
 
 tl::expected<SignedSummary, SignedMessageError> open_summary(base::ByteView bytes, base::VerificationMemo* memo) {
     if (bytes.size() > kSummaryMax)
-        return refuse(SignedMessageFault::oversized, "summary: " + std::to_string(bytes.size()) + " bytes where " +
-                                                         std::to_string(kSummaryMax) + " are allowed");
+        return refuse_signed(SignedMessageFault::oversized, "summary: " + std::to_string(bytes.size()) +
+                                                                " bytes where " + std::to_string(kSummaryMax) +
+                                                                " are allowed");
     const auto envelope = read_envelope("summary", bytes, kSummaryMax);
-    if (!envelope) return refuse(SignedMessageFault::malformed, envelope.error().message);
+    if (!envelope) return refuse_signed(SignedMessageFault::malformed, envelope.error().message);
     if (envelope->kind != kSummaryKind)
-        return refuse(SignedMessageFault::unknown_kind, "summary: unknown kind " + std::to_string(envelope->kind));
+        return refuse_signed(SignedMessageFault::unknown_kind,
+                             "summary: unknown kind " + std::to_string(envelope->kind));
     auto summary = read_body(envelope->body);
     if (!summary) return tl::unexpected(summary.error());
     if (!signature_holds(kDomain, *envelope, bytes, memo))
-        return refuse(SignedMessageFault::bad_signature, "summary: not signed by " + envelope->signer.short_hex());
+        return refuse_signed(SignedMessageFault::bad_signature,
+                             "summary: not signed by " + envelope->signer.short_hex());
     return SignedSummary{envelope->signer, *std::move(summary), base::Bytes(bytes.begin(), bytes.end())};
 }
 

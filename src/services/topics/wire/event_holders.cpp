@@ -2,19 +2,10 @@
 
 #include "base/wire/postcard.hpp"
 #include "kernel/wire/digest.hpp"
+#include "services/admission/wire/strict_envelope.hpp"
 #include "services/fabric/wire/watch.hpp"
 
 namespace grapevine::wire {
-
-namespace {
-
-std::string read_holders_name(Reader& in, std::string_view field) {
-    std::string name = base::to_text(in.bytes(field, kNameMax));
-    if (!parse_name(field, name)) in.fail(field, "is not a name");
-    return name;
-}
-
-}  // namespace
 
 base::Bytes encode(const HoldersQuery& query) {
     Writer out;
@@ -56,11 +47,11 @@ base::Result<HoldersPage> decode_holders_page(base::ByteView payload) {
     HoldersPage page;
     page.meshes.resize(in.count("meshes", kHoldersPageMax));
     for (HoldingMesh& mesh : page.meshes)
-        mesh = {read_holders_name(in, "mesh"), {{in.u64("tenants")}, in.u32("version")}, in.boolean("closed")};
+        mesh = {read_checked_name(in, "mesh"), {{in.u64("tenants")}, in.u32("version")}, in.boolean("closed")};
     page.holders.resize(in.count("holders", kHoldersPageMax));
     for (LogHolder& holder : page.holders)
         holder = {in.id<base::EndpointId>("id"),
-                  read_holders_name(in, "type"),
+                  read_checked_name(in, "type"),
                   in.u64("start time"),
                   {{in.u64("publishes")}, {in.u64("keeps")}, 0, {in.u64("retired")}}};
     page.has_more = in.boolean("more");
