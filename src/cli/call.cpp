@@ -103,7 +103,7 @@ Command call_command() {
             .details =
                 "Without an operation, it lists all with their arguments. Repeat a name to give a list: grapevine call "
                 "invite type=db publish='acme/**' publish='logs/**'",
-            .codes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out",
+            .codes = kQueryCodes,
             .flags = joined_flags({kJsonFlag}, query_flags()),
             .run = run_call};
 }

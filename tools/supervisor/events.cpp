@@ -152,7 +152,7 @@ Command events_command() {
                 "Prints the supervisor's actions, and the membership events that one running node of each mesh "
                 "reports: joins, leaves, suspicions, and deaths with their accusers. Each line has its time and "
                 "source. Runs until Ctrl-C.",
-            .codes = kSupervisorCodes,
+            .codes = kQueryCodes,
             .flags = joined_flags(
                 {{"--json", cli::Arity::none, "", "one JSON object a line, with its source; includes more events"}},
                 supervisor_flags()),

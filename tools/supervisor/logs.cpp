@@ -54,7 +54,7 @@ Command logs_command() {
             .details =
                 "NAME is a node's name or id, or MESH.TYPE if exactly one matches. The node may have ended. Prints at "
                 "most the last 64 KiB. Control characters are shown as \\xNN.",
-            .codes = kSupervisorCodes,
+            .codes = kQueryCodes,
             .flags = joined_flags(
                 {{"--lines", cli::Arity::one, "N", "the last N lines (default 100)", {}, {}, "-n"},
                  {"--follow", cli::Arity::none, "", "keep printing new lines, until Ctrl-C", {}, {}, "-f"}},

@@ -71,7 +71,7 @@ Command spawn_command() {
                 "MESH may be new: its first node is then its own seed. Types are broker, gateway, compute, registry, "
                 "and those that the grapevine up was started with. Done when all are ready; if one exits first, the "
                 "end of its log is shown.",
-            .codes = kSupervisorCodes,
+            .codes = kQueryCodes,
             .flags = joined_flags(
                 {{"--count", cli::Arity::one, "N", "how many (default 1)"},
                  {"--cpu", cli::Arity::one, "MILLICORES", "the CPU budget that each announces"},

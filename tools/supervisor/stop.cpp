@@ -49,7 +49,7 @@ Command command_of(const std::string& details) {
         .name = "lab " + std::string(name(kAction)),
         .arguments = {"NAME...", 1, kNodesMax},
         .details = "NAME is a node's name or id, or MESH.TYPE if exactly one matches. " + details,
-        .codes = kSupervisorCodes,
+        .codes = kQueryCodes,
         .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object a node, as the supervisor gives it"}},
                               supervisor_flags()),
         .run = [](const cli::Parsed& parsed) { return run_stop(parsed, kAction); }};

@@ -17,7 +17,6 @@ using boost::json::array;
 using boost::json::object;
 using Rows = std::vector<std::vector<Cell>>;
 
-constexpr const char* kForwardCodes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out";
 constexpr cli::Flag kRemoveFlag{"--remove", cli::Arity::none, "", "remove the rule, and end its connections"};
 
 std::string table_or(std::string_view nothing, std::vector<Column> columns, Rows rows) {
@@ -120,7 +119,7 @@ Command expose_command() {
             "As in `grapevine expose pg 127.0.0.1:5432 --allow home.laptop`. ADDR is PORT, HOST:PORT or the path of "
             "a Unix socket. The rule replaces an earlier one for SERVICE, and lasts until the node stops; for a "
             "permanent one, start the node with --expose. Without arguments, the rules are listed.",
-        .codes = kForwardCodes,
+        .codes = kQueryCodes,
         .flags = joined_flags(
             {{"--allow", cli::Arity::many, "WHO", "an id, MESH.TYPE or MESH that may use it; nobody else may"},
              {"--proxy-protocol", cli::Arity::none, "", "send the caller's identity to the server (PROXY protocol v2)"},
@@ -139,7 +138,7 @@ Command forward_command() {
                 "Unix socket. The rule lasts until the node stops; for a permanent one, start the node with --forward. "
                 "Without arguments, the "
                 "rules are listed.",
-            .codes = kForwardCodes,
+            .codes = kQueryCodes,
             .flags = joined_flags({kRemoveFlag, kJsonFlag}, query_flags()),
             .run = run_rule};
 }
@@ -147,7 +146,7 @@ Command forward_command() {
 Command services_command() {
     return {.name = "services",
             .summary = "list who in the mesh offers which service",
-            .codes = kForwardCodes,
+            .codes = kQueryCodes,
             .flags = joined_flags({kJsonFlag}, query_flags()),
             .run = run_services};
 }
@@ -155,7 +154,7 @@ Command services_command() {
 Command connections_command() {
     return {.name = "debug connections",
             .summary = "list the forwarded connections of a running node",
-            .codes = kForwardCodes,
+            .codes = kQueryCodes,
             .flags = joined_flags(
                 {{"--failed", cli::Arity::none, "", "the last ones that were refused or reset, and why"}, kJsonFlag},
                 query_flags()),

@@ -125,7 +125,7 @@ Command ledger_command() {
             .details =
                 "Connections, streams, timers, descriptors and so on: how many were created, have ended and are alive, "
                 "the age of the oldest, the limits on their number and age, and whether one is exceeded.",
-            .codes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out",
+            .codes = kQueryCodes,
             .flags = joined_flags({{"--watch", cli::Arity::none, "", "refresh once a second, until interrupted"},
                                    {"--json", cli::Arity::none, "", "one JSON object a line"}},
                                   query_flags()),

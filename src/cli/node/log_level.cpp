@@ -32,7 +32,7 @@ Command log_level_command() {
             .details =
                 "FILTER is a level (off, error, warn, info, debug, trace) and exceptions, as in info,gossip=debug. It "
                 "applies at once, for lines on stderr, spans and exported logs, until the node ends.",
-            .codes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out",
+            .codes = kQueryCodes,
             .flags = joined_flags({kJsonFlag}, query_flags()),
             .run = run_log_level};
 }

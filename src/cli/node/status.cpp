@@ -142,8 +142,6 @@ int run_ping(const cli::Parsed& parsed) {
     return 0;
 }
 
-constexpr const char* kQueryCodes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out";
-
 }  // namespace
 
 Command status_command() {

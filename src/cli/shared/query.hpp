@@ -26,6 +26,8 @@ inline constexpr base::Duration kAnswerSlack = std::chrono::seconds(2);
 
 // --data-dir, --node, --timeout.
 std::vector<cli::Flag> query_flags();
+// The exit codes of fail_query(), for the help.
+inline constexpr const char* kQueryCodes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out";
 // --timeout. Errors name the rule.
 base::Result<base::Duration> query_timeout(const cli::Parsed& parsed, std::string_view fallback = "10s",
                                            base::Duration most = std::chrono::hours(1));
@@ -89,7 +91,6 @@ base::Result<std::vector<io::NodeRecord>> asked_nodes(const cli::Parsed& parsed)
 
 // --up DIR, --timeout.
 std::vector<cli::Flag> supervisor_flags();
-inline constexpr const char* kSupervisorCodes = "0 done, 1 failed, 2 usage, 4 not found, 5 denied, 124 timed out";
 // The supervisor in --up, else the only one of this user. Errors: not_found, or invalid when there are several.
 base::Result<std::string> supervisor_dir(const cli::Parsed& parsed);
 base::Result<Respondent> connect_supervisor(const cli::Parsed& parsed);
