@@ -1,22 +1,15 @@
 #include "base/socket_addr.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include <arpa/inet.h>  // style: allow include, because inet_pton() and inet_ntop() only convert text
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::base {
 
 namespace {
-
-Result<std::uint16_t> parse_port(std::string_view text) {
-    std::uint16_t port = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-    if (error != std::errc() || end != text.data() + text.size() || text.empty()) return invalid("bad port");
-    return port;
-}
 
 Result<SocketAddr> parse_parts(IpFamily family, std::string_view host, std::string_view port) {
     SocketAddr addr;
@@ -26,8 +19,8 @@ Result<SocketAddr> parse_parts(IpFamily family, std::string_view host, std::stri
     if (name.find('\0') != std::string::npos) return invalid("bad address");
     if (inet_pton(family == IpFamily::v4 ? AF_INET : AF_INET6, name.c_str(), addr.ip.data()) != 1)
         return invalid("bad address");
-    const auto number = parse_port(port);
-    if (!number) return tl::unexpected(number.error());
+    const auto number = to_number<std::uint16_t>(port);
+    if (!number) return invalid("bad port");
     addr.port = *number;
     return addr;
 }

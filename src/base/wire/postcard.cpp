@@ -138,7 +138,7 @@ void write_eight(Writer& out, std::uint64_t value) {
 }
 
 std::uint64_t read_eight(Reader& in, std::string_view field) {
-    return first_eight(in.array<8>(field));
+    return base::first_word(in.array<8>(field));
 }
 
 std::uint64_t first_eight(base::ByteView bytes) {

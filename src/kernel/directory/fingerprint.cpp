@@ -7,37 +7,21 @@
 
 namespace grapevine::directory {
 
-namespace {
-
-void put_u64(std::uint64_t value, std::uint8_t* out) {
-    for (unsigned i = 0; i < 8; ++i)
-        out[i] = static_cast<std::uint8_t>(value >> (56U - 8U * i));
-}
-
-std::uint64_t get_u64(const std::uint8_t* in) {
-    std::uint64_t value = 0;
-    for (unsigned i = 0; i < 8; ++i)
-        value = (value << 8U) | in[i];
-    return value;
-}
-
-}  // namespace
-
 FingerprintSum FingerprintSum::of(const base::EndpointId& id, wire::Sequence sequence) {
     std::array<std::uint8_t, base::kIdBytes + 8> item{};
     std::copy(id.bytes.begin(), id.bytes.end(), item.begin());
-    put_u64(sequence.value, item.data() + base::kIdBytes);
+    base::put_big_endian(std::span(item).last(8), sequence.value);
     const base::Blake3Hash hash = base::blake3(item);
     FingerprintSum sum;
-    sum.high_ = get_u64(hash.data());
-    sum.low_ = get_u64(hash.data() + 8);
+    sum.high_ = base::big_endian(std::span(hash).first(8));
+    sum.low_ = base::big_endian(std::span(hash).subspan(8, 8));
     return sum;
 }
 
 wire::Fingerprint FingerprintSum::value() const {
     wire::Fingerprint fingerprint;
-    put_u64(high_, fingerprint.bytes.data());
-    put_u64(low_, fingerprint.bytes.data() + 8);
+    base::put_big_endian(std::span(fingerprint.bytes).first(8), high_);
+    base::put_big_endian(std::span(fingerprint.bytes).last(8), low_);
     return fingerprint;
 }
 

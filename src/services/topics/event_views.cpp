@@ -17,7 +17,7 @@ namespace json = boost::json;
 // As text, because numbers of JSON are exact up to 2^53 only.
 std::string epoch_text(std::uint64_t epoch) {
     wire::Writer out;
-    wire::write_fixed(out, epoch);
+    wire::write_eight(out, epoch);
     return base::hex_encode(out.take());
 }
 

@@ -30,7 +30,7 @@ base::SipKey part_key(const Position& first) {
 base::Bytes commitment_of(const Position& first, std::string_view topic, base::ByteView body) {
     Writer out(kCommitmentMax);
     for (take_part(topic); !topic.empty();)
-        write_fixed(out, base::siphash(part_key(first), base::as_bytes(take_part(topic))));
+        write_eight(out, base::siphash(part_key(first), base::as_bytes(take_part(topic))));
     out.raw(base::blake2b(body));
     return out.take();
 }
@@ -63,7 +63,7 @@ base::SipKey salt_key(const base::SecretKey& key, const Position& first) {
 void read_batch_head(Reader& in, Batch& batch) {
     batch.first = read_position(in);
     batch.count = static_cast<std::uint32_t>(in.count("events", kBatchEventsMax));
-    batch.previous_epoch = in.boolean("previous epoch") ? read_fixed(in, "previous epoch") : batch.first.epoch;
+    batch.previous_epoch = in.boolean("previous epoch") ? read_eight(in, "previous epoch") : batch.first.epoch;
     batch.unix_ms = in.u64("time");
     if (batch.count == 0) in.fail("events", "must not be empty");
     if (batch.first.offset > std::numeric_limits<std::uint64_t>::max() - batch.count) in.fail("offset", "is too high");
@@ -96,7 +96,7 @@ bool may_match(const Batch& batch, const BatchSection& section, std::string_view
     while (pattern != "**") {
         if (pattern.empty() || hashes.remaining() == 0) return pattern.empty() && hashes.remaining() == 0;
         const std::string_view part = take_part(pattern);
-        if (read_fixed(hashes, "part") != base::siphash(key, base::as_bytes(part)) && part != "*") return false;
+        if (read_eight(hashes, "part") != base::siphash(key, base::as_bytes(part)) && part != "*") return false;
     }
     return true;
 }
@@ -116,17 +116,8 @@ void read_section_events(Reader& in, const Batch& batch, const BatchSection& sec
 
 }  // namespace
 
-void write_fixed(Writer& out, std::uint64_t value) {
-    for (unsigned i = 0; i < kWordBytes; ++i)
-        out.u8(static_cast<std::uint8_t>(value >> (56 - 8 * i)));
-}
-
-std::uint64_t read_fixed(Reader& in, std::string_view field) {
-    return base::first_word(in.array<kWordBytes>(field));
-}
-
 void write(Writer& out, const Position& position) {
-    write_fixed(out, position.epoch);
+    write_eight(out, position.epoch);
     out.varint(position.offset);
 }
 
@@ -136,7 +127,7 @@ void write(Writer& out, const LogId& log) {
 }
 
 Position read_position(Reader& in) {
-    return {read_fixed(in, "epoch"), in.u64("offset")};
+    return {read_eight(in, "epoch"), in.u64("offset")};
 }
 
 LogId read_log_id(Reader& in) {
@@ -147,14 +138,14 @@ LogId read_log_id(Reader& in) {
 
 base::Bytes with_checksum(base::ByteView body) {
     Writer out(kWordBytes + body.size());
-    write_fixed(out, base::checksum(body));
+    write_eight(out, base::checksum(body));
     out.raw(body);
     return out.take();
 }
 
 std::optional<base::ByteView> behind_checksum(base::ByteView bytes) {
     Reader in("checksum", bytes);
-    const std::uint64_t sum = read_fixed(in, "checksum");
+    const std::uint64_t sum = read_eight(in, "checksum");
     const base::ByteView body = in.raw("body", in.remaining());
     return in.ok() && sum == base::checksum(body) ? std::optional(body) : std::nullopt;
 }
@@ -286,7 +277,7 @@ base::Bytes BatchBuilder::seal(const base::SecretKey& key, const BatchHead& head
     write(fields, head.first);
     fields.varint(head.count);
     fields.boolean(head.previous_epoch != head.first.epoch);
-    if (head.previous_epoch != head.first.epoch) write_fixed(fields, head.previous_epoch);
+    if (head.previous_epoch != head.first.epoch) write_eight(fields, head.previous_epoch);
     fields.varint(head.unix_ms);
     const base::Bytes head_bytes = fields.take();
     Writer content = begin_signed(head.log, head_bytes);
@@ -295,7 +286,7 @@ base::Bytes BatchBuilder::seal(const base::SecretKey& key, const BatchHead& head
     for (auto& [topic, events] : topics_) {
         events.bytes.u8(static_cast<std::uint8_t>(events.count >> 8U));
         events.bytes.u8(static_cast<std::uint8_t>(events.count));
-        write_fixed(events.bytes, base::siphash(salts, base::as_bytes(topic)));
+        write_eight(events.bytes, base::siphash(salts, base::as_bytes(topic)));
         auto& [commitment, body] = sections.emplace_back(base::Bytes(), events.bytes.take());
         commitment = commitment_of(head.first, topic, body);
         content.bytes(commitment);

@@ -60,8 +60,6 @@ struct LogId {
     friend auto operator<=>(const LogId&, const LogId&) = default;
 };
 
-void write_fixed(Writer& out, std::uint64_t value);  // Eight bytes, big-endian.
-std::uint64_t read_fixed(Reader& in, std::string_view field);
 void write(Writer& out, const Position& position);
 void write(Writer& out, const LogId& log);
 Position read_position(Reader& in);

@@ -20,7 +20,7 @@ struct PositionWriter {
     void epoch(std::uint64_t value) {
         const EpochForm form = value == 0 ? EpochForm::none : value == last ? EpochForm::same : EpochForm::other;
         out.u8(static_cast<std::uint8_t>(form));
-        if (form == EpochForm::other) write_fixed(out, last = value);
+        if (form == EpochForm::other) write_eight(out, last = value);
     }
     void position(const Position& value) {
         epoch(value.epoch);
@@ -32,7 +32,7 @@ struct PositionWriter {
 struct PositionReader {
     std::uint64_t epoch() {
         const auto form = static_cast<EpochForm>(in.discriminant("epoch", 3));
-        if (form == EpochForm::other) last = read_fixed(in, "epoch");
+        if (form == EpochForm::other) last = read_eight(in, "epoch");
         return form == EpochForm::none ? 0 : last;
     }
     Position position() { return {epoch(), in.u64("offset")}; }

@@ -204,7 +204,7 @@ base::Bytes encode(const EventState& state) {
     body.varint(state.keepers.size());
     for (const auto& [id, keeper] : state.keepers) {
         body.raw(id.view());
-        write_fixed(body, keeper.keeps.bits);
+        write_eight(body, keeper.keeps.bits);
         body.boolean(keeper.is_remote);
         body.varint(keeper.sole.bits);
     }
@@ -233,7 +233,7 @@ base::Result<EventState> decode_event_state(base::ByteView bytes) {
     if (state.running_ms < state.first_ms || state.running_ms > kStoredMsMax) in.fail("time", "is out of range");
     for (std::size_t left = in.count("keepers", kKnownKeepersMax); left > 0; --left) {
         const auto id = in.id<base::EndpointId>("keeper");
-        state.keepers[id] = {{read_fixed(in, "tenants")}, in.boolean("is remote"), {in.u64("sole")}};
+        state.keepers[id] = {{read_eight(in, "tenants")}, in.boolean("is remote"), {in.u64("sole")}};
     }
     for (std::size_t left = in.count("logs", kSavedLogsMax); left > 0 && in.ok(); --left) {
         const LogId log = read_log_id(in);
