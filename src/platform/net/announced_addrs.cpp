@@ -44,10 +44,6 @@ std::vector<SocketAddr> advertised(std::span<const SocketAddr> sockets, std::spa
     return all;
 }
 
-bool is_loopback(const SocketAddr& addr) {
-    return addr.is_loopback();
-}
-
 }  // namespace
 
 std::vector<SocketAddr> announced_addrs(std::span<const SocketAddr> sockets, std::span<const SocketAddr> advertise,
@@ -60,7 +56,7 @@ std::vector<SocketAddr> announced_addrs(std::span<const SocketAddr> sockets, std
         (useless ? loopback : found).push_back(one.addr);
     }
     if (found.empty()) {
-        const bool had_better = !std::all_of(before.begin(), before.end(), is_loopback);
+        const bool had_better = !std::ranges::all_of(before, &SocketAddr::is_loopback);
         return had_better ? std::vector<SocketAddr>(before.begin(), before.end()) : loopback;
     }
     found.resize(std::min(found.size(), kAnnouncedAddrsMax));

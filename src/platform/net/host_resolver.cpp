@@ -13,6 +13,7 @@
 #include <sys/select.h>
 #include <sys/time.h>
 
+#include "base/ip_text.hpp"
 #include "platform/loop/process_ledger.hpp"
 #include "platform/loop/task.hpp"
 #include "platform/net/sockaddr.hpp"
@@ -22,17 +23,6 @@ namespace grapevine::io {
 namespace {
 
 using Addresses = std::vector<base::SocketAddr>;
-
-std::optional<base::SocketAddr> numeric(const std::string& host, std::uint16_t port) {
-    in_addr v4{};
-    if (::inet_pton(AF_INET, host.c_str(), &v4) == 1) {
-        const auto bytes = reinterpret_cast<const std::uint8_t*>(&v4.s_addr);
-        return base::SocketAddr::v4(bytes[0], bytes[1], bytes[2], bytes[3], port);
-    }
-    std::array<std::uint8_t, 16> v6{};
-    if (::inet_pton(AF_INET6, host.c_str(), v6.data()) == 1) return base::SocketAddr::v6(v6, port);
-    return std::nullopt;
-}
 
 bool is_localhost(std::string host) {
     std::transform(host.begin(), host.end(), host.begin(), [](unsigned char c) { return std::tolower(c); });
@@ -129,7 +119,7 @@ bool Resolver::Impl::open(base::TimePoint deadline) {
 
 void Resolver::Impl::lookup(const std::string& host, std::uint16_t port, base::TimePoint deadline, Settled done) {
     if (!begin(host, std::move(done))) return;
-    if (const auto address = numeric(host, port)) return finish_later(Answer{{*address}});
+    if (const auto ip = base::parse_ip(host)) return finish_later(Answer{{base::SocketAddr{ip->family, ip->ip, port}}});
     if (is_localhost(host)) return finish_later(Answer{localhost(port)});
     if (open(deadline)) ask(port);
 }

@@ -19,10 +19,6 @@ namespace {
 
 const base::SocketAddr kMdnsGroup = base::SocketAddr::v4(224, 0, 0, 251, 5353);
 
-bool set_multicast(int fd, int name, int value) {
-    return ::setsockopt(fd, IPPROTO_IP, name, &value, sizeof value) == 0;
-}
-
 // Returns the interfaces that are up and have an IPv4 address, or loopback if there are no others.
 std::map<int, std::uint32_t> multicast_interfaces() {
     std::map<int, std::uint32_t> found;
@@ -50,14 +46,13 @@ std::map<int, std::uint32_t> multicast_interfaces() {
 base::Result<std::unique_ptr<MulticastSocket>> MulticastSocket::open(Runtime& runtime, Sink sink) {
     const std::string subject = "multicast DNS at " + kMdnsGroup.text();
     Fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_UDP), telemetry::Kind::socket);
-    const int yes = 1;
     const NativeAddr group = to_native(kMdnsGroup);
-    if (!fd.valid() || ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
+    if (!fd.valid() || !set_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1) ||
         ::bind(fd.get(), group.get(), group.length) != 0)
         return tl::unexpected(system_error(subject, "cannot be bound", errno));
-    set_multicast(fd.get(), IP_MULTICAST_TTL, 255);  // RFC 6762, section 11.
-    set_multicast(fd.get(), IP_MULTICAST_LOOP, 1);   // Other nodes of this machine.
-    set_multicast(fd.get(), IP_MULTICAST_ALL, 0);    // Receive only on joined interfaces.
+    set_option(fd.get(), IPPROTO_IP, IP_MULTICAST_TTL, 255);  // RFC 6762, section 11.
+    set_option(fd.get(), IPPROTO_IP, IP_MULTICAST_LOOP, 1);   // Other nodes of this machine.
+    set_option(fd.get(), IPPROTO_IP, IP_MULTICAST_ALL, 0);    // Receive only on joined interfaces.
     std::unique_ptr<MulticastSocket> socket(new MulticastSocket(runtime, std::move(fd), std::move(sink)));
     auto watch = runtime.watch(socket->fd_.get(), [self = socket.get()] { self->read(); });
     if (!watch) return tl::unexpected(watch.error());
@@ -76,7 +71,7 @@ void MulticastSocket::join_interfaces() {
         ip_mreqn membership{};
         membership.imr_multiaddr.s_addr = htonl(0xe00000fb);
         membership.imr_ifindex = interface;
-        (void)::setsockopt(fd_.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, &membership, sizeof membership);
+        set_option(fd_.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, membership);
     }
 }
 
@@ -107,26 +102,22 @@ void MulticastSocket::send(base::ByteView message) {
 void MulticastSocket::read() {
     const std::span<std::uint8_t> room = runtime_.scratch(wire::kDnsMessageMax + 1);
     for (std::size_t reads = 0; reads < kReadsMax; ++reads) {
-        sockaddr_storage storage{};
-        socklen_t length = sizeof storage;
-        const ssize_t size = ::recvfrom(fd_.get(), room.data(), wire::kDnsMessageMax + 1, 0,
-                                        reinterpret_cast<sockaddr*>(&storage), &length);
-        if (size < 0) return;
-        const auto from = from_native(reinterpret_cast<const sockaddr&>(storage));
-        if (from) sink_(room.first(static_cast<std::size_t>(size)), *from);
+        std::span<std::uint8_t> message = room.first(wire::kDnsMessageMax + 1);
+        const auto from = receive_datagram(fd_, message);
+        if (!from) return;
+        sink_(message, *from);
     }
 }
 
 Fd listen_to_all_hosts(std::span<const std::uint8_t, 4> interface, std::uint16_t port) {
     Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), telemetry::Kind::socket);
-    const int yes = 1;
     ip_mreq group{};
     group.imr_multiaddr.s_addr = htonl(INADDR_ALLHOSTS_GROUP);
     std::ranges::copy(interface, reinterpret_cast<std::uint8_t*>(&group.imr_interface));
     const NativeAddr local = to_native(base::SocketAddr::v4(224, 0, 0, 1, port));
-    if (::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
+    if (!set_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1) ||
         ::bind(socket.get(), local.get(), local.length) != 0 ||
-        ::setsockopt(socket.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, &group, sizeof group) != 0)
+        !set_option(socket.get(), IPPROTO_IP, IP_ADD_MEMBERSHIP, group))
         socket.reset();
     return socket;
 }

@@ -20,20 +20,15 @@ constexpr int kAcceptsAtOnce = 64;
 // Polling interval for conditions that have no event: a free descriptor, or room in a Unix socket's backlog.
 constexpr base::Duration kSocketRetry = std::chrono::milliseconds(50);
 
-template <typename Value>
-void set_socket_option(const Fd& socket, int level, int option, Value value) {
-    ::setsockopt(socket.get(), level, option, &value, sizeof value);  // A Unix socket has only some of them.
-}
-
 Fd new_socket(int family, int type = SOCK_STREAM) {
     return Fd(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
 // Returns false if the socket uses one of the reserved last descriptors. The kernel always assigns the lowest free one.
 bool prepare_connection(const Fd& socket) {
-    set_socket_option(socket, SOL_SOCKET, SO_LINGER, linger{1, 0});
-    set_socket_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
-    set_socket_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_option(socket.get(), SOL_SOCKET, SO_LINGER, linger{1, 0});
+    set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);  // A Unix socket ignores it.
     rlimit limit{};
     return ::getrlimit(RLIMIT_NOFILE, &limit) != 0 ||
            static_cast<rlim_t>(socket.get()) + kDescriptorsKept < limit.rlim_cur;
@@ -92,14 +87,11 @@ void remove_if_stale(const std::string& path) {
 }  // namespace
 
 int take_error(const Fd& socket) {
-    int error = 0;
-    socklen_t length = sizeof error;
-    ::getsockopt(socket.get(), SOL_SOCKET, SO_ERROR, &error, &length);
-    return error;
+    return get_option(socket.get(), SOL_SOCKET, SO_ERROR);
 }
 
 void close_in_order(Fd socket) {
-    set_socket_option(socket, SOL_SOCKET, SO_LINGER, linger{0, 0});
+    set_option(socket.get(), SOL_SOCKET, SO_LINGER, linger{0, 0});
 }
 
 base::Result<std::unique_ptr<ForwardListener>> ForwardListener::open(Runtime& runtime, const wire::StreamAddr& addr,
@@ -110,8 +102,8 @@ base::Result<std::unique_ptr<ForwardListener>> ForwardListener::open(Runtime& ru
     const NativeAddr native = addr.is_unix() ? unix_addr(addr.host) : to_native(*base::SocketAddr::parse(addr.text()));
     const Fd& socket = listener->socket_ = new_socket(native.storage.ss_family);
     if (!socket.valid()) return failure();
-    set_socket_option(socket, SOL_SOCKET, SO_REUSEADDR, 1);
-    set_socket_option(socket, IPPROTO_IPV6, IPV6_V6ONLY, 1);
+    set_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+    set_option(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1);
     ::fchmod(socket.get(), S_IRUSR | S_IWUSR);  // The mode of the file that bind() makes.
     if (::bind(socket.get(), native.get(), native.length) != 0) return failure();
     if (addr.is_unix()) listener->file_ = addr.host;

@@ -8,21 +8,13 @@
 
 namespace grapevine::io {
 
-namespace {
-
-void set_tcp_option(int fd, int level, int name, int value) {
-    ::setsockopt(fd, level, name, &value, sizeof value);
-}
-
-}  // namespace
-
 base::Result<Fd> bind_tcp(const base::SocketAddr& addr) {
     const NativeAddr native = to_native(addr);
     const int family = native.get()->sa_family;
     Fd fd(::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!fd.valid()) return tl::unexpected(system_error(addr.text(), "cannot make a socket", errno));
-    set_tcp_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-    if (family == AF_INET6) set_tcp_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1);
+    set_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+    if (family == AF_INET6) set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1);
     if (::bind(fd.get(), native.get(), native.length) != 0)
         return tl::unexpected(system_error(addr.text(), "cannot listen there", errno));
     return fd;
@@ -42,7 +34,7 @@ base::Result<AcceptedSocket> accept_on(const Fd& listener) {
     if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM))
         return base::fail(base::ErrorCode::exhausted, errno_text(errno));
     if (fd < 0) return AcceptedSocket{};
-    set_tcp_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     return AcceptedSocket{Fd(fd), from_native(*from.get()).value_or(base::SocketAddr())};
 }
 
@@ -52,19 +44,16 @@ base::Result<Fd> connect_tcp(const base::SocketAddr& addr, int segment_bytes,
     const int fd = ::socket(native.get()->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return base::fail(errno_text(errno));
     Fd socket = counted_as ? Fd(fd, *counted_as) : Fd(fd);
-    set_tcp_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-    if (segment_bytes > 0) set_tcp_option(fd, IPPROTO_TCP, TCP_MAXSEG, segment_bytes);
+    set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    if (segment_bytes > 0) set_option(fd, IPPROTO_TCP, TCP_MAXSEG, segment_bytes);
     if (::connect(fd, native.get(), native.length) != 0 && errno != EINPROGRESS) return base::fail(errno_text(errno));
     return socket;
 }
 
 int connect_result(int fd) {
-    int error = 0;
-    socklen_t length = sizeof error;
-    ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &length);
-    if (error != 0) return error;
+    if (const int error = get_option(fd, SOL_SOCKET, SO_ERROR); error != 0) return error;
     sockaddr_storage peer{};
-    length = sizeof peer;
+    socklen_t length = sizeof peer;
     if (::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &length) == 0) return 0;
     return errno == ENOTCONN ? EINPROGRESS : errno;
 }
@@ -76,7 +65,7 @@ std::optional<base::SocketAddr> local_addr(const Fd& socket) {
 }
 
 void limit_unsent(const Fd& socket, int bytes) {
-    set_tcp_option(socket.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes);
+    set_option(socket.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, bytes);
 }
 
 }  // namespace grapevine::io

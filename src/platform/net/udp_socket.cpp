@@ -16,16 +16,6 @@ namespace grapevine::io {
 
 namespace {
 
-bool set_option(int fd, int level, int name, int value) {
-    return ::setsockopt(fd, level, name, &value, sizeof value) == 0;
-}
-
-int get_option(int fd, int level, int name) {
-    int value = 0;
-    socklen_t length = sizeof value;
-    return ::getsockopt(fd, level, name, &value, &length) == 0 ? value : 0;
-}
-
 std::size_t segments_of(const quic::Transmit& batch) {
     if (batch.segment_bytes == 0 || batch.payload.empty()) return 1;
     return (batch.payload.size() + batch.segment_bytes - 1) / batch.segment_bytes;
