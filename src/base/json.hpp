@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -53,7 +54,7 @@ template <typename Range, typename Tell>
 boost::json::array array_of(const Range& all, Tell tell) {
     boost::json::array out;
     for (const auto& one : all)
-        out.emplace_back(tell(one));
+        out.emplace_back(std::invoke(tell, one));
     return out;
 }
 

@@ -147,12 +147,7 @@ cli::Exit exit_of(const std::vector<Patient>& patients, bool strict) {
 }
 
 int show(const cli::Parsed& parsed, const std::vector<Patient>& patients) {
-    if (parsed.has("--json")) {
-        boost::json::array nodes;
-        for (const Patient& patient : patients)
-            nodes.emplace_back(object_of(patient));
-        return print(cli::json_line(object{{"nodes", std::move(nodes)}}));
-    }
+    if (parsed.has("--json")) return print(cli::json_line(object{{"nodes", base::array_of(patients, object_of)}}));
     const Terminal terminal = inspect_terminal(io::kStdout);
     std::string out;
     for (const Patient& patient : patients)

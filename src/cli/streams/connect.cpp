@@ -95,7 +95,9 @@ class Dialer : public io::HostListener {
 public:
     Dialer(io::Runtime& runtime, ConnectOptions options)
         : runtime_(runtime), options_(std::move(options)), output_(runtime, io::kStdout) {
-        output_.on_progress([this] { on_output_progress(); });
+        output_.on_progress([this] {
+            if (pipe_) pipe_->credit();
+        });
     }
 
     base::Status start() {
@@ -278,10 +280,6 @@ private:
                 open_exchanges();
             }
         });
-    }
-
-    void on_output_progress() {
-        if (pipe_) pipe_->on_output_progress();
     }
 
     void fail(const std::string& message) {

@@ -34,9 +34,6 @@ public:
     void on_stream_closed(const quic::StreamClosed& event);
     void on_connection_closed(quic::ConnectionRef connection);
 
-    // The number of streams still being echoed.
-    [[nodiscard]] std::size_t streams() const { return routes_.size(); }
-
 private:
     struct Key {
         quic::ConnectionRef connection;
@@ -172,7 +169,7 @@ public:
           output_(runtime, io::kStdout),
           errors_(runtime, io::kStderr) {
         output_.on_progress([this] {
-            if (pipe_) pipe_->on_output_progress();
+            if (pipe_) pipe_->credit();
         });
     }
 

@@ -28,10 +28,6 @@ void StreamPipe::on_data(const quic::StreamData& event) {
     credit();
 }
 
-void StreamPipe::on_output_progress() {
-    credit();
-}
-
 void StreamPipe::credit() {
     if (uncredited_ > 0 && output_.pending() == 0) {
         host_.stack().consume(connection_, in_, std::exchange(uncredited_, 0));

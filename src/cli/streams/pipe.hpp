@@ -20,8 +20,8 @@ public:
     void set_in(quic::StreamRef in) { in_ = in; }
     void on_data(const quic::StreamData& event);
     void on_writable();
-    // Standard output made progress.
-    void on_output_progress();
+    // Gives the peer credit once standard output has taken everything. Call it when the output makes progress.
+    void credit();
     // True once the peer's FIN has arrived and all data has been passed to the output.
     [[nodiscard]] bool received_all() const { return in_ended_; }
     // The peer does not want more: input is not read any further.
@@ -29,7 +29,6 @@ public:
 
 private:
     void on_input(std::string_view data);
-    void credit();
 
     io::Host& host_;
     quic::ConnectionRef connection_;

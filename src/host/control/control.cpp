@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "platform/files/files.hpp"
+#include "platform/loop/clock.hpp"
 #include "platform/net/control_socket.hpp"
 #include "platform/net/stream_io.hpp"
 
@@ -16,10 +17,6 @@ namespace {
 
 constexpr auto kQueueFullPause = std::chrono::milliseconds(10);
 
-base::TimePoint monotonic_now() {
-    return base::TimePoint(std::chrono::steady_clock::now().time_since_epoch());
-}
-
 }  // namespace
 
 base::Result<ControlClient> ControlClient::connect(const std::filesystem::path& data_dir, base::Duration deadline,
@@ -28,26 +25,26 @@ base::Result<ControlClient> ControlClient::connect(const std::filesystem::path& 
     if (!socket) return tl::unexpected(socket.error());
     const std::string_view who = peer == ControlPeer::node ? "node at" : "supervisor at";
     ControlClient client(std::move(*socket), file_subject(who, data_dir));
-    if (const auto status = client.wait(Direction::out, monotonic_now() + deadline); !status)
+    if (const auto status = client.wait(Direction::out, read_clock() + deadline); !status)
         return tl::unexpected(status.error());
     return client;
 }
 
 base::Result<ControlClient> ControlClient::connect_patiently(const std::filesystem::path& data_dir,
                                                              base::Duration deadline, ControlPeer peer) {
-    const base::TimePoint until = monotonic_now() + deadline;
+    const base::TimePoint until = read_clock() + deadline;
     auto client = connect(data_dir, deadline, peer);
-    while (!client && client.error().code == base::ErrorCode::busy && monotonic_now() < until) {
+    while (!client && client.error().code == base::ErrorCode::busy && read_clock() < until) {
         // style: allow sleep, because the kernel does not signal when the backlog has room, and nothing else runs here.
         std::this_thread::sleep_for(kQueueFullPause);
-        client = connect(data_dir, until - monotonic_now(), peer);
+        client = connect(data_dir, until - read_clock(), peer);
     }
     return client;
 }
 
 base::Status ControlClient::wait(Direction direction, base::TimePoint until) {
     while (true) {
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - monotonic_now());
+        const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - read_clock());
         const bool reads = direction == Direction::in;
         if (wait_for({fd(), reads, !reads}, std::max(left, {}))) return {};
         if (left.count() <= 0) return base::fail(base::ErrorCode::busy, subject_ + ": no answer in time");
@@ -57,7 +54,7 @@ base::Status ControlClient::wait(Direction direction, base::TimePoint until) {
 base::Status ControlClient::send(std::string_view request, base::Duration deadline) {
     if (request.size() + 1 > kControlLineMax)
         return base::invalid("request: longer than " + std::to_string(kControlLineMax) + " bytes");
-    const base::TimePoint until = monotonic_now() + deadline;
+    const base::TimePoint until = read_clock() + deadline;
     const std::string line = std::string(request) + '\n';
     std::string_view rest = line;
     while (!rest.empty()) {
@@ -98,7 +95,7 @@ base::Result<std::optional<std::string>> ControlClient::try_line() {
 }
 
 base::Result<std::string> ControlClient::next_line(base::Duration deadline) {
-    const base::TimePoint until = monotonic_now() + deadline;
+    const base::TimePoint until = read_clock() + deadline;
     while (true) {
         auto line = try_line();
         if (!line) return tl::unexpected(line.error());

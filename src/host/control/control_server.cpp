@@ -131,9 +131,7 @@ void ControlServer::drop(ClientId id) {
 }
 
 void ControlServer::forget(ClientId id) {
-    const auto it = clients_.find(id);
-    if (it == clients_.end()) return;
-    clients_.erase(it);
+    clients_.erase(id);
 }
 
 // While an answer is pending, reading continues only to detect a disconnect. The buffer is still bounded.

@@ -136,9 +136,9 @@ json::object begun_result(const ActiveFault& fault, const Host& host) {
     json::object row = fault_object(fault, host.now());
     if (fault.spec.packets && !fault.spec.packets->peers.empty()) {
         row["targets"] = base::array_of(fault.spec.packets->peers, [&](const base::EndpointId& peer) {
-            return json::object{{"id", peer.hex()},
-                                {"addrs", base::array_of(paths_to(host.stack(), peer, host.now()),
-                                                         [](const base::SocketAddr& addr) { return addr.text(); })}};
+            return json::object{
+                {"id", peer.hex()},
+                {"addrs", base::array_of(paths_to(host.stack(), peer, host.now()), &base::SocketAddr::text)}};
         });
     }
     return {{"fault", std::move(row)}};

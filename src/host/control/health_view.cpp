@@ -39,12 +39,12 @@ std::string situation_text(const Host& host) {
 json::array seeds_array(const Host& host) {
     json::array seeds;
     for (const stack::SeedRow& seed : host.stack().seeds(host.now())) {
-        seeds.emplace_back(json::object{
-            {"id", seed.id.hex()},
-            {"state", stack::name(seed.state)},
-            {"addrs", base::array_of(seed.addrs, [&](const base::SocketAddr& addr) { return addr.text(); })},
-            {"missed_ms",
-             seed.missed_since ? json::value(base::json_ms(host.now() - *seed.missed_since)) : json::value()}});
+        seeds.emplace_back(
+            json::object{{"id", seed.id.hex()},
+                         {"state", stack::name(seed.state)},
+                         {"addrs", base::array_of(seed.addrs, &base::SocketAddr::text)},
+                         {"missed_ms", seed.missed_since ? json::value(base::json_ms(host.now() - *seed.missed_since))
+                                                         : json::value()}});
     }
     return seeds;
 }

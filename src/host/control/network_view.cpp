@@ -16,13 +16,6 @@ namespace {
 
 namespace json = boost::json;
 
-json::array texts_of(const std::vector<base::SocketAddr>& addrs) {
-    json::array out;
-    for (const base::SocketAddr& addr : addrs)
-        out.emplace_back(addr.text());
-    return out;
-}
-
 std::string_view name_of(RelayLinkState state) {
     switch (state) {
         case RelayLinkState::idle: return "idle";
@@ -70,7 +63,7 @@ json::object network_result(const Host& host) {
     const paths::ObservedAddresses& observed = host.stack().node().observed();
     const Peers peers = peers_of(host);
     json::object answer{{"name", host.stack().node().own_name()}};
-    answer["bound"] = texts_of(host.bound());
+    answer["bound"] = base::array_of(host.bound(), &base::SocketAddr::text);
     answer["announced"] = base::array_of(host.stack().node().announced(), wire::addr_text);
     answer["peers"] = {{"ipv4", peers.ipv4}, {"ipv6", peers.ipv6}, {"relayed", peers.relayed}};
     if (const stack::UdpState udp = host.stack().udp(); udp != stack::UdpState::unknown)
@@ -86,10 +79,7 @@ json::object network_result(const Host& host) {
     if (const auto& mapped = host.port_mapped())
         answer["port_mapping"] = {{"addr", mapped->external.text()}, {"protocol", mapped->protocol}};
     answer["port_mapping_why_not"] = host.port_mapping_why_not();
-    json::array relays;
-    for (const RelayRow& row : host.relays().rows())
-        relays.emplace_back(relay_object(row));
-    answer["relays"] = std::move(relays);
+    answer["relays"] = base::array_of(host.relays().rows(), relay_object);
     return answer;
 }
 

@@ -229,7 +229,7 @@ json::object status_result(Host& host, const NodeRecord& record, const ControlSe
             {"type", record.type},
             {"version", record.version},
             {"ticket", wire::ticket_text(host.stack().addr())},
-            {"addrs", base::array_of(host.addrs(), [&](const base::SocketAddr& addr) { return addr.text(); })},
+            {"addrs", base::array_of(host.addrs(), &base::SocketAddr::text)},
             {"pid", record.pid},
             {"data_dir", record.data_dir},
             {"started_unix_ms", record.started_unix_ms},

@@ -29,10 +29,6 @@ bool is_lower_hex(std::string_view text) {
     return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-void wipe(std::string& text) {
-    base::wipe(text);
-}
-
 }  // namespace
 
 base::Result<Authority> decode_authority(std::string_view subject, std::string_view text) {
@@ -59,7 +55,7 @@ base::Result<Authority> read_authority_file(const std::filesystem::path& path) {
     auto text = read_file(kAuthorityFile, path, kReadMax, Privacy::owner_only);
     if (!text) return tl::unexpected(text.error());
     auto authority = decode_authority(file_subject(kAuthorityFile, path), *text);
-    wipe(*text);
+    base::wipe(*text);
     return authority;
 }
 
@@ -71,7 +67,7 @@ base::Status create_authority_file(const std::filesystem::path& path, const Auth
     text.append(kMeshWord).append(authority.mesh).append("\n");
     text.append(kSecretWord).append(base::hex_encode(authority.key.seed())).append("\n");
     auto status = write_file_atomically(kAuthorityFile, path, text, 0600, Durability::synced);
-    wipe(text);
+    base::wipe(text);
     return status;
 }
 
