@@ -52,15 +52,6 @@ const LogForm& form_of(Kind kind) {
     return kLogForms[static_cast<std::size_t>(kind)];
 }
 
-const char* text_of(wire::AccusationReason reason) {
-    switch (reason) {
-        case wire::AccusationReason::silent: return "silent";
-        case wire::AccusationReason::unreachable: return "unreachable";
-        case wire::AccusationReason::connection_lost: return "connection lost";
-    }
-    return "silent";
-}
-
 NodeEvent convert(const stack::DirectoryChanged& event, const NameOf& name_of) {
     std::string accusers;
     for (const base::EndpointId& id : event.accusers)
@@ -71,7 +62,7 @@ NodeEvent convert(const stack::DirectoryChanged& event, const NameOf& name_of) {
 NodeEvent convert(const stack::SuspicionChanged& event, const NameOf& name_of) {
     const bool suspected = event.step == stack::SuspicionStep::suspected;
     return {suspected ? Kind::suspected : Kind::refuted, event.accused.hex(), event.name,
-            std::string(text_of(event.reason)) + ", by " + name_of(event.accuser)};
+            std::string(wire::reason_text(event.reason)) + ", by " + name_of(event.accuser)};
 }
 
 NodeEvent convert(const stack::MeshNeighborChanged& event, const NameOf& name_of) {

@@ -118,8 +118,8 @@ void PortMapping::carry_out(const paths::SearchRouter& effect, paths::PortMapper
 
 void PortMapping::carry_out(const paths::CallRouter& effect, paths::PortMapperEffects&) {
     if (!client_ || client_->server().port != effect.port) {
-        client_ =
-            std::make_unique<HttpClient>(runtime_, HttpServer{false, paths::text(gateway_->router), effect.port, {}});
+        client_ = std::make_unique<HttpClient>(runtime_,
+                                               HttpServer{false, wire::ipv4_text(gateway_->router), effect.port, {}});
         client_->set_proxy(std::nullopt);  // The router is on the local network.
         calls_.clear();
     }

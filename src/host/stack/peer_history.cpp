@@ -23,15 +23,6 @@ std::string purpose_of(std::string_view alpn) {
     return "connection for '" + base::printable(alpn) + "'";
 }
 
-std::string_view text_of(wire::AccusationReason reason) {
-    switch (reason) {
-        case wire::AccusationReason::silent: return "silent";
-        case wire::AccusationReason::unreachable: return "unreachable";
-        case wire::AccusationReason::connection_lost: return "connection lost";
-    }
-    return "unknown reason";
-}
-
 std::string text_of(const quic::CloseReason& reason) {
     std::string text(quic::name(reason.cause));
     std::replace(text.begin(), text.end(), '_', ' ');
@@ -174,7 +165,8 @@ void PeerHistory::on(const SuspicionChanged& changed, base::TimePoint now) {
     History& history = history_of_peer(changed.accused);
     if (!changed.name.empty()) history.name = changed.name;
     if (changed.step == SuspicionStep::suspected)
-        return tell(history, HistoryKind::suspected, std::string(text_of(changed.reason)), {changed.accuser}, now);
+        return tell(history, HistoryKind::suspected, std::string(wire::reason_text(changed.reason)), {changed.accuser},
+                    now);
     tell(history, HistoryKind::refuted, "the suspicion was refuted", {}, now);
 }
 

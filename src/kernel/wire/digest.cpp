@@ -219,6 +219,15 @@ SignedMessage sign(const base::SecretKey& key, Claim claim) {
     return SignedMessage{key.id(), std::move(claim), sign_envelope(key, kDomain, kind, body.take())};
 }
 
+std::string_view reason_text(AccusationReason reason) {
+    switch (reason) {
+        case AccusationReason::silent: return "silent";
+        case AccusationReason::unreachable: return "unreachable";
+        case AccusationReason::connection_lost: return "connection lost";
+    }
+    return "unknown reason";
+}
+
 std::string_view name(SignedMessageFault fault) {
     switch (fault) {
         case SignedMessageFault::malformed: return "malformed";

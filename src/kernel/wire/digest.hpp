@@ -106,6 +106,7 @@ struct Digest {
 enum class AccusationPhase : std::uint8_t { suspected = 0, confirmed = 1 };
 // Unknown values from later releases decode as `silent`.
 enum class AccusationReason : std::uint8_t { silent = 0, unreachable = 1, connection_lost = 2 };
+std::string_view reason_text(AccusationReason reason);  // For people: "connection lost".
 
 // "I, the signer, can no longer hear `accused`, whose sequence I know to be `sequence`."
 struct Accusation {

@@ -19,13 +19,8 @@ bool is_public(const wire::Ipv4& ip) {
     return !is_private(addr) && ip[0] != 0 && ip[0] != 127 && ip[0] < 224;
 }
 
-std::string text(const wire::Ipv4& ip) {
-    return std::to_string(ip[0]) + "." + std::to_string(ip[1]) + "." + std::to_string(ip[2]) + "." +
-           std::to_string(ip[3]);
-}
-
 std::optional<std::string> fault_of_external(const wire::Ipv4& address, std::uint16_t port, std::uint16_t local_port) {
-    if (!is_public(address)) return "the router's own address " + text(address) + " is not public";
+    if (!is_public(address)) return "the router's own address " + wire::ipv4_text(address) + " is not public";
     if (port == 0 || (port < kFirstUserPort && local_port >= kFirstUserPort))
         return "refused: the router offers port " + std::to_string(port);
     return std::nullopt;

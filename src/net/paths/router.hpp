@@ -62,9 +62,6 @@ struct RouterReply {
 // multicast. Documentation ranges count as public, because tests use them as such.
 bool is_public(const wire::Ipv4& address);
 
-// "10.0.0.1"
-std::string text(const wire::Ipv4& address);
-
 // Returns why an external address must not be announced, or nullopt if it is acceptable. A hostile router could direct
 // peers at a third party, so it is not allowed to pick a well-known port.
 std::optional<std::string> fault_of_external(const wire::Ipv4& address, std::uint16_t port, std::uint16_t local_port);

@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 TEST(Router, OnlyPublicAddressesArePublic) {
     for (const wire::Ipv4& ip :
          {wire::Ipv4{5, 6, 7, 8}, {172, 32, 0, 1}, {100, 128, 0, 1}, {203, 0, 113, 5}, {223, 0, 0, 1}})
-        EXPECT_TRUE(is_public(ip)) << text(ip);
+        EXPECT_TRUE(is_public(ip)) << wire::ipv4_text(ip);
     for (const wire::Ipv4& ip : {wire::Ipv4{0, 0, 0, 0},
                                  {10, 1, 2, 3},
                                  {172, 31, 0, 1},
@@ -24,7 +24,7 @@ TEST(Router, OnlyPublicAddressesArePublic) {
                                  {127, 0, 0, 1},
                                  {224, 0, 0, 1},
                                  {255, 255, 255, 255}})
-        EXPECT_FALSE(is_public(ip)) << text(ip);
+        EXPECT_FALSE(is_public(ip)) << wire::ipv4_text(ip);
 }
 
 TEST(Router, AnExternalPortMustFit) {

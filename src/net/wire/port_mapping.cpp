@@ -99,6 +99,11 @@ RouterAnswer read_pcp_answer(Reader& in, std::uint8_t version, std::uint8_t opco
 
 }  // namespace
 
+std::string ipv4_text(const Ipv4& ip) {
+    return std::to_string(ip[0]) + "." + std::to_string(ip[1]) + "." + std::to_string(ip[2]) + "." +
+           std::to_string(ip[3]);
+}
+
 base::Result<RouterAnswer> decode_router_answer(base::ByteView bytes) {
     Reader in("answer of the router", bytes);
     if (bytes.size() > kRouterAnswerMax) in.fail("length", "is over 1100 bytes");

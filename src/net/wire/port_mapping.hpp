@@ -32,6 +32,7 @@ inline constexpr std::uint16_t kAnnouncementPort = 5350;  // Where hosts hear of
 inline constexpr std::size_t kRouterAnswerMax = 1100;     // RFC 6887, section 7.
 
 using Ipv4 = std::array<std::uint8_t, 4>;
+std::string ipv4_text(const Ipv4& ip);
 using MappingNonce = std::array<std::uint8_t, 12>;
 
 enum class MappingProtocol : std::uint8_t { pcp, nat_pmp };

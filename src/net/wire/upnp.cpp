@@ -84,11 +84,6 @@ std::optional<UpnpUrl> resolve_reference(std::string_view reference, const UpnpU
     return is_url_path(url.path) ? std::optional(std::move(url)) : std::nullopt;
 }
 
-std::string ipv4_text(const Ipv4& ip) {
-    return std::to_string(ip[0]) + "." + std::to_string(ip[1]) + "." + std::to_string(ip[2]) + "." +
-           std::to_string(ip[3]);
-}
-
 UpnpCall soap_call(std::string_view service, std::string_view action, std::string_view arguments) {
     const std::string type(service), name(action);
     return {"\"" + type + "#" + name + "\"",
