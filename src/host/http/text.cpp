@@ -1,4 +1,5 @@
 #include "host/http/text.hpp"
+
 #include "base/encoding.hpp"
 
 namespace grapevine::io {

@@ -1,4 +1,5 @@
 #include "net/paths/router.hpp"
+
 #include "net/paths/likelihood.hpp"
 
 namespace grapevine::paths {

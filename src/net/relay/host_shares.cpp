@@ -1,4 +1,5 @@
 #include "net/relay/host_shares.hpp"
+
 #include "base/strangers.hpp"
 
 namespace grapevine::relay {

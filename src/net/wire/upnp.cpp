@@ -1,10 +1,11 @@
 #include "net/wire/upnp.hpp"
-#include "base/encoding.hpp"
-#include "base/parsing.hpp"
 
 #include <algorithm>
 #include <array>
 #include <utility>
+
+#include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::wire {
 
