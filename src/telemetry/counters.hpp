@@ -15,25 +15,21 @@
 #include <string_view>
 #include <vector>
 
-#include <boost/preprocessor/seq/for_each.hpp>
-#include <boost/preprocessor/stringize.hpp>
-#include <boost/preprocessor/variadic/to_seq.hpp>
+#include "base/named_enum.hpp"
 
 #define GRAPEVINE_COUNTER_DECLARE(r, unused, name) std::uint64_t name = 0;
 #define GRAPEVINE_COUNTER_VISIT(r, visit, name) visit(BOOST_PP_STRINGIZE(name), name);
 #define GRAPEVINE_COUNTER_ADD(r, more, name) name += more.name;
-#define GRAPEVINE_COUNTER_EACH(macro, data, ...) \
-    BOOST_PP_SEQ_FOR_EACH(macro, data, BOOST_PP_VARIADIC_TO_SEQ(__VA_ARGS__))
 
 // Declares at most 64 counters, for_each(visit), which calls visit(name, value), and add(), which adds another set.
-#define GRAPEVINE_COUNTERS(...)                                             \
-    GRAPEVINE_COUNTER_EACH(GRAPEVINE_COUNTER_DECLARE, _, __VA_ARGS__)       \
-    void for_each(auto visit) const {                                       \
-        GRAPEVINE_COUNTER_EACH(GRAPEVINE_COUNTER_VISIT, visit, __VA_ARGS__) \
-    }                                                                       \
-    void add(const auto& more) {                                            \
-        GRAPEVINE_COUNTER_EACH(GRAPEVINE_COUNTER_ADD, more, __VA_ARGS__)    \
-    }                                                                       \
+#define GRAPEVINE_COUNTERS(...)                                         \
+    GRAPEVINE_FOR_EACH(GRAPEVINE_COUNTER_DECLARE, _, __VA_ARGS__)       \
+    void for_each(auto visit) const {                                   \
+        GRAPEVINE_FOR_EACH(GRAPEVINE_COUNTER_VISIT, visit, __VA_ARGS__) \
+    }                                                                   \
+    void add(const auto& more) {                                        \
+        GRAPEVINE_FOR_EACH(GRAPEVINE_COUNTER_ADD, more, __VA_ARGS__)    \
+    }                                                                   \
     static_assert(true)
 
 namespace grapevine::telemetry {

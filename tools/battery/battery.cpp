@@ -54,11 +54,6 @@ Finding combined(Finding during, const chaos::Meanwhile& after) {
 
 }  // namespace
 
-std::string_view name(TestOutcome outcome) {
-    constexpr std::array<std::string_view, 3> kNames{"passed", "failed", "skipped"};
-    return kNames[static_cast<std::size_t>(outcome)];
-}
-
 Finding finding(const base::Status& status, const Ground& ground, std::string measured) {
     if (!status) return failed(status.error().message);
     const std::size_t again = ground.repeated();

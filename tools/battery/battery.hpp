@@ -12,13 +12,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "tools/battery/ground.hpp"
 
 namespace grapevine::apps {
 
-enum class TestOutcome : std::uint8_t { passed, failed, skipped };
-[[nodiscard]] std::string_view name(TestOutcome outcome);
+GRAPEVINE_NAMED_ENUM(TestOutcome, passed, failed, skipped);
 
 struct Finding {
     TestOutcome outcome = TestOutcome::skipped;

@@ -268,15 +268,6 @@ void read_head(TomlReader& reader, Scenario& scenario) {
 
 }  // namespace
 
-std::string_view name(Mode mode) {
-    switch (mode) {
-        case Mode::gossip: return "gossip";
-        case Mode::message: return "message";
-        case Mode::stack: return "stack";
-    }
-    return "unknown";
-}
-
 base::Result<base::Duration> parse_duration(std::string_view text) {
     return base::parse_duration("duration", text, {base::Duration::zero(), kScenarioTimeMax});
 }

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/named_enum.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "net/paths/nat.hpp"
@@ -28,12 +29,10 @@ inline constexpr std::size_t kScenarioNatsMax = 100;
 // The limit on every duration and scheduled time.
 inline constexpr base::Duration kScenarioTimeMax = std::chrono::hours(1000 * 24);
 
-enum class Mode : std::uint8_t {
-    gossip,   // iroh-gossip's own scenarios (gossip_scenarios.hpp).
-    message,  // node::Node with messages.
-    stack,    // stack::Stack with datagrams.
-};
-std::string_view name(Mode mode);
+GRAPEVINE_NAMED_ENUM(Mode,
+                     gossip,   // iroh-gossip's own scenarios (gossip_scenarios.hpp).
+                     message,  // node::Node with messages.
+                     stack);   // stack::Stack with datagrams.
 
 // What a node takes part in.
 enum class Part : std::uint8_t {

@@ -26,18 +26,6 @@ std::string to_text(const NodeRun& life) {
     return text;
 }
 
-std::string_view name(Promise promise) {
-    switch (promise) {
-        case Promise::message: return "message";
-        case Promise::query: return "query";
-        case Promise::ping: return "ping";
-        case Promise::stream: return "stream";
-        case Promise::connection: return "connection";
-        case Promise::goodbye: return "goodbye";
-    }
-    return "";
-}
-
 base::Bytes pattern_bytes(std::uint64_t number, std::size_t size, std::size_t offset) {
     base::Bytes bytes(size);
     std::size_t i = 0;

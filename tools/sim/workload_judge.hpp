@@ -26,6 +26,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "services/delivery/core/delivery_types.hpp"
 
@@ -43,8 +44,7 @@ struct NodeRun {
 std::string to_text(const NodeRun& life);
 
 // The kinds of operation whose outcome an application awaits.
-enum class Promise : std::uint8_t { message, query, ping, stream, connection, goodbye };
-std::string_view name(Promise promise);
+GRAPEVINE_NAMED_ENUM(Promise, message, query, ping, stream, connection, goodbye);
 
 struct Letter {
     delivery::Options options;

@@ -16,18 +16,8 @@ namespace {
 
 namespace json = boost::json;
 
-std::string_view name_of(RelayLinkState state) {
-    switch (state) {
-        case RelayLinkState::idle: return "idle";
-        case RelayLinkState::waiting: return "waiting";
-        case RelayLinkState::connecting: return "connecting";
-        case RelayLinkState::connected: return "connected";
-    }
-    return "idle";
-}
-
 json::object relay_object(const RelayRow& row) {
-    json::object out{{"url", row.url.text}, {"state", name_of(row.state)}, {"home", row.home}, {"spare", row.spare}};
+    json::object out{{"url", row.url.text}, {"state", name(row.state)}, {"home", row.home}, {"spare", row.spare}};
     if (row.latency) out["latency_us"] = base::json_us(*row.latency);
     if (!row.error.empty()) out["error"] = row.error;
     if (!row.proxy.empty()) out["proxy"] = row.proxy;

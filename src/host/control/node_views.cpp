@@ -65,30 +65,9 @@ json::object neighbor_object(const stack::NeighborRow& row) {
             {"origin", row.origin == quic::Origin::outgoing ? "outgoing" : "incoming"}};
 }
 
-const char* change_name(stack::EntryChange change) {
-    switch (change) {
-        case stack::EntryChange::joined: return "joined";
-        case stack::EntryChange::updated: return "updated";
-        case stack::EntryChange::left: return "left";
-        case stack::EntryChange::died: return "died";
-        case stack::EntryChange::stale: return "stale";
-        case stack::EntryChange::expelled: return "expelled";
-    }
-    return "updated";
-}
-
-const char* reason_name(wire::AccusationReason reason) {
-    switch (reason) {
-        case wire::AccusationReason::silent: return "silent";
-        case wire::AccusationReason::unreachable: return "unreachable";
-        case wire::AccusationReason::connection_lost: return "connection_lost";
-    }
-    return "silent";
-}
-
 // Events carry names as well as ids, because the reader may be unable to resolve the ids.
 void fill(json::object& out, const stack::DirectoryChanged& event, const stack::Stack& stack) {
-    out["event"] = change_name(event.change);
+    out["event"] = name(event.change);
     out["id"] = event.id.hex();
     out["name"] = event.name;
     out["accusers"] = ids_of(event.accusers);
@@ -119,7 +98,7 @@ void fill(json::object& out, const stack::SuspicionChanged& event, const stack::
     out["id"] = event.accused.hex();
     out["name"] = event.name;
     out["accuser"] = event.accuser.hex();
-    out["reason"] = reason_name(event.reason);
+    out["reason"] = name(event.reason);
     out["accuser_name"] = stack.node().name_of(event.accuser);
 }
 

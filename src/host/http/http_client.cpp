@@ -59,22 +59,6 @@ tl::expected<std::string, std::string> make_head(const HttpServer& server, const
 
 }  // namespace
 
-std::string_view name(HttpFailure failure) {
-    switch (failure) {
-        case HttpFailure::invalid: return "invalid";
-        case HttpFailure::busy: return "busy";
-        case HttpFailure::resolve: return "resolve";
-        case HttpFailure::connect: return "connect";
-        case HttpFailure::proxy: return "proxy";
-        case HttpFailure::tls: return "tls";
-        case HttpFailure::closed: return "closed";
-        case HttpFailure::timeout: return "timeout";
-        case HttpFailure::broken: return "broken";
-        case HttpFailure::too_large: return "too_large";
-    }
-    return "unknown";
-}
-
 bool is_http_header(std::string_view key, std::string_view value) {
     return is_token(key) && is_printable(value, ' ');
 }

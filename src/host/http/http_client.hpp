@@ -27,6 +27,7 @@
 
 #include <tl/expected.hpp>
 
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "host/http/http_client_answer.hpp"
 #include "host/http/proxy.hpp"
@@ -54,19 +55,17 @@ struct HttpRequest {
     std::size_t answer_bytes_max = 64 * 1024;
 };
 
-enum class HttpFailure : std::uint8_t {
-    invalid,  // The request breaks a rule: a control character in a header, an empty method.
-    busy,     // kQueueMax requests wait.
-    resolve,  // The host has no address, or no name server answered.
-    connect,  // No address accepted the connection.
-    proxy,    // The proxy refuses, or wants a password.
-    tls,      // The certificate was rejected, or the handshake failed.
-    closed,   // The connection broke before the answer was complete.
-    timeout,
-    broken,     // The response is not HTTP.
-    too_large,  // The response exceeded its size limit.
-};
-std::string_view name(HttpFailure failure);
+GRAPEVINE_NAMED_ENUM(HttpFailure,
+                     invalid,  // The request breaks a rule: a control character in a header, an empty method.
+                     busy,     // kQueueMax requests wait.
+                     resolve,  // The host has no address, or no name server answered.
+                     connect,  // No address accepted the connection.
+                     proxy,    // The proxy refuses, or wants a password.
+                     tls,      // The certificate was rejected, or the handshake failed.
+                     closed,   // The connection broke before the answer was complete.
+                     timeout,
+                     broken,      // The response is not HTTP.
+                     too_large);  // The response exceeded its size limit.
 
 // Whether `key` is a token and `value` has no control characters, as a header requires (RFC 9110, section 5).
 bool is_http_header(std::string_view key, std::string_view value);

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "base/ed25519.hpp"
+#include "base/named_enum.hpp"
 #include "base/rng.hpp"
 #include "host/http/client_stream.hpp"
 #include "host/relay/certificate_watch.hpp"
@@ -67,12 +68,11 @@ struct RelayTrust {
     [[nodiscard]] AddressFilter filter_for(const wire::RelayUrl& relay) const;
 };
 
-enum class RelayLinkState : std::uint8_t {
-    idle,        // Not wanted now.
-    waiting,     // Until the next attempt.
-    connecting,  // Also: the relay has not accepted us yet, or not answered a ping.
-    connected,
-};
+GRAPEVINE_NAMED_ENUM(RelayLinkState,
+                     idle,        // Not wanted now.
+                     waiting,     // Until the next attempt.
+                     connecting,  // Also: the relay has not accepted us yet, or not answered a ping.
+                     connected);
 
 class RelayLink;
 

@@ -47,15 +47,6 @@ std::string why_relayed(const Obstacle& obstacle) {
 
 }  // namespace
 
-std::string_view name(ObstacleKind kind) {
-    static constexpr std::array<std::string_view, 18> kNames{
-        "none",         "no_relay",     "silent",        "no_udp",        "idle",       "other_program",
-        "random_ports", "guessing",     "not_guessed",   "closed",        "poor",       "narrow",
-        "filtered",     "relay_silent", "other_version", "other_network", "too_narrow", "fell_silent"};
-    const auto index = static_cast<std::size_t>(kind);
-    return index < kNames.size() ? kNames[index] : "unknown";
-}
-
 ObstacleKind obstacle_of(const std::vector<paths::Candidate>& addrs, const History* history,
                          const paths::OwnAddresses& own) {
     if (history != nullptr && std::ranges::any_of(history->tried, &TriedAddress::answered_knock))

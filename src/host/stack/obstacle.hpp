@@ -8,13 +8,15 @@
 #include <string_view>
 #include <vector>
 
+#include "base/named_enum.hpp"
 #include "net/paths/address_book.hpp"
 
 namespace grapevine::stack {
 
 struct History;
 
-enum class ObstacleKind : std::uint8_t {
+GRAPEVINE_NAMED_ENUM(
+    ObstacleKind,
     none,  // The peer is reached directly, or nothing has failed so far.
     // The peer is unreachable, because none of its addresses answers:
     no_relay,  // Both nodes are behind NATs or firewalls, and no relay is known.
@@ -35,9 +37,7 @@ enum class ObstacleKind : std::uint8_t {
     other_version,  // It has only addresses of an IP version that this machine lacks.
     other_network,  // It has only private addresses, and this machine is not in their networks.
     too_narrow,     // It answers small datagrams, but no handshake.
-    fell_silent,    // It was removed from the directory as unresponsive, and its host has not rejected any dial.
-};
-std::string_view name(ObstacleKind kind);
+    fell_silent);   // It was removed from the directory as unresponsive, and its host has not rejected any dial.
 // The peer is reached, but only through a relay.
 inline bool is_relayed(ObstacleKind kind) {
     return kind >= ObstacleKind::no_udp && kind <= ObstacleKind::narrow;

@@ -78,21 +78,6 @@ const HistoryEvent* last_end(const History& history) {
     return found == history.events.rend() ? nullptr : &*found;
 }
 
-std::string_view name(HistoryKind kind) {
-    static constexpr std::array<std::string_view, 16> kNames{
-        "joined",      "left",   "died",       "stale",        "expelled", "suspected", "refuted",     "connected",
-        "dial_failed", "closed", "seed_retry", "not_admitted", "refused",  "lied",      "send_failed", "path_changed"};
-    const auto index = static_cast<std::size_t>(kind);
-    return index < kNames.size() ? kNames[index] : "unknown";
-}
-
-std::string_view name(AddressFate fate) {
-    static constexpr std::array<std::string_view, 7> kNames{"trying",   "answered",       "passed_over", "no_answer",
-                                                            "no_route", "nobody_listens", "wrong_peer"};
-    const auto index = static_cast<std::size_t>(fate);
-    return index < kNames.size() ? kNames[index] : "unknown";
-}
-
 History& PeerHistory::history_of_peer(const base::EndpointId& peer) {
     counters_.subjects_forgotten += peers_.make_room(peer, config_.subjects_max) ? 1U : 0U;
     return peers_.touch(peer);

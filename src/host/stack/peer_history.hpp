@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 #include "host/stack/stack_types.hpp"
@@ -39,25 +40,18 @@ struct PeerHistoryConfig {
     std::size_t dials_max = 1024;  // Dials in progress and open connections that are tracked.
 };
 
-enum class HistoryKind : std::uint8_t {
-    joined,  // The directory learned of the peer from `who`.
-    left,
-    died,  // `who` accused it.
-    stale,
-    expelled,
-    suspected,  // By `who`.
-    refuted,
-    connected,
-    dial_failed,
-    closed,
-    seed_retry,
-    not_admitted,  // This node did not admit the peer.
-    refused,       // The peer refused this node.
-    lied,          // A gateway gave a false answer about another mesh's members.
-    send_failed,   // A message failed, and the peer was its target or the last one tried.
-    path_changed,  // The peer's connections moved to another path.
-};
-std::string_view name(HistoryKind kind);
+GRAPEVINE_NAMED_ENUM(HistoryKind,
+                     joined,  // The directory learned of the peer from `who`.
+                     left,
+                     died,  // `who` accused it.
+                     stale, expelled,
+                     suspected,  // By `who`.
+                     refuted, connected, dial_failed, closed, seed_retry,
+                     not_admitted,   // This node did not admit the peer.
+                     refused,        // The peer refused this node.
+                     lied,           // A gateway gave a false answer about another mesh's members.
+                     send_failed,    // A message failed, and the peer was its target or the last one tried.
+                     path_changed);  // The peer's connections moved to another path.
 
 struct HistoryEvent {
     base::TimePoint first, last;
@@ -68,16 +62,7 @@ struct HistoryEvent {
 };
 
 // The outcome of the last dial to an address. no_answer means that the whole dial failed.
-enum class AddressFate : std::uint8_t {
-    trying,
-    answered,
-    passed_over,
-    no_answer,
-    no_route,
-    nobody_listens,
-    wrong_peer
-};
-std::string_view name(AddressFate fate);
+GRAPEVINE_NAMED_ENUM(AddressFate, trying, answered, passed_over, no_answer, no_route, nobody_listens, wrong_peer);
 struct TriedAddress {
     base::SocketAddr addr;
     base::TimePoint at;

@@ -9,19 +9,18 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 #include "host/stack/obstacle.hpp"
 
 namespace grapevine::stack {
 
-enum class SeedState : std::uint8_t {
-    live,       // In the same mesh: a neighbour, or a member that the directory knows.
-    silent,     // None of its addresses answers, or none has yet.
-    wrong_key,  // A node with another key answers.
-    refused,    // It answers, and this node is not in its mesh.
-};
-std::string_view name(SeedState state);
+GRAPEVINE_NAMED_ENUM(SeedState,
+                     live,       // In the same mesh: a neighbour, or a member that the directory knows.
+                     silent,     // None of its addresses answers, or none has yet.
+                     wrong_key,  // A node with another key answers.
+                     refused);   // It answers, and this node is not in its mesh.
 
 struct SeedRow {
     base::EndpointId id;

@@ -40,11 +40,6 @@ void judge(SeedRow& row, const History& history) {
 
 }  // namespace
 
-std::string_view name(SeedState state) {
-    static constexpr std::array<std::string_view, 4> kNames{"live", "silent", "wrong_key", "refused"};
-    return kNames.at(static_cast<std::size_t>(state));
-}
-
 std::vector<SeedRow> Stack::Impl::rows_of(const std::vector<paths::SeedProgress>& seeds, base::TimePoint now) const {
     std::vector<SeedRow> rows;
     for (const paths::SeedProgress& standing : seeds) {

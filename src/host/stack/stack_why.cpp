@@ -103,13 +103,6 @@ bool is_predicted(const paths::PathRow& path, const Why& why) {
 
 }  // namespace
 
-std::string_view name(Acquaintance acquaintance) {
-    static constexpr std::array<std::string_view, 7> kNames{"self", "member",  "elsewhere", "gone",
-                                                            "met",  "several", "unknown"};
-    const auto index = static_cast<std::size_t>(acquaintance);
-    return index < kNames.size() ? kNames[index] : "unknown";
-}
-
 // Resolves the name from the directory first, then from gateways' answers, and then from the local history.
 void Stack::Impl::identify(Why& why, base::TimePoint now) const {
     const auto member = node_.resolve(why.asked);

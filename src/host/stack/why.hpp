@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
 #include "host/stack/obstacle.hpp"
@@ -20,16 +21,13 @@
 
 namespace grapevine::stack {
 
-enum class Acquaintance : std::uint8_t {
-    self,
-    member,     // In this node's mesh, according to the directory.
-    elsewhere,  // In another mesh, according to a gateway.
-    gone,       // Was a member.
-    met,        // Was in contact with this node, but never a member.
-    several,    // The name matches several peers.
-    unknown,
-};
-std::string_view name(Acquaintance acquaintance);
+GRAPEVINE_NAMED_ENUM(Acquaintance, self,
+                     member,     // In this node's mesh, according to the directory.
+                     elsewhere,  // In another mesh, according to a gateway.
+                     gone,       // Was a member.
+                     met,        // Was in contact with this node, but never a member.
+                     several,    // The name matches several peers.
+                     unknown);
 
 struct WhyConnection {
     HistoryConnection seen;

@@ -42,19 +42,6 @@ std::string_view protocol_label(std::string_view alpn) {
     return alpn == wire::kMeshAlpn ? "session" : alpn;
 }
 
-std::string_view source_of(paths::AddressSource source) {
-    switch (source) {
-        case paths::AddressSource::observed: return "observed";
-        case paths::AddressSource::directory: return "directory";
-        case paths::AddressSource::ticket: return "ticket";
-        case paths::AddressSource::remembered: return "remembered";
-        case paths::AddressSource::peer_data: return "peer_data";
-        case paths::AddressSource::found: return "found";
-        case paths::AddressSource::count_: break;
-    }
-    return "unknown";
-}
-
 // A caveat on a member's reported death. An isolated node cannot tell dead peers from a failure of its own network.
 std::string doubt_of(const StackView& view, const HistoryEvent& end) {
     const bool is_certain = end.kind == HistoryKind::left || end.kind == HistoryKind::expelled;
@@ -158,7 +145,7 @@ json::object connection_object(const WhyConnection& row, base::TimePoint now) {
 json::object address_object(const WhyAddress& row, base::TimePoint now) {
     json::object out;
     out["addr"] = wire::addr_text(row.candidate.addr);
-    out["source"] = source_of(row.candidate.source);
+    out["source"] = name(row.candidate.source);
     if (row.candidate.last_success) out["worked_ago_ms"] = base::in_ms(now - *row.candidate.last_success);
     if (row.tried) {
         out["tried_ago_ms"] = base::in_ms(now - row.tried->at);

@@ -12,6 +12,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 #include "base/trace_context.hpp"
@@ -116,48 +117,32 @@ inline constexpr std::size_t kProofBytesMax = 1280;  // Largest leaving message,
 inline constexpr std::uint64_t kSequenceLeadMax = 315'360'000'000;
 
 // How a signed message came, and how an entry is known.
-enum class Source : std::uint8_t {
-    self,
-    gossip,
-    sync,       // From a sync peer: new to this part of the mesh, so it is broadcast on.
-    bootstrap,  // From a sync peer while this node was a newcomer: the mesh knows it already.
-};
-std::string_view name(Source source);
+GRAPEVINE_NAMED_ENUM(Source, self, gossip,
+                     sync,        // From a sync peer: new to this part of the mesh, so it is broadcast on.
+                     bootstrap);  // From a sync peer while this node was a newcomer: the mesh knows it already.
 
-enum class RemovalCause : std::uint8_t { left, died, stale, displaced, expelled, unlisted };
-std::string_view name(RemovalCause cause);
+GRAPEVINE_NAMED_ENUM(RemovalCause, left, died, stale, displaced, expelled, unlisted);
 
 // refreshed: only routine fields such as sequence, counters and load changed. restarted: the start time changed.
 enum class Change : std::uint8_t { refreshed, changed, restarted };
 
 // Why a signed message was refused. The first six mirror wire::SignedMessageFault.
-enum class Refusal : std::uint8_t {
-    malformed,
-    oversized,
-    unknown_version,
-    unknown_kind,
-    bad_signature,
-    bad_name,
-    other_mesh,
+GRAPEVINE_NAMED_ENUM(
+    Refusal, malformed, oversized, unknown_version, unknown_kind, bad_signature, bad_name, other_mesh,
     duplicate,          // The very signed message that is known already.
     not_newer,          // A digest at or below the known sequence.
     other_incarnation,  // Like not_newer, but a neighbour's own digest, and ours is from another incarnation.
     after_removal,      // A digest at or below the sequence with which the entry was removed.
     own_echo,           // This node's own message, echoed back.
     self_accusation,    // Somebody accuses itself.
-    unknown_accuser,
-    unknown_accused,
+    unknown_accuser, unknown_accused,
     stale_accusation,  // The accused has a newer sequence number by now.
     implausible,       // Claims a sequence of ours that we cannot have used.
-    rate_limited,
-    directory_full,
-    suspicions_full,
+    rate_limited, directory_full, suspicions_full,
     not_admitted,  // The author may not be in this mesh, or not any more.
     no_standing,   // An accusation by a non-neighbour of the accused, soon after a refutation.
-    count_,
-};
+    count_);
 inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
-std::string_view name(Refusal refusal);
 
 // Whether gossip should pass a signed message on.
 enum class ValidationResult : std::uint8_t {
@@ -207,17 +192,12 @@ struct Death {
 };
 
 // Why a signed message is broadcast.
-enum class Cause : std::uint8_t {
-    passed_on,  // Another node's message, or a repetition of our own.
-    first,      // Of this node itself; see own_digest.hpp.
-    change,
-    refresh,
-    urgent,
-    leaving,
-    accusation,  // Of a neighbour.
-    confirmation,
-};
-std::string_view name(Cause cause);
+GRAPEVINE_NAMED_ENUM(Cause,
+                     passed_on,  // Another node's message, or a repetition of our own.
+                     first,      // Of this node itself; see own_digest.hpp.
+                     change, refresh, urgent, leaving,
+                     accusation,  // Of a neighbour.
+                     confirmation);
 
 // Broadcast these bytes to the mesh, exactly as they are.
 struct BroadcastSignedMessage {

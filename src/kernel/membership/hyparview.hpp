@@ -51,6 +51,7 @@
 
 #include "base/bounded.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/rng.hpp"
 #include "base/strangers.hpp"
 #include "base/timeout.hpp"
@@ -117,13 +118,12 @@ struct Config {
     std::function<std::optional<base::SocketAddr>(const EndpointId&)> source_of{};
 };
 
-enum class DownReason : std::uint8_t {
-    connection_closed,  // The connection ended or could not be made.
-    disconnected,       // The peer dropped us but lives.
-    left,               // The peer said that it quits.
-    evicted,            // We dropped it to make room.
-    quit,               // We quit.
-};
+GRAPEVINE_NAMED_ENUM(DownReason,
+                     connection_closed,  // The connection ended or could not be made.
+                     disconnected,       // The peer dropped us but lives.
+                     left,               // The peer said that it quits.
+                     evicted,            // We dropped it to make room.
+                     quit);              // We quit.
 
 struct SendMembership {
     EndpointId to;

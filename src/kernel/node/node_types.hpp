@@ -14,6 +14,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/overloaded.hpp"
 #include "base/time.hpp"
 #include "base/verification_memo.hpp"
@@ -161,7 +162,7 @@ struct OpenNats {
 };
 
 // Events for the application.
-enum class EntryChange : std::uint8_t { joined, updated, left, died, stale, expelled };
+GRAPEVINE_NAMED_ENUM(EntryChange, joined, updated, left, died, stale, expelled);
 struct DirectoryChanged {
     EntryChange change = EntryChange::joined;
     base::EndpointId id;

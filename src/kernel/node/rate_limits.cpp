@@ -4,12 +4,6 @@
 
 namespace grapevine::node {
 
-std::string_view name(FrameClass frames) {
-    static constexpr std::array<std::string_view, kFrameClasses> kNames{
-        "hello", "probe", "exchange", "signed_message", "ticket", "lookup", "watch", "doubtful"};
-    return frames < FrameClass::count_ ? kNames[static_cast<std::size_t>(frames)] : "unknown";
-}
-
 base::Admitted RateLimits::take(const base::EndpointId& peer, FrameClass frames, base::TimePoint now) {
     const auto index = static_cast<std::size_t>(frames);
     Buckets* own = buckets_of(peer, now);

@@ -23,24 +23,23 @@
 
 #include "base/bounded.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 
 namespace grapevine::node {
 
-enum class FrameClass : std::uint8_t {
-    hello,           // Each may cost a verification.
-    probe,           // Ping and echo.
-    exchange,        // Turns of anti-entropy.
-    signed_message,  // Of gossip, and of the backbone.
-    ticket,          // Each may cost a verification, and honest peers send few.
-    lookup,          // Name lookups.
-    watch,           // Requests to stream a whole directory.
-    doubtful,        // Signed messages of gossip that the directory has no use for.
-    count_,
-};
+GRAPEVINE_NAMED_ENUM(FrameClass,
+                     hello,           // Each may cost a verification.
+                     probe,           // Ping and echo.
+                     exchange,        // Turns of anti-entropy.
+                     signed_message,  // Of gossip, and of the backbone.
+                     ticket,          // Each may cost a verification, and honest peers send few.
+                     lookup,          // Name lookups.
+                     watch,           // Requests to stream a whole directory.
+                     doubtful,        // Signed messages of gossip that the directory has no use for.
+                     count_);
 inline constexpr std::size_t kFrameClasses = static_cast<std::size_t>(FrameClass::count_);
-std::string_view name(FrameClass frames);
 
 using FrameLimits = std::array<base::RateLimit, kFrameClasses>;
 inline constexpr FrameLimits kFrameLimits{{

@@ -13,17 +13,6 @@ double milliseconds(base::Duration duration) {
     return std::chrono::duration<double, std::milli>(duration).count();
 }
 
-std::string_view name(membership::DownReason reason) {
-    switch (reason) {
-        case membership::DownReason::connection_closed: return "connection_closed";
-        case membership::DownReason::disconnected: return "disconnected";
-        case membership::DownReason::left: return "left";
-        case membership::DownReason::evicted: return "evicted";
-        case membership::DownReason::quit: return "quit";
-    }
-    return "unknown";
-}
-
 }  // namespace
 
 Tracer::Tracer(telemetry::Recorder* recorder, const base::EndpointId& self, LabelOf label_of, RttOf rtt_of)

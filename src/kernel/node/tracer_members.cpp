@@ -23,15 +23,6 @@ bool is_change(const directory::Effect& effect) {
            std::holds_alternative<directory::SelfAccused>(effect) || std::holds_alternative<directory::Refuted>(effect);
 }
 
-std::string_view name(wire::AccusationReason reason) {
-    switch (reason) {
-        case wire::AccusationReason::silent: return "silent";
-        case wire::AccusationReason::unreachable: return "unreachable";
-        case wire::AccusationReason::connection_lost: return "connection_lost";
-    }
-    return "unknown";
-}
-
 std::string_view name(wire::AccusationPhase phase) {
     return phase == wire::AccusationPhase::suspected ? "suspected" : "confirmed";
 }

@@ -219,6 +219,15 @@ SignedMessage sign(const base::SecretKey& key, Claim claim) {
     return SignedMessage{key.id(), std::move(claim), sign_envelope(key, kDomain, kind, body.take())};
 }
 
+std::string_view name(AccusationReason reason) {
+    switch (reason) {
+        case AccusationReason::silent: return "silent";
+        case AccusationReason::unreachable: return "unreachable";
+        case AccusationReason::connection_lost: return "connection_lost";
+    }
+    return "unknown";
+}
+
 std::string_view reason_text(AccusationReason reason) {
     switch (reason) {
         case AccusationReason::silent: return "silent";
@@ -226,18 +235,6 @@ std::string_view reason_text(AccusationReason reason) {
         case AccusationReason::connection_lost: return "connection lost";
     }
     return "unknown reason";
-}
-
-std::string_view name(SignedMessageFault fault) {
-    switch (fault) {
-        case SignedMessageFault::malformed: return "malformed";
-        case SignedMessageFault::oversized: return "oversized";
-        case SignedMessageFault::unknown_version: return "unknown_version";
-        case SignedMessageFault::unknown_kind: return "unknown_kind";
-        case SignedMessageFault::bad_signature: return "bad_signature";
-        case SignedMessageFault::bad_name: return "bad_name";
-    }
-    return "unknown";
 }
 
 tl::expected<SignedMessage, SignedMessageError> open_signed_message(base::ByteView bytes,

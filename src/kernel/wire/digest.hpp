@@ -32,6 +32,7 @@
 #include "base/bytes.hpp"
 #include "base/ed25519.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/result.hpp"
 #include "base/trace_context.hpp"
 #include "base/verification_memo.hpp"
@@ -106,6 +107,7 @@ struct Digest {
 enum class AccusationPhase : std::uint8_t { suspected = 0, confirmed = 1 };
 // Unknown values from later releases decode as `silent`.
 enum class AccusationReason : std::uint8_t { silent = 0, unreachable = 1, connection_lost = 2 };
+std::string_view name(AccusationReason reason);
 std::string_view reason_text(AccusationReason reason);  // For people: "connection lost".
 
 // "I, the signer, can no longer hear `accused`, whose sequence I know to be `sequence`."
@@ -134,16 +136,8 @@ struct SignedMessage {
 // envelope and in the returned claim.
 SignedMessage sign(const base::SecretKey& key, Claim claim);
 
-enum class SignedMessageFault : std::uint8_t {
-    malformed,
-    oversized,
-    unknown_version,
-    unknown_kind,
-    bad_signature,
-    bad_name
-};
+GRAPEVINE_NAMED_ENUM(SignedMessageFault, malformed, oversized, unknown_version, unknown_kind, bad_signature, bad_name);
 inline constexpr std::size_t kSignedMessageFaults = 6;
-std::string_view name(SignedMessageFault fault);
 
 // Why a signed message is refused, for counting by cause.
 struct SignedMessageError {

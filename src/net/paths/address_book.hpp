@@ -32,6 +32,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "net/paths/likelihood.hpp"
 #include "net/paths/relay_addrs.hpp"
@@ -39,7 +40,7 @@
 
 namespace grapevine::paths {
 
-enum class AddressSource : std::uint8_t { observed, directory, ticket, remembered, peer_data, found, count_ };
+GRAPEVINE_NAMED_ENUM(AddressSource, observed, directory, ticket, remembered, peer_data, found, count_);
 inline constexpr std::size_t kRelaysDialled = 2;
 inline constexpr std::size_t kAddressSources = static_cast<std::size_t>(AddressSource::count_);
 

@@ -27,12 +27,6 @@ wire::OuterPorts ports_of(NatMapping own) {
 
 }  // namespace
 
-std::string_view name(GuessState state) {
-    static constexpr std::array<std::string_view, 4> kNames{"running", "hit", "missed", "hopeless"};
-    const auto index = static_cast<std::size_t>(state);
-    return index < kNames.size() ? kNames[index] : "unknown";
-}
-
 // Finds or creates the peer's entry. A full table evicts its oldest idle entry; returns null if none is idle.
 BirthdayTraversal::Peer* BirthdayTraversal::entry_of(const base::EndpointId& id, base::TimePoint now) {
     if (peers_.full() && peers_.find(id) == nullptr) {

@@ -45,6 +45,7 @@
 
 #include "base/bounded.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/rng.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
@@ -98,8 +99,7 @@ struct AskPeer {
 using GuessEffect = std::variant<SendProbe, AskPeer, FindWitness, OfferGuessing, SidePortClosed>;
 using GuessEffects = std::vector<GuessEffect>;
 
-enum class GuessState : std::uint8_t { running, hit, missed, hopeless };  // hopeless: both NATs use random ports.
-std::string_view name(GuessState state);
+GRAPEVINE_NAMED_ENUM(GuessState, running, hit, missed, hopeless);  // hopeless: both NATs use random ports.
 
 struct GuessRow {
     base::SocketAddr peer_at;  // As a witness saw it.

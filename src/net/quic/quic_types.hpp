@@ -14,6 +14,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
@@ -70,22 +71,18 @@ struct Transmit {
 enum class Origin : std::uint8_t { outgoing, incoming };
 enum class Direction : std::uint8_t { bidirectional, unidirectional };
 
-enum class CloseCause : std::uint8_t {
+GRAPEVINE_NAMED_ENUM(
+    CloseCause,
     application_local,   // close() here.
     application_remote,  // CONNECTION_CLOSE of the application from the peer, with its code and reason.
     transport_local,     // We found a protocol violation.
     transport_remote,    // The peer reported a transport error; code is the QUIC error.
     tls,                 // The handshake failed: alert, wrong key, no common ALPN.
     wrong_peer,          // The key that answered is not the id that was dialled.
-    idle_timeout,
-    handshake_timeout,
-    stateless_reset,
+    idle_timeout, handshake_timeout, stateless_reset,
     unreachable,  // No candidate address answered.
     version,      // No common QUIC version.
-    endpoint_shutdown,
-};
-
-std::string_view name(CloseCause cause);
+    endpoint_shutdown);
 
 struct CloseReason {
     CloseCause cause = CloseCause::application_local;

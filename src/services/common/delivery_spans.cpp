@@ -30,15 +30,6 @@ std::string_view name_of(delivery::MessageKind kind) {
     return "send";
 }
 
-std::string_view name_of(delivery::Disposition verdict) {
-    switch (verdict) {
-        case delivery::Disposition::done: return "done";
-        case delivery::Disposition::failed: return "failed";
-        case delivery::Disposition::refused: return "refused";
-    }
-    return "done";
-}
-
 }  // namespace
 
 bool DeliverySpans::may_begin(base::TimePoint now) {
@@ -113,9 +104,9 @@ void DeliverySpans::handed_over(const delivery::Handle& handle, base::TimePoint 
 void DeliverySpans::answering(delivery::HandleId handle, delivery::Answer& answer) {
     const auto it = handles_.find(handle);
     if (it == handles_.end()) return;
-    it->second.span.set("verdict", name_of(answer.verdict));
+    it->second.span.set("verdict", name(answer.verdict));
     answer.context = recorder_->outgoing(it->second.span);
-    end(handles_, handle, answer.verdict == delivery::Disposition::done ? std::string_view() : name_of(answer.verdict));
+    end(handles_, handle, answer.verdict == delivery::Disposition::done ? std::string_view() : name(answer.verdict));
 }
 
 void DeliverySpans::late(delivery::HandleId handle) {

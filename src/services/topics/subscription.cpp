@@ -10,11 +10,6 @@
 
 namespace grapevine::services::topics {
 
-std::string_view name(GapReason reason) {
-    static constexpr std::array<std::string_view, 3> kNames{"expired", "missing", "denied"};
-    return kNames.at(static_cast<std::size_t>(reason));
-}
-
 wire::RunSet Sink::reopen(const wire::LogId& /*log*/, wire::Position end, const wire::RunSet& done) {
     wire::RunSet left = done;
     left.remove({{}, end});

@@ -31,6 +31,7 @@
 #include <string>
 #include <vector>
 
+#include "base/named_enum.hpp"
 #include "base/rng.hpp"
 #include "services/topics/sources.hpp"
 #include "services/topics/state_file.hpp"
@@ -43,12 +44,10 @@ inline constexpr std::size_t kDormantLogsMax = 1024;
 inline constexpr base::Duration kShunFor = std::chrono::seconds(30);
 inline constexpr base::Duration kShunMax = std::chrono::minutes(10);
 
-enum class GapReason : std::uint8_t {
-    expired,  // It is older than what any holder has.
-    missing,  // It was damaged, deleted or never copied, or is withheld.
-    denied,   // No known authority had granted the topic to the publisher.
-};
-std::string_view name(GapReason reason);
+GRAPEVINE_NAMED_ENUM(GapReason,
+                     expired,  // It is older than what any holder has.
+                     missing,  // It was damaged, deleted or never copied, or is withheld.
+                     denied);  // No known authority had granted the topic to the publisher.
 
 // The span may also have had events of topics that the reader does not want.
 struct Gap {

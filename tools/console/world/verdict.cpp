@@ -106,11 +106,6 @@ Trouble trouble_of(const NodeRow& row) {
     return is_over_cpu(row.digest.load) || is_over_memory(row.digest.load) ? Trouble::over_budget : Trouble::well;
 }
 
-std::string_view name(Overall overall) {
-    static constexpr std::array<std::string_view, 5> kNames{"critical", "warning", "unknown", "info", "well"};
-    return kNames.at(static_cast<std::size_t>(overall));
-}
-
 Overall overall_of(Severity severity) {
     switch (severity) {
         case Severity::critical: return Overall::critical;

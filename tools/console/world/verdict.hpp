@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/named_enum.hpp"
 #include "tools/console/world/world.hpp"
 
 namespace grapevine::console {
@@ -29,8 +30,7 @@ bool is_over_memory(const Load& load);
 Trouble trouble_of(const NodeRow& row);
 
 // Worst first.
-enum class Overall : std::uint8_t { critical, warning, unknown, info, well };
-std::string_view name(Overall overall);
+GRAPEVINE_NAMED_ENUM(Overall, critical, warning, unknown, info, well);
 Overall overall_of(Severity severity);
 
 struct Assessment {

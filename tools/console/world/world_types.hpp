@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 
 namespace grapevine::console {
@@ -21,26 +22,21 @@ struct Moment {
     base::WallTime wall;
 };
 
-enum class NodeState : std::uint8_t { member, suspected, dead, left, unknown };
+GRAPEVINE_NAMED_ENUM(NodeState, member, suspected, dead, left, unknown);
 // The state of a local node's process; `none` if remote or unknown.
 enum class ProcessState : std::uint8_t { none, starting, ready, stopping, wedged, ended };
-enum class KnownVia : std::uint8_t { self, gossip, sync, watch };
+GRAPEVINE_NAMED_ENUM(KnownVia, self, gossip, sync, watch);
 enum class SourceState : std::uint8_t { up, down };
-enum class Severity : std::uint8_t { info, warning, critical, unknown };
+GRAPEVINE_NAMED_ENUM(Severity, info, warning, critical, unknown);
 enum class LinkKind : std::uint8_t { overlay, delivery };
 // Selects the ends of a link, such as those that report it.
-enum class Ends : std::uint8_t { none, a, b, both };
+GRAPEVINE_NAMED_ENUM(Ends, none, a, b, both);
 // Which ends of a link are eager; `unknown` if the reporting end is not queried.
-enum class Eager : std::uint8_t { neither, a, b, both, unknown };
+GRAPEVINE_NAMED_ENUM(Eager, neither, a, b, both, unknown);
 
-std::string_view name(NodeState state);
 std::string_view name(ProcessState state);  // Empty for none.
-std::string_view name(KnownVia via);
 std::string_view name(SourceState state);
-std::string_view name(Severity severity);
 std::string_view name(LinkKind kind);
-std::string_view name(Ends ends);
-std::string_view name(Eager eager);
 
 struct Load {
     std::uint32_t cpu_millicores = 0;

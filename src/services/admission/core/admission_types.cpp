@@ -14,13 +14,4 @@ static_assert(mirrors(Cause::malformed, wire::AdmissionFault::malformed) &&
 
 }  // namespace
 
-std::string_view name(Cause cause) {
-    static constexpr std::array<std::string_view, kCauses> kNames{
-        "malformed", "oversized",         "unknown_version", "unknown_kind", "bad_name",   "bad_signature",
-        "no_ticket", "other_mesh",        "other_node",      "wrong_use",    "wrong_type", "expired",
-        "revoked",   "foreign_authority", "holders_full",    "postdated",
-    };
-    return cause < Cause::count_ ? kNames[static_cast<std::size_t>(cause)] : "unknown";
-}
-
 }  // namespace grapevine::admission

@@ -15,6 +15,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "base/verification_memo.hpp"
 #include "kernel/wire/mesh.hpp"
@@ -70,27 +71,13 @@ struct Grant {
 };
 
 // The reason for a denial. The first six mirror wire::AdmissionFault.
-enum class Cause : std::uint8_t {
-    malformed,
-    oversized,
-    unknown_version,
-    unknown_kind,
-    bad_name,
-    bad_signature,  // Checked last.
-    no_ticket,
-    other_mesh,
-    other_node,
-    wrong_use,
-    wrong_type,
-    expired,
-    revoked,
-    foreign_authority,
-    holders_full,
-    postdated,  // An issuer's ticket that is valid for longer than its certificate allows.
-    count_,
-};
+GRAPEVINE_NAMED_ENUM(Cause, malformed, oversized, unknown_version, unknown_kind, bad_name,
+                     bad_signature,  // Checked last.
+                     no_ticket, other_mesh, other_node, wrong_use, wrong_type, expired, revoked, foreign_authority,
+                     holders_full,
+                     postdated,  // An issuer's ticket that is valid for longer than its certificate allows.
+                     count_);
 inline constexpr std::size_t kCauses = static_cast<std::size_t>(Cause::count_);
-std::string_view name(Cause cause);
 
 // A decision to refuse. The message is for the local log; Gatekeeper::words_for() gives the text for the peer.
 struct Denial {

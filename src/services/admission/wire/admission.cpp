@@ -201,18 +201,6 @@ std::string_view name(AdmissionUse use) {
     return use == AdmissionUse::member ? "member" : "visitor";
 }
 
-std::string_view name(AdmissionFault fault) {
-    switch (fault) {
-        case AdmissionFault::malformed: return "malformed";
-        case AdmissionFault::oversized: return "oversized";
-        case AdmissionFault::unknown_version: return "unknown_version";
-        case AdmissionFault::unknown_kind: return "unknown_kind";
-        case AdmissionFault::bad_name: return "bad_name";
-        case AdmissionFault::bad_signature: return "bad_signature";
-    }
-    return "unknown";
-}
-
 SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket) {
     GRAPEVINE_ASSERT(check(ticket).has_value(), "only a valid ticket is signed");
     const base::EndpointId authority = ticket.issuance ? ticket.issuance->certificate.authority : key.id();

@@ -25,6 +25,7 @@
 #include "base/bytes.hpp"
 #include "base/ed25519.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/result.hpp"
 #include "base/verification_memo.hpp"
 #include "kernel/wire/digest.hpp"
@@ -82,16 +83,8 @@ base::Status check(const AdmissionTicket& ticket);
 // The ticket must pass check(). `key` is the ticket's issuer, or else the authority.
 SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket);
 
-enum class AdmissionFault : std::uint8_t {
-    malformed,
-    oversized,
-    unknown_version,
-    unknown_kind,
-    bad_name,
-    bad_signature,
-};
+GRAPEVINE_NAMED_ENUM(AdmissionFault, malformed, oversized, unknown_version, unknown_kind, bad_name, bad_signature);
 inline constexpr std::size_t kAdmissionFaults = 6;
-std::string_view name(AdmissionFault fault);
 
 // Why an envelope is refused, for counting by cause.
 struct AdmissionError {

@@ -15,6 +15,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "base/trace_context.hpp"
 #include "services/delivery/wire/delivery.hpp"
@@ -68,8 +69,7 @@ struct Submission {
 };
 
 // Why a submission was rejected. No Finished follows.
-enum class SubmitRefusal : std::uint8_t { full, name_full, too_large, bad_name, bad_deadline, bad_options, leaving };
-std::string_view name(SubmitRefusal refusal);
+GRAPEVINE_NAMED_ENUM(SubmitRefusal, full, name_full, too_large, bad_name, bad_deadline, bad_options, leaving);
 
 // A node that is not `good` is chosen only if there is no other.
 enum class Fitness : std::uint8_t { good, over_budget, suspected };
@@ -88,27 +88,15 @@ using Resolution = tl::expected<std::vector<Candidate>, ResolveFailure>;
 enum class SessionEnd : std::uint8_t { lost, unreachable, refused, gone };
 
 // How a message ended for its sender.
-enum class Ending : std::uint8_t {
-    acknowledged,
-    unknown_mesh,
-    no_such_node,
-    ambiguous,
-    unreachable,
-    refused,  // No instance handles the name, or admits us.
-    handler_failed,
-    too_large,
-    peer_busy,
-    deadline,
-    in_doubt,  // The receiver restarted, died or forgot the message before reporting an outcome.
-    cancelled,
-    count_,
-};
+GRAPEVINE_NAMED_ENUM(Ending, acknowledged, unknown_mesh, no_such_node, ambiguous, unreachable,
+                     refused,  // No instance handles the name, or admits us.
+                     handler_failed, too_large, peer_busy, deadline,
+                     in_doubt,  // The receiver restarted, died or forgot the message before reporting an outcome.
+                     cancelled, count_);
 inline constexpr std::size_t kEndings = static_cast<std::size_t>(Ending::count_);
-std::string_view name(Ending ending);
 
 // Whether a handler saw the message. Resubmitting after `maybe` can cause it to be handled twice.
-enum class Handled : std::uint8_t { no, maybe, yes };
-std::string_view name(Handled handled);
+GRAPEVINE_NAMED_ENUM(Handled, no, maybe, yes);
 
 // --- Effects of the outbox.
 
@@ -260,7 +248,7 @@ using InboxEffect = std::variant<Handle, TakePayload, SendOutcome, SendWindow, H
 using InboxEffects = std::vector<InboxEffect>;
 
 // A handler's result. `refused` means that it did not handle the message, so another instance may.
-enum class Disposition : std::uint8_t { done, failed, refused };
+GRAPEVINE_NAMED_ENUM(Disposition, done, failed, refused);
 struct Answer {
     Disposition verdict = Disposition::done;
     base::Bytes payload;  // The reply to a request, or a text.
@@ -310,20 +298,8 @@ struct InboxConfig {
     base::Duration sender_retention = kDeadlineMax + std::chrono::seconds(30);
 };
 
-enum class BusyCause : std::uint8_t {
-    no_session,
-    senders,
-    ids,
-    open,
-    queue,
-    replies,
-    order,
-    leaving,
-    payloads,
-    count_
-};
+GRAPEVINE_NAMED_ENUM(BusyCause, no_session, senders, ids, open, queue, replies, order, leaving, payloads, count_);
 inline constexpr std::size_t kBusyCauses = static_cast<std::size_t>(BusyCause::count_);
-std::string_view name(BusyCause cause);
 
 struct InboxCounters {
     GRAPEVINE_COUNTERS(accepted, handed_over, answered, no_handler);

@@ -13,6 +13,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 #include "base/trace_context.hpp"
@@ -24,14 +25,12 @@
 namespace grapevine::fabric {
 
 // Why a summary is sent.
-enum class Occasion : std::uint8_t {
-    first,         // This gateway came on duty.
-    change,        // The gateways, authority, ticket, types or counts changed.
-    introduction,  // A new gateway on the backbone needs our summary.
-    refresh,
-    correction,  // An earlier incarnation had a higher sequence.
-};
-std::string_view name(Occasion occasion);
+GRAPEVINE_NAMED_ENUM(Occasion,
+                     first,         // This gateway came on duty.
+                     change,        // The gateways, authority, ticket, types or counts changed.
+                     introduction,  // A new gateway on the backbone needs our summary.
+                     refresh,
+                     correction);  // An earlier incarnation had a higher sequence.
 
 // Supplies the trace context for a summary just before it is signed. It never affects the backbone's behaviour.
 class Contexts {
@@ -123,32 +122,19 @@ struct OwnFacts {
 };
 
 // Why a summary was refused. The first six mirror wire::SignedMessageFault.
-enum class Refusal : std::uint8_t {
-    malformed,
-    oversized,
-    unknown_version,
-    unknown_kind,
-    bad_signature,
-    bad_name,
-    other_fabric,
-    duplicate,        // The sequence that is known already.
-    not_newer,        // Lower than the known sequence.
-    after_removal,    // Not above the sequence with which the signer's entry was removed.
-    own_echo,         // This node's own message, echoed back.
-    implausible,      // Our own summary, with a sequence number too high to exceed.
-    not_a_gateway,    // The signer does not name itself.
-    other_authority,  // Differs from the pinned or first-seen authority.
-    not_admitted,
-    rate_limited,
-    table_full,
-    originators_full,
-    count_,
-};
+GRAPEVINE_NAMED_ENUM(Refusal, malformed, oversized, unknown_version, unknown_kind, bad_signature, bad_name,
+                     other_fabric,
+                     duplicate,        // The sequence that is known already.
+                     not_newer,        // Lower than the known sequence.
+                     after_removal,    // Not above the sequence with which the signer's entry was removed.
+                     own_echo,         // This node's own message, echoed back.
+                     implausible,      // Our own summary, with a sequence number too high to exceed.
+                     not_a_gateway,    // The signer does not name itself.
+                     other_authority,  // Differs from the pinned or first-seen authority.
+                     not_admitted, rate_limited, table_full, originators_full, count_);
 inline constexpr std::size_t kRefusals = static_cast<std::size_t>(Refusal::count_);
-std::string_view name(Refusal refusal);
 
-enum class GoneCause : std::uint8_t { stale, displaced, moved };
-std::string_view name(GoneCause cause);
+GRAPEVINE_NAMED_ENUM(GoneCause, stale, displaced, moved);
 
 // Broadcast these bytes on the backbone's swarm, exactly as they are.
 struct Broadcast {

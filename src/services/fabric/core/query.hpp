@@ -14,6 +14,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "base/token_bucket.hpp"
 #include "base/verification_memo.hpp"
@@ -69,12 +70,10 @@ struct Candidate {
     friend bool operator==(const Candidate&, const Candidate&) = default;
 };
 
-enum class Origin : std::uint8_t { own_mesh, cache, asked, nowhere };
-std::string_view name(Origin origin);
+GRAPEVINE_NAMED_ENUM(Origin, own_mesh, cache, asked, nowhere);
 
 // How a request to a gateway ended. passed_over means that another answer sufficed, or the query timed out.
-enum class StepEnd : std::uint8_t { answered, lied, failed, overdue, passed_over };
-std::string_view name(StepEnd end);
+GRAPEVINE_NAMED_ENUM(StepEnd, answered, lied, failed, overdue, passed_over);
 
 // One request to a gateway. Times are relative to the start of the query.
 struct Step {
@@ -109,20 +108,14 @@ public:
 };
 
 // What is wrong with an answer.
-enum class Lie : std::uint8_t {
-    bad_signed_message,  // Not the form of a signed message, or not a digest.
-    bad_signature,
-    other_mesh,
-    other_type,
-    other_digits,
-    left,          // A node that said goodbye.
-    too_old,       // By the age that the answer gives.
-    not_admitted,  // To the closed mesh.
-    nothing_found,
-    count_,
-};
+GRAPEVINE_NAMED_ENUM(Lie,
+                     bad_signed_message,  // Not the form of a signed message, or not a digest.
+                     bad_signature, other_mesh, other_type, other_digits,
+                     left,          // A node that said goodbye.
+                     too_old,       // By the age that the answer gives.
+                     not_admitted,  // To the closed mesh.
+                     nothing_found, count_);
 inline constexpr std::size_t kLies = static_cast<std::size_t>(Lie::count_);
-std::string_view name(Lie lie);
 
 struct ResolverConfig {
     std::string mesh;

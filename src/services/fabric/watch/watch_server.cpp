@@ -61,12 +61,6 @@ std::size_t cost_of(const wire::WatchFrame& frame) {
 
 }  // namespace
 
-std::string_view name(WatchRefusal refusal) {
-    static constexpr std::array<std::string_view, kWatchRefusals> kNames{"bad_name", "not_admitted", "not_gateway",
-                                                                         "off_duty", "too_often",    "full"};
-    return refusal < WatchRefusal::count_ ? kNames.at(static_cast<std::size_t>(refusal)) : "unknown";
-}
-
 // Admission comes first, so that an outsider learns nothing else.
 std::optional<WatchRefusal> WatchServer::judge(const base::EndpointId& peer,
                                                const std::optional<wire::WatchTarget>& target,

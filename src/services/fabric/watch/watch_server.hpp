@@ -28,6 +28,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "kernel/directory/directory.hpp"
 #include "kernel/node/node_types.hpp"
@@ -51,17 +52,10 @@ inline constexpr std::uint32_t kWatchRubbish = 2;
 inline constexpr std::uint32_t kWatchOffDuty = 3;
 inline constexpr std::uint32_t kWatchReplaced = 4;
 
-enum class WatchRefusal : std::uint8_t {
-    bad_name,  // The name is for another node or an unknown subject.
-    not_admitted,
-    not_gateway,
-    off_duty,
-    too_often,
-    full,
-    count_,
-};
+GRAPEVINE_NAMED_ENUM(WatchRefusal,
+                     bad_name,  // The name is for another node or an unknown subject.
+                     not_admitted, not_gateway, off_duty, too_often, full, count_);
 inline constexpr std::size_t kWatchRefusals = static_cast<std::size_t>(WatchRefusal::count_);
-std::string_view name(WatchRefusal refusal);
 
 struct WatchServerCounters {
     GRAPEVINE_COUNTERS(taken, replaced, slow, rubbish, signed_messages, bytes);

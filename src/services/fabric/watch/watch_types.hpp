@@ -13,6 +13,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/time.hpp"
 #include "services/common/messenger.hpp"
 #include "services/delivery/wire/delivery.hpp"
@@ -27,8 +28,7 @@ inline constexpr base::Duration kWatchSilence = std::chrono::seconds(7);
 
 // A watch is `up` once a gateway has sent a full snapshot, `seeking` while looking for one, and `down` when all
 // candidates failed. The last known entries are kept in every state.
-enum class WatchState : std::uint8_t { seeking, up, down };
-std::string_view name(WatchState state);
+GRAPEVINE_NAMED_ENUM(WatchState, seeking, up, down);
 struct WatchSource {
     std::string mesh;
     WatchState state = WatchState::seeking;
@@ -40,8 +40,7 @@ struct WatchSource {
 
 // A change to a member of a watched mesh. unlisted: the gateway dropped it without signed evidence. withdrawn: the
 // suspicion was dropped, because we could not receive a refutation.
-enum class WatchedChange : std::uint8_t { joined, updated, left, died, stale, unlisted, suspected, refuted, withdrawn };
-std::string_view name(WatchedChange change);
+GRAPEVINE_NAMED_ENUM(WatchedChange, joined, updated, left, died, stale, unlisted, suspected, refuted, withdrawn);
 struct WatchedChanged {
     std::string mesh;
     WatchedChange change = WatchedChange::joined;

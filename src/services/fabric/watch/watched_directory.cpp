@@ -43,21 +43,6 @@ WatchedChange change_of(directory::RemovalCause cause) {
 
 }  // namespace
 
-std::string_view name(WatchState state) {
-    switch (state) {
-        case WatchState::seeking: return "seeking";
-        case WatchState::up: return "up";
-        case WatchState::down: break;
-    }
-    return "down";
-}
-
-std::string_view name(WatchedChange change) {
-    static constexpr std::array<std::string_view, 9> kNames{"joined",   "updated",   "left",    "died",     "stale",
-                                                            "unlisted", "suspected", "refuted", "withdrawn"};
-    return kNames.at(static_cast<std::size_t>(change));
-}
-
 WatchedDirectory::WatchedDirectory(std::string mesh, directory::Admission* admission, base::VerificationMemo* verified,
                                    base::Rng& rng, telemetry::Ledger& ledger)
     : mesh_(std::move(mesh)),
