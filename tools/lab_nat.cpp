@@ -1,7 +1,6 @@
 // `grapevine lab nat`: hands over to the Python program of the lab, which the tests use too
 // (docs/reference/nat-lab.md).
 
-#include <cerrno>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>

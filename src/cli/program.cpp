@@ -1,6 +1,5 @@
 
 #include <algorithm>
-#include <cerrno>
 #include <csignal>
 #include <span>
 #include <string>

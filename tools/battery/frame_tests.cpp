@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/wire/frame_splitter.hpp"
 #include "kernel/transport/session_types.hpp"

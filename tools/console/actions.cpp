@@ -1,6 +1,5 @@
 #include "tools/console/actions.hpp"
 
-#include <array>
 #include <optional>
 #include <utility>
 

@@ -1,7 +1,6 @@
 #include "tools/sim/closed_year.hpp"
 
 #include <algorithm>
-#include <array>
 
 #include "tools/sim/operator.hpp"
 

@@ -1,7 +1,6 @@
 // Computes a run's results, and checks whether it passed.
 
 #include <algorithm>
-#include <numeric>
 #include <utility>
 
 #include "base/units.hpp"

@@ -1,6 +1,5 @@
 #include "tools/supervisor/child_log.hpp"
 
-#include <cerrno>
 #include <cstdio>
 #include "platform/files/files.hpp"
 

@@ -1,6 +1,5 @@
 #include "tools/supervisor/child_process.hpp"
 
-#include <cerrno>
 #include <csignal>
 #include <utility>
 

@@ -1,6 +1,5 @@
 // `grapevine lab events`: prints the events of the supervisor of `grapevine up`, and of its meshes.
 
-#include <chrono>
 #include <map>
 #include <memory>
 #include <string>

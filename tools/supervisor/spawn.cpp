@@ -1,6 +1,5 @@
 // `grapevine lab spawn`: more nodes for a running `grapevine up`.
 
-#include <array>
 #include <string>
 
 #include <boost/json.hpp>

@@ -1,7 +1,6 @@
 #include "api/c/mailbox.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdint>
 
 #include "api/cpp/convert.hpp"

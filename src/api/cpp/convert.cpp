@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <variant>
 
 #include "base/encoding.hpp"
 #include "base/ip_text.hpp"

@@ -1,7 +1,5 @@
 #include "base/wire/trace_codec.hpp"
 
-#include <array>
-
 namespace grapevine::wire {
 
 namespace {

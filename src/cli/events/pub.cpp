@@ -1,7 +1,6 @@
 // `grapevine pub`: publishes events through a running node, and waits until they are stored.
 
 #include <array>
-#include <cerrno>
 
 #include <boost/json.hpp>
 

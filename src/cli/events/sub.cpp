@@ -2,7 +2,6 @@
 
 #include <array>
 #include <atomic>
-#include <cerrno>
 #include <csignal>
 
 #include <boost/json.hpp>

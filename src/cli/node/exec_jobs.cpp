@@ -1,10 +1,7 @@
 #include "cli/node/exec_jobs.hpp"
 
 #include <algorithm>
-#include <cerrno>
-#include <csignal>
 #include <functional>
-#include <optional>
 #include <string_view>
 #include <utility>
 

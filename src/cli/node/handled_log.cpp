@@ -1,7 +1,6 @@
 #include "cli/node/handled_log.hpp"
 
 #include <array>
-#include <cerrno>
 #include <cstdio>
 
 #include "base/encoding.hpp"

@@ -1,6 +1,5 @@
 // `grapevine relay`: a relay for nodes that cannot reach each other directly.
 
-#include <memory>
 #include <set>
 #include <string>
 #include <utility>

@@ -1,7 +1,6 @@
 #include "cli/shared/stdio.hpp"
 
 #include <array>
-#include <cerrno>
 
 #include "base/encoding.hpp"
 #include "cli/toolkit/text.hpp"

@@ -1,13 +1,11 @@
 #include "cli/toolkit/text.hpp"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <system_error>
 #include <utility>
-#include <vector>
 
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"

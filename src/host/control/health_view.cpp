@@ -1,7 +1,6 @@
 #include "host/control/health_view.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 
 #include <boost/json/array.hpp>

@@ -1,6 +1,5 @@
 #include "host/events/disk_worker.hpp"
 
-#include <cerrno>
 #include <csignal>
 #include <utility>
 

@@ -1,6 +1,5 @@
 #include "host/events/event_clients.hpp"
 
-#include <cerrno>
 #include <utility>
 
 #include <boost/json/serialize.hpp>

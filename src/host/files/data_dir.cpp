@@ -1,8 +1,5 @@
 #include "host/files/data_dir.hpp"
 
-#include <array>
-#include <cerrno>
-#include <charconv>
 #include <string>
 
 #include "base/encoding.hpp"

@@ -1,7 +1,6 @@
 #include "host/http/http_client_answer.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/http/error.hpp>

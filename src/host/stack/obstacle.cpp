@@ -1,7 +1,6 @@
 #include "host/stack/obstacle.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 
 #include "host/stack/peer_history.hpp"

@@ -1,7 +1,6 @@
 #include "host/stack/peer_history.hpp"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 
 #include "base/encoding.hpp"

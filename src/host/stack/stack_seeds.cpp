@@ -1,7 +1,6 @@
 // The status of this node's seeds, from the dialler's state and the outcomes of recent attempts.
 
 #include <algorithm>
-#include <array>
 
 #include "host/stack/stack_impl.hpp"
 

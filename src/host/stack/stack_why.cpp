@@ -1,7 +1,6 @@
 // Resolves a name to a peer, and collects what this node knows about it.
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/encoding.hpp"

@@ -1,7 +1,6 @@
 // Formats the answer to `grapevine why` as text and as JSON.
 
 #include <algorithm>
-#include <chrono>
 #include <string_view>
 #include <utility>
 #include <vector>

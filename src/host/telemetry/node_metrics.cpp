@@ -1,6 +1,5 @@
 #include "host/telemetry/node_metrics.hpp"
 
-#include <array>
 #include <string>
 #include <utility>
 

@@ -1,6 +1,5 @@
 // Read-only views of a node: names, directory rows and counters.
 
-#include <numeric>
 #include <utility>
 
 #include "base/encoding.hpp"

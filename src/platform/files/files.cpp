@@ -5,7 +5,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <system_error>
-#include <vector>
 
 #include <fcntl.h>
 #include <poll.h>

@@ -1,6 +1,5 @@
 #include "platform/loop/end_guard.hpp"
 
-#include <array>
 #include <atomic>
 #include <cerrno>
 #include <csignal>

@@ -4,7 +4,6 @@
 #include <array>
 #include <charconv>
 #include <ctime>
-#include <functional>
 #include <map>
 #include <mutex>
 #include <string>

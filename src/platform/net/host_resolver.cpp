@@ -1,7 +1,6 @@
 #include "platform/net/host_resolver.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <map>
 #include <optional>

@@ -1,7 +1,5 @@
 #include "services/admission/admission_health.hpp"
 
-#include <string_view>
-
 #include "base/encoding.hpp"
 #include "services/admission/core/admission_types.hpp"
 #include "services/admission/core/calendar.hpp"

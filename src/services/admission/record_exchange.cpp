@@ -1,7 +1,6 @@
 #include "services/admission/record_exchange.hpp"
 
 #include <algorithm>
-#include <limits>
 
 #include "base/wire/postcard.hpp"
 

@@ -1,7 +1,6 @@
 #include "services/delivery/payload_streams.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <string>
 
 #include "services/delivery/byte_streams.hpp"

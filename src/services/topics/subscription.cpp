@@ -1,7 +1,6 @@
 #include "services/topics/subscription.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/encoding.hpp"

@@ -1,7 +1,6 @@
 #include "tools/commands/chaos/kernel_faults.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "platform/net/udp_socket.hpp"

@@ -2,9 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <limits>
-#include <map>
-#include <vector>
 
 #include <boost/json.hpp>
 

@@ -1,7 +1,6 @@
 #include "tools/console/http/http_server.hpp"
 
 #include <algorithm>
-#include <cerrno>
 
 #include <boost/asio/ip/tcp.hpp>
 

@@ -1,8 +1,6 @@
 #include "tools/console/world/feed.hpp"
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <set>
 #include <utility>
 

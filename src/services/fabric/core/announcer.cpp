@@ -1,7 +1,6 @@
 #include "services/fabric/core/announcer.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <limits>
 #include <utility>

@@ -1,6 +1,5 @@
 #include "services/topics/wire/event_frames.hpp"
 
-#include <array>
 #include <type_traits>
 #include <utility>
 
