@@ -62,7 +62,7 @@ grapevine_place(stack src/host/stack ABOVE services_common ${GRAPEVINE_SERVICES}
 grapevine_place(host src/host ABOVE stack platform otlp relay EXTERNAL asio beast gnutls json toml zlib)
 
 # The toolkit is below the library, whose node_main() parses a command line.
-grapevine_place(toolkit src/cli/toolkit ABOVE platform EXTERNAL cli11 json toml)
+grapevine_place(toolkit src/api/toolkit ABOVE platform EXTERNAL cli11 json toml)
 grapevine_place(api src/api/cpp ABOVE host toolkit EXTERNAL json)
 grapevine_place(capi src/api/c ABOVE api)
 grapevine_place(node_types src/cli/node_types ABOVE api)

@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
+#include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"
 #include "cli/shared/programs.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "tools/chaos/primitive.hpp"
 #include "tools/commands/chaos/arena.hpp"

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/toolkit/flags.hpp"
+#include "api/toolkit/flags.hpp"
 
 namespace grapevine::apps {
 

@@ -6,8 +6,8 @@
 #include <grapevine/node.hpp>
 
 #include "api/cpp/node_main_settings.hpp"
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/process/process.hpp"
 
 namespace grapevine::apps {

@@ -1,8 +1,8 @@
 #include <filesystem>
 
+#include "api/toolkit/json.hpp"
 #include "base/ed25519.hpp"
 #include "cli/command.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/files/files.hpp"
 #include "platform/files/key_file.hpp"
 

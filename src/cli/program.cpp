@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "api/cpp/node_main.hpp"
+#include "api/toolkit/version.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/programs.hpp"
-#include "cli/toolkit/version.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/log/stream_writer.hpp"
 #include "platform/process/process.hpp"

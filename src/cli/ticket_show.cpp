@@ -1,8 +1,8 @@
 #include <utility>
 #include <variant>
 
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
-#include "cli/toolkit/json.hpp"
 #include "net/wire/addr.hpp"
 
 namespace grapevine::apps {

@@ -4,10 +4,10 @@
 #include <array>
 #include <utility>
 
+#include "api/toolkit/text.hpp"
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"
 #include "cli/mesh/mesh_options.hpp"
-#include "cli/toolkit/text.hpp"
 #include "tools/chaos/meanwhile.hpp"
 
 namespace grapevine::apps {

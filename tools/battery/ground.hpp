@@ -20,10 +20,10 @@
 
 #include <boost/json/object.hpp>
 
+#include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "base/rng.hpp"
 #include "base/time.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "tools/battery/visitor.hpp"
 #include "tools/commands/chaos/process_cluster.hpp"
 

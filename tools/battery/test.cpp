@@ -7,13 +7,13 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/parsing.hpp"
 #include "base/units.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "tools/battery/battery.hpp"
 #include "tools/commands/chaos/arena.hpp"

@@ -7,12 +7,12 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/json.hpp"
 #include "cli/shared/event_text.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/control/node_follower.hpp"
 #include "platform/loop/runtime.hpp"
 #include "tools/program.hpp"

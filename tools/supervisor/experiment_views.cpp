@@ -6,9 +6,9 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/json.hpp"
 #include "base/units.hpp"
-#include "cli/toolkit/json.hpp"
 #include "tools/chaos/primitive.hpp"
 #include "tools/supervisor/supervisor_views.hpp"
 

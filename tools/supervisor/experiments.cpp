@@ -7,11 +7,11 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/text.hpp"
 #include "base/encoding.hpp"
 #include "base/json.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/text.hpp"
-#include "cli/toolkit/text.hpp"
 #include "services/common/operation.hpp"
 #include "tools/supervisor/experiment_views.hpp"
 

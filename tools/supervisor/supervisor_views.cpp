@@ -3,9 +3,9 @@
 #include <boost/json/array.hpp>
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/json.hpp"
 #include "base/units.hpp"
-#include "cli/toolkit/json.hpp"
 #include "services/common/operation.hpp"
 
 namespace grapevine::apps {

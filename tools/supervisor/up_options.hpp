@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
+#include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
 #include "base/time.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "tools/supervisor/cluster.hpp"
 #include "tools/supervisor/in_process_plan.hpp"
 

@@ -12,11 +12,11 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "api/toolkit/flags.hpp"
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "base/units.hpp"
 #include "cli/shared/numbers.hpp"
-#include "cli/toolkit/flags.hpp"
-#include "cli/toolkit/json.hpp"
 #include "tools/supervisor/supervisor_views.hpp"
 
 namespace grapevine::apps {

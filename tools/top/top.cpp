@@ -9,8 +9,8 @@
 
 #include <boost/json/object.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "platform/loop/task.hpp"

@@ -4,7 +4,7 @@
 
 #include "api/cpp/convert.hpp"
 #include "api/cpp/node_events.hpp"
-#include "cli/toolkit/version.hpp"
+#include "api/toolkit/version.hpp"
 #include "host/events/event_desk.hpp"
 #include "host/stack/services.hpp"
 #include "platform/files/files.hpp"

@@ -4,7 +4,7 @@
 
 #include <grapevine/node.hpp>
 
-#include "cli/toolkit/flags.hpp"
+#include "api/toolkit/flags.hpp"
 
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {

@@ -20,10 +20,10 @@
 
 #include <grapevine/node.hpp>
 
+#include "api/toolkit/file.hpp"
+#include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/toolkit/file.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "services/common/setting.hpp"
 
 namespace grapevine {

@@ -4,10 +4,10 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/toolkit/flags_testing.hpp"
+#include "api/toolkit/flags_testing.hpp"
 
 #include <set>
-#include "cli/toolkit/file.hpp"
+#include "api/toolkit/file.hpp"
 
 namespace grapevine::cli {
 namespace {

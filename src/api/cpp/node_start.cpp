@@ -6,7 +6,7 @@
 #include "api/cpp/convert.hpp"
 #include "api/cpp/endpoint_impl.hpp"
 #include "api/cpp/mesh_part.hpp"
-#include "cli/toolkit/version.hpp"
+#include "api/toolkit/version.hpp"
 #include "host/files/directory_files.hpp"
 #include "host/forward_port.hpp"
 #include "host/stack/modules.hpp"

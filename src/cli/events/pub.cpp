@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/json.hpp"
 #include "base/parsing.hpp"
 #include "cli/command.hpp"
@@ -11,7 +12,6 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/stdio.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/files/files.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/process/standard_streams.hpp"

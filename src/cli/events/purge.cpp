@@ -2,10 +2,10 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 
 namespace grapevine::apps {
 namespace {

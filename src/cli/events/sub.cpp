@@ -6,6 +6,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
 #include "base/json.hpp"
@@ -16,7 +17,6 @@
 #include "cli/events/frames.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
 #include "platform/files/lock_file.hpp"

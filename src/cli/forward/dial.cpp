@@ -7,10 +7,10 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "services/delivery/core/delivery_types.hpp"

@@ -2,12 +2,12 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {

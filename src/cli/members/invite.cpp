@@ -1,5 +1,6 @@
 // `grapevine invite` and `invites`: the tokens of an issuer.
 
+#include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/parsing.hpp"
 #include "cli/command.hpp"
@@ -7,7 +8,6 @@
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/wire/join_token.hpp"
 

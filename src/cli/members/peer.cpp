@@ -1,11 +1,11 @@
 // `grapevine peer` and `peers`: the other closed meshes that this one knows.
 
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
 #include "cli/members/member_text.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 
 namespace grapevine::apps {
 namespace {

@@ -4,6 +4,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
@@ -11,7 +12,6 @@
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/text.hpp"
-#include "cli/toolkit/json.hpp"
 #include "services/admission/core/authority.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/core/issuer.hpp"

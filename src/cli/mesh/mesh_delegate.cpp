@@ -1,10 +1,10 @@
 // `grapevine mesh delegate`: the authority makes a member an issuer.
 
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
 #include "cli/members/member_text.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/json_rows.hpp"
-#include "cli/toolkit/json.hpp"
 #include "services/admission/core/calendar.hpp"
 
 namespace grapevine::apps {

@@ -4,13 +4,13 @@
 #include <string>
 #include <variant>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/mesh/mesh_node.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/mesh/signed_argument.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 #include "services/admission/core/calendar.hpp"
 
 namespace grapevine::apps {

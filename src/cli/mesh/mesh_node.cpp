@@ -8,10 +8,10 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 
 namespace grapevine::apps {

@@ -3,10 +3,10 @@
 #include <chrono>
 #include <filesystem>
 
+#include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/files/admission_files.hpp"
 #include "net/wire/addr.hpp"
 #include "platform/files/files.hpp"

@@ -10,10 +10,10 @@
 
 #include <boost/json/object.hpp>
 
+#include "api/toolkit/flags.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "host/files/authority_file.hpp"
 #include "services/admission/wire/admission.hpp"
 

@@ -1,10 +1,10 @@
 // `grapevine mesh revoke`: signs a removal with the authority's key, away from any node.
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/mesh/signed_argument.hpp"
-#include "cli/toolkit/json.hpp"
 #include "services/admission/core/authority.hpp"
 
 namespace grapevine::apps {

@@ -7,10 +7,10 @@
 #include <variant>
 #include <vector>
 
+#include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/mesh/signed_argument.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/files/admission_files.hpp"
 #include "host/files/authority_file.hpp"
 #include "services/admission/core/authority.hpp"

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "api/cpp/node_main_settings.hpp"
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/mesh/mesh_node.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/files/admission_files.hpp"
 #include "host/files/authority_file.hpp"

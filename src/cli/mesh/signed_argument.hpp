@@ -7,9 +7,9 @@
 #include <string_view>
 #include <variant>
 
+#include "api/toolkit/text.hpp"
 #include "base/ids.hpp"
 #include "base/result.hpp"
-#include "cli/toolkit/text.hpp"
 #include "host/files/authority_file.hpp"
 #include "services/admission/core/examination.hpp"
 #include "services/admission/wire/admission.hpp"

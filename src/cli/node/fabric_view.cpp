@@ -7,9 +7,9 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 
 namespace grapevine::apps {
 namespace {

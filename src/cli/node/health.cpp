@@ -9,6 +9,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "base/json.hpp"
 #include "cli/command.hpp"
@@ -16,7 +17,6 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "platform/process/standard_streams.hpp"

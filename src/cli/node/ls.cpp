@@ -13,6 +13,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/node/fabric_view.hpp"
@@ -23,7 +24,6 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/control/node_follower.hpp"
 #include "platform/loop/task.hpp"
 #include "platform/process/standard_streams.hpp"

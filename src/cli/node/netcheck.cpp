@@ -5,13 +5,13 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/version.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/version.hpp"
 
 namespace grapevine::apps {
 namespace {

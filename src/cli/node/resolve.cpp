@@ -5,6 +5,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "base/units.hpp"
 #include "cli/command.hpp"
@@ -12,7 +13,6 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {

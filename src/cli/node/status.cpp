@@ -2,6 +2,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/health_text.hpp"
@@ -10,7 +11,6 @@
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {

@@ -4,13 +4,13 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/control/node_registry.hpp"
 #include "net/wire/addr.hpp"
 #include "platform/process/standard_streams.hpp"

@@ -7,10 +7,10 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/relay/relay_access.hpp"
-#include "cli/toolkit/json.hpp"
 #include "host/relay/relay_host.hpp"
 #include "net/quic/quic_types.hpp"
 #include "platform/files/fd.hpp"

@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/json.hpp"
 #include "base/parsing.hpp"
@@ -12,7 +13,6 @@
 #include "cli/send/load_view.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {

@@ -4,13 +4,13 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "base/units.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 
 namespace grapevine::apps {
 namespace {

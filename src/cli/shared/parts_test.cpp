@@ -5,13 +5,13 @@
 
 #include <gtest/gtest.h>
 
+#include "api/toolkit/version.hpp"
 #include "cli/shared/node_view.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/stdio.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
-#include "cli/toolkit/version.hpp"
 #include "platform/process/spawn_process.hpp"
 
 namespace grapevine::apps {

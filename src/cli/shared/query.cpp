@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include "api/cpp/node_main_settings.hpp"
+#include "api/toolkit/version.hpp"
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
 #include "base/json.hpp"
@@ -14,7 +15,6 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/node_choice.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/version.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "host/files/data_dir.hpp"
 #include "kernel/wire/names.hpp"

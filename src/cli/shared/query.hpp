@@ -11,10 +11,10 @@
 
 #include <boost/json/object.hpp>
 
+#include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "cli/shared/node_choice.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "host/control/control.hpp"
 #include "services/delivery/wire/delivery.hpp"
 

@@ -2,8 +2,8 @@
 
 #include <array>
 
+#include "api/toolkit/text.hpp"
 #include "base/encoding.hpp"
-#include "cli/toolkit/text.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/process/standard_streams.hpp"
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "cli/toolkit/text.hpp"
+#include "api/toolkit/text.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {

@@ -1,10 +1,10 @@
 #include "cli/streams/app_endpoint.hpp"
 
 #include "api/cpp/convert.hpp"
+#include "api/toolkit/json.hpp"
 #include "base/ed25519.hpp"
 #include "base/parsing.hpp"
 #include "cli/command.hpp"
-#include "cli/toolkit/json.hpp"
 #include "net/wire/addr.hpp"
 #include "platform/files/key_file.hpp"
 #include "platform/log/stream_writer.hpp"

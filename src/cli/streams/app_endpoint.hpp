@@ -6,9 +6,9 @@
 #include <memory>
 #include <string>
 
+#include "api/toolkit/flags.hpp"
 #include "base/bytes.hpp"
 #include "base/result.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "host/host.hpp"
 #include "platform/loop/runtime.hpp"
 

@@ -8,13 +8,13 @@
 #include <grapevine/loop.hpp>
 
 #include "api/cpp/convert.hpp"
+#include "api/toolkit/json.hpp"
 #include "base/bytes.hpp"
 #include "base/encoding.hpp"
 #include "base/ids.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/stdio.hpp"
 #include "cli/streams/app_endpoint.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/loop/end_guard.hpp"
 #include "platform/process/standard_streams.hpp"
 

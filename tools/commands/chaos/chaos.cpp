@@ -4,6 +4,7 @@
 
 #include <boost/json.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
 #include "base/parsing.hpp"
 #include "base/units.hpp"
@@ -12,7 +13,6 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
-#include "cli/toolkit/json.hpp"
 #include "platform/files/files.hpp"
 #include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"

@@ -2,9 +2,9 @@
 
 #include <boost/json/array.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/json.hpp"
 #include "base/units.hpp"
-#include "cli/toolkit/json.hpp"
 
 namespace grapevine::apps {
 namespace {

@@ -5,10 +5,10 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/json.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/json.hpp"
 
 namespace grapevine::apps {
 namespace {

@@ -13,7 +13,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "cli/toolkit/flags.hpp"
+#include "api/toolkit/flags.hpp"
 #include "host/control/control.hpp"
 #include "tools/supervisor/requests/supervisor_request.hpp"
 

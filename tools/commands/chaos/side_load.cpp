@@ -2,12 +2,12 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "api/toolkit/text.hpp"
 #include "base/encoding.hpp"
 #include "base/json.hpp"
 #include "base/parsing.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/text.hpp"
 #include "host/control/control.hpp"
 
 namespace grapevine::apps {

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "cli/node/exec_jobs.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "host/http/http_client.hpp"
 #include "platform/loop/runtime.hpp"
 #include "tools/console/world/alert_notices.hpp"

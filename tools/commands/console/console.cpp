@@ -10,12 +10,12 @@
 #include <boost/json/object.hpp>
 
 #include "api/cpp/joining.hpp"
+#include "api/toolkit/json.hpp"
+#include "api/toolkit/text.hpp"
 #include "base/ed25519.hpp"
 #include "base/encoding.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/programs.hpp"
-#include "cli/toolkit/json.hpp"
-#include "cli/toolkit/text.hpp"
 #include "host/files/admission_files.hpp"
 #include "platform/files/files.hpp"
 #include "platform/log/output.hpp"

@@ -3,7 +3,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "cli/toolkit/json.hpp"
+#include "api/toolkit/json.hpp"
 #include "platform/log/output.hpp"
 #include "platform/loop/orphans.hpp"
 #include "platform/process/standard_streams.hpp"

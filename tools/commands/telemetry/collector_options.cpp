@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "api/cpp/node_main_settings.hpp"
+#include "api/toolkit/version.hpp"
 #include "base/parsing.hpp"
-#include "cli/toolkit/version.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 
 namespace grapevine::apps {

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
-#include "cli/toolkit/flags.hpp"
 #include "tools/console/collector/collector.hpp"
 
 namespace grapevine::apps {

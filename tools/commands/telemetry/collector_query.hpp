@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
+#include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "cli/shared/query.hpp"
-#include "cli/toolkit/flags.hpp"
 
 namespace grapevine::apps {
 

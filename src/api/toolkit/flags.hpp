@@ -16,8 +16,8 @@
 #include <variant>
 #include <vector>
 
+#include "api/toolkit/text.hpp"  // IWYU pragma: export
 #include "base/result.hpp"
-#include "cli/toolkit/text.hpp"  // IWYU pragma: export
 
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {

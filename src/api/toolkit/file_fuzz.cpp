@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include "api/toolkit/file.hpp"
+#include "api/toolkit/json.hpp"
 #include "base/assert.hpp"
 #include "base/utf8.hpp"
-#include "cli/toolkit/file.hpp"
-#include "cli/toolkit/json.hpp"
 
 using namespace grapevine;
 

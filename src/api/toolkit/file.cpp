@@ -1,4 +1,4 @@
-#include "cli/toolkit/file.hpp"
+#include "api/toolkit/file.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -9,12 +9,12 @@
 
 #include <toml++/toml.h>
 
+#include "api/toolkit/flags.hpp"
 #include "base/encoding.hpp"
 #include "base/lines.hpp"
 #include "base/parsing.hpp"
 #include "base/toml_text.hpp"
 #include "base/utf8.hpp"
-#include "cli/toolkit/flags.hpp"
 
 namespace grapevine::cli {
 namespace {

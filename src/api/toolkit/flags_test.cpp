@@ -1,11 +1,11 @@
-#include "cli/toolkit/flags.hpp"
+#include "api/toolkit/flags.hpp"
 
 #include <utility>
 
 #include <gtest/gtest.h>
 
+#include "api/toolkit/flags_testing.hpp"
 #include "base/parsing.hpp"
-#include "cli/toolkit/flags_testing.hpp"
 
 namespace grapevine::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/toolkit/text.hpp"
+#include "api/toolkit/text.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -1,4 +1,4 @@
-#include "cli/toolkit/json.hpp"
+#include "api/toolkit/json.hpp"
 
 #include <boost/json/serialize.hpp>
 

@@ -1,4 +1,4 @@
-#include "cli/toolkit/flags.hpp"
+#include "api/toolkit/flags.hpp"
 
 #include <algorithm>
 #include <memory>

@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "cli/toolkit/flags.hpp"
+#include "api/toolkit/flags.hpp"
 
 namespace grapevine::cli {
 

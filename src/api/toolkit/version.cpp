@@ -1,4 +1,4 @@
-#include "cli/toolkit/version.hpp"
+#include "api/toolkit/version.hpp"
 
 #ifndef GRAPEVINE_VERSION
 #define GRAPEVINE_VERSION "unknown"
