@@ -40,8 +40,8 @@ EVIDENCE_AMONG_OTHERS = {"mesh.boot.accept_loop_started": r"^epoll_ctl\(.*EPOLL_
 # A function that each step calls for its work; some are called by other steps, too.
 WORK = {
     "mesh.boot.settings_loaded": "grapevine::cli::Settings::load",
-    "mesh.boot.telemetry_started": "grapevine::io::read_otel_environment",
-    "mesh.boot.identity_minted": "grapevine::io::DataDir::load_or_mint_key",
+    "mesh.boot.telemetry_started": "grapevine::host::read_otel_environment",
+    "mesh.boot.identity_minted": "grapevine::host::DataDir::load_or_mint_key",
     "mesh.boot.mesh_configured": "grapevine::wire::parse_bind",
     "mesh.boot.alpn_registered": "grapevine::quic::check",
     "mesh.boot.endpoint_created": "grapevine::io::UdpSocket::bind",
@@ -50,7 +50,7 @@ WORK = {
     "mesh.boot.control_started": "grapevine::MeshPart::publish",
     "mesh.boot.announced": "grapevine::cli::version_number",
 }
-AFTER_BOOT = "grapevine::io::NodeTelemetry::start_export"
+AFTER_BOOT = "grapevine::host::NodeTelemetry::start_export"
 COVERED_MIN = 0.9
 # strace reads the clock when it is told of a call, a little before or after the node does.
 SLACK_NS = 2_000_000

@@ -36,9 +36,9 @@ boost::json::object declaration_of(const services::Operation& operation) {
 
 int list_operations(const cli::Parsed& parsed) {
     if (parsed.has("--json"))
-        return print(cli::json_line({{"operations", base::array_of(io::operations(), declaration_of)}}));
+        return print(cli::json_line({{"operations", base::array_of(host::operations(), declaration_of)}}));
     std::string out;
-    for (const services::Operation& operation : io::operations()) {
+    for (const services::Operation& operation : host::operations()) {
         if (!operation.library_function.empty()) continue;
         out += std::string(operation.name) + ": " + std::string(operation.summary) + '\n';
         for (const Parameter& one : operation.parameters)
@@ -70,7 +70,7 @@ base::Status add_argument(const services::Operation& operation, const std::strin
 
 int run_call(const cli::Parsed& parsed) {
     if (parsed.positionals.empty()) return list_operations(parsed);
-    const auto found = io::find_operation(parsed.positionals.front());
+    const auto found = host::find_operation(parsed.positionals.front());
     if (!found) return cli::fail_with(found.error());
     const services::Operation& operation = **found;
     boost::json::object request;

@@ -5,13 +5,13 @@
 #include "platform/net/stream_io.hpp"
 #include "platform/net/stream_sockets.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
 class ProgramSocket final : public forward::Socket {
 public:
-    ProgramSocket(Runtime& runtime, Fd socket) : runtime_(runtime), socket_(std::move(socket)) {}
+    ProgramSocket(io::Runtime& runtime, io::Fd socket) : runtime_(runtime), socket_(std::move(socket)) {}
 
     base::Status watch(std::function<void()> readable) override {
         auto watch = runtime_.watch(socket_.get(), std::move(readable));
@@ -22,7 +22,7 @@ public:
     void pause_reading(std::function<void(const std::string&)> failed) override {
         watch_.pause_reading();
         watch_.when_failed([this, failed = std::move(failed)] {
-            if (const int error = take_error(socket_); error != 0) failed(errno_text(error));
+            if (const int error = io::take_error(socket_); error != 0) failed(io::errno_text(error));
         });
     }
     void resume_reading() override { watch_.resume_reading(); }
@@ -30,42 +30,42 @@ public:
 
     base::Result<std::optional<base::ByteView>> read(std::size_t bytes_max) override {
         const auto buffer = runtime_.scratch(bytes_max).first(bytes_max);
-        const Transfer got = receive_some(socket_.get(), buffer);
-        if (got.error != 0) return base::fail(errno_text(got.error));
+        const io::Transfer got = io::receive_some(socket_.get(), buffer);
+        if (got.error != 0) return base::fail(io::errno_text(got.error));
         return got.would_block ? std::nullopt : std::optional<base::ByteView>(buffer.first(got.bytes));
     }
     base::Result<std::size_t> write(base::ByteView data) override {
-        const Transfer sent = send_some(socket_.get(), data);
-        if (sent.error != 0) return base::fail(errno_text(sent.error));
+        const io::Transfer sent = io::send_some(socket_.get(), data);
+        if (sent.error != 0) return base::fail(io::errno_text(sent.error));
         return sent.bytes;
     }
-    void finish_writing() override { finish_sending(socket_.get()); }
+    void finish_writing() override { io::finish_sending(socket_.get()); }
     void close_in_order() override { io::close_in_order(std::move(socket_)); }
 
 private:
-    Runtime& runtime_;
-    ConnectionRoom room_{2};
-    Fd socket_;
-    FdWatch watch_;
+    io::Runtime& runtime_;
+    io::ConnectionRoom room_{2};
+    io::Fd socket_;
+    io::FdWatch watch_;
 };
 
 struct ProgramListener final : forward::Listener {
-    explicit ProgramListener(std::unique_ptr<ForwardListener> opened) : socket(std::move(opened)) {}
+    explicit ProgramListener(std::unique_ptr<io::ForwardListener> opened) : socket(std::move(opened)) {}
     void pause() override { socket->pause(); }
     void resume() override { socket->resume(); }
-    std::unique_ptr<ForwardListener> socket;
+    std::unique_ptr<io::ForwardListener> socket;
 };
 
-struct PendingDial final : forward::Pending, BackendDial {
-    using BackendDial::BackendDial;
-    ConnectionRoom room{2};
+struct PendingDial final : forward::Pending, io::BackendDial {
+    using io::BackendDial::BackendDial;
+    io::ConnectionRoom room{2};
 };
 
 struct PendingTask final : forward::Pending {
-    Task task;
+    io::Task task;
 };
 
-base::Result<forward::SocketPtr> wrap_socket(Runtime& runtime, base::Result<Fd> socket) {
+base::Result<forward::SocketPtr> wrap_socket(io::Runtime& runtime, base::Result<io::Fd> socket) {
     if (!socket) return tl::unexpected(socket.error());
     return forwarded_socket(runtime, std::move(*socket));
 }
@@ -79,7 +79,7 @@ void speak_dumbpipe(HostConfig& config) {
     config.stack.mesh->admission.open.emplace_back(forward::kDumbpipeAlpn);
 }
 
-forward::SocketPtr forwarded_socket(Runtime& runtime, Fd socket) {
+forward::SocketPtr forwarded_socket(io::Runtime& runtime, io::Fd socket) {
     return std::make_unique<ProgramSocket>(runtime, std::move(socket));
 }
 
@@ -87,20 +87,21 @@ ForwardPort::ForwardPort(Host& host, const HostConfig& config)
     : host_(host),
       forwarder_({*this, host.stack().id(), host.view(), host.stack().services()->delivery,
                   host.stack().services()->streams, host.stack().services()->admission, host.stack()},
-                 {config.stack.quic.limits.stream_memory_bytes, seeded_rng().next() >> 16U, config.dumbpipe,
+                 {config.stack.quic.limits.stream_memory_bytes, io::seeded_rng().next() >> 16U, config.dumbpipe,
                   config.telemetry != nullptr ? &config.telemetry->recorder() : nullptr}) {}
 
 base::Result<std::unique_ptr<forward::Listener>> ForwardPort::listen(const wire::StreamAddr& addr, Accepted accepted) {
-    const auto on_client = [this, accepted = std::move(accepted)](base::Result<Fd> client, const std::string& from) {
+    const auto on_client = [this, accepted = std::move(accepted)](base::Result<io::Fd> client,
+                                                                  const std::string& from) {
         accepted(wrap_socket(host_.runtime(), std::move(client)), from);
     };
-    auto opened = ForwardListener::open(host_.runtime(), addr, on_client);
+    auto opened = io::ForwardListener::open(host_.runtime(), addr, on_client);
     if (!opened) return tl::unexpected(opened.error());
     return std::make_unique<ProgramListener>(std::move(*opened));
 }
 
 std::unique_ptr<forward::Pending> ForwardPort::connect(const wire::StreamAddr& backend, Connected connected) {
-    const auto done = [this, connected = std::move(connected)](base::Result<Fd> socket) {
+    const auto done = [this, connected = std::move(connected)](base::Result<io::Fd> socket) {
         connected(wrap_socket(host_.runtime(), std::move(socket)));
     };
     return std::make_unique<PendingDial>(host_.runtime(), backend, done);
@@ -115,4 +116,4 @@ std::unique_ptr<forward::Pending> ForwardPort::after(base::Duration delay, std::
     return pending;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -5,14 +5,14 @@
 #include "host/host.hpp"
 #include "services/forward/forwarder.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace forward = services::forward;
 
 // Accepts dumbpipe connections, even from non-members, and lets one peer open all kDumbpipesMax of them.
 void speak_dumbpipe(HostConfig& config);
 
-forward::SocketPtr forwarded_socket(Runtime& runtime, Fd socket);
+forward::SocketPtr forwarded_socket(io::Runtime& runtime, io::Fd socket);
 
 class ForwardPort final : private forward::Port {
 public:
@@ -33,4 +33,4 @@ private:
     forward::Forwarder forwarder_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -12,7 +12,7 @@
 #include "telemetry/catalogue.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -46,7 +46,7 @@ void note_flow(Host& host, const stack::Event& event) {
     } else if (const auto* missed = std::get_if<stack::SwarmPeerMissed>(flow)) {
         host.health().clear(telemetry::kPeerBehind, flow_subject(missed->peer, missed->swarm));
         if (missed->messages == 0) return;
-        host.runtime().log().write(LogLevel::warn, "gossip.peer_missed", "%s was behind and has lost %llu messages",
+        host.runtime().log().write(io::LogLevel::warn, "gossip.peer_missed", "%s was behind and has lost %llu messages",
                                    host.stack().node().name_of(missed->peer).c_str(),
                                    static_cast<unsigned long long>(missed->messages));
     }
@@ -54,8 +54,8 @@ void note_flow(Host& host, const stack::Event& event) {
 
 }  // namespace
 
-base::Result<std::unique_ptr<Host>> Host::start(Runtime& runtime, const HostConfig& config, const base::SecretKey& key,
-                                                HostListener& listener) {
+base::Result<std::unique_ptr<Host>> Host::start(io::Runtime& runtime, const HostConfig& config,
+                                                const base::SecretKey& key, HostListener& listener) {
     std::unique_ptr<Host> host(new Host(runtime, config, listener));
     if (auto created = host->create_endpoint(config, key); !created) return tl::unexpected(created.error());
     if (auto watched = host->watch_sockets(config.boot); !watched) return tl::unexpected(watched.error());
@@ -63,15 +63,15 @@ base::Result<std::unique_ptr<Host>> Host::start(Runtime& runtime, const HostConf
     return host;
 }
 
-Host::Host(Runtime& runtime, const HostConfig& config, HostListener& listener)
+Host::Host(io::Runtime& runtime, const HostConfig& config, HostListener& listener)
     : runtime_(runtime),
       share_(LoopShare::of(runtime)),
       listener_(listener),
       telemetry_(config.telemetry),
       leak_watch_(runtime, ledger_, telemetry_ != nullptr ? &telemetry_->recorder() : nullptr, [this] { touch(); }),
       health_([this] { touch(); }),
-      rng_(seeded_rng()),
-      side_sockets_(runtime, [this](UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
+      rng_(io::seeded_rng()),
+      side_sockets_(runtime, [this](io::UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
       advertise_(config.advertise),
       events_(std::make_unique<EventDesk>(*this, *share_, config.events_dir)) {
     if (config.stack.mesh) {
@@ -119,7 +119,7 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
 base::Status Host::watch_sockets(telemetry::Steps* boot) {
     telemetry::OpenSpan span = begin_step(boot, telemetry::spans::kAcceptLoopStarted);
     for (Socket& entry : sockets_) {
-        UdpSocket& socket = *entry.udp;
+        io::UdpSocket& socket = *entry.udp;
         auto watch = runtime_.watch(socket.fd(), [this, &socket] { on_readable(socket, SocketRole::own); });
         if (!watch) {
             span.fail(watch.error().message);
@@ -130,7 +130,7 @@ base::Status Host::watch_sockets(telemetry::Steps* boot) {
     }
     const bool any = std::any_of(sockets_.begin(), sockets_.end(),
                                  [](const Socket& socket) { return socket.udp->local().is_unspecified(); });
-    if (any) interfaces_ = std::make_unique<InterfaceWatch>(runtime_, [this] { on_addrs_changed(); });
+    if (any) interfaces_ = std::make_unique<io::InterfaceWatch>(runtime_, [this] { on_addrs_changed(); });
     end_step(boot, std::move(span));
     return {};
 }
@@ -169,11 +169,11 @@ void Host::leave() {
     touch();
 }
 
-void Host::on_readable(UdpSocket& socket, SocketRole role) {
+void Host::on_readable(io::UdpSocket& socket, SocketRole role) {
     const base::TimePoint at = now();
     const std::function<void(const quic::Transmit&)> answer = [this](const auto& batch) { transmit(batch); };
     socket.receive(
-        runtime_.scratch(UdpSocket::kScratchBytes),
+        runtime_.scratch(io::UdpSocket::kScratchBytes),
         [&](const quic::ReceivedDatagram& datagram) {
             if (paths::is_relayed(datagram.remote)) {  // Such addresses are internal and never real sources.
                 ++relayed_sources_;
@@ -286,7 +286,7 @@ bool Host::report_health() {
 // Each packet postpones the deadline slightly, so the timer is kept while it is within kRearmSlack.
 void Host::arm() {
     const auto next = stack_->next_deadline();
-    if (timer_.is_pending() && next && *next >= timer_when_ && *next - timer_when_ <= Runtime::kRearmSlack) return;
+    if (timer_.is_pending() && next && *next >= timer_when_ && *next - timer_when_ <= io::Runtime::kRearmSlack) return;
     timer_.cancel();
     if (!next) return;
     if (*next <= now()) return touch();
@@ -300,7 +300,7 @@ void Host::sample_load() {
     load_due_ = now() + load_interval_;
     relays_->refresh();
     map_port();
-    const ProcessLoad process = share_->load_of_node(now());
+    const io::ProcessLoad process = share_->load_of_node(now());
     load_->cpu_millicores = process.cpu_millicores;
     load_->memory_kib = process.memory_kib;
     stack_->set_load(*load_, now());
@@ -329,4 +329,4 @@ void Host::judge_lag() {
     }
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -47,7 +47,7 @@ namespace grapevine::services::forward {
 class Forwarder;
 }
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class EventDesk;
 class ForwardPort;
@@ -93,7 +93,7 @@ public:
     static constexpr base::Duration kLagShown = base::Duration(std::chrono::minutes(1));
 
     // Binds and starts the stack. `runtime` and `listener` outlive the host.
-    static base::Result<std::unique_ptr<Host>> start(Runtime& runtime, const HostConfig& config,
+    static base::Result<std::unique_ptr<Host>> start(io::Runtime& runtime, const HostConfig& config,
                                                      const base::SecretKey& key, HostListener& listener);
     ~Host();
     Host(const Host&) = delete;
@@ -106,7 +106,7 @@ public:
     // Calls stack().leave() and removes the port mapping. A Left event follows.
     void leave();
 
-    [[nodiscard]] Runtime& runtime() { return runtime_; }
+    [[nodiscard]] io::Runtime& runtime() { return runtime_; }
     [[nodiscard]] base::TimePoint now() const { return runtime_.now(); }
     // The announced addresses (announced_addrs.hpp), best first.
     [[nodiscard]] const std::vector<base::SocketAddr>& addrs() const { return announced_; }
@@ -145,11 +145,11 @@ public:
 
 private:
     struct Socket {
-        std::unique_ptr<UdpSocket> udp;
-        FdWatch watch{};
+        std::unique_ptr<io::UdpSocket> udp;
+        io::FdWatch watch{};
     };
 
-    Host(Runtime& runtime, const HostConfig& config, HostListener& listener);
+    Host(io::Runtime& runtime, const HostConfig& config, HostListener& listener);
     base::Status create_endpoint(const HostConfig& config, const base::SecretKey& key);
     base::Status watch_sockets(telemetry::Steps* boot);
     void begin(telemetry::Steps* boot);
@@ -160,7 +160,7 @@ private:
     base::Status open_socket(const base::SocketAddr& addr, const HostConfig& config);
     base::Status bind_socket(const base::SocketAddr& addr);
     enum class SocketRole : std::uint8_t { own, side };
-    void on_readable(UdpSocket& socket, SocketRole role);
+    void on_readable(io::UdpSocket& socket, SocketRole role);
     void turn();
     void finish_turn();
     std::optional<stack::Event> next_event();
@@ -181,7 +181,7 @@ private:
     void announce();
     void map_port();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     LoopShare::Ref share_;
     HostListener& listener_;
     NodeTelemetry* telemetry_;
@@ -191,10 +191,10 @@ private:
     LeakWatch leak_watch_;
     telemetry::HealthBoard health_;  // A change schedules a turn.
     stack::MeshHealth mesh_health_;
-    SendHealth send_health_;
+    io::SendHealth send_health_;
     base::Rng rng_;
     std::vector<Socket> sockets_;
-    SideSockets side_sockets_;
+    io::SideSockets side_sockets_;
     std::vector<base::SocketAddr> advertise_;
     std::vector<base::SocketAddr> announced_;
     std::vector<base::SocketAddr> sources_;  // See announced_addrs.hpp.
@@ -209,11 +209,11 @@ private:
     std::unique_ptr<PortMapping> port_mapping_;
     bool is_leaving_ = false;
     bool owes_left_ = false;  // The stack's Left event has not reached the listener yet.
-    std::unique_ptr<InterfaceWatch> interfaces_;
+    std::unique_ptr<io::InterfaceWatch> interfaces_;
     base::TimePoint load_due_{};
-    Task turn_task_;
-    Task finish_task_;
-    Task timer_;
+    io::Task turn_task_;
+    io::Task finish_task_;
+    io::Task timer_;
     base::TimePoint timer_when_{};
     bool in_turn_ = false;
     std::uint64_t turns_ = 0;
@@ -223,4 +223,4 @@ private:
     bool is_overloaded_ = false;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

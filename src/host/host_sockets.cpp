@@ -7,7 +7,7 @@
 #include "net/paths/relay_addrs.hpp"
 #include "platform/net/announced_addrs.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -45,7 +45,7 @@ base::Status Host::open_default_sockets(const HostConfig& config) {
     const bool had = std::any_of(config.former.begin(), config.former.end(),
                                  [](const auto& addr) { return addr.family == base::IpFamily::v6; });
     if (!(had && open_socket(any, config)) && !bind_socket(same) && !bind_socket(any))
-        runtime_.log().write(LogLevel::debug, "host", "no IPv6 on this machine");
+        runtime_.log().write(io::LogLevel::debug, "host", "no IPv6 on this machine");
     return {};
 }
 
@@ -61,7 +61,7 @@ base::Status Host::open_socket(const base::SocketAddr& addr, const HostConfig& c
             if (bound_again.error().code != base::ErrorCode::busy)
                 continue;  // The address, or IPv6 itself, is no longer available.
         }
-        runtime_.log().write(LogLevel::warn, "host",
+        runtime_.log().write(io::LogLevel::warn, "host",
                              "%s, where this node listened before, is taken: it gets another port, which older tickets "
                              "do not name",
                              former.text().c_str());
@@ -74,7 +74,7 @@ base::Status Host::open_socket(const base::SocketAddr& addr, const HostConfig& c
 }
 
 base::Status Host::bind_socket(const base::SocketAddr& addr) {
-    auto udp = UdpSocket::bind(addr);
+    auto udp = io::UdpSocket::bind(addr);
     if (!udp) return tl::unexpected(udp.error());
     sockets_.push_back(Socket{std::move(*udp), {}});
     return {};
@@ -88,10 +88,10 @@ std::vector<base::SocketAddr> Host::bound() const {
 }
 
 void Host::find_addrs() {
-    const auto interfaces = interfaces_ ? interface_addrs() : std::vector<InterfaceAddr>();
-    announced_ = announced_addrs(bound(), advertise_, interfaces, announced_);
-    sources_ = source_addrs(bound(), advertise_, interfaces);
-    stack_->set_local_addrs(local_addrs(bound(), interfaces), now());
+    const auto interfaces = interfaces_ ? io::interface_addrs() : std::vector<io::InterfaceAddr>();
+    announced_ = io::announced_addrs(bound(), advertise_, interfaces, announced_);
+    sources_ = io::source_addrs(bound(), advertise_, interfaces);
+    stack_->set_local_addrs(io::local_addrs(bound(), interfaces), now());
 }
 
 void Host::on_addrs_changed() {
@@ -178,4 +178,4 @@ void Host::await_writable(Socket& socket) {
     });
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -19,7 +19,7 @@
 #include "platform/loop/runtime_testing.hpp"
 #include "telemetry/metric_catalogue_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
@@ -28,7 +28,7 @@ const std::string kAlpn = "grapevine/test/1";
 
 // A host with the events it reported.
 struct Peer : HostListener {
-    Peer(Runtime& runtime, std::optional<stack::MeshConfig> mesh) {
+    Peer(io::Runtime& runtime, std::optional<stack::MeshConfig> mesh) {
         HostConfig config;
         config.stack.quic.alpns = {kAlpn};
         config.stack.mesh = std::move(mesh);
@@ -82,13 +82,13 @@ stack::MeshConfig mesh(const std::vector<wire::EndpointAddr>& seeds) {
 }
 
 TEST(Host, TwoStacksCarryAStreamOverRealSockets) {
-    Runtime runtime;
+    io::Runtime runtime;
     Peer server(runtime, std::nullopt);
     Peer client(runtime, std::nullopt);
     const auto dialled = client.host->stack().connect(server.host->stack().addr(), kAlpn, runtime.now());
     ASSERT_TRUE(dialled) << dialled.error().message;
     client.host->touch();
-    ASSERT_TRUE(run_until(runtime, [&] { return client.connection && server.connection; }));
+    ASSERT_TRUE(io::run_until(runtime, [&] { return client.connection && server.connection; }));
 
     constexpr std::size_t kTotal = 8U * 1024U * 1024U;
     const auto stream = client.host->stack().open_stream(*dialled, quic::Direction::unidirectional);
@@ -107,17 +107,17 @@ TEST(Host, TwoStacksCarryAStreamOverRealSockets) {
         client.host->touch();
     };
     client.pump();
-    EXPECT_TRUE(run_until(runtime, [&] { return server.received == kTotal; }, 30s));
+    EXPECT_TRUE(io::run_until(runtime, [&] { return server.received == kTotal; }, 30s));
     EXPECT_EQ(server.received, kTotal);
     EXPECT_GT(counter(*client.host, "udp.datagrams_sent"), 4 * counter(*client.host, "udp.gso_batches_sent"))
         << "batches are sent as batches";
     client.host->stack().close(*dialled, 7, "enough", runtime.now());
     client.host->touch();
-    EXPECT_TRUE(run_until(runtime, [&] { return server.close_text == "enough"; }));
+    EXPECT_TRUE(io::run_until(runtime, [&] { return server.close_text == "enough"; }));
 }
 
 TEST(Host, APortInUseIsAnErrorThatNamesIt) {
-    Runtime runtime;
+    io::Runtime runtime;
     Peer first(runtime, std::nullopt);
     HostConfig config;
     config.bind = first.host->addrs();
@@ -128,7 +128,7 @@ TEST(Host, APortInUseIsAnErrorThatNamesIt) {
 }
 
 TEST(Host, UnspecifiedAddressesBecomeThoseOfTheInterfaces) {
-    Runtime runtime;
+    io::Runtime runtime;
     Peer listener(runtime, std::nullopt);
     const auto host = Host::start(runtime, HostConfig{}, base::SecretKey::generate(), listener);
     ASSERT_TRUE(host) << host.error().message;
@@ -142,16 +142,16 @@ TEST(Host, UnspecifiedAddressesBecomeThoseOfTheInterfaces) {
 
 TEST(Host, MeshNodesFindEachOtherAndAnswerTheControlSocket) {
     IdleLoadRunner loads;
-    Runtime runtime;
+    io::Runtime runtime;
     Peer one(runtime, mesh({}));
     Peer two(runtime, mesh({one.host->stack().addr()}));
     const auto both = [&] {
         return one.host->stack().node().directory(runtime.now()).size() == 2 &&
                two.host->stack().node().directory(runtime.now()).size() == 2;
     };
-    ASSERT_TRUE(run_until(runtime, both));
+    ASSERT_TRUE(io::run_until(runtime, both));
 
-    const TempDir temp;
+    const io::TempDir temp;
     bool stopped = false;
     NodeRecord record;
     record.data_dir = temp.path().string();
@@ -163,7 +163,7 @@ TEST(Host, MeshNodesFindEachOtherAndAnswerTheControlSocket) {
     const auto ask = [&](const std::string& request) {
         EXPECT_TRUE(client->send(request, 1s));
         base::Result<std::optional<std::string>> line = std::optional<std::string>();
-        EXPECT_TRUE(run_until(runtime, [&] {
+        EXPECT_TRUE(io::run_until(runtime, [&] {
             line = client->try_line();
             return !line || line->has_value();
         }));
@@ -180,19 +180,19 @@ TEST(Host, MeshNodesFindEachOtherAndAnswerTheControlSocket) {
     EXPECT_EQ(ask(R"({"op":"watch"})"), R"({"ok":true,"watching":true})");
     two.host->stack().leave(runtime.now());
     two.host->touch();
-    EXPECT_TRUE(run_until(runtime, [&] { return two.left; }));
+    EXPECT_TRUE(io::run_until(runtime, [&] { return two.left; }));
     bool saw_left = false;
-    EXPECT_TRUE(run_until(runtime, [&] {
+    EXPECT_TRUE(io::run_until(runtime, [&] {
         const auto line = client->try_line();
         saw_left = saw_left || (line && *line && (*line)->find("\"event\":\"left\"") != std::string::npos);
         return saw_left;
     }));
     ASSERT_TRUE(client->send(R"({"op":"stop"})", 1s));
-    EXPECT_TRUE(run_until(runtime, [&] { return stopped; }));
+    EXPECT_TRUE(io::run_until(runtime, [&] { return stopped; }));
 }
 
 TEST(Host, EveryCounterBecomesAPointOfAMetric) {
-    Runtime runtime;
+    io::Runtime runtime;
     Peer one(runtime, mesh({}));
     OtelEnvironment environment;
     for (SignalTarget* signal : {&environment.config.traces, &environment.config.metrics, &environment.config.logs}) {
@@ -212,10 +212,10 @@ TEST(Host, EveryCounterBecomesAPointOfAMetric) {
 }
 
 TEST(Host, AnIdlePairWakesSeldom) {
-    Runtime runtime;
+    io::Runtime runtime;
     Peer one(runtime, mesh({}));
     Peer two(runtime, mesh({one.host->stack().addr()}));
-    ASSERT_TRUE(run_until(runtime, [&] { return two.host->stack().node().directory(runtime.now()).size() == 2; }));
+    ASSERT_TRUE(io::run_until(runtime, [&] { return two.host->stack().node().directory(runtime.now()).size() == 2; }));
     const base::TimePoint settled = runtime.now() + 1s;
     runtime.at(settled, 0ms, [&] { runtime.stop(); });
     runtime.run();
@@ -227,13 +227,13 @@ TEST(Host, AnIdlePairWakesSeldom) {
 }
 
 TEST(Host, AnEchoIsAnsweredWithoutATurn) {
-    Runtime runtime;
+    io::Runtime runtime;
     Peer one(runtime, mesh({}));
     stack::MeshConfig rarely = mesh({one.host->stack().addr()});
     rarely.probe_interval = 10s;  // Else both have their turns at the same moments.
     Peer two(runtime, rarely);
     std::array<std::uint64_t, 3> seen{};
-    EXPECT_TRUE(run_until(runtime, [&] {
+    EXPECT_TRUE(io::run_until(runtime, [&] {
         const auto before = seen;
         seen = {counter(*two.host, "host.turns"), counter(*two.host, "udp.datagrams_received"),
                 counter(*two.host, "udp.datagrams_sent")};
@@ -243,13 +243,13 @@ TEST(Host, AnEchoIsAnsweredWithoutATurn) {
 
 // With 3 % of all ports taken, one of the starts would meet one.
 TEST(Host, ARelayFindsAPortThatIsFreeForTcpToo) {
-    std::vector<Fd> taken;
+    std::vector<io::Fd> taken;
     for (int n = 0; n < 800; ++n) {
         taken.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
         const sockaddr_in any_port{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
         ASSERT_EQ(::bind(taken.back().get(), reinterpret_cast<const sockaddr*>(&any_port), sizeof any_port), 0);
     }
-    Runtime runtime;
+    io::Runtime runtime;
     Peer listener(runtime, std::nullopt);
     HostConfig config;
     config.bind = {base::SocketAddr::v4(127, 0, 0, 1, 0)};
@@ -261,4 +261,4 @@ TEST(Host, ARelayFindsAPortThatIsFreeForTcpToo) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

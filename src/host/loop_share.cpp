@@ -5,9 +5,9 @@
 #include "host/events/disk_worker.hpp"
 #include "platform/loop/process_ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-LoopShare::Ref LoopShare::of(Runtime& runtime) {
+LoopShare::Ref LoopShare::of(io::Runtime& runtime) {
     Ref share = runtime.share().lock();
     if (!share) runtime.share() = share = std::make_shared<LoopShare>(runtime.now());
     return share;
@@ -16,19 +16,20 @@ LoopShare::Ref LoopShare::of(Runtime& runtime) {
 LoopShare::LoopShare(base::TimePoint now) : sampler_(now) {}
 LoopShare::~LoopShare() = default;
 
-DiskWorker& LoopShare::disk(Runtime& runtime) {
+DiskWorker& LoopShare::disk(io::Runtime& runtime) {
     if (!disk_) disk_ = std::make_unique<DiskWorker>(runtime);
     return *disk_;
 }
 
-ProcessLoad LoopShare::load_of_node(base::TimePoint now) {
+io::ProcessLoad LoopShare::load_of_node(base::TimePoint now) {
     if (now < sample_after_) return load_;
     sample_after_ = now + std::chrono::seconds(1);
-    const std::uint64_t alive = process_census().census[static_cast<std::size_t>(telemetry::Kind::node)].tally.alive();
+    const std::uint64_t alive =
+        io::process_census().census[static_cast<std::size_t>(telemetry::Kind::node)].tally.alive();
     const auto nodes = static_cast<std::uint32_t>(std::max<std::uint64_t>(alive, 1));
-    const ProcessLoad process = sampler_.sample(now);
+    const io::ProcessLoad process = sampler_.sample(now);
     load_ = {process.cpu_millicores / nodes, process.memory_kib / nodes};
     return load_;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,7 +10,7 @@
 #include "platform/loop/runtime.hpp"
 #include "platform/process/load_sampler.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class DiskWorker;
 
@@ -18,7 +18,7 @@ class LoopShare {
 public:
     // style: allow shared_ptr, because the owners are the hosts of one loop.
     using Ref = std::shared_ptr<LoopShare>;
-    static Ref of(Runtime& runtime);
+    static Ref of(io::Runtime& runtime);
 
     explicit LoopShare(base::TimePoint now);
     ~LoopShare();
@@ -26,16 +26,16 @@ public:
     [[nodiscard]] directory::SignedMessagePool& signed_messages() { return signed_messages_; }
     [[nodiscard]] base::VerificationMemo& verified() { return verified_; }
     // The load of the process, divided by the number of its nodes. At most a second old.
-    [[nodiscard]] ProcessLoad load_of_node(base::TimePoint now);
-    [[nodiscard]] DiskWorker& disk(Runtime& runtime);
+    [[nodiscard]] io::ProcessLoad load_of_node(base::TimePoint now);
+    [[nodiscard]] DiskWorker& disk(io::Runtime& runtime);
 
 private:
     directory::SignedMessagePool signed_messages_;
     base::VerificationMemo verified_{256};  // Summaries reach all nodes at about the same time.
     std::unique_ptr<DiskWorker> disk_;
-    LoadSampler sampler_;
-    ProcessLoad load_;
+    io::LoadSampler sampler_;
+    io::ProcessLoad load_;
     base::TimePoint sample_after_ = base::TimePoint::min();
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

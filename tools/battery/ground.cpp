@@ -94,7 +94,7 @@ bool Ground::is_closed(const std::string& mesh) const {
 
 base::Result<base::Bytes> Ground::ticket_for(const std::string& mesh, const base::EndpointId& visitor) const {
     if (!is_closed(mesh)) return base::Bytes{};
-    const auto authority = io::read_authority_file(authority_of(mesh));
+    const auto authority = host::read_authority_file(authority_of(mesh));
     if (!authority) return tl::unexpected(authority.error());
     const base::WallTime wall = wall_now();
     wire::AdmissionTicket ticket;
@@ -110,8 +110,8 @@ base::Result<base::Bytes> Ground::ticket_for(const std::string& mesh, const base
 // Rereads the node's address, since a NAT may have changed it.
 base::Result<std::unique_ptr<Visitor>> Ground::visit(const Place& place) const {
     const auto text = io::read_file("node file", std::filesystem::path(place.data_dir) / "node.json",
-                                    io::kRecordBytesMax, io::Privacy::owner_only);
-    const auto record = text ? io::decode_record<io::NodeRecord>(*text) : tl::unexpected(text.error());
+                                    host::kRecordBytesMax, io::Privacy::owner_only);
+    const auto record = text ? host::decode_record<host::NodeRecord>(*text) : tl::unexpected(text.error());
     if (!record) return base::fail(place.name + ": cannot read its address: " + record.error().message);
     auto addr = wire::parse_ticket(record->ticket);
     if (!addr) return tl::unexpected(addr.error());

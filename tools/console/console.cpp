@@ -68,9 +68,9 @@ public:
 
     ~RunningConsole() override { flush(); }
 
-    base::Status load_certificate(const io::TlsFiles& files) {
+    base::Status load_certificate(const host::TlsFiles& files) {
         if (files.certificate_file.empty()) return {};
-        auto loaded = io::ServedCertificate::load(runtime_, files.certificate_file, files.key_file, [this] {
+        auto loaded = host::ServedCertificate::load(runtime_, files.certificate_file, files.key_file, [this] {
             collector_->server().set_identity(certificate_->identity());
             judge_certificate();
             changed();
@@ -395,7 +395,7 @@ private:
     httpd::StaticFiles pages_;
     std::unique_ptr<Collector> collector_;
     std::string name_;
-    std::unique_ptr<io::ServedCertificate> certificate_;  // Null without TLS.
+    std::unique_ptr<host::ServedCertificate> certificate_;  // Null without TLS.
     httpd::Guard guard_;
     io::AuditLog audit_;
     World world_;
@@ -426,7 +426,7 @@ base::Result<std::unique_ptr<Console>> Console::start(io::Runtime& runtime, Cons
     }
     auto collector = Collector::open(runtime, config.collector);
     if (!collector) return tl::unexpected(collector.error());
-    const io::TlsFiles files{{}, config.certificate_file, config.key_file};
+    const host::TlsFiles files{{}, config.certificate_file, config.key_file};
     auto console = std::make_unique<RunningConsole>(runtime, std::move(config), supervisor, std::move(*collector));
     if (const auto loaded = console->load_certificate(files); !loaded) return tl::unexpected(loaded.error());
     if (const auto begun = console->begin(); !begun) return tl::unexpected(begun.error());

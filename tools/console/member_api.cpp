@@ -19,7 +19,7 @@ httpd::HttpResponse MemberApi::change(const httpd::HttpRequest& request) {
     const std::string op = base::text_in(*asked, "op");
     if (op != "invite" && op != "withdraw" && op != "remove")
         return httpd::http_error(400, "op: must be invite, withdraw or remove", "op");
-    if (const auto valid = io::decode_control_request(request.body); !valid)
+    if (const auto valid = host::decode_control_request(request.body); !valid)
         return httpd::http_error(400, valid.error().message);
     return ask(
         request, *asked,

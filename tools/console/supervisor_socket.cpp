@@ -73,7 +73,7 @@ void SupervisorSocket::start(Told told) {
 
 base::Result<std::filesystem::path> SupervisorSocket::find() const {
     if (!given_.empty()) return given_;
-    const auto only = io::only_supervisor();
+    const auto only = host::only_supervisor();
     return only ? base::Result<std::filesystem::path>(only->run_dir) : tl::unexpected(only.error());
 }
 

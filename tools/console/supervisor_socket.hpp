@@ -73,13 +73,13 @@ private:
     std::filesystem::path given_;
     Told told_;
     std::filesystem::path directory_;
-    io::ControlStream events_{runtime_, io::ControlPeer::supervisor};
+    host::ControlStream events_{runtime_, io::ControlPeer::supervisor};
     io::Task retry_;
     base::Duration retry_after_ = kRetryFirst;
     bool open_ = false;
     bool expected_ = false;
     std::string why_not_ = "not looked for yet";
-    std::list<io::ControlStream> asks_;
+    std::list<host::ControlStream> asks_;
 };
 
 }  // namespace grapevine::console

@@ -1,4 +1,4 @@
-// The lifecycle of a node's process in a StackWorld. It follows the same order as NodeStart and io::Host.
+// The lifecycle of a node's process in a StackWorld. It follows the same order as NodeStart and host::Host.
 
 #include <utility>
 

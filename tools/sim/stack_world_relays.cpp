@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr base::Duration kRefreshEvery = 1800ms;  // As an io::Host samples its load.
+constexpr base::Duration kRefreshEvery = 1800ms;  // As an host::Host samples its load.
 constexpr int kGreetingRoundTrips = 4;            // TCP, the upgrade, the proof of the key, a ping.
 constexpr base::Duration kQueuedFor = 3s;
 constexpr base::Duration kRelayIdleFor = 60s;

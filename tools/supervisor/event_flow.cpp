@@ -35,7 +35,7 @@ void EventFlow::tick() {
 
 void EventFlow::exchange(End& end, const std::string& request) {
     if (!end.client) {
-        auto client = io::ControlClient::connect(end.data_dir, kTick);
+        auto client = host::ControlClient::connect(end.data_dir, kTick);
         if (!client) return;
         end = {end.data_dir, std::move(*client), false, request + '\n'};
     }

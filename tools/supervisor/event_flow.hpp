@@ -34,7 +34,7 @@ public:
 private:
     struct End {
         std::filesystem::path data_dir;
-        std::optional<io::ControlClient> client{};
+        std::optional<host::ControlClient> client{};
         bool has_begun = false;  // Its request was answered.
         std::string out{};
     };

@@ -51,7 +51,7 @@ public:
 private:
     struct Observer {
         std::string data_dir;
-        std::unique_ptr<io::NodeFollower> follower;
+        std::unique_ptr<host::NodeFollower> follower;
     };
 
     void end(int code) {
@@ -90,12 +90,12 @@ private:
     }
 
     void observe(const std::string& data_dir, const std::string& mesh) {
-        io::NodeFollower::Handlers handlers{
+        host::NodeFollower::Handlers handlers{
             [this, data_dir] { show_watching(known_[data_dir].name, known_[data_dir].mesh); },
             [this, data_dir](const object& event) { take_from_node(known_[data_dir].name, event); },
-            [](io::NodeFollower::Query, std::string_view) {}, [](const base::Error&) {}};
+            [](host::NodeFollower::Query, std::string_view) {}, [](const base::Error&) {}};
         observers_.emplace(
-            mesh, Observer{data_dir, std::make_unique<io::NodeFollower>(runtime_, data_dir, std::move(handlers))});
+            mesh, Observer{data_dir, std::make_unique<host::NodeFollower>(runtime_, data_dir, std::move(handlers))});
     }
 
     void take_from_node(const std::string& source, object event) {
@@ -130,7 +130,7 @@ private:
     }
 
     io::Runtime runtime_;
-    io::ControlStream supervisor_{runtime_, io::ControlPeer::supervisor};
+    host::ControlStream supervisor_{runtime_, io::ControlPeer::supervisor};
     EventsForm form_;
     int code_ = 0;
     std::map<std::string, Known> known_;         // By data directory, which stays when a node is restarted.

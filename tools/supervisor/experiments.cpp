@@ -72,7 +72,7 @@ void Experiments::end_run() {
     tell(nullptr);
 }
 
-base::Status Experiments::report(io::ClientId client, const ExperimentEventRequest& told) {
+base::Status Experiments::report(host::ClientId client, const ExperimentEventRequest& told) {
     if (reporter_ != client) {
         if (auto idle = check_idle(); !idle) return idle;
         const auto event = decode_experiment_event(told.event);
@@ -86,7 +86,7 @@ base::Status Experiments::report(io::ClientId client, const ExperimentEventReque
     return {};
 }
 
-void Experiments::on_gone(io::ClientId client) {
+void Experiments::on_gone(host::ClientId client) {
     if (reporter_ != client) return;
     reporter_.reset();
     if (!summary_) log_ = "the command has ended without reporting a result";
@@ -96,7 +96,7 @@ void Experiments::on_gone(io::ClientId client) {
     end_run();
 }
 
-base::Status Experiments::start(io::ClientId client, const ExperimentRequest& wanted) {
+base::Status Experiments::start(host::ClientId client, const ExperimentRequest& wanted) {
     if (auto idle = check_idle(); !idle) return idle;
     if (wanted.needs_faults && !config_.allow_faults) {
         return base::fail(base::ErrorCode::denied,
@@ -119,7 +119,7 @@ base::Status Experiments::start(io::ClientId client, const ExperimentRequest& wa
     return {};
 }
 
-void Experiments::refuse(io::ClientId client, const base::Error& error) {
+void Experiments::refuse(host::ClientId client, const base::Error& error) {
     effects_.answer(client, services::encode_control_error(error));
 }
 
@@ -213,11 +213,11 @@ void Experiments::on_exit(int wait_status) {
     }
     judge(run, wait_status);
     end_run();
-    for (const io::ClientId client : std::exchange(stoppers_, {}))
+    for (const host::ClientId client : std::exchange(stoppers_, {}))
         effects_.answer(client, encode_run_answer(run));
 }
 
-base::Status Experiments::stop(io::ClientId client) {
+base::Status Experiments::stop(host::ClientId client) {
     if (!is_busy() || runs_.back().state == ExperimentRun::State::starting)
         return base::fail(base::ErrorCode::not_found, "no experiment is running");
     if (reporter_) return base::invalid(runs_.back().command + " was started in a terminal; end it there with Ctrl-C");
@@ -233,7 +233,7 @@ void Experiments::tell(const object* news) {
     effects_.publish(encode_experiment_news(runs_.back(), news, runtime_.wall_now()));
 }
 
-void Experiments::list(io::ClientId client) {
+void Experiments::list(host::ClientId client) {
     tests_.ask([this, client](const TestCatalogue& tests) {
         effects_.answer(client, encode_experiments(runs_, tests, config_.allow_faults));
     });

@@ -66,7 +66,7 @@ public:
         bool allow_faults = false;  // Of the nodes.
     };
     struct Effects {
-        std::function<void(io::ClientId, const std::string& line)> answer;
+        std::function<void(host::ClientId, const std::string& line)> answer;
         std::function<void(const std::string& line)> publish;
     };
 
@@ -75,12 +75,12 @@ public:
     Experiments& operator=(const Experiments&) = delete;
 
     // These answer the client, now or later, unless they return an error.
-    base::Status start(io::ClientId client, const ExperimentRequest& wanted);
-    base::Status stop(io::ClientId client);
-    void list(io::ClientId client);
+    base::Status start(host::ClientId client, const ExperimentRequest& wanted);
+    base::Status stop(host::ClientId client);
+    void list(host::ClientId client);
     // The caller answers.
-    base::Status report(io::ClientId client, const ExperimentEventRequest& told);
-    void on_gone(io::ClientId client);
+    base::Status report(host::ClientId client, const ExperimentEventRequest& told);
+    void on_gone(host::ClientId client);
 
     [[nodiscard]] const std::deque<ExperimentRun>& runs() const { return runs_; }
 
@@ -93,7 +93,7 @@ private:
     void on_event(std::string_view line);
     void on_exit(int wait_status);
     void on_late();
-    void refuse(io::ClientId client, const base::Error& error);
+    void refuse(host::ClientId client, const base::Error& error);
     void judge(ExperimentRun& run, int wait_status) const;
     [[nodiscard]] std::string last_words() const;
     void bound_events();
@@ -110,9 +110,9 @@ private:
     std::optional<LineSplitter> lines_;
     std::string log_;                             // The tail of the child's stderr.
     std::optional<boost::json::object> summary_;  // Its last event.
-    std::optional<io::ClientId> starter_;
-    std::optional<io::ClientId> reporter_;
-    std::vector<io::ClientId> stoppers_;
+    std::optional<host::ClientId> starter_;
+    std::optional<host::ClientId> reporter_;
+    std::vector<host::ClientId> stoppers_;
     io::Task late_;
 };
 

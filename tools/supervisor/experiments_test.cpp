@@ -60,7 +60,7 @@ struct ExperimentsTest : ::testing::Test {
     std::unique_ptr<Experiments> make(bool allow_faults = true) {
         return std::make_unique<Experiments>(
             runtime, Experiments::Config{dir.path(), dir.path(), allow_faults},
-            Experiments::Effects{[this](io::ClientId, const std::string& line) { answers.push_back(line); },
+            Experiments::Effects{[this](host::ClientId, const std::string& line) { answers.push_back(line); },
                                  [this](const std::string& line) { told.push_back(line); }});
     }
     object answer() {

@@ -31,14 +31,14 @@ LogTail read_log_tail(const std::filesystem::path& log, std::size_t lines) {
     return out;
 }
 
-void LogFollowers::add(io::ClientId client, ChildId child, std::string_view begun) {
+void LogFollowers::add(host::ClientId client, ChildId child, std::string_view begun) {
     Follower& follower = followers_[client];
     follower = Follower{child};
     follower.splitter.push(begun, [](std::string_view) {}, [] {});
 }
 
 void LogFollowers::on_log(ChildId child, std::string_view text, const Tell& tell) {
-    std::vector<std::pair<io::ClientId, std::optional<std::string>>> told;
+    std::vector<std::pair<host::ClientId, std::optional<std::string>>> told;
     for (auto& [client, follower] : followers_) {
         if (follower.child == child) {
             follower.splitter.push(

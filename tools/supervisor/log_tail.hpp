@@ -34,11 +34,11 @@ public:
     static constexpr std::size_t kLineMax = 16 * 1024;  // Longer lines are dropped and reported.
 
     // `line` is nullopt if it was too long.
-    using Tell = std::function<void(io::ClientId, const std::optional<std::string>& line)>;
+    using Tell = std::function<void(host::ClientId, const std::optional<std::string>& line)>;
 
     // `begun` is the partial line already in the log.
-    void add(io::ClientId client, ChildId child, std::string_view begun);
-    void remove(io::ClientId client) { followers_.erase(client); }
+    void add(host::ClientId client, ChildId child, std::string_view begun);
+    void remove(host::ClientId client) { followers_.erase(client); }
     // Passes each complete line of a child's output to its followers. `tell` may call remove().
     void on_log(ChildId child, std::string_view text, const Tell& tell);
 
@@ -47,7 +47,7 @@ private:
         ChildId child;
         LineSplitter splitter{kLineMax};
     };
-    std::map<io::ClientId, Follower> followers_;
+    std::map<host::ClientId, Follower> followers_;
 };
 
 }  // namespace grapevine::apps

@@ -65,14 +65,14 @@ TEST_F(LogTailTest, ALinkIsNotFollowed) {
 
 struct Followers {
     void on_log(ChildId child, std::string_view text) {
-        followers.on_log(child, text, [this](io::ClientId client, const std::optional<std::string>& line) {
+        followers.on_log(child, text, [this](host::ClientId client, const std::optional<std::string>& line) {
             told.emplace_back(client.value, line.value_or("(too long)"));
             if (leaves == client) followers.remove(client);
         });
     }
     LogFollowers followers;
     std::vector<std::pair<std::uint64_t, std::string>> told;
-    std::optional<io::ClientId> leaves;
+    std::optional<host::ClientId> leaves;
 };
 
 using Told = std::vector<std::pair<std::uint64_t, std::string>>;
@@ -104,7 +104,7 @@ TEST(LogFollowers, ALineThatIsTooLongIsSaidOnce) {
 
 TEST(LogFollowers, OneMayLeaveWhileItIsTold) {
     Followers f;
-    f.leaves = io::ClientId{1};
+    f.leaves = host::ClientId{1};
     f.followers.add({1}, {7}, "");
     f.on_log({7}, "a\n");
     f.on_log({7}, "b\n");

@@ -18,7 +18,7 @@ std::string shown(std::string_view line) {
     return base::printable(line, line.size() * 4 + 1) + "\n";
 }
 
-int follow(io::ControlClient& supervisor) {
+int follow(host::ControlClient& supervisor) {
     constexpr base::Duration kForever = std::chrono::hours(24 * 365);
     for (;;) {
         const auto line = supervisor.next_line(kForever);

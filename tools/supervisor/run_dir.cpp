@@ -22,7 +22,7 @@ void remove_leftovers(const fs::path& parent) {
     for (const fs::directory_entry& entry : fs::directory_iterator(parent, error)) {
         const auto age = fs::file_time_type::clock::now() - entry.last_write_time(error);
         if (!error && age > kLeftoverAge && entry.is_directory(error) && !entry.is_symlink(error) &&
-            !io::data_dir_holder(entry.path())) {
+            !host::data_dir_holder(entry.path())) {
             fs::remove_all(entry.path(), error);
         }
     }
@@ -45,7 +45,7 @@ base::Result<RunDir> RunDir::open(const fs::path& given) {
     const bool fresh = given.empty();
     const auto path = fresh ? fresh_path() : base::Result<fs::path>(fs::absolute(given));
     if (!path) return tl::unexpected(path.error());
-    auto lock = io::DataDir::open(*path, telemetry::Kind::descriptor);
+    auto lock = host::DataDir::open(*path, telemetry::Kind::descriptor);
     if (!lock) return tl::unexpected(lock.error());
     return RunDir(std::move(*lock), fresh);
 }

@@ -29,9 +29,9 @@ public:
     void leave() { fresh_ = false; }
 
 private:
-    RunDir(io::DataDir lock, bool fresh) : lock_(std::move(lock)), fresh_(fresh) {}
+    RunDir(host::DataDir lock, bool fresh) : lock_(std::move(lock)), fresh_(fresh) {}
 
-    std::optional<io::DataDir> lock_;
+    std::optional<host::DataDir> lock_;
     bool fresh_;
 };
 

@@ -29,10 +29,11 @@ base::Result<std::unique_ptr<SupervisorControl>> SupervisorControl::start(io::Ru
 SupervisorControl::SupervisorControl(io::Runtime& runtime, Cluster& cluster)
     : runtime_(runtime),
       cluster_(cluster),
-      jobs_(runtime, cluster, [this](io::ClientId client, const std::string& line) { server_->answer(client, line); }),
+      jobs_(runtime, cluster,
+            [this](host::ClientId client, const std::string& line) { server_->answer(client, line); }),
       leases_(cluster.nodes()),
       experiments_(runtime, {cluster.spec().programs, cluster.spec().root, cluster.spec().allow_faults},
-                   {[this](io::ClientId client, const std::string& line) { server_->answer(client, line); },
+                   {[this](host::ClientId client, const std::string& line) { server_->answer(client, line); },
                     [this](const std::string& line) { server_->publish(line); }}),
       upkeep_(runtime, [this] { stay_in_registry(); }) {
     for (const NodeType& type : kNodeTypes)
@@ -42,12 +43,12 @@ SupervisorControl::SupervisorControl(io::Runtime& runtime, Cluster& cluster)
 }
 
 base::Status SupervisorControl::begin() {
-    auto server = io::ControlServer::listen(runtime_, cluster_.spec().root, *this, ledger_, io::ControlServer::kIdle,
-                                            io::ControlPeer::supervisor);
+    auto server = host::ControlServer::listen(runtime_, cluster_.spec().root, *this, ledger_,
+                                              host::ControlServer::kIdle, io::ControlPeer::supervisor);
     if (!server) return tl::unexpected(server.error());
     server_ = std::move(*server);
     cluster_.nodes().on_log([this](const Child& child, std::string_view text) {
-        followers_.on_log(child.id, text, [&](io::ClientId client, const std::optional<std::string>& line) {
+        followers_.on_log(child.id, text, [&](host::ClientId client, const std::optional<std::string>& line) {
             server_->tell(client, encode_log_line(child, line));
         });
     });
@@ -57,7 +58,7 @@ base::Status SupervisorControl::begin() {
 
 // If registration fails, the supervisor is still reachable through its directory.
 void SupervisorControl::enter_registry() {
-    const auto registry = io::SupervisorRegistry::open();
+    const auto registry = host::SupervisorRegistry::open();
     base::Status added = registry ? base::Status() : base::Status(tl::unexpected(registry.error()));
     if (registry) {
         registry_ = *registry;
@@ -69,7 +70,7 @@ void SupervisorControl::enter_registry() {
 
 // The directory may have been removed with all temporary files of the user.
 void SupervisorControl::stay_in_registry() {
-    const auto registry = io::SupervisorRegistry::open();
+    const auto registry = host::SupervisorRegistry::open();
     if (registry && registry_) static_cast<void>(registry->keep(record_));
     static_cast<void>(server_->stay_reachable());
 }
@@ -79,7 +80,7 @@ SupervisorControl::~SupervisorControl() {
     if (registry_) registry_->remove(record_);
 }
 
-base::Status SupervisorControl::on_line(io::ClientId client, std::string_view line) {
+base::Status SupervisorControl::on_line(host::ClientId client, std::string_view line) {
     const auto request = decode_supervisor_request(line);
     if (!request) return tl::unexpected(request.error());
     if (cluster_.stopping()) return base::fail(base::ErrorCode::busy, "supervisor: is ending");
@@ -96,7 +97,7 @@ base::Status SupervisorControl::on_line(io::ClientId client, std::string_view li
                       *request);
 }
 
-void SupervisorControl::on_gone(io::ClientId client) {
+void SupervisorControl::on_gone(host::ClientId client) {
     jobs_.forget(client);
     followers_.remove(client);
     experiments_.on_gone(client);
@@ -124,7 +125,7 @@ base::Status SupervisorControl::check_room(std::size_t count) const {
                                                       " more are asked for, at most " + std::to_string(kChildrenMax));
 }
 
-base::Status SupervisorControl::start(io::ClientId client, Job job, const std::vector<SpawnRequest>& wanted) {
+base::Status SupervisorControl::start(host::ClientId client, Job job, const std::vector<SpawnRequest>& wanted) {
     std::size_t count = 0;
     for (const SpawnRequest& some : wanted)
         count += some.count;
@@ -138,13 +139,13 @@ base::Status SupervisorControl::start(io::ClientId client, Job job, const std::v
     return {};
 }
 
-base::Status SupervisorControl::carry_out(io::ClientId client, const SpawnRequest& wanted) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const SpawnRequest& wanted) {
     const base::Status ok = check_place(wanted.mesh, wanted.type);
     return ok ? start(client, {JobKind::spawn, {}, {}}, {wanted}) : ok;
 }
 
 // A stopping node counts as missing, unless it is restarting.
-base::Status SupervisorControl::carry_out(io::ClientId client, const BootstrapRequest& wanted) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const BootstrapRequest& wanted) {
     Job job{JobKind::bootstrap, {}, {}};
     std::vector<SpawnRequest> missing;
     for (const MeshLayout& layout : wanted.meshes) {
@@ -189,7 +190,7 @@ base::Result<std::vector<const Child*>> SupervisorControl::find_all(const Action
 }
 
 // Acts on all of the nodes or on none. Signals are sent back to back.
-base::Status SupervisorControl::carry_out(io::ClientId client, const ActionRequest& wanted) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const ActionRequest& wanted) {
     const auto children = find_all(wanted);
     if (!children) return tl::unexpected(children.error());
     if (wanted.action == Action::wedge || wanted.action == Action::resume) {
@@ -215,7 +216,7 @@ base::Status SupervisorControl::carry_out(io::ClientId client, const ActionReque
     return {};
 }
 
-void SupervisorControl::freeze(io::ClientId client, const std::vector<const Child*>& children,
+void SupervisorControl::freeze(host::ClientId client, const std::vector<const Child*>& children,
                                const ActionRequest& wanted) {
     if (wanted.lasts == Lasts::while_connected) server_->begin_lease(client);
     for (const Child* child : children) {
@@ -227,40 +228,40 @@ void SupervisorControl::freeze(io::ClientId client, const std::vector<const Chil
                                            : encode_node(*children.front(), runtime_.now()));
 }
 
-base::Status SupervisorControl::carry_out(io::ClientId client, const ReleaseRequest&) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const ReleaseRequest&) {
     server_->end_lease(client);
     jobs_.add(client, {JobKind::restart, leases_.end(client), {}, true});
     return {};
 }
 
-base::Status SupervisorControl::carry_out(io::ClientId client, const ExperimentRequest& wanted) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const ExperimentRequest& wanted) {
     return experiments_.start(client, wanted);
 }
 
 // The lease keeps the connection open while the command is silent during a long fault, and detects its exit.
-base::Status SupervisorControl::carry_out(io::ClientId client, const ExperimentEventRequest& wanted) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const ExperimentEventRequest& wanted) {
     if (auto taken = experiments_.report(client, wanted); !taken) return taken;
     server_->begin_lease(client);
     server_->answer(client, R"({"ok":true})");
     return {};
 }
 
-base::Status SupervisorControl::carry_out(io::ClientId client, const StopExperimentRequest&) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const StopExperimentRequest&) {
     return experiments_.stop(client);
 }
 
-base::Status SupervisorControl::carry_out(io::ClientId client, const ExperimentsRequest&) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const ExperimentsRequest&) {
     experiments_.list(client);
     return {};
 }
 
-base::Status SupervisorControl::carry_out(io::ClientId client, const LogsRequest& wanted) {
+base::Status SupervisorControl::carry_out(host::ClientId client, const LogsRequest& wanted) {
     const auto child = find(wanted.node, Among::any);
     if (!child) return tl::unexpected(child.error());
     LogTail tail = read_log_tail((*child)->spec.data_dir / "node.log", wanted.lines);
     if (wanted.follow == Follow::yes) {
         followers_.add(client, (*child)->id, tail.begun);
-        server_->start_watching(client, encode_logs(**child, tail, runtime_.now()), io::Feed::own);
+        server_->start_watching(client, encode_logs(**child, tail, runtime_.now()), host::Feed::own);
         return {};
     }
     if (!tail.begun.empty() && wanted.lines > 0) tail.lines.push_back(std::move(tail.begun));

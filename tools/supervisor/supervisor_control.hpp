@@ -28,14 +28,14 @@
 
 namespace grapevine::apps {
 
-class SupervisorControl : public io::LineHandler {
+class SupervisorControl : public host::LineHandler {
 public:
     // `runtime` and `cluster` outlive this; its root is the run directory. Error: the socket cannot be made.
     static base::Result<std::unique_ptr<SupervisorControl>> start(io::Runtime& runtime, Cluster& cluster);
     ~SupervisorControl() override;
 
-    base::Status on_line(io::ClientId client, std::string_view line) override;
-    void on_gone(io::ClientId client) override;
+    base::Status on_line(host::ClientId client, std::string_view line) override;
+    void on_gone(host::ClientId client) override;
     // Every event of the cluster passes through here.
     void on_event(Cluster::Event event, const Child* child);
 
@@ -44,20 +44,20 @@ private:
     base::Status begin();
     void enter_registry();
     void stay_in_registry();
-    base::Status carry_out(io::ClientId client, const SpawnRequest& wanted);
-    base::Status carry_out(io::ClientId client, const ActionRequest& wanted);
-    base::Status carry_out(io::ClientId client, const ReleaseRequest& wanted);
-    base::Status carry_out(io::ClientId client, const BootstrapRequest& wanted);
-    base::Status carry_out(io::ClientId client, const LogsRequest& wanted);
-    base::Status carry_out(io::ClientId client, const ExperimentRequest& wanted);
-    base::Status carry_out(io::ClientId client, const ExperimentEventRequest& wanted);
-    base::Status carry_out(io::ClientId client, const StopExperimentRequest& wanted);
-    base::Status carry_out(io::ClientId client, const ExperimentsRequest& wanted);
+    base::Status carry_out(host::ClientId client, const SpawnRequest& wanted);
+    base::Status carry_out(host::ClientId client, const ActionRequest& wanted);
+    base::Status carry_out(host::ClientId client, const ReleaseRequest& wanted);
+    base::Status carry_out(host::ClientId client, const BootstrapRequest& wanted);
+    base::Status carry_out(host::ClientId client, const LogsRequest& wanted);
+    base::Status carry_out(host::ClientId client, const ExperimentRequest& wanted);
+    base::Status carry_out(host::ClientId client, const ExperimentEventRequest& wanted);
+    base::Status carry_out(host::ClientId client, const StopExperimentRequest& wanted);
+    base::Status carry_out(host::ClientId client, const ExperimentsRequest& wanted);
     // Starts all requested nodes, or none if they do not fit.
-    base::Status start(io::ClientId client, Job job, const std::vector<SpawnRequest>& wanted);
+    base::Status start(host::ClientId client, Job job, const std::vector<SpawnRequest>& wanted);
     // Resolves the targets, each once, and checks that their states allow the action.
     base::Result<std::vector<const Child*>> find_all(const ActionRequest& wanted) const;
-    void freeze(io::ClientId client, const std::vector<const Child*>& children, const ActionRequest& wanted);
+    void freeze(host::ClientId client, const std::vector<const Child*>& children, const ActionRequest& wanted);
     [[nodiscard]] base::Status check_place(const std::string& mesh, const std::string& type) const;
     [[nodiscard]] base::Status check_room(std::size_t count) const;
     [[nodiscard]] base::Result<const Child*> find(const std::string& name, Among among) const;
@@ -66,13 +66,13 @@ private:
     Cluster& cluster_;
     std::vector<std::string> types_;
     telemetry::Ledger ledger_;
-    std::optional<io::SupervisorRegistry> registry_;
-    io::SupervisorRecord record_;
+    std::optional<host::SupervisorRegistry> registry_;
+    host::SupervisorRecord record_;
     SupervisorJobs jobs_;
     SupervisorLeases leases_;
     LogFollowers followers_;
     Experiments experiments_;
-    std::unique_ptr<io::ControlServer> server_;
+    std::unique_ptr<host::ControlServer> server_;
     io::Upkeep upkeep_;
 };
 

@@ -34,12 +34,12 @@ struct SupervisorControlTest : ::testing::Test {
     }
     ~SupervisorControlTest() override { ::unsetenv("XDG_RUNTIME_DIR"); }
 
-    io::ControlClient connected() {
-        auto client = io::ControlClient::connect(root.path(), 5s, io::ControlPeer::supervisor);
+    host::ControlClient connected() {
+        auto client = host::ControlClient::connect(root.path(), 5s, io::ControlPeer::supervisor);
         EXPECT_TRUE(client) << (client ? "" : client.error().message);
         return std::move(*client);
     }
-    object line(io::ControlClient& client) {
+    object line(host::ControlClient& client) {
         std::optional<std::string> got;
         EXPECT_TRUE(io::run_until(runtime, [&] {
             auto tried = client.try_line();
@@ -50,7 +50,7 @@ struct SupervisorControlTest : ::testing::Test {
         const auto parsed = base::parse_json_object("answer", got.value_or("{}"));
         return parsed ? *parsed : object{};
     }
-    object ask(io::ControlClient& client, std::string_view request) {
+    object ask(host::ControlClient& client, std::string_view request) {
         EXPECT_TRUE(client.send(request, 1s));
         return line(client);
     }
@@ -81,12 +81,12 @@ TEST_F(SupervisorControlTest, ListensForItsUserAloneAndIsFound) {
     struct stat status{};
     ASSERT_EQ(::stat((root.path() / "supervisor.sock").c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 0777U, 0600U);
-    const io::DataDir lock = *io::DataDir::open(root.path());
-    const auto found = io::only_supervisor();
+    const host::DataDir lock = *host::DataDir::open(root.path());
+    const auto found = host::only_supervisor();
     ASSERT_TRUE(found) << found.error().message;
     EXPECT_EQ(found->run_dir, root.path().string());
     control.reset();
-    EXPECT_EQ(io::only_supervisor().error().code, base::ErrorCode::not_found);
+    EXPECT_EQ(host::only_supervisor().error().code, base::ErrorCode::not_found);
     EXPECT_FALSE(std::filesystem::exists(root.path() / "supervisor.sock"));
 }
 
@@ -156,7 +156,7 @@ TEST_F(SupervisorControlTest, WhatAClientHadKilledComesBackWhenItGoes) {
             all += std::string(name(child->state)) + std::to_string(child->restarts) + ' ';
         return all;
     };
-    auto client = std::make_unique<io::ControlClient>(connected());
+    auto client = std::make_unique<host::ControlClient>(connected());
     const object killed = ask(*client, R"({"op":"kill","nodes":["m.broker-1","m.broker-2"],"while_connected":true})");
     EXPECT_EQ(killed.at("nodes").as_array().size(), 2U);
     ask(*client, R"({"op":"wedge","node":"m.broker-3","while_connected":true})");
@@ -220,7 +220,7 @@ TEST_F(SupervisorControlTest, WatchersAreToldAndFollowersGetLines) {
 }
 
 TEST_F(SupervisorControlTest, AClientThatGoesTakesOnlyItsWaitWithIt) {
-    auto client = std::make_unique<io::ControlClient>(connected());
+    auto client = std::make_unique<host::ControlClient>(connected());
     ASSERT_TRUE(client->send(R"({"op":"spawn","mesh":"m","type":"registry"})", 1s));  // Never ready.
     ASSERT_TRUE(io::run_until(runtime, [&] { return cluster->nodes().children().size() == 1; }));
     client.reset();
@@ -233,7 +233,7 @@ TEST_F(SupervisorControlTest, AClientThatGoesTakesOnlyItsWaitWithIt) {
 struct SupervisorJobsTest : SupervisorControlTest {
     std::string answer;
     std::unique_ptr<SupervisorJobs> jobs = std::make_unique<SupervisorJobs>(
-        runtime, *cluster, [this](io::ClientId, const std::string& line) { answer = line; }, 50ms);
+        runtime, *cluster, [this](host::ClientId, const std::string& line) { answer = line; }, 50ms);
 };
 
 TEST_F(SupervisorJobsTest, NobodyWaitsForEver) {

@@ -10,7 +10,7 @@ namespace grapevine::apps {
 SupervisorJobs::SupervisorJobs(io::Runtime& runtime, Cluster& cluster, Answer answer, base::Duration deadline)
     : runtime_(runtime), cluster_(cluster), answer_(std::move(answer)), deadline_(deadline) {}
 
-void SupervisorJobs::add(io::ClientId client, Job job) {
+void SupervisorJobs::add(host::ClientId client, Job job) {
     Waiting& waiting = jobs_[client];
     waiting.job = std::move(job);
     waiting.deadline.after(runtime_, deadline_, {}, [this, client] { on_deadline(client); });
@@ -18,13 +18,13 @@ void SupervisorJobs::add(io::ClientId client, Job job) {
 }
 
 void SupervisorJobs::on_child(ChildId id) {
-    std::vector<io::ClientId> concerned;
+    std::vector<host::ClientId> concerned;
     for (const auto& [client, waiting] : jobs_) {
         const auto& nodes = waiting.job.nodes;
         if (std::any_of(nodes.begin(), nodes.end(), [&](const JobNode& node) { return node.id == id; }))
             concerned.push_back(client);
     }
-    for (const io::ClientId client : concerned)
+    for (const host::ClientId client : concerned)
         settle(client);
 }
 
@@ -49,7 +49,7 @@ base::Error SupervisorJobs::failure(const JobNode& node) const {
     return {base::ErrorCode::failed, message};
 }
 
-void SupervisorJobs::settle(io::ClientId client) {
+void SupervisorJobs::settle(host::ClientId client) {
     const auto found = jobs_.find(client);
     if (found == jobs_.end()) return;
     const Job& job = found->second.job;
@@ -65,7 +65,7 @@ void SupervisorJobs::settle(io::ClientId client) {
 }
 
 // Cancels nodes that have not started yet, so that they do not appear after the timeout.
-void SupervisorJobs::on_deadline(io::ClientId client) {
+void SupervisorJobs::on_deadline(host::ClientId client) {
     const auto found = jobs_.find(client);
     if (found == jobs_.end()) return;
     const Job job = found->second.job;
@@ -103,7 +103,7 @@ std::string SupervisorJobs::text_of(const Job& job, const std::optional<base::Er
     return encode_bootstrap(children, present, runtime_.now());
 }
 
-void SupervisorJobs::finish(io::ClientId client, const std::optional<base::Error>& error) {
+void SupervisorJobs::finish(host::ClientId client, const std::optional<base::Error>& error) {
     const Job job = jobs_.at(client).job;
     forget(client);
     answer_(client, text_of(job, error));

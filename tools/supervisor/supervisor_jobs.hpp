@@ -36,7 +36,7 @@ class SupervisorJobs {
 public:
     static constexpr base::Duration kDeadline = std::chrono::seconds(30);
 
-    using Answer = std::function<void(io::ClientId, const std::string& line)>;
+    using Answer = std::function<void(host::ClientId, const std::string& line)>;
 
     // Only tests pass a `deadline` other than kDeadline.
     SupervisorJobs(io::Runtime& runtime, Cluster& cluster, Answer answer, base::Duration deadline = kDeadline);
@@ -44,8 +44,8 @@ public:
     SupervisorJobs& operator=(const SupervisorJobs&) = delete;
 
     // Answers at once if all is settled already.
-    void add(io::ClientId client, Job job);
-    void forget(io::ClientId client) { jobs_.erase(client); }
+    void add(host::ClientId client, Job job);
+    void forget(host::ClientId client) { jobs_.erase(client); }
     // Call when a child's state changes.
     void on_child(ChildId id);
     [[nodiscard]] std::size_t size() const { return jobs_.size(); }
@@ -60,16 +60,16 @@ private:
     [[nodiscard]] Progress judge(JobKind kind, const JobNode& node) const;
     [[nodiscard]] base::Error failure(const JobNode& node) const;
     [[nodiscard]] std::vector<const Child*> children_of(const Job& job) const;
-    void settle(io::ClientId client);
-    void on_deadline(io::ClientId client);
-    void finish(io::ClientId client, const std::optional<base::Error>& error);
+    void settle(host::ClientId client);
+    void on_deadline(host::ClientId client);
+    void finish(host::ClientId client, const std::optional<base::Error>& error);
     [[nodiscard]] std::string text_of(const Job& job, const std::optional<base::Error>& error) const;
 
     io::Runtime& runtime_;
     Cluster& cluster_;
     Answer answer_;
     base::Duration deadline_;
-    std::map<io::ClientId, Waiting> jobs_;
+    std::map<host::ClientId, Waiting> jobs_;
 };
 
 }  // namespace grapevine::apps

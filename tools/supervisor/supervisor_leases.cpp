@@ -4,11 +4,11 @@
 
 namespace grapevine::apps {
 
-void SupervisorLeases::add(io::ClientId client, const Child& child, Action action) {
+void SupervisorLeases::add(host::ClientId client, const Child& child, Action action) {
     leases_[client][child.id] = {action, child.restarts};
 }
 
-std::vector<JobNode> SupervisorLeases::end(io::ClientId client) {
+std::vector<JobNode> SupervisorLeases::end(host::ClientId client) {
     std::vector<JobNode> back;
     const auto held = leases_.extract(client);
     if (held.empty()) return back;

@@ -20,9 +20,9 @@ public:
     explicit SupervisorLeases(Supervisor& nodes) : nodes_(nodes) {}
 
     // The child has just been killed or wedged (`action`) for the client.
-    void add(io::ClientId client, const Child& child, Action action);
+    void add(host::ClientId client, const Child& child, Action action);
     // Releases the client's leases. Returns the nodes that come back, with the incarnations to wait for.
-    std::vector<JobNode> end(io::ClientId client);
+    std::vector<JobNode> end(host::ClientId client);
 
 private:
     struct Lease {
@@ -31,7 +31,7 @@ private:
     };
 
     Supervisor& nodes_;
-    std::map<io::ClientId, std::map<ChildId, Lease>> leases_;
+    std::map<host::ClientId, std::map<ChildId, Lease>> leases_;
 };
 
 }  // namespace grapevine::apps

@@ -66,13 +66,13 @@ boost::json::value text_or_null(const std::string& text) {
     return text.empty() ? boost::json::value(nullptr) : boost::json::value(cli::json_text(text));
 }
 
-std::string encode_list(const Cluster& cluster, const io::ControlServer& server, base::TimePoint now) {
+std::string encode_list(const Cluster& cluster, const host::ControlServer& server, base::TimePoint now) {
     return boost::json::serialize(object{{"ok", true},
                                          {"run_dir", cli::json_text(cluster.spec().root.string())},
                                          {"converged", cluster.converged()},
                                          {"nodes_max", kChildrenMax},
                                          {"nodes", objects_of(cluster.nodes().children(), now)},
-                                         {"control", io::control_object(server)}});
+                                         {"control", host::control_object(server)}});
 }
 
 std::string encode_node(const Child& child, base::TimePoint now) {

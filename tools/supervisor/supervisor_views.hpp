@@ -21,7 +21,7 @@ namespace grapevine::apps {
 // null instead of an empty text.
 boost::json::value text_or_null(const std::string& text);
 
-std::string encode_list(const Cluster& cluster, const io::ControlServer& server, base::TimePoint now);
+std::string encode_list(const Cluster& cluster, const host::ControlServer& server, base::TimePoint now);
 // {"ok":true,"node":{...}}
 std::string encode_node(const Child& child, base::TimePoint now);
 // {"ok":true,"nodes":[...]}, or {"ok":false,"error":{...},"nodes":[...]}. With an error, each ended node has its last

@@ -110,11 +110,11 @@ private:
 
     // Records which local nodes and supervisor to wait for.
     void expect() {
-        if (const auto directory = io::registry_dir()) {
-            for (const io::NodeRecord& node : io::NodeRegistry(*directory).list())
+        if (const auto directory = host::registry_dir()) {
+            for (const host::NodeRecord& node : host::NodeRegistry(*directory).list())
                 if (const auto id = base::EndpointId::parse(node.id)) expected_.emplace_back(*id, node.name);
         }
-        supervised_ = !options_.supervisor.empty() || io::only_supervisor();
+        supervised_ = !options_.supervisor.empty() || host::only_supervisor();
     }
 
     // Whether all expected sources are accounted for and no answer is pending.

@@ -244,7 +244,7 @@ grapevine_error* grapevine_reset(grapevine_node node, grapevine_handle stream, u
 
 grapevine_error* grapevine_call(grapevine_node node, uint64_t tag, const char* operation, const char* arguments) {
     return guarded([&] {
-        const std::string json = arguments != nullptr ? text_of("arguments", arguments, io::kControlLineMax) : "";
+        const std::string json = arguments != nullptr ? text_of("arguments", arguments, host::kControlLineMax) : "";
         auto begin = [name = text_of("operation", operation), json](Worker& worker, const OperationPtr& call) {
             worker.node().call(name, json, [call](Result<std::string> result) {
                 result ? call->finish({.data = std::move(*result)}) : call->fail(failure_of(result.error()));

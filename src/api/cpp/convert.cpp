@@ -67,11 +67,11 @@ base::Result<base::SocketAddr> parse_advertised(std::string_view text) {
     return addr;
 }
 
-base::Status set_relays(io::HostConfig& config, const std::vector<std::string>& urls, const std::string& ca_file) {
+base::Status set_relays(host::HostConfig& config, const std::vector<std::string>& urls, const std::string& ca_file) {
     auto relays = parse_all(urls, wire::RelayUrl::parse);
     if (!relays) return tl::unexpected(relays.error());
     if (!ca_file.empty())
-        if (const auto checked = io::check_tls_files({ca_file, {}, {}}); !checked)
+        if (const auto checked = host::check_tls_files({ca_file, {}, {}}); !checked)
             return base::fail(checked.error().code, "relays: " + checked.error().message);
     config.relays = std::move(*relays);
     config.relay.ca_file = ca_file;

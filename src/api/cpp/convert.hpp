@@ -17,7 +17,7 @@
 #include "net/wire/peer_text.hpp"
 #include "platform/net/host_resolver.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 struct HostConfig;
 }
 
@@ -35,7 +35,7 @@ base::Result<io::HostPort> parse_host_port(std::string_view text);
 // NodeOptions::advertise: port 0 stands for the bound port. Errors: no address, or one at which nobody can be reached.
 base::Result<base::SocketAddr> parse_advertised(std::string_view text);
 // Applies the relay options of a node or endpoint. Errors name the URL or the file.
-base::Status set_relays(io::HostConfig& config, const std::vector<std::string>& urls, const std::string& ca_file);
+base::Status set_relays(host::HostConfig& config, const std::vector<std::string>& urls, const std::string& ca_file);
 
 // Parses each text with `parse`, stopping at the first error.
 template <typename Value>

@@ -42,7 +42,7 @@ void SwarmListener::on_neighbor_behind(std::string_view, std::string_view) {}
 void SwarmListener::on_neighbor_missed(std::string_view, std::string_view, std::uint64_t) {}
 
 Result<std::unique_ptr<Endpoint>> Endpoint::create(Loop& loop, const EndpointOptions& options) {
-    io::HostConfig config;
+    host::HostConfig config;
     const auto bind = parse_all(options.bind, wire::parse_bind);
     if (!bind) return tl::unexpected(bind.error());
     config.bind = *bind;

@@ -22,7 +22,7 @@ base::Status check(const stack::Config& config) {
 }
 
 // Rejects an invalid QUIC configuration before any socket is bound.
-base::Status register_alpns(const io::HostConfig& config) {
+base::Status register_alpns(const host::HostConfig& config) {
     if (config.boot == nullptr) return check(config.stack);
     telemetry::OpenSpan span = config.boot->begin(telemetry::spans::kAlpnRegistered);
     auto checked = check(config.stack);
@@ -35,11 +35,12 @@ constexpr std::uint64_t kNotServed = 1;  // Application close code for a connect
 
 }  // namespace
 
-base::Result<std::unique_ptr<Endpoint::Impl>> Endpoint::Impl::start(io::Runtime& runtime, const io::HostConfig& config,
+base::Result<std::unique_ptr<Endpoint::Impl>> Endpoint::Impl::start(io::Runtime& runtime,
+                                                                    const host::HostConfig& config,
                                                                     const base::SecretKey& key) {
     if (auto registered = register_alpns(config); !registered) return tl::unexpected(registered.error());
     std::unique_ptr<Impl> impl(new Impl(runtime, config.stack.quic.alpns));
-    auto host = io::Host::start(runtime, config, key, *impl);
+    auto host = host::Host::start(runtime, config, key, *impl);
     if (!host) return tl::unexpected(host.error());
     impl->host_ = std::move(*host);
     return impl;

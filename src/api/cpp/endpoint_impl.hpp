@@ -38,21 +38,21 @@ public:
     virtual void on_leaving() = 0;
 };
 
-class Endpoint::Impl final : public io::HostListener {
+class Endpoint::Impl final : public host::HostListener {
 public:
     // Timeouts for leaving (excluding a hand-over) and for the final telemetry export. Together they fit in the 2 s
     // that shutdown() promises.
     static constexpr base::Duration kLeaveLimit = base::Duration(std::chrono::milliseconds(1450));
     static constexpr base::Duration kExportLimit = base::Duration(std::chrono::milliseconds(500));
 
-    static base::Result<std::unique_ptr<Impl>> start(io::Runtime& runtime, const io::HostConfig& config,
+    static base::Result<std::unique_ptr<Impl>> start(io::Runtime& runtime, const host::HostConfig& config,
                                                      const base::SecretKey& key);
 
     void on_event(stack::Event& event) override;
     void on_health(const telemetry::HealthNews& news) override;
     void on_moved() override;
 
-    io::Host& host() { return *host_; }
+    host::Host& host() { return *host_; }
     stack::Stack& stack() { return host_->stack(); }
     io::Runtime& runtime() const { return runtime_; }
     base::TimePoint now() const { return runtime_.now(); }
@@ -68,7 +68,7 @@ public:
     void set_tap(std::unique_ptr<EventTap> tap) { tap_ = std::move(tap); }
     EventTap* tap() { return tap_.get(); }
     // Must be the telemetry that the host was started with.
-    void set_telemetry(std::unique_ptr<io::NodeTelemetry> telemetry) { telemetry_ = std::move(telemetry); }
+    void set_telemetry(std::unique_ptr<host::NodeTelemetry> telemetry) { telemetry_ = std::move(telemetry); }
 
     Status serve(std::string_view alpn, Protocol& protocol);
     Result<Connection> connect(std::string_view ticket, std::string_view alpn, Protocol& protocol);
@@ -106,8 +106,8 @@ private:
     io::Runtime& runtime_;
     std::vector<std::string> alpns_;
     Endpoint* self_ = nullptr;
-    std::unique_ptr<io::NodeTelemetry> telemetry_;
-    std::unique_ptr<io::Host> host_;
+    std::unique_ptr<host::NodeTelemetry> telemetry_;
+    std::unique_ptr<host::Host> host_;
     std::unique_ptr<EventTap> tap_;  // Destroyed before the host, which it uses.
     std::map<std::string, Protocol*, std::less<>> served_;
     std::map<quic::ConnectionRef, Protocol*> connections_;

@@ -60,14 +60,14 @@ tl::unexpected<JoinError> token_is_refused(const wire::TicketAnswer& answer, con
 }
 
 // Requests a ticket from the issuer until it answers or the timeout expires.
-class Applicant final : private io::HostListener {
+class Applicant final : private host::HostListener {
 public:
     tl::expected<wire::SignedTicket, JoinError> run(const NodeOptions& options, const wire::JoinToken& token,
                                                     const base::SecretKey& key) {
         const wire::Invitation& invitation = token.invitation.value;
         runtime_.log().set_filter(*telemetry::Filter::parse("off"));
         const auto config = config_of(options, token, key);
-        auto host = config ? io::Host::start(runtime_, *config, key, *this) : tl::unexpected(config.error());
+        auto host = config ? host::Host::start(runtime_, *config, key, *this) : tl::unexpected(config.error());
         if (!host) return join_fails(host.error());
         host_ = std::move(*host);
         const bool has_expired = admission::has_expired(invitation.expires_unix_s, runtime_.wall_now());
@@ -87,8 +87,8 @@ public:
     }
 
 private:
-    base::Result<io::HostConfig> config_of(const NodeOptions& options, const wire::JoinToken& token,
-                                           const base::SecretKey& key) {
+    base::Result<host::HostConfig> config_of(const NodeOptions& options, const wire::JoinToken& token,
+                                             const base::SecretKey& key) {
         auto config = host_config(options, runtime_.wall_now().unix_ms);
         if (!config) return config;
         config->serve_relay = false;
@@ -117,13 +117,13 @@ private:
         for (const stack::SeedRow& seed : host_->stack().seeds(runtime_.now()))
             if (seed.state == stack::SeedState::wrong_key) return ": another node answers at its address";
         std::string text = ": it may be off, or out of reach from here";
-        for (const io::RelayRow& relay : host_->relays().rows())
+        for (const host::RelayRow& relay : host_->relays().rows())
             if (!relay.error.empty()) return text + " (relay " + relay.url.text + ": " + relay.error + ")";
         return text;
     }
 
     io::Runtime runtime_;
-    std::unique_ptr<io::Host> host_;
+    std::unique_ptr<host::Host> host_;
 };
 
 // Whether this node needs a new token to rejoin its mesh.
@@ -132,7 +132,7 @@ bool is_shut_out(const fs::path& data_dir, const wire::SignedTicket& ticket) {
         static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1))};
     if (admission::has_expired(admission::lapses_unix_s(ticket.value), now)) return true;
     const auto stored = services::decode_stored_records(
-        stack::read_stored(io::DirectoryFiles(data_dir), services::kRecordsStore).value_or(base::Bytes()));
+        stack::read_stored(host::DirectoryFiles(data_dir), services::kRecordsStore).value_or(base::Bytes()));
     admission::Records records;
     for (const auto& [learned, envelope] : stored.value_or(services::StoredRecords{}))
         if (auto record = wire::read_record(envelope)) (void)records.add(std::move(*record), learned, now);
@@ -159,7 +159,7 @@ base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvi
 tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const wire::JoinToken& token) {
     const fs::path& path = given.data_dir;
     const wire::Invitation& invitation = token.invitation.value;
-    const auto kept = io::read_ticket_file(path / stack::kTicketFile);
+    const auto kept = host::read_ticket_file(path / stack::kTicketFile);
     const bool is_this_token =
         kept && kept->value.issuance && kept->value.issuance->invitation == wire::first_eight(invitation.key.view());
     const bool is_this_node = kept && kept->value.mesh == invitation.mesh && kept->authority == invitation.authority &&
@@ -168,7 +168,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     auto options = options_by(given, token.invitation);
     if (!options) return join_fails(options.error());
     std::optional<DataDirDraft> draft(path);
-    const auto data_dir = io::DataDir::open(path);
+    const auto data_dir = host::DataDir::open(path);
     // Another process uses the directory.
     if (!data_dir && data_dir.error().code == base::ErrorCode::busy) draft->keep();
     const auto key = data_dir ? data_dir->load_or_mint_key() : tl::unexpected(data_dir.error());
@@ -181,7 +181,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     if (ticket || ticket.error().fault == JoinFault::no_answer) draft->keep();
     draft.reset();  // While the directory is locked.
     if (!ticket) return tl::unexpected(ticket.error());
-    if (const auto written = io::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
+    if (const auto written = host::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
         return join_fails(written.error());
     return Joined{Joined::When::now, std::move(*options), *key};
 }
@@ -221,7 +221,7 @@ bool is_inhabited(const fs::path& data_dir) {
 }
 
 base::Error lives_there(const fs::path& data_dir) {
-    const auto ticket = io::read_ticket_file(data_dir / stack::kTicketFile);
+    const auto ticket = host::read_ticket_file(data_dir / stack::kTicketFile);
     return {base::ErrorCode::busy,
             io::file_subject("data directory", data_dir) + ": a node" +
                 (ticket ? " of mesh " + ticket->value.mesh : "") +

@@ -90,7 +90,7 @@ services::CallResult load_result(const ProducerReport& report) {
 }  // namespace
 
 void MeshPart::start_load(const services::Call& call, const services::Reply& reply) {
-    const io::ClientId client{call.client()};
+    const host::ClientId client{call.client()};
     if (loads_.contains(client)) return reply(base::fail(base::ErrorCode::busy, "this caller runs a load already"));
     auto load = Producer::start(
         *node_, to_options(call),
@@ -103,7 +103,7 @@ void MeshPart::start_load(const services::Call& call, const services::Reply& rep
     loads_.emplace(client, std::move(*load));
 }
 
-void MeshPart::stop_load(io::ClientId client) {
+void MeshPart::stop_load(host::ClientId client) {
     loads_.erase(client);
 }
 

@@ -15,7 +15,7 @@
 
 namespace grapevine {
 
-MeshPart::MeshPart(io::Host& host, const NodeOptions& options, std::optional<io::DataDir> data_dir)
+MeshPart::MeshPart(host::Host& host, const NodeOptions& options, std::optional<host::DataDir> data_dir)
     : host_(host),
       mesh_(options.mesh),
       type_(options.type),
@@ -30,11 +30,11 @@ MeshPart::~MeshPart() {
     gate_->close();
     events().wait_for_disk();  // While the data directory is still locked.
     if (!data_dir_) return;
-    if (const auto dir = io::registry_dir()) io::NodeRegistry(*dir).remove(record_);
+    if (const auto dir = host::registry_dir()) host::NodeRegistry(*dir).remove(record_);
 }
 
-io::NodeRecord MeshPart::make_record() const {
-    io::NodeRecord record;
+host::NodeRecord MeshPart::make_record() const {
+    host::NodeRecord record;
     record.name = host_.stack().node().own_name();
     record.id = host_.stack().id().hex();
     record.mesh = mesh_;
@@ -60,10 +60,10 @@ void MeshPart::publish() {
     upkeep_.emplace(host_.runtime(), [this] { stay_published(); });
 }
 
-io::NodeControl& MeshPart::control() {
+host::NodeControl& MeshPart::control() {
     if (control_) return *control_;
-    io::LoadRunner& loads = *this;
-    control_ = std::make_unique<io::NodeControl>(host_, make_record(), loads, [this] { request_stop(); });
+    host::LoadRunner& loads = *this;
+    control_ = std::make_unique<host::NodeControl>(host_, make_record(), loads, [this] { request_stop(); });
     if (allows_faults_) control_->allow_faults();
     return *control_;
 }
@@ -73,9 +73,9 @@ base::Status MeshPart::write_records() {
     if (!data_dir_->has_record()) {
         if (auto written = data_dir_->write_record(record_); !written) return written;
     }
-    const auto dir = io::registry_dir();
+    const auto dir = host::registry_dir();
     if (!dir) return tl::unexpected(dir.error());
-    const io::NodeRegistry registry(*dir);
+    const host::NodeRegistry registry(*dir);
     auto kept = is_registered_ ? registry.keep(record_) : registry.add(record_);
     is_registered_ = is_registered_ || kept.has_value();
     return kept;
@@ -105,7 +105,7 @@ void MeshPart::refresh_record() {
     published_at_ = host_.addrs();
     if (control_) control_->set_record(record_);
     auto status = data_dir_->write_record(record_);
-    if (const auto dir = io::registry_dir(); dir && status) status = io::NodeRegistry(*dir).add(record_);
+    if (const auto dir = host::registry_dir(); dir && status) status = host::NodeRegistry(*dir).add(record_);
     if (!status) host_.runtime().log().write(io::LogLevel::warn, "registry", "%s", status.error().message.c_str());
 }
 

@@ -29,11 +29,11 @@
 
 namespace grapevine {
 
-class MeshPart final : public EventTap, private io::LoadRunner {
+class MeshPart final : public EventTap, private host::LoadRunner {
 public:
     using PingDone = std::function<void(Result<std::chrono::nanoseconds>)>;
 
-    MeshPart(io::Host& host, const NodeOptions& options, std::optional<io::DataDir> data_dir);
+    MeshPart(host::Host& host, const NodeOptions& options, std::optional<host::DataDir> data_dir);
     ~MeshPart() override;
 
     // Registers the node on this machine, and recreates its files if they are removed. Failures, such as a full disk,
@@ -43,7 +43,7 @@ public:
     void on_event(stack::Event& event) override;
     void on_leaving() override;
     // Starts the discovery mechanisms enabled in `config`.
-    void start_discovery(const base::SecretKey& key, const io::DiscoveryConfig& config) {
+    void start_discovery(const base::SecretKey& key, const host::DiscoveryConfig& config) {
         discovery_.emplace(host_, key, config);
     }
     // With a data directory only.
@@ -71,7 +71,7 @@ public:
     // Owned here, and by handles and answerers, which may outlive the node.
     [[nodiscard]] const std::shared_ptr<NodeGate>& gate() const { return gate_; }
     [[nodiscard]] io::Runtime& runtime() const { return host_.runtime(); }
-    [[nodiscard]] io::NodeControl& control();
+    [[nodiscard]] host::NodeControl& control();
     void ping(std::string_view name, PingDone done);
 
     // mesh_delivery.cpp
@@ -83,7 +83,7 @@ public:
     Status serve(const std::string& name, Handler handler, const ServiceOptions& options);
 
     // mesh_events.cpp
-    [[nodiscard]] io::EventDesk& events() const { return host_.events(); }
+    [[nodiscard]] host::EventDesk& events() const { return host_.events(); }
     [[nodiscard]] std::weak_ptr<MeshPart*> weak() const { return self_; }
     void await_publish_room();
 
@@ -101,7 +101,7 @@ private:
     void tell(std::string_view name, const Callback& callback, Arguments&&... arguments) {
         if (callback) run_user_code(host_.runtime(), name, [&] { callback(std::forward<Arguments>(arguments)...); });
     }
-    io::NodeRecord make_record() const;
+    host::NodeRecord make_record() const;
     void refresh_record();
     base::Status write_records();
     void stay_published();
@@ -132,26 +132,26 @@ private:
     void take_fabric(const stack::FabricReport& report);
     // mesh_loads.cpp
     void start_load(const services::Call& call, const services::Reply& reply) override;
-    void stop_load(io::ClientId client) override;
+    void stop_load(host::ClientId client) override;
 
-    io::Host& host_;
+    host::Host& host_;
     std::string mesh_;
     std::string type_;
     bool allows_faults_;
     std::uint64_t started_unix_ms_;
-    std::optional<io::DataDir> data_dir_;
+    std::optional<host::DataDir> data_dir_;
     io::Task saving_;
     std::optional<stack::StateWriter> state_;
-    std::optional<io::Discovery> discovery_;
-    std::optional<io::DirectoryFiles> files_;  // Set if there is a data directory.
+    std::optional<host::Discovery> discovery_;
+    std::optional<host::DirectoryFiles> files_;  // Set if there is a data directory.
     services::AdmissionHealth admission_health_;
-    io::NodeRecord record_;
+    host::NodeRecord record_;
     std::vector<base::SocketAddr> published_at_;  // The record's addresses.
     bool is_registered_ = false;
-    std::unique_ptr<io::NodeControl> control_;  // Made on first use.
+    std::unique_ptr<host::NodeControl> control_;  // Made on first use.
     std::optional<io::Upkeep> upkeep_;
     Node* node_ = nullptr;
-    std::map<io::ClientId, std::unique_ptr<Producer>> loads_;  // At most one a client.
+    std::map<host::ClientId, std::unique_ptr<Producer>> loads_;  // At most one a client.
     Listeners listeners_;
     bool awaits_publish_room_ = false;
     std::map<stack::RequestId, PingDone> pings_;

@@ -92,9 +92,9 @@ Result<std::unique_ptr<Node>> start_in_free_dir(Loop& loop, NodeOptions options,
         return tl::unexpected(Error{Error::Code::invalid, "--data-dir: is required where HOME is not set"});
     for (int number = 1; number <= kDataDirsMax; ++number) {
         options.data_dir = state / options.mesh / (options.type + (number == 1 ? "" : "-" + std::to_string(number)));
-        if (io::data_dir_holder(options.data_dir)) continue;
+        if (host::data_dir_holder(options.data_dir)) continue;
         auto node = NodeStart(loop, options, before).run(announce);
-        if (node || !io::data_dir_holder(options.data_dir)) return node;
+        if (node || !host::data_dir_holder(options.data_dir)) return node;
     }
     return tl::unexpected(Error{Error::Code::busy, "--data-dir: all " + std::to_string(kDataDirsMax) + " under '" +
                                                        (state / options.mesh).string() + "' are in use"});
@@ -230,14 +230,14 @@ void forget_token_variable() {
 class TemporaryDataDir {
 public:
     base::Result<std::filesystem::path> make() {
-        const auto parent = io::registry_dir("ephemeral");
+        const auto parent = host::registry_dir("ephemeral");
         if (!parent) return parent;
         std::error_code ignored;
         for (const auto& other : std::filesystem::directory_iterator(*parent, ignored)) {
             const auto pid = static_cast<std::int64_t>(
                 base::parse_number("", other.path().filename().string(), 1, INT_MAX).value_or(1));
             const bool is_over = pid == io::process_id() || !io::process_exists(pid);
-            if (is_over && !io::data_dir_holder(other.path())) std::filesystem::remove_all(other.path(), ignored);
+            if (is_over && !host::data_dir_holder(other.path())) std::filesystem::remove_all(other.path(), ignored);
         }
         return path_ = *parent / std::to_string(io::process_id());
     }

@@ -182,7 +182,7 @@ base::Status Settings::read_admission(NodeOptions& options) const {
     options.authority = authorities.empty() ? "" : authorities.front();
     options.second_authority = authorities.size() < 2 ? "" : authorities.back();
     for (const std::string& file : at("ticket").items) {
-        const auto ticket = io::read_ticket_file(file);
+        const auto ticket = host::read_ticket_file(file);
         if (!ticket)
             return base::fail(ticket.error().code,
                               "--ticket: " + ticket.error().message + " (from " + at("ticket").origin + ")");

@@ -74,7 +74,7 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
     return config;
 }
 
-base::Status set_event_logs(io::HostConfig& config, const NodeOptions& options) {
+base::Status set_event_logs(host::HostConfig& config, const NodeOptions& options) {
     constexpr std::uint64_t kDiskRetentionBytes = 1U << 30U;
     const EventLogOptions& events = options.events;
     services::topics::Config& topics = config.stack.topics;
@@ -90,15 +90,15 @@ base::Status set_event_logs(io::HostConfig& config, const NodeOptions& options) 
 }
 
 // The seeds were parsed before.
-base::Result<io::DiscoveryConfig> discovery_config(const NodeOptions& options) {
-    io::DiscoveryConfig config{options.mesh, options.mdns ? io::Mdns::on : io::Mdns::off};
+base::Result<host::DiscoveryConfig> discovery_config(const NodeOptions& options) {
+    host::DiscoveryConfig config{options.mesh, options.mdns ? host::Mdns::on : host::Mdns::off};
     if (!options.dns_origin.empty()) {
         auto origin = wire::DnsName::parse(options.dns_origin);
         if (!origin) return tl::unexpected(origin.error());
         config.dns_origin = std::move(*origin);
     }
     if (!options.pkarr.empty()) {
-        auto place = io::parse_http_url(options.pkarr);
+        auto place = host::parse_http_url(options.pkarr);
         if (!place) return tl::unexpected(place.error());
         config.pkarr = std::move(*place);
     }
@@ -111,13 +111,13 @@ base::Result<io::DiscoveryConfig> discovery_config(const NodeOptions& options) {
     return config;
 }
 
-io::OtelEnvironment environment() {
-    return io::read_otel_environment([](const char* name) -> const char* { return std::getenv(name); });
+host::OtelEnvironment environment() {
+    return host::read_otel_environment([](const char* name) -> const char* { return std::getenv(name); });
 }
 
 }  // namespace
 
-base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms) {
+base::Result<host::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms) {
     auto mesh = mesh_config(options, started_unix_ms);
     if (!mesh) return tl::unexpected(mesh.error());
     auto bind = parse_all(options.bind, wire::parse_bind);
@@ -129,7 +129,7 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
         if (std::ranges::count(options.alpns, name) == 0 && (!swarm || swarm->hex() != name))
             return base::invalid("open '" + base::printable(name) + "': is neither one of the ALPNs nor a swarm");
     }
-    io::HostConfig config;
+    host::HostConfig config;
     if (const auto set = set_relays(config, options.relays, options.relay_ca.string()); !set)
         return tl::unexpected(set.error());
     config.serve_relay = options.serve_relay;
@@ -152,7 +152,7 @@ base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64
 NodeStart::NodeStart(Loop& loop, const NodeOptions& options, const std::optional<Before>& before)
     : loop_(loop),
       options_(options),
-      telemetry_(std::make_unique<io::NodeTelemetry>(loop.runtime(), environment(), options.clock_offset)),
+      telemetry_(std::make_unique<host::NodeTelemetry>(loop.runtime(), environment(), options.clock_offset)),
       recorder_(telemetry_->recorder()),
       root_(recorder_.begin_at(spans::kReady, before ? unix_ns(before->began) : recorder_.unix_ns())),
       steps_(recorder_, root_, before ? unix_ns(before->began) : recorder_.unix_ns()) {
@@ -179,14 +179,14 @@ Result<std::unique_ptr<Node>> NodeStart::run(const Announce& announce) {
     return finish(announce);
 }
 
-io::Host& NodeStart::host_of(Node& node) {
+host::Host& NodeStart::host_of(Node& node) {
     return node.impl().host();
 }
 
 Result<std::unique_ptr<Node>> NodeStart::finish(const Announce& announce) {
     telemetry::OpenSpan span = steps_.begin(spans::kAnnounced);
-    io::NodeTelemetry& telemetry = *telemetry_;
-    io::Host& host = impl_->host();
+    host::NodeTelemetry& telemetry = *telemetry_;
+    host::Host& host = impl_->host();
     const telemetry::Resource who = resource();
     describe_root();
     warn_if_open();
@@ -199,7 +199,7 @@ Result<std::unique_ptr<Node>> NodeStart::finish(const Announce& announce) {
     recorder_.end_at(std::move(root_), steps_.at());
     if (!announced)
         return tl::unexpected(Error{Error::Code::failed, "standard output: the ready line cannot be written"});
-    telemetry.start_export(who, [&host, &telemetry] { return io::collect_metrics(host, telemetry); });
+    telemetry.start_export(who, [&host, &telemetry] { return host::collect_metrics(host, telemetry); });
     host.touch();
     return node;
 }
@@ -216,7 +216,7 @@ base::Status NodeStart::open_identity() {
     telemetry::OpenSpan span = steps_.begin(minted ? spans::kIdentityMinted : spans::kIdentityLoaded);
     auto key = base::Result<base::SecretKey>(key_ ? *key_ : base::SecretKey::generate());
     if (!options_.data_dir.empty()) {
-        auto opened = io::DataDir::open(options_.data_dir);
+        auto opened = host::DataDir::open(options_.data_dir);
         if (!opened) return fail_step(std::move(span), opened.error());
         data_dir_ = std::move(*opened);
         key = data_dir_->load_or_mint_key();
@@ -233,7 +233,7 @@ base::Status NodeStart::create() {
     auto config = host_config(options_, telemetry_->clock().unix_ns() / 1'000'000);
     if (!config) return fail_step(std::move(span), config.error());
     if (const auto loaded = load_state(*config); !loaded) return fail_step(std::move(span), loaded.error());
-    if (options_.dumbpipe) io::speak_dumbpipe(*config);
+    if (options_.dumbpipe) host::speak_dumbpipe(*config);
     steps_.end(std::move(span));
     config->telemetry = telemetry_.get();
     config->boot = &steps_;
@@ -262,12 +262,12 @@ stack::AdmissionSettings NodeStart::admission_settings() const {
     return {options_.mesh, options_.type, options_.authority, options_.second_authority, options_.tickets};
 }
 
-base::Status NodeStart::load_state(io::HostConfig& config) {
+base::Status NodeStart::load_state(host::HostConfig& config) {
     io::Runtime& runtime = loop_.runtime();
     const auto warn = [&](const std::string& line) {
         runtime.log().write(io::LogLevel::warn, "node.state", "%s", line.c_str());
     };
-    io::DirectoryFiles files(options_.data_dir);
+    host::DirectoryFiles files(options_.data_dir);
     auto loaded =
         stack::load_state(key_->id(), admission_settings(), data_dir_ ? &files : nullptr, *config.stack.mesh, warn);
     if (!loaded) return tl::unexpected(loaded.error());

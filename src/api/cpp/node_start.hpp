@@ -22,7 +22,7 @@
 namespace grapevine {
 
 // Without admission. Errors name the option and the rule.
-base::Result<io::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms);
+base::Result<host::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms);
 
 class NodeStart {
 public:
@@ -45,7 +45,7 @@ public:
     // Call once. Fails with `busy` if another process holds the data directory.
     Result<std::unique_ptr<Node>> run(const Announce& announce);
     // Returns the host of a started node.
-    static io::Host& host_of(Node& node);
+    static host::Host& host_of(Node& node);
 
 private:
     base::Status open_identity();
@@ -54,7 +54,7 @@ private:
     Result<std::unique_ptr<Node>> finish(const Announce& announce);
     [[nodiscard]] std::uint64_t unix_ns(Instant instant) const;
     base::Status fail_step(telemetry::OpenSpan step, base::Error error);
-    base::Status load_state(io::HostConfig& config);
+    base::Status load_state(host::HostConfig& config);
     [[nodiscard]] stack::AdmissionSettings admission_settings() const;
     [[nodiscard]] telemetry::Resource resource() const;
     void describe_root();
@@ -62,11 +62,11 @@ private:
 
     Loop& loop_;
     const NodeOptions& options_;
-    std::unique_ptr<io::NodeTelemetry> telemetry_;
+    std::unique_ptr<host::NodeTelemetry> telemetry_;
     telemetry::Recorder& recorder_;
     telemetry::OpenSpan root_;
     telemetry::Steps steps_;
-    std::optional<io::DataDir> data_dir_;
+    std::optional<host::DataDir> data_dir_;
     std::optional<base::SecretKey> key_;
     stack::NetworkState former_;  // Saved by the previous incarnation.
     std::unique_ptr<Endpoint::Impl> impl_;

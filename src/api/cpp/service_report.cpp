@@ -19,7 +19,7 @@ ServiceReport::ServiceReport(io::Runtime& runtime, const io::ServiceManager::Env
     if (manager.is_present()) manager_ = std::move(manager);
 }
 
-void ServiceReport::begin(io::Host& host, Expects expects) {
+void ServiceReport::begin(host::Host& host, Expects expects) {
     if (!manager_) return;
     host_ = &host;
     expects_ = expects;
@@ -49,7 +49,7 @@ bool ServiceReport::is_in_mesh() const {
 }
 
 std::string ServiceReport::status() const {
-    return io::status_assignment(io::health_line(*host_));
+    return io::status_assignment(host::health_line(*host_));
 }
 
 // While the node is leaving, only watchdog keep-alives are sent.

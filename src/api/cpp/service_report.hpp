@@ -31,7 +31,7 @@ public:
 
     enum class Expects : std::uint8_t { nobody, peers };  // Whether the node has peers to join through.
     // Call once the node is listening. `host` must live until stopping().
-    void begin(io::Host& host, Expects expects);
+    void begin(host::Host& host, Expects expects);
     // Settings are being read again; reloaded() follows.
     void reloading();
     void reloaded();
@@ -46,7 +46,7 @@ private:
 
     io::Runtime& runtime_;
     std::optional<io::ServiceManager> manager_;
-    io::Host* host_ = nullptr;
+    host::Host* host_ = nullptr;
     Expects expects_ = Expects::nobody;
     base::TimePoint began_{};
     bool ready_ = false;  // The manager has taken "READY=1".

@@ -67,7 +67,7 @@ std::vector<Setting> discovery_settings() {
          "look up seeds given by id in this DNS zone, as in dns.iroh.link", services::check_by<wire::DnsName::parse>},
         {"pkarr", "--pkarr", "MESH_PKARR", one, "URL",
          "publish this node at this pkarr server, and look up seeds given by id",
-         services::check_by<io::parse_http_url>},
+         services::check_by<host::parse_http_url>},
         {"dht_bootstrap", "--dht-bootstrap", "MESH_DHT_BOOTSTRAP", many, "HOST:PORT",
          "publish this node in the BitTorrent DHT, through this bootstrap node, and look up seeds given by id",
          services::check_by<parse_host_port>}};

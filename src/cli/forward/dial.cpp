@@ -56,7 +56,7 @@ int run_dial(const cli::Parsed& parsed) {
     io::make_blocking(socket);
     // Each direction may block while the other goes on. The process ends without waiting for its input.
     // The thread shares the socket, and keeps it open after this function has returned.
-    const auto client = std::make_shared<io::ControlClient>(std::move(node->socket));
+    const auto client = std::make_shared<host::ControlClient>(std::move(node->socket));
     std::thread([client, input = socket] {
         if (const int error = copy_all(io::kStdin, input); error != 0)
             std::_Exit(cli::fail_with({base::ErrorCode::failed, "standard input: " + io::errno_text(error)}));

@@ -37,19 +37,19 @@ std::vector<cli::Flag> node_flags_without(std::initializer_list<std::string_view
 }
 
 // Writes the authority file last, so its presence means that setup is complete.
-base::Status make_first_node(const fs::path& data_dir, const fs::path& authority_file, const io::Authority& authority,
+base::Status make_first_node(const fs::path& data_dir, const fs::path& authority_file, const host::Authority& authority,
                              const std::string& type, wire::IssuerCertificate limits) {
-    const auto locked = io::DataDir::open(data_dir);
+    const auto locked = host::DataDir::open(data_dir);
     const auto key = locked ? locked->load_or_mint_key() : tl::unexpected(locked.error());
     if (!key) return tl::unexpected(key.error());
     limits.mesh = authority.mesh;
     limits.issuer = key->id();
     const auto certificate = wire::sign_certificate(authority.key, std::move(limits));
     if (!certificate) return tl::unexpected(certificate.error());
-    io::DirectoryFiles files(data_dir);
+    host::DirectoryFiles files(data_dir);
     if (auto done = stack::save_first_issuer(files, *key, *certificate, type, wall_now()); !done) return done;
     if (auto done = io::make_folder_of("authority file", authority_file); !done) return done;
-    return io::create_authority_file(authority_file, authority);
+    return host::create_authority_file(authority_file, authority);
 }
 
 void say_what_is_next(const Node& node, const fs::path& authority_file) {
@@ -62,7 +62,7 @@ void say_what_is_next(const Node& node, const fs::path& authority_file) {
 
 int run_init(const cli::Parsed& given) {
     const auto environment = [](const char* name) -> const char* { return std::getenv(name); };
-    const io::Authority authority{given.positionals[0], base::SecretKey::generate()};
+    const host::Authority authority{given.positionals[0], base::SecretKey::generate()};
     if (const auto name = wire::parse_name("MESH", authority.mesh); !name) return cli::fail_with(name.error());
     cli::Parsed parsed = given;
     parsed.values["--mesh"] = {authority.mesh};
@@ -74,7 +74,7 @@ int run_init(const cli::Parsed& given) {
     const fs::path data_dir =
         is_default("data_dir") ? cli::default_node_dir(environment) : fs::path(settings->at("data_dir").text());
     if (data_dir.empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
-    if (is_inhabited(data_dir) || io::data_dir_holder(data_dir)) return cli::fail_with(lives_there(data_dir));
+    if (is_inhabited(data_dir) || host::data_dir_holder(data_dir)) return cli::fail_with(lives_there(data_dir));
     const std::string type = is_default("type") ? std::string(kFirstType) : settings->at("type").text();
     parsed.values["--data-dir"] = {data_dir.string()};
     parsed.values["--type"] = {type};

@@ -14,9 +14,9 @@ base::Result<Respondent> connect_issuer(const cli::Parsed& parsed) {
     const auto nodes = parsed.has("--data-dir") ? base::invalid("") : asked_nodes(parsed);
     const auto timeout = query_timeout(parsed);
     if (!nodes || !timeout) return connect_any(parsed);
-    const auto is_of_first_mesh = [&](const io::NodeRecord& node) { return node.mesh == nodes->front().mesh; };
-    for (const io::NodeRecord& node :
-         std::ranges::all_of(*nodes, is_of_first_mesh) ? *nodes : std::vector<io::NodeRecord>())
+    const auto is_of_first_mesh = [&](const host::NodeRecord& node) { return node.mesh == nodes->front().mesh; };
+    for (const host::NodeRecord& node :
+         std::ranges::all_of(*nodes, is_of_first_mesh) ? *nodes : std::vector<host::NodeRecord>())
         if (std::error_code ignored;
             std::filesystem::exists(std::filesystem::path(node.data_dir) / services::kCertificateStore, ignored))
             return connect_to(node.data_dir, *timeout);

@@ -67,7 +67,7 @@ base::Result<std::uint64_t> since_of(const cli::Parsed& parsed) {
         "'now' to keep all that it has admitted");
 }
 
-base::Result<RemovalPlan> plan_removal(const io::Authority& authority, const KnownMember& member) {
+base::Result<RemovalPlan> plan_removal(const host::Authority& authority, const KnownMember& member) {
     const wire::AdmissionTicket& ticket = member.ticket;
     const base::WallTime wall = wall_now();
     const wire::Removal removal{ticket.node, std::max(wall.unix_ms, ticket.admitted_unix_ms())};
@@ -133,7 +133,7 @@ wire::IssuerCertificate limits_of(const KnownMember& issuer, const std::vector<K
     return limits;
 }
 
-base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const io::Authority& authority,
+base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const host::Authority& authority,
                                           const KnownMember& issuer) {
     const auto since = since_of(parsed);
     const auto known = since ? node.ask(R"({"op":"members","signed":true})") : tl::unexpected(since.error());

@@ -74,7 +74,7 @@ int run_give(const cli::Parsed& parsed) {
     for (const std::string& word : parsed.positionals) {
         const auto given = read_signed_argument(word);
         if (!given) return cli::fail_with(given.error());
-        if (std::holds_alternative<io::Authority>(*given)) {
+        if (std::holds_alternative<host::Authority>(*given)) {
             return cli::fail_usage("'" + base::printable(word) +
                                    "' is an authority's secret, which no node may have; give a ticket or a record");
         }

@@ -21,7 +21,7 @@ using boost::json::object;
 
 constexpr base::Duration kTellTimeout = std::chrono::seconds(10);
 
-base::Result<object> ask_record(const io::NodeRecord& node, const object& request) {
+base::Result<object> ask_record(const host::NodeRecord& node, const object& request) {
     auto reply = ask(connect_to(node.data_dir, kTellTimeout), boost::json::serialize(request));
     return reply ? base::Result<object>(std::move(reply->value)) : tl::unexpected(reply.error());
 }

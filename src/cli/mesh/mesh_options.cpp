@@ -39,10 +39,10 @@ base::Result<std::uint64_t> expiry_of(const cli::Parsed& parsed, base::WallTime 
     return until;
 }
 
-base::Result<io::Authority> authority_of(const cli::Parsed& parsed) {
+base::Result<host::Authority> authority_of(const cli::Parsed& parsed) {
     if (!parsed.has("--authority"))
         return base::invalid("--authority: is required: the file that 'grapevine mesh create' wrote");
-    auto authority = io::read_authority_file(parsed.text("--authority"));
+    auto authority = host::read_authority_file(parsed.text("--authority"));
     if (authority && parsed.has("--mesh")) authority->mesh = parsed.text("--mesh");
     return authority;
 }
@@ -101,22 +101,22 @@ base::Result<base::EndpointId> parse_authority_id(std::string_view flag, const s
         return base::invalid(std::string(flag) + ": '" + base::printable(text) +
                              "' is neither an authority's id nor its file");
     }
-    const auto authority = io::read_authority_file(text);
+    const auto authority = host::read_authority_file(text);
     if (!authority) return tl::unexpected(authority.error());
     return authority->key.id();
 }
 
 namespace {
 
-base::Result<io::Authority> load_or_create_authority(const std::filesystem::path& path, const std::string& mesh) {
-    auto authority = io::read_authority_file(path);
+base::Result<host::Authority> load_or_create_authority(const std::filesystem::path& path, const std::string& mesh) {
+    auto authority = host::read_authority_file(path);
     if (authority || authority.error().code != base::ErrorCode::not_found) return authority;
-    io::Authority fresh{mesh, base::SecretKey::generate()};
-    if (const auto made = io::create_authority_file(path, fresh); !made) return tl::unexpected(made.error());
+    host::Authority fresh{mesh, base::SecretKey::generate()};
+    if (const auto made = host::create_authority_file(path, fresh); !made) return tl::unexpected(made.error());
     return fresh;
 }
 
-base::Result<std::filesystem::path> admit_data_dir(const io::Authority& authority, const std::filesystem::path& dir,
+base::Result<std::filesystem::path> admit_data_dir(const host::Authority& authority, const std::filesystem::path& dir,
                                                    wire::AdmissionUse use) {
     if (const auto made = io::make_private_dir("data directory", dir); !made) return tl::unexpected(made.error());
     const auto key = io::load_or_mint_key(dir / "key");
@@ -132,7 +132,7 @@ base::Result<std::filesystem::path> admit_data_dir(const io::Authority& authorit
     if (!made) return tl::unexpected(made.error());
     const bool member = use == wire::AdmissionUse::member;
     const std::filesystem::path file = dir / (member ? "admission" : "visit-" + authority.mesh);
-    if (const auto written = io::write_ticket_file(file, *made); !written) return tl::unexpected(written.error());
+    if (const auto written = host::write_ticket_file(file, *made); !written) return tl::unexpected(written.error());
     return file;
 }
 

@@ -29,7 +29,7 @@ base::Result<std::uint64_t> expiry_of(const cli::Parsed& parsed, base::WallTime 
 
 // The authority in the file of --authority, for the mesh of --mesh if that is given.
 inline constexpr cli::Flag kAuthorityFlag{"--authority", cli::Arity::one, "FILE", "the mesh's authority; required"};
-base::Result<io::Authority> authority_of(const cli::Parsed& parsed);
+base::Result<host::Authority> authority_of(const cli::Parsed& parsed);
 
 // --publish, --subscribe and --keep.
 std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed);

@@ -72,7 +72,7 @@ Holding standing_of(const SignedArgument& shown, const Against& against, const c
         return admission::has_expired(record->value.expires_unix_s, wall_now())
                    ? Holding{"expired", "it has expired", kDoesNotHold}
                    : standing_of(record->authority, record->value.mesh, against, parsed);
-    const auto& authority = std::get<io::Authority>(shown);
+    const auto& authority = std::get<host::Authority>(shown);
     return standing_of(authority.key.id(), authority.mesh, against, parsed);
 }
 
@@ -110,7 +110,7 @@ object json_of(const wire::SignedRecord& record) {
     return out;
 }
 
-object json_of(const io::Authority& authority) {
+object json_of(const host::Authority& authority) {
     return {{"kind", "authority"}, {"mesh", authority.mesh}, {"authority", authority.key.id().hex()}};
 }
 
@@ -127,13 +127,13 @@ std::string as_json(const SignedArgument& shown, const Holding& standing) {
 std::vector<admission::TextRow> rows_of(const SignedArgument& shown) {
     if (const auto* ticket = std::get_if<wire::SignedTicket>(&shown)) return admission::describe(*ticket, wall_now());
     if (const auto* record = std::get_if<wire::SignedRecord>(&shown)) return rows_of(*record);
-    const auto& authority = std::get<io::Authority>(shown);
+    const auto& authority = std::get<host::Authority>(shown);
     return {{"mesh", authority.mesh}, {"authority", authority.key.id().hex()}};
 }
 
 std::string as_lines(const SignedArgument& shown, const Holding& standing) {
     std::vector<admission::TextRow> rows = rows_of(shown);
-    if (!std::holds_alternative<io::Authority>(shown) || !standing.cause.empty())
+    if (!std::holds_alternative<host::Authority>(shown) || !standing.cause.empty())
         rows.push_back({"holds", standing.cause.empty() ? "yes" : "no: " + standing.text});
     std::size_t width = 0;
     for (const admission::TextRow& row : rows)

@@ -31,9 +31,9 @@ int run_create(const cli::Parsed& parsed) {
                                "' is not a name: at most 63 of a-z, 0-9 and '-', not beginning with '-'");
     }
     const fs::path file = fs::path(parsed.text("--out", ".")) / (mesh + ".authority");
-    const io::Authority authority{mesh, base::SecretKey::generate()};
+    const host::Authority authority{mesh, base::SecretKey::generate()};
     if (const auto made = io::make_folder_of("authority file", file); !made) return cli::fail_with(made.error());
-    if (const auto made = io::create_authority_file(file, authority); !made) return cli::fail_with(made.error());
+    if (const auto made = host::create_authority_file(file, authority); !made) return cli::fail_with(made.error());
     const std::string id = authority.key.id().hex();
     object line{{"authority", id}, {"mesh", mesh}, {"file", cli::json_text(file.string())}};
     return print(parsed.has("--json") ? cli::json_line(line) : id + "\n");
@@ -79,7 +79,7 @@ int run_admit(const cli::Parsed& parsed) {
     if (parsed.has("--out")) {
         if (const auto made = io::make_folder_of("ticket file", parsed.text("--out")); !made)
             return cli::fail_with(made.error());
-        if (const auto written = io::write_ticket_file(parsed.text("--out"), *ticket); !written)
+        if (const auto written = host::write_ticket_file(parsed.text("--out"), *ticket); !written)
             return cli::fail_with(written.error());
     }
     if (parsed.has("--to")) {

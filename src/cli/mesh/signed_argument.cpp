@@ -56,7 +56,7 @@ base::Result<SignedArgument> read_signed_argument(const std::string& word) {
     if (source->text.starts_with("admit")) return parsed(*source, wire::parse_admission_text);
     if (source->text.starts_with("record")) return parsed(*source, wire::parse_record_text);
     if (source->is_file && source->text.starts_with("grapevine auth")) {
-        auto authority = io::read_authority_file(word);
+        auto authority = host::read_authority_file(word);
         return authority ? base::Result<SignedArgument>(std::move(*authority)) : tl::unexpected(authority.error());
     }
     return base::invalid(source->subject +

@@ -16,7 +16,7 @@
 
 namespace grapevine::apps {
 
-using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRecord, io::Authority>;
+using SignedArgument = std::variant<wire::SignedTicket, wire::SignedRecord, host::Authority>;
 
 // `word` is a ticket or a record, a file that contains one, an authority's file, or "-" for stdin.
 base::Result<SignedArgument> read_signed_argument(const std::string& word);

@@ -56,11 +56,11 @@ bool is_healthy(const object& directory) {
 
 // Detects split meshes by comparing each healthy node with the first of its mesh.
 boost::json::array apart(const std::vector<DirectoryAnswer>& answers) {
-    std::map<std::string, std::pair<const io::NodeRecord*, std::set<std::string>>> first;
+    std::map<std::string, std::pair<const host::NodeRecord*, std::set<std::string>>> first;
     std::map<std::string, object> parts;
     for (const DirectoryAnswer& answer : answers) {
         if (!answer.directory || !is_healthy(*answer.directory)) continue;
-        const io::NodeRecord& node = answer.node;
+        const host::NodeRecord& node = answer.node;
         const auto [at, is_first] = first.try_emplace(node.mesh, &node, std::set<std::string>());
         if (is_first) {
             at->second.second = known_by(answer);
@@ -80,10 +80,10 @@ boost::json::array apart(const std::vector<DirectoryAnswer>& answers) {
 
 }  // namespace
 
-DirectoryRound::DirectoryRound(io::Runtime& runtime, std::vector<io::NodeRecord> nodes, base::Duration timeout,
+DirectoryRound::DirectoryRound(io::Runtime& runtime, std::vector<host::NodeRecord> nodes, base::Duration timeout,
                                Done done)
     : runtime_(runtime), timeout_(timeout), done_(std::move(done)), open_(nodes.size()) {
-    for (io::NodeRecord& node : nodes)
+    for (host::NodeRecord& node : nodes)
         answers_.push_back({std::move(node), tl::unexpected(base::Error{base::ErrorCode::busy, "does not answer"})});
     end_after(timeout_);
     for (std::size_t i = 0; i < answers_.size(); ++i)

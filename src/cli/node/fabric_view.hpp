@@ -24,7 +24,7 @@
 namespace grapevine::apps {
 
 struct DirectoryAnswer {
-    io::NodeRecord node;
+    host::NodeRecord node;
     base::Result<boost::json::object> directory;  // {"op":"ls"}, or why there is none.
 };
 
@@ -34,7 +34,7 @@ public:
     // In the order of `nodes`. Called once, and may destroy the round.
     using Done = std::function<void(std::vector<DirectoryAnswer> answers)>;
 
-    DirectoryRound(io::Runtime& runtime, std::vector<io::NodeRecord> nodes, base::Duration timeout, Done done);
+    DirectoryRound(io::Runtime& runtime, std::vector<host::NodeRecord> nodes, base::Duration timeout, Done done);
     DirectoryRound(const DirectoryRound&) = delete;
     DirectoryRound& operator=(const DirectoryRound&) = delete;
 
@@ -47,7 +47,7 @@ private:
     base::Duration timeout_;
     Done done_;
     std::vector<DirectoryAnswer> answers_;
-    std::list<io::ControlStream> asks_;
+    std::list<host::ControlStream> asks_;
     std::size_t open_ = 0;
     bool heard_ = false;
     io::Task end_;

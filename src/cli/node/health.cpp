@@ -44,8 +44,8 @@ std::string state_of(const Patient& patient) {
 }
 
 // A crashed node cannot answer, so ask the `grapevine up` that started it.
-void add_crashed(const io::SupervisorRecord& supervisor, base::Duration timeout, std::vector<Patient>& patients) {
-    auto client = io::ControlClient::connect(supervisor.run_dir, timeout, io::ControlPeer::supervisor);
+void add_crashed(const host::SupervisorRecord& supervisor, base::Duration timeout, std::vector<Patient>& patients) {
+    auto client = host::ControlClient::connect(supervisor.run_dir, timeout, io::ControlPeer::supervisor);
     const auto line =
         client ? client->ask(kAskSupervisor, timeout) : base::Result<std::string>(tl::unexpected(client.error()));
     const auto answer =
@@ -56,7 +56,7 @@ void add_crashed(const io::SupervisorRecord& supervisor, base::Duration timeout,
     }
     for_each_row(*answer, "nodes", [&](const object& node) {
         const std::string how = text_in(node, "how");
-        if (text_in(node, "state") == "ended" && !base::string_member(node, "asked") && !io::ended_in_order(how)) {
+        if (text_in(node, "state") == "ended" && !base::string_member(node, "asked") && !host::ended_in_order(how)) {
             const std::string text = "its process has ended: " + how;
             patients.push_back({text_in(node, "name"),
                                 {},
@@ -87,10 +87,10 @@ base::Result<std::vector<Patient>> ask_all(const cli::Parsed& parsed, base::Dura
     }
     const auto running = running_nodes();
     if (!running) return tl::unexpected(running.error());
-    for (const io::NodeRecord& node : *running)
+    for (const host::NodeRecord& node : *running)
         ask(node.name, connect_to(node.data_dir, timeout));
-    if (const auto supervisors = io::SupervisorRegistry::open())
-        for (const io::SupervisorRecord& supervisor : supervisors->list())
+    if (const auto supervisors = host::SupervisorRegistry::open())
+        for (const host::SupervisorRecord& supervisor : supervisors->list())
             add_crashed(supervisor, std::min(timeout, kSupervisorAnswers), patients);
     if (patients.empty())
         return base::fail(base::ErrorCode::not_found, "health: no node of this user runs on this machine");

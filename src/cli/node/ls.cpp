@@ -142,9 +142,9 @@ private:
     enum class Form : std::uint8_t { table, words, json };  // The table is drawn in place.
     // The node whose events are followed for one mesh.
     struct Observer {
-        io::NodeRecord node;
+        host::NodeRecord node;
         enum class State : std::uint8_t { opening, open, lost } state = State::opening;
-        std::unique_ptr<io::NodeFollower> follower;
+        std::unique_ptr<host::NodeFollower> follower;
     };
 
     void end(int code) {
@@ -175,28 +175,28 @@ private:
             losses_[item.second.node.id] += lost ? 1 : 0;
             return lost;
         });
-        std::map<std::string, const io::NodeRecord*> best;
-        const auto rank = [this](const io::NodeRecord& node) {
+        std::map<std::string, const host::NodeRecord*> best;
+        const auto rank = [this](const host::NodeRecord& node) {
             return std::pair(losses_[node.id], node.type == kObserverType);
         };
-        for (const io::NodeRecord& node : nodes_) {
-            const io::NodeRecord*& chosen = best[node.mesh];
+        for (const host::NodeRecord& node : nodes_) {
+            const host::NodeRecord*& chosen = best[node.mesh];
             if (chosen == nullptr || rank(node) < rank(*chosen)) chosen = &node;
         }
         for (const auto& [mesh, node] : best)
             if (!observers_.contains(mesh)) listen_to(*node);
     }
 
-    void listen_to(const io::NodeRecord& node) {
+    void listen_to(const host::NodeRecord& node) {
         Observer& observer = observers_[node.mesh];
         observer.node = node;
         const auto state = [&observer](Observer::State now) { observer.state = now; };
-        observer.follower = std::make_unique<io::NodeFollower>(
+        observer.follower = std::make_unique<host::NodeFollower>(
             runtime_, node.data_dir,
-            io::NodeFollower::Handlers{[state] { state(Observer::State::open); },
-                                       [this, &observer](const object& event) { take(observer.node, event); },
-                                       [](io::NodeFollower::Query, std::string_view) {},
-                                       [state](const base::Error&) { state(Observer::State::lost); }});
+            host::NodeFollower::Handlers{[state] { state(Observer::State::open); },
+                                         [this, &observer](const object& event) { take(observer.node, event); },
+                                         [](host::NodeFollower::Query, std::string_view) {},
+                                         [state](const base::Error&) { state(Observer::State::lost); }});
     }
 
     // All observers must be subscribed before the first table is requested, so that no later event is missed.
@@ -250,7 +250,7 @@ private:
         screen_.draw(lines);
     }
 
-    void take(const io::NodeRecord& from, const object& event) {
+    void take(const host::NodeRecord& from, const object& event) {
         const std::string id = text_in(event, "id");
         if (const std::string name = text_in(event, "name"); !name.empty() && !id.empty()) names_[id] = name;
         std::string line;
@@ -286,7 +286,7 @@ private:
     Screen screen_;
     int code_ = 0;
     bool shown_ = false;
-    std::vector<io::NodeRecord> nodes_;
+    std::vector<host::NodeRecord> nodes_;
     std::map<std::string, std::string> names_;   // By id. Departed nodes keep their entries.
     std::map<std::string, std::size_t> losses_;  // By id.
     std::map<std::string, Observer> observers_;  // By mesh.

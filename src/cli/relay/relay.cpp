@@ -29,7 +29,7 @@ constexpr std::size_t kUrlsMax = 16;
 // How long a client may take to read that the relay restarts.
 constexpr base::Duration kRestartPatience = std::chrono::seconds(2);
 
-base::Status read_addresses(const cli::Parsed& parsed, io::RelayHostConfig& config) {
+base::Status read_addresses(const cli::Parsed& parsed, host::RelayHostConfig& config) {
     std::vector<std::string> listen = parsed.list("--listen");
     if (listen.empty()) listen.emplace_back(kRelayListen);
     if (listen.size() > kListensMax) return base::invalid("--listen: at most " + std::to_string(kListensMax));
@@ -48,7 +48,7 @@ base::Status read_addresses(const cli::Parsed& parsed, io::RelayHostConfig& conf
     return {};
 }
 
-base::Status read_tls(const cli::Parsed& parsed, io::RelayHostConfig& config) {
+base::Status read_tls(const cli::Parsed& parsed, host::RelayHostConfig& config) {
     if (parsed.has("--tls-cert") != parsed.has("--tls-key"))
         return base::invalid(parsed.has("--tls-cert") ? "--tls-cert: needs --tls-key" : "--tls-key: needs --tls-cert");
     config.certificate_file = parsed.text("--tls-cert");
@@ -81,8 +81,8 @@ base::Status read_limits(const cli::Parsed& parsed, relay::RelayServerConfig& se
     return {};
 }
 
-base::Result<io::RelayHostConfig> read_options(const cli::Parsed& parsed) {
-    io::RelayHostConfig config;
+base::Result<host::RelayHostConfig> read_options(const cli::Parsed& parsed) {
+    host::RelayHostConfig config;
     if (const auto status = read_addresses(parsed, config); !status) return tl::unexpected(status.error());
     if (const auto status = read_tls(parsed, config); !status) return tl::unexpected(status.error());
     if (const auto status = read_limits(parsed, config.server); !status) return tl::unexpected(status.error());
@@ -99,7 +99,7 @@ std::string scheme_of(const cli::Parsed& parsed) {
 }
 
 // Nodes that learn of a relay from peers use it only if the relay knows its own URL.
-void name_by_addresses(const cli::Parsed& parsed, io::RelayHost& host) {
+void name_by_addresses(const cli::Parsed& parsed, host::RelayHost& host) {
     if (parsed.has("--url")) return;
     std::vector<wire::RelayUrl> urls;
     for (const base::SocketAddr& address : io::local_addrs(host.bound(), io::interface_addrs()))
@@ -108,7 +108,7 @@ void name_by_addresses(const cli::Parsed& parsed, io::RelayHost& host) {
 }
 
 // Serves QUIC address discovery on its default port at each non-loopback address. Failure is not fatal.
-void serve_default_discovery(io::RelayHost& host, io::Log& log) {
+void serve_default_discovery(host::RelayHost& host, io::Log& log) {
     std::set<base::SocketAddr> addresses;
     for (base::SocketAddr address : host.bound()) {
         address.port = quic::kAddressDiscoveryPort;
@@ -121,7 +121,7 @@ void serve_default_discovery(io::RelayHost& host, io::Log& log) {
                       served.error().message.c_str());
 }
 
-base::Status serve_discovery(const cli::Parsed& parsed, io::RelayHost& host, io::Log& log) {
+base::Status serve_discovery(const cli::Parsed& parsed, host::RelayHost& host, io::Log& log) {
     const std::vector<std::string> given = parsed.list("--discovery");
     if (given.empty()) serve_default_discovery(host, log);
     if (given.size() == 1 && given.front() == "off") return {};
@@ -134,7 +134,7 @@ base::Status serve_discovery(const cli::Parsed& parsed, io::RelayHost& host, io:
     return {};
 }
 
-std::string relay_ready_line(const cli::Parsed& parsed, const io::RelayHost& host) {
+std::string relay_ready_line(const cli::Parsed& parsed, const host::RelayHost& host) {
     const std::string scheme = scheme_of(parsed);
     if (parsed.has("--json")) {
         boost::json::array urls;
@@ -156,7 +156,7 @@ std::string relay_ready_line(const cli::Parsed& parsed, const io::RelayHost& hos
     return text;
 }
 
-void reload_access(const cli::Parsed& parsed, io::RelayHost& host, io::Log& log) {
+void reload_access(const cli::Parsed& parsed, host::RelayHost& host, io::Log& log) {
     if (!parsed.has("--access")) return;
     auto access = read_relay_access(parsed.text("--access"));
     if (access)
@@ -171,9 +171,9 @@ int run_relay(const cli::Parsed& parsed) {
     auto config = read_options(parsed);
     if (!config) return cli::fail_with(config.error());
     io::Runtime runtime;
-    auto started = io::RelayHost::start(runtime, std::move(*config));
+    auto started = host::RelayHost::start(runtime, std::move(*config));
     if (!started) return cli::fail_with(started.error());
-    io::RelayHost& host = **started;
+    host::RelayHost& host = **started;
     if (const auto served = serve_discovery(parsed, host, runtime.log()); !served)
         return cli::fail_with(served.error());
     name_by_addresses(parsed, host);

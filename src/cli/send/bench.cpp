@@ -94,7 +94,7 @@ int show_end(const cli::Parsed& parsed, const base::Result<Reply>& reply, Screen
     return went_well(reply->value) ? 0 : cli::exit_code(cli::Exit::failed);
 }
 
-int follow(const cli::Parsed& parsed, io::ControlClient& client, base::Duration patience) {
+int follow(const cli::Parsed& parsed, host::ControlClient& client, base::Duration patience) {
     Screen screen(io::kStdout);
     while (true) {
         const auto line = client.next_line(patience);

@@ -59,7 +59,7 @@ private:
     io::Runtime& runtime_;
     std::filesystem::path data_dir_;
     std::string request_;
-    io::ControlStream stream_{runtime_};
+    host::ControlStream stream_{runtime_};
     io::Task retry_;
     LoadView view_;
     std::string trouble_;

@@ -11,20 +11,20 @@
 namespace grapevine::apps {
 namespace {
 
-using Records = std::vector<io::NodeRecord>;
+using Records = std::vector<host::NodeRecord>;
 
 constexpr std::size_t kNamesShown = 4;
 constexpr const char* kHowToStart =
     "`grapevine node` starts the one that has joined here, and `grapevine init` or `join` creates a new one. A node "
     "embedded in a program is found only if it has a data directory";
 
-bool is_observer(const io::NodeRecord& node) {
+bool is_observer(const host::NodeRecord& node) {
     return node.type == kObserverType;
 }
 
 // An unambiguous selector for the node: its name, or its data directory if two nodes share a key and thus a name.
-const std::string& word_for(const io::NodeRecord& node, const Records& nodes) {
-    const auto same = [&](const io::NodeRecord& other) { return other.name == node.name; };
+const std::string& word_for(const host::NodeRecord& node, const Records& nodes) {
+    const auto same = [&](const host::NodeRecord& other) { return other.name == node.name; };
     return std::count_if(nodes.begin(), nodes.end(), same) > 1 ? node.data_dir : node.name;
 }
 
@@ -38,7 +38,7 @@ std::string names_of(const Records& nodes) {
 
 std::set<std::string> meshes_of(const Records& nodes) {
     std::set<std::string> meshes;
-    for (const io::NodeRecord& node : nodes)
+    for (const host::NodeRecord& node : nodes)
         meshes.insert(node.mesh);
     return meshes;
 }
@@ -48,7 +48,7 @@ base::Error say_which(const Records& fitting, const NodeSelector& selector) {
                                 ? std::to_string(fitting.size()) + " nodes run here"
                                 : "'" + base::printable(selector.node) + "' fits several running nodes";
     const bool mesh_is_enough = selector.of == NodeSelector::Of::any_node;
-    const io::NodeRecord& first = fitting.front();
+    const host::NodeRecord& first = fitting.front();
     return {base::ErrorCode::invalid,
             who + ": say which one, as in `" + (selector.command.empty() ? "" : "grapevine " + selector.command + ' ') +
                 selector.flag + ' ' + (mesh_is_enough ? first.mesh : word_for(first, fitting)) + "`; there are " +
@@ -58,13 +58,13 @@ base::Error say_which(const Records& fitting, const NodeSelector& selector) {
 // The best nodes to query about `about`: preferably other members of its mesh.
 Records nearest(Records fitting, const std::string& about) {
     const std::string mesh = about.substr(0, about.find('.'));
-    const auto rank = [&](const io::NodeRecord& node) {
+    const auto rank = [&](const host::NodeRecord& node) {
         return (node.name == about || node.id == about ? 4 : 0) + (node.mesh == mesh ? 0 : 2) +
                (is_observer(node) ? 1 : 0);
     };
     const int best = rank(*std::min_element(fitting.begin(), fitting.end(),
                                             [&](const auto& a, const auto& b) { return rank(a) < rank(b); }));
-    std::erase_if(fitting, [&](const io::NodeRecord& node) { return rank(node) != best; });
+    std::erase_if(fitting, [&](const host::NodeRecord& node) { return rank(node) != best; });
     return fitting;
 }
 
@@ -76,7 +76,7 @@ base::Result<Records> nodes_named(Records running, const std::string& name) {
                           std::string("no node of yours runs on this machine: ") + kHowToStart);
     }
     Records fitting = running;
-    std::erase_if(fitting, [&](const io::NodeRecord& node) {
+    std::erase_if(fitting, [&](const host::NodeRecord& node) {
         return name.empty() ? is_observer(node)
                             : node.name != name && node.id != name && node.data_dir != name && node.mesh != name &&
                                   node.mesh + '.' + node.type != name;
@@ -86,7 +86,7 @@ base::Result<Records> nodes_named(Records running, const std::string& name) {
     const std::string shown = base::printable(name);
     std::string text = "no node '" + shown + "' of yours can be asked on this machine; there are " + names_of(running);
     const auto parts = wire::split_name(name);
-    if (parts && std::ranges::any_of(running, [&](const io::NodeRecord& node) { return node.mesh == parts->mesh; }))
+    if (parts && std::ranges::any_of(running, [&](const host::NodeRecord& node) { return node.mesh == parts->mesh; }))
         text += "; if it runs elsewhere, or inside 'up --in-process', try 'grapevine why " + shown + "'";
     return base::fail(base::ErrorCode::not_found, std::move(text));
 }
@@ -101,9 +101,9 @@ base::Result<Records> choose_nodes(Records running, const NodeSelector& selector
                : tl::unexpected(say_which(*fitting, selector));
 }
 
-base::Result<io::NodeRecord> choose_node(Records running, const NodeSelector& selector) {
+base::Result<host::NodeRecord> choose_node(Records running, const NodeSelector& selector) {
     const auto chosen = choose_nodes(std::move(running), selector);
-    return chosen ? base::Result<io::NodeRecord>(chosen->front()) : tl::unexpected(chosen.error());
+    return chosen ? base::Result<host::NodeRecord>(chosen->front()) : tl::unexpected(chosen.error());
 }
 
 }  // namespace grapevine::apps

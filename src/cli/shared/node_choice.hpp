@@ -30,12 +30,12 @@ struct NodeSelector {
 };
 
 // All nodes that match, in their order. Errors: not_found.
-base::Result<std::vector<io::NodeRecord>> nodes_named(std::vector<io::NodeRecord> running, const std::string& name);
+base::Result<std::vector<host::NodeRecord>> nodes_named(std::vector<host::NodeRecord> running, const std::string& name);
 
 // The first match, and the other nodes that match equally well. Errors: not_found; invalid when several fit.
-base::Result<std::vector<io::NodeRecord>> choose_nodes(std::vector<io::NodeRecord> running,
-                                                       const NodeSelector& selector);
+base::Result<std::vector<host::NodeRecord>> choose_nodes(std::vector<host::NodeRecord> running,
+                                                         const NodeSelector& selector);
 // The first of them.
-base::Result<io::NodeRecord> choose_node(std::vector<io::NodeRecord> running, const NodeSelector& selector);
+base::Result<host::NodeRecord> choose_node(std::vector<host::NodeRecord> running, const NodeSelector& selector);
 
 }  // namespace grapevine::apps

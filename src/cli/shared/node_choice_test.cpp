@@ -7,8 +7,8 @@ namespace {
 
 using Of = NodeSelector::Of;
 
-io::NodeRecord node(const std::string& mesh, const std::string& type, const std::string& digits) {
-    io::NodeRecord record;
+host::NodeRecord node(const std::string& mesh, const std::string& type, const std::string& digits) {
+    host::NodeRecord record;
     record.name = mesh + "." + type + "." + digits;
     record.id = digits + std::string(58, '0');
     record.mesh = mesh;
@@ -16,11 +16,11 @@ io::NodeRecord node(const std::string& mesh, const std::string& type, const std:
     return record;
 }
 
-const std::vector<io::NodeRecord> kRunning{node("mesh1", "broker", "aaaaaa"),  node("mesh1", "broker", "bbbbbb"),
-                                           node("mesh1", "console", "cccccc"), node("mesh2", "broker", "dddddd"),
-                                           node("mesh2", "gateway", "eeeeee"), node("mesh2", "gateway", "ffffff")};
+const std::vector<host::NodeRecord> kRunning{node("mesh1", "broker", "aaaaaa"),  node("mesh1", "broker", "bbbbbb"),
+                                             node("mesh1", "console", "cccccc"), node("mesh2", "broker", "dddddd"),
+                                             node("mesh2", "gateway", "eeeeee"), node("mesh2", "gateway", "ffffff")};
 
-std::string chosen(const NodeSelector& selector, const std::vector<io::NodeRecord>& running = kRunning) {
+std::string chosen(const NodeSelector& selector, const std::vector<host::NodeRecord>& running = kRunning) {
     const auto found = choose_node(running, selector);
     return found ? found->name : found.error().message;
 }
@@ -49,7 +49,7 @@ TEST(NodeChoice, OfSeveralTheErrorSaysWhatToType) {
 }
 
 TEST(NodeChoice, TwoWithOneKeyAreKnownByTheirDirectories) {
-    std::vector<io::NodeRecord> twins{kRunning[0], kRunning[0]};
+    std::vector<host::NodeRecord> twins{kRunning[0], kRunning[0]};
     twins[0].data_dir = "/one";
     twins[1].data_dir = "/two";
     EXPECT_EQ(chosen({"mesh trust", "mesh1.broker", Of::one_node, {}, "--to"}, twins),

@@ -33,7 +33,7 @@ public:
     [[nodiscard]] const IdSet& neighbors() const { return neighbors_; }
 
 private:
-    using Query = io::NodeFollower::Query;
+    using Query = host::NodeFollower::Query;
 
     void on_event(const boost::json::object& event);
     void on_answer(Query question, std::string_view line);
@@ -41,7 +41,7 @@ private:
     std::function<void()> changed_;
     std::optional<IdSet> directory_;
     IdSet neighbors_;
-    io::NodeFollower follower_;  // Declared last: its callbacks use the members above.
+    host::NodeFollower follower_;  // Declared last: its callbacks use the members above.
 };
 
 }  // namespace grapevine::apps

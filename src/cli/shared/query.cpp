@@ -32,17 +32,17 @@ constexpr base::Duration kStandInAfter = std::chrono::milliseconds(500);
 constexpr std::size_t kStandInsMax = 4;
 
 // True if the node answers and its health is not critical.
-bool is_fit(io::ControlClient& client, base::Duration patience) {
+bool is_fit(host::ControlClient& client, base::Duration patience) {
     const auto line = client.ask(R"({"op":"health"})", patience);
     const auto answer = line ? base::parse_json_object("node", *line) : base::Result<boost::json::object>();
     return line && answer && text_in(*answer, "state") != "critical";
 }
 
 // Connects to the first usable node, or else to the first node, which will report its own problem.
-base::Result<Respondent> connect_fit(const std::vector<io::NodeRecord>& nodes, base::Duration timeout) {
+base::Result<Respondent> connect_fit(const std::vector<host::NodeRecord>& nodes, base::Duration timeout) {
     const base::Duration patience = std::min(kStandInAfter, timeout / 8);  // At most half the timeout in total.
     for (std::size_t i = 0; i < std::min(nodes.size(), kStandInsMax) && nodes.size() > 1; ++i) {
-        auto client = io::ControlClient::connect(nodes[i].data_dir, patience);
+        auto client = host::ControlClient::connect(nodes[i].data_dir, patience);
         if (client && is_fit(*client, patience)) return Respondent{std::move(*client), timeout, nodes[i].name};
     }
     auto first = connect_to(nodes.front().data_dir, timeout);
@@ -68,7 +68,7 @@ base::Result<Respondent> connect_chosen(const cli::Parsed& parsed, const NodeSel
 
 constexpr const char* kSupervisorTimeout = "40s";  // Longer than the supervisor's own deadline.
 
-bool is_up_in_process(const io::NodeRecord& node) {
+bool is_up_in_process(const host::NodeRecord& node) {
     return std::ranges::any_of(io::command_line_of(node.pid),
                                [](const std::string& word) { return word.starts_with("--in-process"); });
 }
@@ -77,31 +77,31 @@ bool is_up_in_process(const io::NodeRecord& node) {
 
 base::Result<std::string> supervisor_dir(const cli::Parsed& parsed) {
     if (parsed.has("--up")) return parsed.text("--up");
-    const auto found = io::only_supervisor();
+    const auto found = host::only_supervisor();
     return found ? base::Result<std::string>(found->run_dir) : tl::unexpected(found.error());
 }
 
-base::Result<std::vector<io::NodeRecord>> running_nodes() {
-    const auto dir = io::registry_dir();
+base::Result<std::vector<host::NodeRecord>> running_nodes() {
+    const auto dir = host::registry_dir();
     if (!dir) return tl::unexpected(dir.error());
-    std::vector<io::NodeRecord> running = io::NodeRegistry(*dir).list();
+    std::vector<host::NodeRecord> running = host::NodeRegistry(*dir).list();
     // The node of `init` or `join` may run as a service, which has another user's registry.
     const auto home = cli::default_node_dir([](const char* name) { return std::getenv(name); });
-    const auto text = io::read_file("state file", home / "node.json", io::kRecordBytesMax, io::Privacy::anyone);
-    const auto own = text && !home.empty() ? io::decode_record<io::NodeRecord>(*text) : base::invalid("");
-    if (own && io::is_held_by(home, own->pid) && std::ranges::count(running, own->id, &io::NodeRecord::id) == 0)
+    const auto text = io::read_file("state file", home / "node.json", host::kRecordBytesMax, io::Privacy::anyone);
+    const auto own = text && !home.empty() ? host::decode_record<host::NodeRecord>(*text) : base::invalid("");
+    if (own && host::is_held_by(home, own->pid) && std::ranges::count(running, own->id, &host::NodeRecord::id) == 0)
         running.push_back(*own);
     return running;
 }
 
-base::Result<io::NodeRecord> running_node(const NodeSelector& selector) {
+base::Result<host::NodeRecord> running_node(const NodeSelector& selector) {
     auto running = running_nodes();
     return running ? choose_node(std::move(*running), selector)
-                   : base::Result<io::NodeRecord>(tl::unexpected(running.error()));
+                   : base::Result<host::NodeRecord>(tl::unexpected(running.error()));
 }
 
 base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration timeout, io::ControlPeer peer) {
-    auto client = io::ControlClient::connect_patiently(data_dir, timeout, peer);
+    auto client = host::ControlClient::connect_patiently(data_dir, timeout, peer);
     return client ? base::Result<Respondent>(Respondent{std::move(*client), timeout}) : tl::unexpected(client.error());
 }
 
@@ -166,12 +166,12 @@ base::Status check_target(std::string_view name, Target target) {
                          (target == Target::node ? "" : " or home.db") + ", or an id");
 }
 
-base::Result<std::vector<io::NodeRecord>> asked_nodes(const cli::Parsed& parsed) {
+base::Result<std::vector<host::NodeRecord>> asked_nodes(const cli::Parsed& parsed) {
     if (const auto clear = check_choice(parsed); !clear) return tl::unexpected(clear.error());
     if (parsed.has("--data-dir")) {
-        io::NodeRecord node;
+        host::NodeRecord node;
         node.name = node.data_dir = parsed.text("--data-dir");
-        if (!io::data_dir_holder(node.data_dir)) {
+        if (!host::data_dir_holder(node.data_dir)) {
             return base::fail(base::ErrorCode::not_found,
                               "data directory '" + base::printable(node.data_dir) + "': no node runs there");
         }
@@ -197,13 +197,13 @@ base::Result<Respondent> connect_supervisor(const cli::Parsed& parsed) {
 
 base::Error explain_unsupervised(const base::Error& error, const std::string& name) {
     const bool may_be = error.code == base::ErrorCode::not_found;
-    const auto node = may_be ? running_node({{}, name}) : base::Result<io::NodeRecord>(tl::unexpected(error));
+    const auto node = may_be ? running_node({{}, name}) : base::Result<host::NodeRecord>(tl::unexpected(error));
     if (name.empty() || !node) return error;
     if (is_up_in_process(*node))
         return {base::ErrorCode::not_found,
                 node->name + ": is part of `grapevine up --in-process`, and has no process or log of its own"};
-    if (const auto supervisors = io::SupervisorRegistry::open()) {
-        for (const io::SupervisorRecord& supervisor : supervisors->list()) {
+    if (const auto supervisors = host::SupervisorRegistry::open()) {
+        for (const host::SupervisorRecord& supervisor : supervisors->list()) {
             if (!node->data_dir.starts_with(supervisor.run_dir + "/")) continue;
             return {base::ErrorCode::not_found, node->name + ": runs under another `grapevine up`: ask that one, by " +
                                                     "--up " + supervisor.run_dir};
@@ -226,7 +226,7 @@ base::Error refused_by(const boost::json::object& status, base::Error error) {
                                          "; this command is from grapevine " + own};
 }
 
-base::Error refused_by(io::ControlClient& client, base::Error error, base::Duration timeout) {
+base::Error refused_by(host::ControlClient& client, base::Error error, base::Duration timeout) {
     if (!error.message.starts_with("request: unknown ")) return error;
     const auto line = client.ask(R"({"op":"status"})", timeout);
     const auto status = line ? base::parse_json_object("node", *line) : base::Result<boost::json::object>();

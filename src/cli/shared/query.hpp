@@ -44,7 +44,7 @@ base::Error error_in(const boost::json::object& answer, std::string_view who = "
 
 // A running node, or the supervisor of `grapevine up`, that a command asks.
 struct Respondent {
-    io::ControlClient socket;
+    host::ControlClient socket;
     base::Duration timeout;  // Of each answer.
     std::string name = {};   // Of the node, where it was chosen by name.
 
@@ -68,7 +68,7 @@ base::Result<Respondent> connect_node(const cli::Parsed& parsed);
 // Like connect_node(), but also accepts the positional argument [NODE].
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
 // This user's nodes, and the one of `init` or `join`.
-base::Result<std::vector<io::NodeRecord>> running_nodes();
+base::Result<std::vector<host::NodeRecord>> running_nodes();
 // Connects to any node of the only local mesh, preferring one that answers and whose health is not critical.
 base::Result<Respondent> connect_any(const cli::Parsed& parsed);
 // Connects to a node of any mesh, for commands whose answer does not depend on the mesh.
@@ -85,9 +85,9 @@ base::Status check_target(std::string_view name, Target target);
 base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target target);
 base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration timeout,
                                     io::ControlPeer peer = io::ControlPeer::node);
-base::Result<io::NodeRecord> running_node(const NodeSelector& selector);
+base::Result<host::NodeRecord> running_node(const NodeSelector& selector);
 // The nodes that match --node, or all running nodes. With --data-dir, only the node's directory is known.
-base::Result<std::vector<io::NodeRecord>> asked_nodes(const cli::Parsed& parsed);
+base::Result<std::vector<host::NodeRecord>> asked_nodes(const cli::Parsed& parsed);
 
 // --up DIR, --timeout.
 std::vector<cli::Flag> supervisor_flags();
@@ -101,7 +101,7 @@ base::Error explain_unsupervised(const base::Error& error, const std::string& na
 // different release, returns an error that says so instead of `error`.
 base::Error refused_by(const boost::json::object& status, base::Error error);
 // The same, after asking the node, if `error` is such a refusal.
-base::Error refused_by(io::ControlClient& client, base::Error error, base::Duration timeout);
+base::Error refused_by(host::ControlClient& client, base::Error error, base::Duration timeout);
 
 // Reads all of stdin. A result longer than `bytes_max` means that the input exceeded the limit.
 base::Result<std::string> read_stdin(std::size_t bytes_max);

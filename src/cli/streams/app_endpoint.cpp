@@ -62,18 +62,18 @@ base::Result<EndpointSettings> app_settings(const cli::Parsed& parsed) {
     return settings;
 }
 
-base::Result<std::unique_ptr<io::Host>> start_app_host(io::Runtime& runtime, const EndpointSettings& settings,
-                                                       io::HostListener& listener) {
+base::Result<std::unique_ptr<host::Host>> start_app_host(io::Runtime& runtime, const EndpointSettings& settings,
+                                                         host::HostListener& listener) {
     auto key = settings.key_file.empty() ? base::Result<base::SecretKey>(base::SecretKey::generate())
                                          : io::load_or_mint_key(settings.key_file);
     if (!key) return tl::unexpected(key.error());
-    io::HostConfig config;
+    host::HostConfig config;
     config.bind = settings.bind;
     if (const auto set = set_relays(config, settings.relays, settings.relay_ca); !set)
         return tl::unexpected(set.error());
     config.stack.quic.alpns = {settings.alpn};
     config.stack.gossip = false;
-    return io::Host::start(runtime, config, *key, listener);
+    return host::Host::start(runtime, config, *key, listener);
 }
 
 void report_closed(const quic::CloseReason& reason) {
@@ -90,7 +90,7 @@ std::string endpoint_ready_line(const std::string& id, const std::string& ticket
     return cli::json_line({{"event", "ready"}, {"id", id}, {"ticket", ticket}, {"addrs", cli::json_texts(addrs)}});
 }
 
-std::string endpoint_ready_line(const io::Host& host) {
+std::string endpoint_ready_line(const host::Host& host) {
     std::vector<std::string> addrs;
     for (const base::SocketAddr& addr : host.addrs())
         addrs.push_back(addr.text());

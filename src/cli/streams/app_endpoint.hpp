@@ -37,8 +37,8 @@ std::vector<cli::Flag> endpoint_flags();
 base::Result<EndpointSettings> app_settings(const cli::Parsed& parsed);
 
 // Starts an endpoint that serves `settings.alpn` and no gossip.
-base::Result<std::unique_ptr<io::Host>> start_app_host(io::Runtime& runtime, const EndpointSettings& settings,
-                                                       io::HostListener& listener);
+base::Result<std::unique_ptr<host::Host>> start_app_host(io::Runtime& runtime, const EndpointSettings& settings,
+                                                         host::HostListener& listener);
 
 // One JSON line on stderr: {"event":"closed","code":..,"reason":..,"cause":..}.
 void report_closed(const quic::CloseReason& reason);
@@ -46,12 +46,12 @@ void report_closed(const quic::CloseReason& reason);
 // {"event":"ready","id":..,"ticket":..,"addrs":[..]}
 std::string endpoint_ready_line(const std::string& id, const std::string& ticket,
                                 const std::vector<std::string>& addrs);
-std::string endpoint_ready_line(const io::Host& host);
+std::string endpoint_ready_line(const host::Host& host);
 
 // The sending side of a stream: keeps what the send buffer did not take, in order.
 class StreamSender {
 public:
-    StreamSender(io::Host& host, quic::ConnectionRef connection, quic::StreamRef stream)
+    StreamSender(host::Host& host, quic::ConnectionRef connection, quic::StreamRef stream)
         : host_(host), connection_(connection), stream_(stream) {}
 
     [[nodiscard]] quic::StreamRef stream() const { return stream_; }
@@ -63,7 +63,7 @@ public:
     [[nodiscard]] bool empty() const { return pending_.empty(); }
 
 private:
-    io::Host& host_;
+    host::Host& host_;
     quic::ConnectionRef connection_;
     quic::StreamRef stream_;
     base::Bytes pending_;

@@ -29,7 +29,7 @@ constexpr base::Duration kHoldMax = std::chrono::hours(24);
 class Exchange {
 public:
     // `data` outlives the exchange.
-    Exchange(io::Host& host, quic::ConnectionRef connection, quic::StreamRef stream, base::ByteView data);
+    Exchange(host::Host& host, quic::ConnectionRef connection, quic::StreamRef stream, base::ByteView data);
 
     [[nodiscard]] quic::StreamRef stream() const { return stream_; }
     void pump();
@@ -42,7 +42,7 @@ public:
     [[nodiscard]] std::string sha256();
 
 private:
-    io::Host& host_;
+    host::Host& host_;
     quic::ConnectionRef connection_;
     quic::StreamRef stream_;
     base::ByteView data_;
@@ -53,7 +53,7 @@ private:
     crypto_hash_sha256_state hash_{};
 };
 
-Exchange::Exchange(io::Host& host, quic::ConnectionRef connection, quic::StreamRef stream, base::ByteView data)
+Exchange::Exchange(host::Host& host, quic::ConnectionRef connection, quic::StreamRef stream, base::ByteView data)
     : host_(host), connection_(connection), stream_(stream), data_(data) {
     crypto_hash_sha256_init(&hash_);
 }
@@ -91,7 +91,7 @@ struct ConnectOptions {
     base::Duration hold{};
 };
 
-class Dialer : public io::HostListener {
+class Dialer : public host::HostListener {
 public:
     Dialer(io::Runtime& runtime, ConnectOptions options)
         : runtime_(runtime), options_(std::move(options)), output_(runtime, io::kStdout) {
@@ -315,7 +315,7 @@ private:
     io::Runtime& runtime_;
     ConnectOptions options_;
     Output output_;
-    std::unique_ptr<io::Host> host_;
+    std::unique_ptr<host::Host> host_;
     quic::ConnectionRef connection_;
     std::optional<StreamPipe> pipe_;
     std::optional<Input> input_;

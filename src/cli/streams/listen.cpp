@@ -23,7 +23,7 @@ constexpr std::uint64_t kBusyCode = 1;  // Close code for a second client while 
 // without reading after one window per stream.
 class Echo {
 public:
-    explicit Echo(io::Host& host) : host_(host) {}
+    explicit Echo(host::Host& host) : host_(host) {}
 
     void on_opened(const quic::StreamOpened& event);
     void on_data(const quic::StreamData& event);
@@ -51,7 +51,7 @@ private:
     void pump(const Key& key, Route& route);
     Route* route_of_back(const Key& back, Key& key);
 
-    io::Host& host_;
+    host::Host& host_;
     std::map<Key, Route> routes_;
     std::map<Key, Key> by_back_;  // Our unidirectional stream, to the peer's.
 };
@@ -158,7 +158,7 @@ void Echo::on_connection_closed(quic::ConnectionRef connection) {
 constexpr base::Duration kOnlineWithin = std::chrono::seconds(1);  // Some relays never report our address.
 constexpr base::Duration kOnlineLook = std::chrono::milliseconds(10);
 
-class ListenServer : public io::HostListener {
+class ListenServer : public host::HostListener {
 public:
     enum class Mode : std::uint8_t { echo, pipe };
 
@@ -303,7 +303,7 @@ private:
     Mode mode_;
     Output output_;
     Output errors_;
-    std::unique_ptr<io::Host> host_;
+    std::unique_ptr<host::Host> host_;
     std::optional<Echo> echo_;
     std::optional<StreamPipe> pipe_;
     std::optional<quic::ConnectionRef> piped_;

@@ -2,7 +2,7 @@
 
 namespace grapevine::apps {
 
-StreamPipe::StreamPipe(io::Host& host, quic::ConnectionRef connection, quic::StreamRef out, Output& output)
+StreamPipe::StreamPipe(host::Host& host, quic::ConnectionRef connection, quic::StreamRef out, Output& output)
     : host_(host), connection_(connection), in_(out), sender_(host, connection, out), output_(output) {}
 
 void StreamPipe::start_input(int fd) {

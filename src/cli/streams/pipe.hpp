@@ -13,7 +13,7 @@ namespace grapevine::apps {
 class StreamPipe {
 public:
     // Standard input is sent on `out`, and data from `in` goes to standard output. They may be the same stream.
-    StreamPipe(io::Host& host, quic::ConnectionRef connection, quic::StreamRef out, Output& output);
+    StreamPipe(host::Host& host, quic::ConnectionRef connection, quic::StreamRef out, Output& output);
 
     // Reads standard input from now on.
     void start_input(int fd);
@@ -30,7 +30,7 @@ public:
 private:
     void on_input(std::string_view data);
 
-    io::Host& host_;
+    host::Host& host_;
     quic::ConnectionRef connection_;
     quic::StreamRef in_;
     StreamSender sender_;

@@ -11,7 +11,7 @@
 #include "platform/net/control_socket.hpp"
 #include "platform/net/stream_io.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -20,33 +20,33 @@ constexpr auto kQueueFullPause = std::chrono::milliseconds(10);
 }  // namespace
 
 base::Result<ControlClient> ControlClient::connect(const std::filesystem::path& data_dir, base::Duration deadline,
-                                                   ControlPeer peer) {
-    auto socket = connect_control_socket(data_dir, peer);
+                                                   io::ControlPeer peer) {
+    auto socket = io::connect_control_socket(data_dir, peer);
     if (!socket) return tl::unexpected(socket.error());
-    const std::string_view who = peer == ControlPeer::node ? "node at" : "supervisor at";
-    ControlClient client(std::move(*socket), file_subject(who, data_dir));
-    if (const auto status = client.wait(Direction::out, read_clock() + deadline); !status)
+    const std::string_view who = peer == io::ControlPeer::node ? "node at" : "supervisor at";
+    ControlClient client(std::move(*socket), io::file_subject(who, data_dir));
+    if (const auto status = client.wait(Direction::out, io::read_clock() + deadline); !status)
         return tl::unexpected(status.error());
     return client;
 }
 
 base::Result<ControlClient> ControlClient::connect_patiently(const std::filesystem::path& data_dir,
-                                                             base::Duration deadline, ControlPeer peer) {
-    const base::TimePoint until = read_clock() + deadline;
+                                                             base::Duration deadline, io::ControlPeer peer) {
+    const base::TimePoint until = io::read_clock() + deadline;
     auto client = connect(data_dir, deadline, peer);
-    while (!client && client.error().code == base::ErrorCode::busy && read_clock() < until) {
+    while (!client && client.error().code == base::ErrorCode::busy && io::read_clock() < until) {
         // style: allow sleep, because the kernel does not signal when the backlog has room, and nothing else runs here.
         std::this_thread::sleep_for(kQueueFullPause);
-        client = connect(data_dir, until - read_clock(), peer);
+        client = connect(data_dir, until - io::read_clock(), peer);
     }
     return client;
 }
 
 base::Status ControlClient::wait(Direction direction, base::TimePoint until) {
     while (true) {
-        const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - read_clock());
+        const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - io::read_clock());
         const bool reads = direction == Direction::in;
-        if (wait_for({fd(), reads, !reads}, std::max(left, {}))) return {};
+        if (io::wait_for({fd(), reads, !reads}, std::max(left, {}))) return {};
         if (left.count() <= 0) return base::fail(base::ErrorCode::busy, subject_ + ": no answer in time");
     }
 }
@@ -54,14 +54,14 @@ base::Status ControlClient::wait(Direction direction, base::TimePoint until) {
 base::Status ControlClient::send(std::string_view request, base::Duration deadline) {
     if (request.size() + 1 > kControlLineMax)
         return base::invalid("request: longer than " + std::to_string(kControlLineMax) + " bytes");
-    const base::TimePoint until = read_clock() + deadline;
+    const base::TimePoint until = io::read_clock() + deadline;
     const std::string line = std::string(request) + '\n';
     std::string_view rest = line;
     while (!rest.empty()) {
-        const Transfer sent = send_some(fd(), base::as_bytes(rest));
+        const io::Transfer sent = io::send_some(fd(), base::as_bytes(rest));
         rest.remove_prefix(sent.bytes);
         if (sent.error == EPIPE || sent.error == ECONNRESET) return {};
-        if (sent.error != 0) return tl::unexpected(system_error(subject_, "cannot be asked", sent.error));
+        if (sent.error != 0) return tl::unexpected(io::system_error(subject_, "cannot be asked", sent.error));
         if (!sent.would_block) continue;
         if (auto status = wait(Direction::out, until); !status) return status;
     }
@@ -86,16 +86,16 @@ base::Result<std::optional<std::string>> ControlClient::try_line() {
         if (buffer_.size() > kControlAnswerMax)
             return base::invalid(subject_ + ": answered more than " + std::to_string(kControlAnswerMax) + " bytes");
         std::array<char, 16384> chunk;
-        const Transfer got = read_some(fd(), chunk);
+        const io::Transfer got = io::read_some(fd(), chunk);
         if (got.would_block) return std::optional<std::string>();
-        if (got.error != 0) return tl::unexpected(system_error(subject_, "cannot be read", got.error));
+        if (got.error != 0) return tl::unexpected(io::system_error(subject_, "cannot be read", got.error));
         if (got.is_end()) return base::fail(subject_ + ": closed the control socket");
         buffer_.append(chunk.data(), got.bytes);
     }
 }
 
 base::Result<std::string> ControlClient::next_line(base::Duration deadline) {
-    const base::TimePoint until = read_clock() + deadline;
+    const base::TimePoint until = io::read_clock() + deadline;
     while (true) {
         auto line = try_line();
         if (!line) return tl::unexpected(line.error());
@@ -109,4 +109,4 @@ base::Result<std::string> ControlClient::ask(std::string_view request, base::Dur
     return next_line(deadline);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -18,7 +18,7 @@
 #include "platform/files/fd.hpp"
 #include "platform/net/control_socket.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 inline constexpr std::size_t kControlLineMax = 96U * 1024U;  // Bytes of a request: the largest message in base64.
 inline constexpr std::size_t kControlAnswerMax = 16U * 1024U * 1024U;  // Bytes of an answer.
@@ -27,10 +27,10 @@ class ControlClient {
 public:
     // Errors: not_found (no such directory, or no server), denied, busy (the listen backlog is full), failed.
     static base::Result<ControlClient> connect(const std::filesystem::path& data_dir, base::Duration deadline,
-                                               ControlPeer peer = ControlPeer::node);
+                                               io::ControlPeer peer = io::ControlPeer::node);
     // Like connect(), but waits while the listen backlog is full. For commands without an event loop.
     static base::Result<ControlClient> connect_patiently(const std::filesystem::path& data_dir, base::Duration deadline,
-                                                         ControlPeer peer = ControlPeer::node);
+                                                         io::ControlPeer peer = io::ControlPeer::node);
 
     // Sends a request, one JSON object without a newline. Succeeds even if the server has closed the socket;
     // next_line() then returns the server's reason (too many clients) or an error.
@@ -47,15 +47,15 @@ public:
     [[nodiscard]] int fd() const { return socket_.get(); }
 
 private:
-    ControlClient(Fd socket, std::string subject) : socket_(std::move(socket)), subject_(std::move(subject)) {}
+    ControlClient(io::Fd socket, std::string subject) : socket_(std::move(socket)), subject_(std::move(subject)) {}
     std::optional<std::string> take_line();
     enum class Direction : std::uint8_t { in, out };
     base::Status wait(Direction direction, base::TimePoint until);
 
-    Fd socket_;
+    io::Fd socket_;
     std::string subject_;
     std::string buffer_;
     std::size_t searched_ = 0;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

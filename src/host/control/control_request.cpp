@@ -3,7 +3,7 @@
 #include "base/encoding.hpp"
 #include "host/stack/modules.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Never destroyed, because a node's thread may outlive main().
 std::span<const services::Operation> operations() {
@@ -35,4 +35,4 @@ base::Result<services::Arguments> decode_control_request(std::string_view line) 
     return services::Arguments::check(**operation, std::move(*object));
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

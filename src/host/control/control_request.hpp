@@ -6,7 +6,7 @@
 #include <string_view>
 #include "services/common/operation.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Returns the node's own operations (node_operations.cpp), then those of the modules.
 std::span<const services::Operation> operations();
@@ -17,4 +17,4 @@ base::Result<const services::Operation*> find_operation(std::string_view name);
 // Decodes a request line, given without its newline. Its member "op" names the operation; the rest are arguments.
 base::Result<services::Arguments> decode_control_request(std::string_view line);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -16,23 +16,23 @@ using namespace grapevine;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text = base::as_text({data, size});
-    const auto request = io::decode_control_request(text);
+    const auto request = host::decode_control_request(text);
     if (!request) {
         const std::string answer = services::encode_control_error(request.error());
         GRAPEVINE_ASSERT(!request.error().message.empty(), "a refusal says why");
         GRAPEVINE_ASSERT(answer.find('\n') == std::string::npos, "an answer is one line");
     }
-    if (request && request->operation().name == "fault") (void)io::decode_fault(*request);
+    if (request && request->operation().name == "fault") (void)host::decode_fault(*request);
     if (const auto card = wire::parse_card(text))
         GRAPEVINE_ASSERT(card->authority.has_value(), "a card names an authority");
-    if (const auto frame = io::peek_client_frame({data, size}); frame && *frame)
-        GRAPEVINE_ASSERT(io::kClientFrameHeadBytes + (*frame)->size() <= size, "a frame lies within what has come");
-    if (const auto record = io::decode_record<io::NodeRecord>(text); record) {
-        const auto again = io::decode_record<io::NodeRecord>(io::encode_record(*record));
+    if (const auto frame = host::peek_client_frame({data, size}); frame && *frame)
+        GRAPEVINE_ASSERT(host::kClientFrameHeadBytes + (*frame)->size() <= size, "a frame lies within what has come");
+    if (const auto record = host::decode_record<host::NodeRecord>(text); record) {
+        const auto again = host::decode_record<host::NodeRecord>(host::encode_record(*record));
         GRAPEVINE_ASSERT(again && *again == *record, "a record survives its encoding");
     }
-    if (const auto record = io::decode_record<io::SupervisorRecord>(text); record) {
-        const auto again = io::decode_record<io::SupervisorRecord>(io::encode_record(*record));
+    if (const auto record = host::decode_record<host::SupervisorRecord>(text); record) {
+        const auto again = host::decode_record<host::SupervisorRecord>(host::encode_record(*record));
         GRAPEVINE_ASSERT(again && *again == *record, "a record survives its encoding");
     }
     return 0;

@@ -10,29 +10,29 @@
 #include "platform/net/stream_io.hpp"
 #include "platform/net/tcp.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-base::Result<std::unique_ptr<ControlServer>> ControlServer::listen(Runtime& runtime,
+base::Result<std::unique_ptr<ControlServer>> ControlServer::listen(io::Runtime& runtime,
                                                                    const std::filesystem::path& data_dir,
                                                                    LineHandler& handler, telemetry::Ledger& ledger,
-                                                                   base::Duration idle, ControlPeer peer) {
-    auto socket = listen_control_socket(data_dir, static_cast<int>(kClientsMax), peer);
+                                                                   base::Duration idle, io::ControlPeer peer) {
+    auto socket = io::listen_control_socket(data_dir, static_cast<int>(kClientsMax), peer);
     if (!socket) return tl::unexpected(socket.error());
     std::unique_ptr<ControlServer> server(
-        new ControlServer(runtime, handler, ledger, idle, std::move(*socket), data_dir / socket_name(peer), peer));
+        new ControlServer(runtime, handler, ledger, idle, std::move(*socket), data_dir / io::socket_name(peer), peer));
     if (const auto status = server->begin(); !status) return tl::unexpected(status.error());
     return server;
 }
 
-ControlServer::ControlServer(Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle,
-                             Fd socket, std::filesystem::path path, ControlPeer peer)
+ControlServer::ControlServer(io::Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle,
+                             io::Fd socket, std::filesystem::path path, io::ControlPeer peer)
     : runtime_(runtime),
       handler_(handler),
       ledger_(ledger),
       idle_(idle),
       socket_(std::move(socket)),
       path_(std::move(path)),
-      file_(socket_file(path_)),
+      file_(io::socket_file(path_)),
       peer_(peer) {}
 
 base::Status ControlServer::begin() {
@@ -43,22 +43,23 @@ base::Status ControlServer::begin() {
 }
 
 base::Status ControlServer::stay_reachable() {
-    if (file_ != SocketFile{} && socket_file(path_) == file_) return {};
-    auto socket = listen_control_socket(path_.parent_path(), static_cast<int>(kClientsMax), peer_);
+    if (file_ != io::SocketFile{} && io::socket_file(path_) == file_) return {};
+    auto socket = io::listen_control_socket(path_.parent_path(), static_cast<int>(kClientsMax), peer_);
     if (!socket) return tl::unexpected(socket.error());
     on_acceptable();  // Accept clients that connected before the file was removed.
     watch_.reset();
     socket_ = std::move(*socket);
     file_ = {};
     auto begun = begin();
-    if (begun) file_ = socket_file(path_);
+    if (begun) file_ = io::socket_file(path_);
     return begun;
 }
 
 ControlServer::~ControlServer() {
     while (!clients_.empty())
         forget(clients_.begin()->first);
-    if (socket_file(path_) == file_) remove_file(path_);  // A different file would belong to the directory's new owner.
+    if (io::socket_file(path_) == file_)
+        io::remove_file(path_);  // A different file would belong to the directory's new owner.
 }
 
 std::size_t ControlServer::watchers() const {
@@ -73,7 +74,7 @@ ControlServer::Client* ControlServer::find(ClientId id) {
 
 void ControlServer::on_acceptable() {
     for (std::size_t i = 0; i < kClientsMax; ++i) {
-        auto client = accept_on(socket_);
+        auto client = io::accept_on(socket_);
         if (client && client->socket.valid()) {
             admit(std::move(client->socket));
             continue;
@@ -87,8 +88,8 @@ void ControlServer::on_acceptable() {
     }
 }
 
-void ControlServer::admit(Fd socket) {
-    if (!is_own_user(socket.get())) {
+void ControlServer::admit(io::Fd socket) {
+    if (!io::is_own_user(socket.get())) {
         ++counters_.refused_user;
         return;
     }
@@ -96,7 +97,7 @@ void ControlServer::admit(Fd socket) {
         ++counters_.refused_full;
         const std::string line =
             services::encode_control_error({base::ErrorCode::busy, "control socket: too many clients"}) + '\n';
-        send_some(socket.get(), base::as_bytes(line));
+        io::send_some(socket.get(), base::as_bytes(line));
         return;
     }
     const ClientId id{++last_id_};
@@ -138,7 +139,7 @@ void ControlServer::on_readable(ClientId id) {
     Client* client = find(id);
     if (client == nullptr) return;
     std::array<char, 4096> chunk;
-    const Transfer got = read_some(client->socket.get(), chunk);
+    const io::Transfer got = io::read_some(client->socket.get(), chunk);
     if (got.would_block) return;
     if (got.is_end()) {
         drop(id);
@@ -206,8 +207,8 @@ void ControlServer::answer(ClientId id, std::string_view line) {
     append(id, *client, line);
 }
 
-Fd ControlServer::detach(ClientId id) {
-    Fd socket = std::move(clients_.at(id).socket);
+io::Fd ControlServer::detach(ClientId id) {
+    io::Fd socket = std::move(clients_.at(id).socket);
     forget(id);
     return socket;
 }
@@ -259,7 +260,7 @@ void ControlServer::append(ClientId id, Client& client, std::string_view line) {
 void ControlServer::write(ClientId id) {
     Client* client = find(id);
     if (client == nullptr) return;
-    const Transfer sent = send_some(client->socket.get(), base::as_bytes(client->out));
+    const io::Transfer sent = io::send_some(client->socket.get(), base::as_bytes(client->out));
     if (sent.error != 0) {
         drop(id);
         return;
@@ -296,4 +297,4 @@ boost::json::object control_object(const ControlServer& server) {
             {"dropped_slow", counters.dropped_slow}};
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

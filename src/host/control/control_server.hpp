@@ -30,7 +30,7 @@
 #include "services/common/operation.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct ClientId {
     std::uint64_t value = 0;
@@ -67,10 +67,11 @@ public:
     static constexpr base::Duration kIdle = base::Duration(std::chrono::seconds(30));
 
     // Errors name the socket. All references outlive the server. Only tests change `idle`.
-    static base::Result<std::unique_ptr<ControlServer>> listen(Runtime& runtime, const std::filesystem::path& data_dir,
+    static base::Result<std::unique_ptr<ControlServer>> listen(io::Runtime& runtime,
+                                                               const std::filesystem::path& data_dir,
                                                                LineHandler& handler, telemetry::Ledger& ledger,
                                                                base::Duration idle = kIdle,
-                                                               ControlPeer peer = ControlPeer::node);
+                                                               io::ControlPeer peer = io::ControlPeer::node);
     ~ControlServer();
     ControlServer(const ControlServer&) = delete;
     ControlServer& operator=(const ControlServer&) = delete;
@@ -83,7 +84,7 @@ public:
     // the client has disconnected.
     void answer(ClientId client, std::string_view line);
     // Transfers the client's socket to the caller. Call while serving a request, instead of answering it.
-    Fd detach(ClientId client);
+    io::Fd detach(ClientId client);
     // Sends a line ahead of the answer. It is dropped if the client is too far behind (kWatchBacklogMax).
     void say(ClientId client, std::string_view line);
     // Start and end the client's lease. Call before answering the corresponding request.
@@ -101,8 +102,8 @@ public:
 
 private:
     struct Client {
-        Fd socket;
-        FdWatch watch;
+        io::Fd socket;
+        io::FdWatch watch;
         std::string in;
         std::string out;
         bool asked = false;  // A request waits for its answer.
@@ -110,16 +111,16 @@ private:
         bool leases = false;
         bool ending = false;   // Closed as soon as `out` is written.
         bool blocked = false;  // Waits for the socket to become writable.
-        Task idle_timer;
-        Task resume;
+        io::Task idle_timer;
+        io::Task resume;
         telemetry::LedgerEntry ledger_entry;
     };
 
-    ControlServer(Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle, Fd socket,
-                  std::filesystem::path path, ControlPeer peer);
+    ControlServer(io::Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle,
+                  io::Fd socket, std::filesystem::path path, io::ControlPeer peer);
     base::Status begin();
     void on_acceptable();
-    void admit(Fd socket);
+    void admit(io::Fd socket);
     void on_readable(ClientId id);
     void take_requests(ClientId id);
     void serve(ClientId id, std::string_view line);
@@ -132,16 +133,16 @@ private:
     void forget(ClientId id);
     Client* find(ClientId id);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     LineHandler& handler_;
     telemetry::Ledger& ledger_;
     base::Duration idle_;
-    Fd socket_;
+    io::Fd socket_;
     std::filesystem::path path_;
-    SocketFile file_;
-    ControlPeer peer_;
-    FdWatch watch_;
-    Task retry_;
+    io::SocketFile file_;
+    io::ControlPeer peer_;
+    io::FdWatch watch_;
+    io::Task retry_;
     std::uint64_t last_id_ = 0;
     std::map<ClientId, Client> clients_;
     ControlCounters counters_;
@@ -150,4 +151,4 @@ private:
 // Returns the `control` member of the answer to `status`.
 boost::json::object control_object(const ControlServer& server);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 void ControlStream::open(const std::filesystem::path& dir, const std::vector<std::string>& requests, Handler handler) {
     close();
@@ -55,4 +55,4 @@ void ControlStream::finish(const base::Result<std::string>& last) {
     handler(last);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

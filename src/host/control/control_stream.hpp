@@ -12,7 +12,7 @@
 #include "host/control/control.hpp"
 #include "platform/loop/task.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class ControlStream {
 public:
@@ -20,7 +20,8 @@ public:
     using Handler = std::function<void(const base::Result<std::string>& line)>;
 
     // `runtime` outlives the stream.
-    explicit ControlStream(Runtime& runtime, ControlPeer peer = ControlPeer::node) : runtime_(runtime), peer_(peer) {}
+    explicit ControlStream(io::Runtime& runtime, io::ControlPeer peer = io::ControlPeer::node)
+        : runtime_(runtime), peer_(peer) {}
 
     // Connects to the socket in `dir`, and sends the requests at once. Closes an earlier connection.
     void open(const std::filesystem::path& dir, const std::vector<std::string>& requests, Handler handler);
@@ -35,13 +36,13 @@ private:
     void read();
     void finish(const base::Result<std::string>& last);
 
-    Runtime& runtime_;
-    ControlPeer peer_;
+    io::Runtime& runtime_;
+    io::ControlPeer peer_;
     Handler handler_;
     std::optional<ControlClient> client_;
-    FdWatch watch_;
-    Task next_;      // Hands over a buffered line, or the error of connecting.
-    Task deadline_;  // Pending while ask() waits.
+    io::FdWatch watch_;
+    io::Task next_;      // Hands over a buffered line, or the error of connecting.
+    io::Task deadline_;  // Pending while ask() waits.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

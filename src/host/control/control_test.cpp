@@ -15,7 +15,7 @@
 #include "platform/loop/runtime_testing.hpp"
 #include "platform/net/control_socket.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
@@ -56,7 +56,7 @@ public:
     // The client's next line, with the node's loop running meanwhile.
     base::Result<std::string> line(ControlClient& client) {
         base::Result<std::optional<std::string>> got = std::optional<std::string>();
-        EXPECT_TRUE(run_until(runtime, [&] {
+        EXPECT_TRUE(io::run_until(runtime, [&] {
             got = client.try_line();
             return !got || got->has_value();
         }));
@@ -64,7 +64,7 @@ public:
         return got->value_or("");
     }
 
-    Runtime runtime;
+    io::Runtime runtime;
     telemetry::Ledger ledger;
     std::string listing = R"({"ok":true,"nodes":[]})";
     std::vector<ClientId> pings, loading, gone;
@@ -78,7 +78,7 @@ ControlClient connected(const std::filesystem::path& dir) {
 }
 
 TEST(ControlSocket, LinesComeAheadOfTheAnswerAndWhoGoesAwayIsNoticed) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     {
         auto client = connected(temp.path());
@@ -92,7 +92,7 @@ TEST(ControlSocket, LinesComeAheadOfTheAnswerAndWhoGoesAwayIsNoticed) {
         EXPECT_EQ(*node.line(client), R"({"event":"progress"})");
         EXPECT_TRUE(node.gone.empty());
     }
-    EXPECT_TRUE(run_until(node.runtime, [&] { return !node.gone.empty(); }));
+    EXPECT_TRUE(io::run_until(node.runtime, [&] { return !node.gone.empty(); }));
     EXPECT_EQ(node.gone, (std::vector<ClientId>{node.loading.at(1)}));
     node.server->say(node.loading.at(1), "to nobody");
     auto client = connected(temp.path());
@@ -101,12 +101,12 @@ TEST(ControlSocket, LinesComeAheadOfTheAnswerAndWhoGoesAwayIsNoticed) {
 }
 
 TEST(ControlSocket, IsPrivateAndWorksUnderALongPath) {
-    const TempDir temp;
+    const io::TempDir temp;
     const auto dir = temp.path() / std::string(120, 'd');
     std::filesystem::create_directory(dir);
     FakeNode node(dir);
     struct stat info{};
-    ASSERT_EQ(::stat((dir / kControlSocketName).c_str(), &info), 0);
+    ASSERT_EQ(::stat((dir / io::kControlSocketName).c_str(), &info), 0);
     EXPECT_EQ(info.st_mode & 07777, 0600U);
     auto client = connected(dir);
     ASSERT_TRUE(client.send(R"({"op":"ls"})", 1s));
@@ -114,12 +114,12 @@ TEST(ControlSocket, IsPrivateAndWorksUnderALongPath) {
 }
 
 TEST(ControlSocket, ADeadNodesSocketIsReplacedAndNobodyIsNotFound) {
-    const TempDir temp;
+    const io::TempDir temp;
     EXPECT_EQ(ControlClient::connect(temp.path() / "none", 1s).error().code, base::ErrorCode::not_found);
     {
-        const auto dead = listen_control_socket(temp.path(), 1);
+        const auto dead = io::listen_control_socket(temp.path(), 1);
     }
-    EXPECT_TRUE(std::filesystem::exists(temp.path() / kControlSocketName));
+    EXPECT_TRUE(std::filesystem::exists(temp.path() / io::kControlSocketName));
     const auto refused = ControlClient::connect(temp.path(), 1s);
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, base::ErrorCode::not_found);
@@ -130,15 +130,15 @@ TEST(ControlSocket, ADeadNodesSocketIsReplacedAndNobodyIsNotFound) {
         ASSERT_TRUE(client.send(R"({"op":"ls"})", 1s));
         EXPECT_EQ(*node.line(client), node.listing);
     }
-    EXPECT_FALSE(std::filesystem::exists(temp.path() / kControlSocketName));
+    EXPECT_FALSE(std::filesystem::exists(temp.path() / io::kControlSocketName));
 }
 
 // Whoever removes the file, the node is reached again, and clients that are connected stay so.
 TEST(ControlServer, ListensAgainWhereItsSocketWasRemoved) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     auto before = connected(temp.path());
-    std::filesystem::remove(temp.path() / kControlSocketName);
+    std::filesystem::remove(temp.path() / io::kControlSocketName);
     ASSERT_TRUE(node.server->stay_reachable());
     ASSERT_TRUE(node.server->stay_reachable());
     auto after = connected(temp.path());
@@ -152,15 +152,15 @@ TEST(ControlServer, ListensAgainWhereItsSocketWasRemoved) {
 }
 
 TEST(ControlServer, LeavesTheSocketOfItsSuccessor) {
-    const TempDir temp;
+    const io::TempDir temp;
     std::optional<FakeNode> old(temp.path());
     const FakeNode successor(temp.path());
     old.reset();
-    EXPECT_TRUE(std::filesystem::exists(temp.path() / kControlSocketName));
+    EXPECT_TRUE(std::filesystem::exists(temp.path() / io::kControlSocketName));
 }
 
 TEST(ControlServer, GarbageIsAnsweredAndTheClientMayGoOn) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     auto client = connected(temp.path());
     ASSERT_TRUE(client.send("\x01\xff garbage", 1s));
@@ -171,42 +171,42 @@ TEST(ControlServer, GarbageIsAnsweredAndTheClientMayGoOn) {
 }
 
 TEST(ControlServer, ALineWithoutEndIsRefusedAndEndsTheClient) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     auto client = connected(temp.path());
     const std::string half(kControlLineMax / 2, 'x');
     std::size_t sent = 0;
     base::Result<std::optional<std::string>> got = std::optional<std::string>();
-    EXPECT_TRUE(run_until(node.runtime, [&] {
+    EXPECT_TRUE(io::run_until(node.runtime, [&] {
         const ssize_t n = ::send(client.fd(), half.data(), half.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
         sent += n > 0 ? static_cast<std::size_t>(n) : 0;
         got = client.try_line();
         return !got || got->has_value();
     }));
-    EXPECT_TRUE(run_until(node.runtime, [&] { return node.server->clients() == 0; }));
+    EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.server->clients() == 0; }));
     EXPECT_EQ(node.server->counters().dropped_overlong, 1U);
     EXPECT_LT(sent, 16 * kControlLineMax);
 }
 
 TEST(ControlServer, TheClientBeyondTheBoundIsToldSo) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     std::vector<ControlClient> clients;
     for (std::size_t i = 0; i < ControlServer::kClientsMax; ++i) {
         clients.push_back(connected(temp.path()));
-        ASSERT_TRUE(run_until(node.runtime, [&] { return node.server->clients() == i + 1; }));
+        ASSERT_TRUE(io::run_until(node.runtime, [&] { return node.server->clients() == i + 1; }));
     }
     auto extra = connected(temp.path());
     EXPECT_NE(node.line(extra)->find("too many clients"), std::string::npos);
     EXPECT_FALSE(node.line(extra)) << "and is closed";
     EXPECT_EQ(node.server->counters().refused_full, 1U);
     auto late = connected(temp.path());
-    ASSERT_TRUE(run_until(node.runtime, [&] { return node.server->counters().refused_full == 2; }));
+    ASSERT_TRUE(io::run_until(node.runtime, [&] { return node.server->counters().refused_full == 2; }));
     const auto answer = late.ask(R"({"op":"ls"})", 1s);
     ASSERT_TRUE(answer) << "who asks after it was closed reads why: " << answer.error().message;
     EXPECT_NE(answer->find("busy"), std::string::npos);
     clients.pop_back();
-    ASSERT_TRUE(run_until(node.runtime, [&] { return node.server->clients() == ControlServer::kClientsMax - 1; }));
+    ASSERT_TRUE(io::run_until(node.runtime, [&] { return node.server->clients() == ControlServer::kClientsMax - 1; }));
     auto next = connected(temp.path());
     ASSERT_TRUE(next.send(R"({"op":"ls"})", 1s));
     EXPECT_EQ(*node.line(next), node.listing);
@@ -214,13 +214,13 @@ TEST(ControlServer, TheClientBeyondTheBoundIsToldSo) {
 }
 
 TEST(ControlServer, ManyWhoWaitDoNotKeepOutWhoOnlyLooks) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     std::vector<ControlClient> waiting;
     for (std::size_t i = 0; i < ControlServer::kLongMax; ++i) {
         waiting.push_back(connected(temp.path()));
         ASSERT_TRUE(waiting.back().send(R"({"op":"ping","name":"a"})", 1s));
-        ASSERT_TRUE(run_until(node.runtime, [&] { return node.pings.size() == i + 1; }));
+        ASSERT_TRUE(io::run_until(node.runtime, [&] { return node.pings.size() == i + 1; }));
     }
     auto late = connected(temp.path());
     ASSERT_TRUE(late.send(R"({"op":"ping","name":"a"})", 1s));
@@ -229,24 +229,24 @@ TEST(ControlServer, ManyWhoWaitDoNotKeepOutWhoOnlyLooks) {
     EXPECT_EQ(*node.line(late), node.listing);
     node.server->answer(node.pings.front(), "{}");
     ASSERT_TRUE(late.send(R"({"op":"ping","name":"a"})", 1s));
-    EXPECT_TRUE(run_until(node.runtime, [&] { return node.pings.size() == ControlServer::kLongMax + 1; }));
+    EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.pings.size() == ControlServer::kLongMax + 1; }));
 }
 
 TEST(ControlServer, SilentClientsAreClosedButWatchersMayBeSilent) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path(), 30ms);
     auto watcher = connected(temp.path());
     ASSERT_TRUE(watcher.send(R"({"op":"watch"})", 1s));
     ASSERT_TRUE(node.line(watcher));
     auto silent = connected(temp.path());
-    EXPECT_TRUE(run_until(node.runtime, [&] { return node.server->counters().dropped_idle == 1; }));
+    EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.server->counters().dropped_idle == 1; }));
     EXPECT_EQ(node.server->clients(), 1U);
     node.server->publish(R"({"event":"joined"})");
     EXPECT_EQ(*node.line(watcher), R"({"event":"joined"})");
 }
 
 TEST(ControlServer, AWatcherThatDoesNotReadIsDroppedNotWaitedFor) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     auto slow = connected(temp.path());
     auto quick = connected(temp.path());
@@ -271,26 +271,26 @@ TEST(ControlServer, AWatcherThatDoesNotReadIsDroppedNotWaitedFor) {
 }
 
 TEST(ControlServer, ClientsThatAskWithoutReadingCostOneAnswer) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     node.listing = std::string(4U * 1024U * 1024U, 'x');
     auto client = connected(temp.path());
     for (int i = 0; i < 50; ++i)
         ASSERT_TRUE(client.send(R"({"op":"ls"})", 1s));
-    EXPECT_TRUE(run_until(node.runtime, [&] { return node.server->counters().requests == 1; }));
-    EXPECT_FALSE(run_until(node.runtime, [&] { return node.server->counters().requests > 1; }, 20ms));
+    EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.server->counters().requests == 1; }));
+    EXPECT_FALSE(io::run_until(node.runtime, [&] { return node.server->counters().requests > 1; }, 20ms));
     for (int i = 0; i < 50; ++i)
         ASSERT_EQ(node.line(client)->size(), node.listing.size());
     EXPECT_EQ(node.server->counters().requests, 50U);
 }
 
 TEST(ControlServer, LateAnswersComeInOrderAndTheGoneAreForgotten) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     auto client = connected(temp.path());
     ASSERT_TRUE(client.send(R"({"op":"ping","name":"a"})", 1s));
     ASSERT_TRUE(client.send(R"({"op":"ls"})", 1s));
-    ASSERT_TRUE(run_until(node.runtime, [&] { return node.pings.size() == 1; }));
+    ASSERT_TRUE(io::run_until(node.runtime, [&] { return node.pings.size() == 1; }));
     EXPECT_FALSE(*client.try_line());
     node.server->answer(node.pings[0], R"({"ok":true,"rtt_us":1})");
     EXPECT_EQ(*node.line(client), R"({"ok":true,"rtt_us":1})");
@@ -298,16 +298,16 @@ TEST(ControlServer, LateAnswersComeInOrderAndTheGoneAreForgotten) {
     {
         auto gone = connected(temp.path());
         ASSERT_TRUE(gone.send(R"({"op":"ping","name":"a"})", 1s));
-        ASSERT_TRUE(run_until(node.runtime, [&] { return node.pings.size() == 2; }));
+        ASSERT_TRUE(io::run_until(node.runtime, [&] { return node.pings.size() == 2; }));
     }
-    ASSERT_TRUE(run_until(node.runtime, [&] { return node.server->clients() == 1; }));
+    ASSERT_TRUE(io::run_until(node.runtime, [&] { return node.server->clients() == 1; }));
     node.server->answer(node.pings[1], "{}");
     const auto& tally = node.ledger[telemetry::Kind::control_client];
     EXPECT_EQ(tally.born - tally.ended, 1U);
 }
 
 TEST(ControlServer, AnAnswerBeyondTheLimitBecomesAnError) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     node.listing = std::string(kControlAnswerMax + 1, 'x');
     auto client = connected(temp.path());
@@ -316,7 +316,7 @@ TEST(ControlServer, AnAnswerBeyondTheLimitBecomesAnError) {
 }
 
 TEST(ControlClient, NoAnswerInTimeIsAnError) {
-    const TempDir temp;
+    const io::TempDir temp;
     FakeNode node(temp.path());
     auto client = connected(temp.path());
     const auto line = client.ask(R"({"op":"ls"})", 20ms);
@@ -328,8 +328,8 @@ TEST(ControlClient, NoAnswerInTimeIsAnError) {
 class EchoHandler : public LineHandler {
 public:
     explicit EchoHandler(const std::filesystem::path& dir)
-        : server(std::move(
-              *ControlServer::listen(runtime, dir, *this, ledger, ControlServer::kIdle, ControlPeer::supervisor))) {}
+        : server(std::move(*ControlServer::listen(runtime, dir, *this, ledger, ControlServer::kIdle,
+                                                  io::ControlPeer::supervisor))) {}
     base::Status on_line(ClientId client, std::string_view line) override {
         if (line == "bad") return base::fail(base::ErrorCode::exhausted, "line: bad");
         const Feed feed = line == "own" ? Feed::own : Feed::published;
@@ -339,7 +339,7 @@ public:
     }
     void on_gone(ClientId client) override { gone.push_back(client); }
 
-    Runtime runtime;
+    io::Runtime runtime;
     telemetry::Ledger ledger;
     ClientId last;
     std::vector<ClientId> gone;
@@ -347,24 +347,24 @@ public:
 };
 
 TEST(ControlServer, AnotherDecoderHasItsOwnSocketAndFeeds) {
-    TempDir temp;
+    io::TempDir temp;
     EchoHandler handler(temp.path());
     EXPECT_EQ(ControlClient::connect(temp.path(), 1s).error().code, base::ErrorCode::not_found);
     const auto next = [&](ControlClient& client) {
         std::optional<std::string> got;
-        EXPECT_TRUE(run_until(handler.runtime, [&] {
+        EXPECT_TRUE(io::run_until(handler.runtime, [&] {
             got = client.try_line().value_or(std::string("closed"));
             return got.has_value();
         }));
         return got.value_or("");
     };
-    auto own = std::make_unique<ControlClient>(*ControlClient::connect(temp.path(), 1s, ControlPeer::supervisor));
+    auto own = std::make_unique<ControlClient>(*ControlClient::connect(temp.path(), 1s, io::ControlPeer::supervisor));
     ASSERT_TRUE(own->send("bad", 1s));
     EXPECT_NE(next(*own).find("exhausted"), std::string::npos);
     ASSERT_TRUE(own->send("own", 1s));
     EXPECT_EQ(next(*own), "own");
     const ClientId first = handler.last;
-    auto published = *ControlClient::connect(temp.path(), 1s, ControlPeer::supervisor);
+    auto published = *ControlClient::connect(temp.path(), 1s, io::ControlPeer::supervisor);
     ASSERT_TRUE(published.send("published", 1s));
     EXPECT_EQ(next(published), "published");
     EXPECT_EQ(handler.server->watchers(), 1U);
@@ -373,15 +373,15 @@ TEST(ControlServer, AnotherDecoderHasItsOwnSocketAndFeeds) {
     EXPECT_EQ(next(*own), "to one");
     EXPECT_EQ(next(published), "to all");
     own.reset();
-    EXPECT_TRUE(run_until(handler.runtime, [&] { return handler.gone == std::vector<ClientId>{first}; }));
+    EXPECT_TRUE(io::run_until(handler.runtime, [&] { return handler.gone == std::vector<ClientId>{first}; }));
 }
 
 TEST(ControlServer, AFeedOfItsOwnThatIsNotReadIsClosed) {
-    TempDir temp;
+    io::TempDir temp;
     EchoHandler handler(temp.path());
-    auto client = *ControlClient::connect(temp.path(), 1s, ControlPeer::supervisor);
+    auto client = *ControlClient::connect(temp.path(), 1s, io::ControlPeer::supervisor);
     ASSERT_TRUE(client.send("own", 1s));
-    ASSERT_TRUE(run_until(handler.runtime, [&] { return handler.last.value != 0; }));
+    ASSERT_TRUE(io::run_until(handler.runtime, [&] { return handler.last.value != 0; }));
     const std::string line(4096, 'x');
     for (int i = 0; i < 1000 && handler.gone.empty(); ++i)
         handler.server->tell(handler.last, line);
@@ -390,4 +390,4 @@ TEST(ControlServer, AFeedOfItsOwnThatIsNotReadIsClosed) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

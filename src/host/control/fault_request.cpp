@@ -13,7 +13,7 @@
 #include "base/units.hpp"
 #include "platform/files/fd.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -60,7 +60,8 @@ base::Result<std::optional<PacketRule>> decode_packets(const services::Arguments
     if (in.has("cycles"))
         rule.flapping =
             Flapping{in.integer<std::uint32_t>("cycles"), in.milliseconds("down_ms"), in.milliseconds("up_ms")};
-    rule.seed = in.has("seed") ? in.integer<std::uint32_t>("seed") : static_cast<std::uint32_t>(seeded_rng().next());
+    rule.seed =
+        in.has("seed") ? in.integer<std::uint32_t>("seed") : static_cast<std::uint32_t>(io::seeded_rng().next());
     return std::optional(std::move(rule));
 }
 
@@ -153,4 +154,4 @@ std::string encode_fault_event(std::string_view event, const ActiveFault& fault,
     return json::serialize(out);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

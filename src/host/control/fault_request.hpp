@@ -11,7 +11,7 @@
 #include "host/host.hpp"
 #include "services/common/operation.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 inline constexpr std::size_t kFaultPeersMax = 256;
 inline constexpr base::Duration kFaultDelayMax = std::chrono::seconds(10);
@@ -35,4 +35,4 @@ boost::json::object begun_result(const ActiveFault& fault, const Host& host);
 // One line for watchers. `event`: "fault_began" or "fault_ended".
 std::string encode_fault_event(std::string_view event, const ActiveFault& fault, Host& host);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

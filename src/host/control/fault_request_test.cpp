@@ -9,7 +9,7 @@
 
 #include "host/control/control_request.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
@@ -106,4 +106,4 @@ TEST(FaultRequest, AFaultIsToldInWordsAndAsItWasAskedFor) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -9,7 +9,7 @@
 #include "base/json.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -102,9 +102,9 @@ std::optional<std::string> encode_health_news(const HealthNews& news, base::Wall
     return json::serialize(out);
 }
 
-void log_health(Log& log, const HealthNews& news) {
+void log_health(io::Log& log, const HealthNews& news) {
     const bool critical = news.issue.code.severity == telemetry::Severity::critical;
-    const LogLevel level = critical ? LogLevel::error : LogLevel::warn;
+    const io::LogLevel level = critical ? io::LogLevel::error : io::LogLevel::warn;
     const std::string code(news.issue.code.name);
     const std::string lasted = stack::lasted_text(news.lasted);
     switch (news.kind) {
@@ -122,4 +122,4 @@ void log_health(Log& log, const HealthNews& news) {
     }
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,7 +10,7 @@
 #include "platform/log/log.hpp"
 #include "telemetry/health.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Returns the severity of the worst issue, or "healthy" if there is none. Returns "joining" while the node is still
 // looking for its mesh, unless an issue is critical, so that a warning does not make the node seem ready.
@@ -24,6 +24,6 @@ boost::json::object health_result(const Host& host);
 std::optional<std::string> encode_health_news(const telemetry::HealthNews& news, base::WallTime now);
 
 // Logs critical issues as errors and others as warnings. An issue's end has the same level, so a filter shows both.
-void log_health(Log& log, const telemetry::HealthNews& news);
+void log_health(io::Log& log, const telemetry::HealthNews& news);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -9,7 +9,7 @@
 #include "host/control/node_control_testing.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
@@ -60,4 +60,4 @@ TEST_F(HealthViewTest, AnIssueIsToldWhenItBeginsAndWhenItEnds) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

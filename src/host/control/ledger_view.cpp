@@ -10,7 +10,7 @@
 #include "host/telemetry/leak_watch.hpp"
 #include "platform/loop/process_ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -49,7 +49,7 @@ json::object row(Kind kind, const telemetry::Count& count, const Judged& invaria
 }
 
 json::value kernel_object() {
-    const auto counts = kernel_counts();
+    const auto counts = io::kernel_counts();
     if (!counts) return {};
     return json::object{
         {"descriptors", counts->descriptors}, {"sockets", counts->sockets}, {"threads", counts->threads}};
@@ -84,4 +84,4 @@ json::object ledger_result(const Host& host) {
             {"kernel", kernel_object()}};
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

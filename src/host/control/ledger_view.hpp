@@ -9,11 +9,11 @@
 #include "host/host.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // The answer of `ledger`.
 boost::json::object ledger_result(const Host& host);
 // Returns the `ledger` member of the answer to `status`, keyed by kind of object.
 boost::json::object ledger_object(const telemetry::Census& census);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

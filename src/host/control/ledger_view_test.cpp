@@ -10,7 +10,7 @@
 
 #include "host/control/node_control_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
@@ -71,7 +71,7 @@ TEST_F(LedgerViewTest, TheFilterIsShownAndSet) {
     EXPECT_EQ(base::string_member(ask(client, R"({"op":"log-level"})"), "filter"), before.text());
     EXPECT_EQ(base::string_member(ask(client, R"({"op":"log-level","filter":"warn,sync=debug"})"), "filter"),
               "warn,sync=debug");
-    EXPECT_TRUE(runtime_.log().enabled(telemetry::Target::sync, LogLevel::debug));
+    EXPECT_TRUE(runtime_.log().enabled(telemetry::Target::sync, io::LogLevel::debug));
     for (const char* wrong : {R"({"op":"log-level","filter":"loud"})", R"({"op":"log-level","filter":7})",
                               R"({"op":"log-level","level":"info"})"}) {
         const object answer = ask(client, wrong);
@@ -86,14 +86,14 @@ TEST_F(LedgerViewTest, TheFilterIsShownAndSet) {
 TEST_F(LedgerViewTest, ALeakOnPurposeIsToldToAllWhoListen) {
     auto client = *ControlClient::connect(temp_.path(), 1s);
     EXPECT_TRUE(ask(client, R"({"op":"watch"})").at("watching").as_bool());
-    std::vector<TaskId> timers;
+    std::vector<io::TaskId> timers;
     for (int i = 0; i < 200; ++i)
         timers.push_back(runtime_.at(runtime_.now() + 1h, {}, [] {}));
     std::vector<telemetry::LedgerEntry> streams;
     for (int i = 0; i < 50; ++i)
         streams.emplace_back(host_->ledger(), Kind::stream);
     host_->touch();
-    EXPECT_TRUE(run_until(runtime_, [&] { return broken_ == 2; }, 60s));
+    EXPECT_TRUE(io::run_until(runtime_, [&] { return broken_ == 2; }, 60s));
     std::map<std::string, object> told;
     while (told.size() < 2) {
         const std::string line = next_line(client, 5s);
@@ -108,14 +108,14 @@ TEST_F(LedgerViewTest, ALeakOnPurposeIsToldToAllWhoListen) {
     EXPECT_EQ(counter("ledger.invariants_broken"), 2U);
     auto second = *ControlClient::connect(temp_.path(), 1s);
     EXPECT_EQ(base::string_member(rows(second)["timer"], "state"), "broken");
-    for (const TaskId timer : timers)
+    for (const io::TaskId timer : timers)
         runtime_.cancel(timer);
     streams.clear();
-    EXPECT_TRUE(run_until(runtime_, [&] { return kept_ == 2; }, 60s));
+    EXPECT_TRUE(io::run_until(runtime_, [&] { return kept_ == 2; }, 60s));
     EXPECT_EQ(counter("ledger.invariants_broken"), 0U);
     EXPECT_EQ(counter("ledger.invariants_broken_ever"), 2U);
     EXPECT_EQ(broken_, 2);
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

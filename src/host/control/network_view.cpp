@@ -10,7 +10,7 @@
 #include "host/control/node_views.hpp"
 #include "net/paths/relay_addrs.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -73,4 +73,4 @@ json::object network_result(const Host& host) {
     return answer;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

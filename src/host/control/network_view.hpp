@@ -6,9 +6,9 @@
 
 #include "host/host.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // The answer of `network`.
 boost::json::object network_result(const Host& host);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -8,7 +8,7 @@
 #include "host/events/event_clients.hpp"
 #include "host/forward_port.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -147,4 +147,4 @@ void NodeControl::on_event(const stack::Event& event) {
     if (const auto line = encode_event(host_, event)) server_->publish(*line);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

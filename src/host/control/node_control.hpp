@@ -13,7 +13,7 @@
 #include "services/forward/operations.hpp"
 #include "services/topics/operations.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class EventClients;
 
@@ -85,4 +85,4 @@ private:
     std::unique_ptr<EventClients> event_clients_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -15,7 +15,7 @@
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class ControlledNode : public testing::Test, public HostListener {
 protected:
@@ -40,7 +40,7 @@ protected:
     // Empty if none comes within the time.
     std::string next_line(ControlClient& client, base::Duration limit = std::chrono::seconds(20)) {
         base::Result<std::optional<std::string>> line = std::optional<std::string>();
-        EXPECT_TRUE(run_until(
+        EXPECT_TRUE(io::run_until(
             runtime_,
             [&] {
                 line = client.try_line();
@@ -57,11 +57,11 @@ protected:
         return next(client);
     }
 
-    TempDir temp_;
-    Runtime runtime_;
+    io::TempDir temp_;
+    io::Runtime runtime_;
     std::unique_ptr<Host> host_;
     IdleLoadRunner loads_;
     std::unique_ptr<NodeControl> control_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

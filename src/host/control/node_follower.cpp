@@ -5,9 +5,9 @@
 
 #include "base/json.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-NodeFollower::NodeFollower(Runtime& runtime, std::filesystem::path data_dir, Handlers handlers,
+NodeFollower::NodeFollower(io::Runtime& runtime, std::filesystem::path data_dir, Handlers handlers,
                            base::Duration retry_max)
     : runtime_(runtime), data_dir_(std::move(data_dir)), handlers_(std::move(handlers)), retry_max_(retry_max) {
     timer_.defer(runtime_, [this] { connect(); });
@@ -70,4 +70,4 @@ void NodeFollower::pump() {
     }
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -24,7 +24,7 @@
 #include "base/time.hpp"
 #include "host/control/control_stream.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class NodeFollower {
 public:
@@ -40,7 +40,7 @@ public:
         std::function<void(const base::Error& error)> lost;  // Called on each disconnect or failed connect.
     };
 
-    NodeFollower(Runtime& runtime, std::filesystem::path data_dir, Handlers handlers,
+    NodeFollower(io::Runtime& runtime, std::filesystem::path data_dir, Handlers handlers,
                  base::Duration retry_max = kRetryFirst);
 
     // Sends the query at the end of this turn. Does nothing while disconnected; ask again once the follower is open.
@@ -57,7 +57,7 @@ private:
     struct Pending {
         ControlStream stream;
         bool wanted = false;
-        Task later{};
+        io::Task later{};
     };
 
     void connect();
@@ -66,16 +66,16 @@ private:
     void pump();
     Pending& pending(Query question) { return pending_[static_cast<std::size_t>(question)]; }
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     std::filesystem::path data_dir_;
     Handlers handlers_;
     base::Duration retry_max_;
     base::Duration retry_after_ = kRetryFirst;
     bool open_ = false;
     ControlStream events_{runtime_};
-    Task timer_;  // The next retry, or the timeout of `watch`.
-    Task pump_;
+    io::Task timer_;  // The next retry, or the timeout of `watch`.
+    io::Task pump_;
     std::array<Pending, 2> pending_{{{ControlStream(runtime_)}, {ControlStream(runtime_)}}};
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

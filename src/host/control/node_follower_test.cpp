@@ -11,7 +11,7 @@
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using Query = NodeFollower::Query;
@@ -19,7 +19,7 @@ using Query = NodeFollower::Query;
 // A node that answers, holds its answers back, or refuses to be watched.
 class FollowedNode : public LineHandler {
 public:
-    FollowedNode(Runtime& runtime, const std::filesystem::path& dir) {
+    FollowedNode(io::Runtime& runtime, const std::filesystem::path& dir) {
         auto made = ControlServer::listen(runtime, dir, *this, ledger_);
         EXPECT_TRUE(made) << (made ? "" : made.error().message);
         server = std::move(*made);
@@ -61,8 +61,8 @@ protected:
                 [this](Query question, std::string_view) { answers_.push_back(question); },
                 [this](const base::Error& error) { lost_.push_back(error.message); }};
     }
-    TempDir dir_;
-    Runtime runtime_;
+    io::TempDir dir_;
+    io::Runtime runtime_;
     int opened_ = 0;
     std::vector<std::string> events_, lost_;
     std::vector<Query> answers_;
@@ -72,18 +72,18 @@ TEST_F(NodeFollowerTest, TellsWhatHappensAndAsksOnceForMany) {
     FollowedNode node(runtime_, dir_.path());
     NodeFollower follower(runtime_, dir_.path(), handlers());
     follower.ask(Query::status);  // It is not open yet.
-    ASSERT_TRUE(run_until(runtime_, [&] { return opened_ == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return opened_ == 1; }));
     node.server->publish(R"({"event":"joined"})");
-    ASSERT_TRUE(run_until(runtime_, [&] { return events_.size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return events_.size() == 1; }));
     for (int i = 0; i < 5; ++i)
         follower.ask(Query::directory);
-    ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return node.waiting.size() == 1; }));
     follower.ask(Query::directory);  // While the first waits: once more, then.
     follower.ask(Query::directory);
     node.answer();
-    ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return node.waiting.size() == 1; }));
     node.answer();
-    ASSERT_TRUE(run_until(runtime_, [&] { return answers_.size() == 2; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return answers_.size() == 2; }));
     EXPECT_EQ(node.count("ls"), 2);
     EXPECT_EQ(node.count("status"), 0);
     EXPECT_TRUE(lost_.empty());
@@ -92,36 +92,36 @@ TEST_F(NodeFollowerTest, TellsWhatHappensAndAsksOnceForMany) {
 TEST_F(NodeFollowerTest, AsksLaterUnlessItIsAskedBefore) {
     FollowedNode node(runtime_, dir_.path());
     NodeFollower follower(runtime_, dir_.path(), handlers());
-    ASSERT_TRUE(run_until(runtime_, [&] { return opened_ == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return opened_ == 1; }));
     follower.ask_later(Query::directory, std::chrono::milliseconds(5));
     follower.ask_later(Query::directory, std::chrono::milliseconds(5));
-    ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return node.waiting.size() == 1; }));
     node.answer();
-    ASSERT_TRUE(run_until(runtime_, [&] { return answers_.size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return answers_.size() == 1; }));
     follower.ask_later(Query::directory, std::chrono::hours(1));
     follower.ask(Query::directory);
-    ASSERT_TRUE(run_until(runtime_, [&] { return node.waiting.size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return node.waiting.size() == 1; }));
     EXPECT_EQ(node.count("ls"), 2);
 }
 
 TEST_F(NodeFollowerTest, ComesBackWhenTheNodeDoes) {
     auto node = std::make_unique<FollowedNode>(runtime_, dir_.path());
     NodeFollower follower(runtime_, dir_.path(), handlers());
-    ASSERT_TRUE(run_until(runtime_, [&] { return opened_ == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return opened_ == 1; }));
     node.reset();
-    ASSERT_TRUE(run_until(runtime_, [&] { return lost_.size() >= 2; })) << "gone, and tried in vain";
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return lost_.size() >= 2; })) << "gone, and tried in vain";
     EXPECT_FALSE(follower.is_open());
     FollowedNode again(runtime_, dir_.path());
-    ASSERT_TRUE(run_until(runtime_, [&] { return opened_ == 2; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return opened_ == 2; }));
     follower.ask(Query::status);
-    ASSERT_TRUE(run_until(runtime_, [&] { return again.waiting.size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return again.waiting.size() == 1; }));
 }
 
 TEST_F(NodeFollowerTest, IsLostWhereItMayNotWatch) {
     FollowedNode node(runtime_, dir_.path());
     node.may_watch = false;
     NodeFollower follower(runtime_, dir_.path(), handlers());
-    ASSERT_TRUE(run_until(runtime_, [&] { return !lost_.empty(); }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return !lost_.empty(); }));
     EXPECT_EQ(opened_, 0);
 }
 
@@ -131,10 +131,10 @@ TEST_F(NodeFollowerTest, AQuestionHasADeadline) {
     ControlStream stream(runtime_);
     stream.ask(dir_.path(), R"({"op":"ls"})", std::chrono::milliseconds(20),
                [&](base::Result<std::string> line) { answer = std::move(line); });
-    ASSERT_TRUE(run_until(runtime_, [&] { return answer.has_value(); }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return answer.has_value(); }));
     ASSERT_FALSE(*answer);
     EXPECT_EQ(answer->error().code, base::ErrorCode::busy);
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

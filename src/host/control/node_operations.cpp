@@ -11,7 +11,7 @@
 #include "services/delivery/operations.hpp"
 #include "services/fabric/lookup/lookup.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -70,7 +70,7 @@ void begin_watching(const Call& call, const Reply& /*reply*/) {
 }
 
 CallResult set_log_level(const Call& call) {
-    Log& log = call.use<Host>().runtime().log();
+    io::Log& log = call.use<Host>().runtime().log();
     if (call.has("filter")) {
         const auto filter = telemetry::Filter::parse(call.text("filter"));
         if (!filter) return base::invalid("filter: " + filter.error().message);
@@ -184,4 +184,4 @@ std::vector<Operation> node_operations() {
     return all;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

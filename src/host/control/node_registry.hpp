@@ -9,7 +9,7 @@
 
 #include "host/control/registry.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Describes a running node. It is stored in <data dir>/node.json and in the registry.
 struct NodeRecord {
@@ -40,4 +40,4 @@ struct NodeRecord {
 };
 using NodeRegistry = Registry<NodeRecord>;
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

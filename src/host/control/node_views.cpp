@@ -12,7 +12,7 @@
 #include "host/control/ledger_view.hpp"
 #include "host/stack/services.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -260,4 +260,4 @@ std::optional<std::string> encode_event(Host& host, const stack::Event& event) {
     return known ? std::optional<std::string>(json::serialize(out)) : std::nullopt;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -11,7 +11,7 @@
 #include "host/host.hpp"
 #include "host/stack/stack_types.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 boost::json::object directory_result(const Host& host);
 // `server` is null without a control socket. `faults` is null if fault injection is not allowed.
@@ -21,4 +21,4 @@ services::CallResult ping_result(const stack::PingDone& done, const std::string&
 // Returns nullopt for events that watchers do not see, such as application streams.
 std::optional<std::string> encode_event(Host& host, const stack::Event& event);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -6,7 +6,7 @@
 #include "host/control/node_control_testing.hpp"
 #include "host/stack/modules.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -16,7 +16,7 @@ protected:
         std::optional<services::CallResult> result;
         control_->call(name, arguments, [&](services::CallResult given) { result = std::move(given); });
         EXPECT_FALSE(result) << "only in a later turn";
-        EXPECT_TRUE(run_until(runtime_, [&] { return result.has_value(); })) << name;
+        EXPECT_TRUE(io::run_until(runtime_, [&] { return result.has_value(); })) << name;
         return result.value_or(base::fail("no reply"));
     }
 };
@@ -111,4 +111,4 @@ TEST(HealthCodes, AreThoseOfTheDocumentation) {
 
 }  // namespace
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

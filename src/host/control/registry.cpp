@@ -8,7 +8,7 @@
 #include "base/json.hpp"
 #include "platform/process/process.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace json = boost::json;
 
@@ -45,10 +45,10 @@ base::Result<std::filesystem::path> registry_dir(std::string_view folder) {
     const char* runtime_dir = std::getenv("XDG_RUNTIME_DIR");
     const bool usable = runtime_dir != nullptr && runtime_dir[0] == '/';
     std::filesystem::path dir = usable ? std::filesystem::path(runtime_dir) / "grapevine"
-                                       : std::filesystem::path("/tmp/grapevine-" + user_id());
-    auto status = make_private_dir("registry directory", dir);
-    if (status && !folder.empty()) status = make_private_dir("registry directory", dir /= folder);
+                                       : std::filesystem::path("/tmp/grapevine-" + io::user_id());
+    auto status = io::make_private_dir("registry directory", dir);
+    if (status && !folder.empty()) status = io::make_private_dir("registry directory", dir /= folder);
     return status ? base::Result<std::filesystem::path>(std::move(dir)) : tl::unexpected(status.error());
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -29,7 +29,7 @@
 #include "host/files/data_dir.hpp"
 #include "platform/files/files.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct RecordMember {
     const char* name;
@@ -74,8 +74,8 @@ public:
     explicit Registry(std::filesystem::path dir) : dir_(std::move(dir)) {}
 
     base::Status add(const Record& record) const {
-        return write_file_atomically("registry file", place_of(record), encode_record(record) + '\n', 0600,
-                                     Durability::process);
+        return io::write_file_atomically("registry file", place_of(record), encode_record(record) + '\n', 0600,
+                                         io::Durability::process);
     }
     // Recreates the record if it is missing, for example after a temporary-file cleaner ran. Also rewrites it daily,
     // because such cleaners delete by age.
@@ -89,7 +89,7 @@ public:
     void remove(const Record& record) const {
         const std::filesystem::path path = place_of(record);
         const auto there = read_alive(path);
-        if (there && is_same(*there, record)) remove_file(path);
+        if (there && is_same(*there, record)) io::remove_file(path);
     }
     // Returns the records of live processes, and removes the others' files.
     [[nodiscard]] std::vector<Record> list() const {
@@ -108,11 +108,11 @@ public:
 
 private:
     static std::optional<Record> read_alive(const std::filesystem::path& path) {
-        const auto text = read_file("registry file", path, kRecordBytesMax, Privacy::owner_only);
+        const auto text = io::read_file("registry file", path, kRecordBytesMax, io::Privacy::owner_only);
         auto record = text ? decode_record<Record>(*text) : tl::unexpected(text.error());
         if (!record) return std::nullopt;
         if (is_held_by(record->locked(), record->pid)) return std::move(*record);
-        remove_file(path);
+        io::remove_file(path);
         return std::nullopt;
     }
     static bool is_same(const Record& one, const Record& other) {
@@ -124,11 +124,11 @@ private:
         const std::filesystem::path other = dir_ / (record.file_name() + '-' + std::to_string(record.pid) + ".json");
         const auto there = read_alive(usual);
         if (there && !is_same(*there, record)) return other;
-        remove_file(other);  // Left over from an earlier name collision.
+        io::remove_file(other);  // Left over from an earlier name collision.
         return usual;
     }
 
     std::filesystem::path dir_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

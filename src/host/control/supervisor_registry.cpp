@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 base::Result<SupervisorRecord> only_supervisor(const base::Result<SupervisorRegistry>& registry) {
     if (!registry) return tl::unexpected(registry.error());
@@ -23,4 +23,4 @@ base::Result<SupervisorRecord> only_supervisor(const base::Result<SupervisorRegi
     return std::move(records.front());
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -8,7 +8,7 @@
 
 #include "host/control/registry.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct SupervisorRecord {
     std::string run_dir;  // Locked by the supervisor, and contains its socket.
@@ -39,4 +39,4 @@ inline bool ended_in_order(std::string_view how) {
     return how.ends_with("exit code 0");
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -9,7 +9,7 @@
 #include "host/files/data_dir.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 TEST(SupervisorRecord, SurvivesItsEncoding) {
@@ -24,9 +24,9 @@ TEST(SupervisorRecord, SurvivesItsEncoding) {
 }
 
 TEST(SupervisorRegistry, OnlyWhoHoldsItsDirectoryCounts) {
-    TempDir files;
-    TempDir run;
-    TempDir other;
+    io::TempDir files;
+    io::TempDir run;
+    io::TempDir other;
     const SupervisorRegistry registry(files.path());
     EXPECT_EQ(only_supervisor(registry).error().code, base::ErrorCode::not_found);
     ASSERT_TRUE(registry.add({run.path().string(), ::getpid(), 5}));
@@ -41,4 +41,4 @@ TEST(SupervisorRegistry, OnlyWhoHoldsItsDirectoryCounts) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

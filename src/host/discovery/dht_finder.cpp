@@ -8,7 +8,7 @@
 #include "net/wire/pkarr.hpp"
 #include "platform/files/fd.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -24,12 +24,12 @@ wire::DhtId target_of(const base::EndpointId& key) {
 
 }  // namespace
 
-base::Result<std::unique_ptr<DhtFinder>> DhtFinder::open(Runtime& runtime, std::vector<HostPort> bootstrap,
+base::Result<std::unique_ptr<DhtFinder>> DhtFinder::open(io::Runtime& runtime, std::vector<io::HostPort> bootstrap,
                                                          const base::SecretKey& key,
                                                          std::function<wire::EndpointAddr()> own, Found found) {
     std::unique_ptr<DhtFinder> finder(
         new DhtFinder(runtime, std::move(bootstrap), key, std::move(own), std::move(found)));
-    auto socket = UdpSocket::bind(base::SocketAddr::v4(0, 0, 0, 0, 0));
+    auto socket = io::UdpSocket::bind(base::SocketAddr::v4(0, 0, 0, 0, 0));
     if (!socket) return tl::unexpected(socket.error());
     finder->socket_ = std::move(*socket);
     auto watch = runtime.watch(finder->socket_->fd(), [raw = finder.get()] { raw->on_readable(); });
@@ -38,17 +38,17 @@ base::Result<std::unique_ptr<DhtFinder>> DhtFinder::open(Runtime& runtime, std::
     return finder;
 }
 
-DhtFinder::DhtFinder(Runtime& runtime, std::vector<HostPort> bootstrap, const base::SecretKey& key,
+DhtFinder::DhtFinder(io::Runtime& runtime, std::vector<io::HostPort> bootstrap, const base::SecretKey& key,
                      std::function<wire::EndpointAddr()> own, Found found)
     : runtime_(runtime),
       bootstrap_(std::move(bootstrap)),
       key_(key),
       own_(std::move(own)),
       found_(std::move(found)),
-      rng_(seeded_rng()),
+      rng_(io::seeded_rng()),
       searches_(kSearchesMax) {
     for (Search& search : searches_)
-        search.resolver = std::make_unique<Resolver>(runtime);
+        search.resolver = std::make_unique<io::Resolver>(runtime);
 }
 
 void DhtFinder::look_up(const base::EndpointId& id) {
@@ -78,7 +78,7 @@ void DhtFinder::begin(const base::EndpointId& id, std::optional<wire::PkarrPacke
     Search& search = *free;
     search.is_own = item.has_value();
     search.core = std::make_unique<paths::DhtSearch>(id, target_of(id), std::move(item), paths::DhtConfig{}, rng_);
-    const HostPort& first = bootstrap_[next_bootstrap_++ % bootstrap_.size()];
+    const io::HostPort& first = bootstrap_[next_bootstrap_++ % bootstrap_.size()];
     search.resolver->lookup(first.host, first.port, runtime_.now() + kResolveTimeout, [this, &search](auto addrs) {
         paths::DhtEffects effects;
         search.core->start(addrs ? *addrs : std::vector<base::SocketAddr>{}, runtime_.now(), effects);
@@ -100,7 +100,7 @@ void DhtFinder::on_readable() {
             }
         }
     };
-    socket_->receive(runtime_.scratch(UdpSocket::kScratchBytes), take,
+    socket_->receive(runtime_.scratch(io::UdpSocket::kScratchBytes), take,
                      [](const base::SocketAddr&, quic::Unreachable) {});
 }
 
@@ -135,4 +135,4 @@ void DhtFinder::arm(Search& search) {
     });
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -18,7 +18,7 @@
 #include "platform/net/host_resolver.hpp"
 #include "platform/net/udp_socket.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class DhtFinder final : public Finder {
 public:
@@ -28,7 +28,7 @@ public:
     static constexpr base::Duration kRetry = std::chrono::seconds(30);  // While no DHT node stores the item.
 
     // `runtime` outlives the finder. `own` supplies the data to publish.
-    static base::Result<std::unique_ptr<DhtFinder>> open(Runtime& runtime, std::vector<HostPort> bootstrap,
+    static base::Result<std::unique_ptr<DhtFinder>> open(io::Runtime& runtime, std::vector<io::HostPort> bootstrap,
                                                          const base::SecretKey& key,
                                                          std::function<wire::EndpointAddr()> own, Found found);
     DhtFinder(const DhtFinder&) = delete;
@@ -40,11 +40,11 @@ public:
 private:
     struct Search {
         std::unique_ptr<paths::DhtSearch> core;
-        std::unique_ptr<Resolver> resolver;  // Resolves the bootstrap node.
-        Task timer;
+        std::unique_ptr<io::Resolver> resolver;  // Resolves the bootstrap node.
+        io::Task timer;
         bool is_own = false;  // Stores this node's item.
     };
-    DhtFinder(Runtime& runtime, std::vector<HostPort> bootstrap, const base::SecretKey& key,
+    DhtFinder(io::Runtime& runtime, std::vector<io::HostPort> bootstrap, const base::SecretKey& key,
               std::function<wire::EndpointAddr()> own, Found found);
     void begin(const base::EndpointId& id, std::optional<wire::PkarrPacket> item);
     void on_readable();
@@ -53,17 +53,17 @@ private:
     void put();
     void put_after(base::Duration delay);
 
-    Runtime& runtime_;
-    std::vector<HostPort> bootstrap_;
+    io::Runtime& runtime_;
+    std::vector<io::HostPort> bootstrap_;
     std::size_t next_bootstrap_ = 0;
     base::SecretKey key_;
     std::function<wire::EndpointAddr()> own_;
     Found found_;
     base::Rng rng_;
-    std::unique_ptr<UdpSocket> socket_;
-    FdWatch watch_;
+    std::unique_ptr<io::UdpSocket> socket_;
+    io::FdWatch watch_;
     std::vector<Search> searches_;
-    Task timer_;
+    io::Task timer_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -7,7 +7,7 @@
 #include "kernel/node/node.hpp"
 #include "platform/net/announced_addrs.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 Discovery::Discovery(Host& host, const base::SecretKey& key, const DiscoveryConfig& config)
     : host_(host), lookup_(host.stack().id(), paths::AddressLookupConfig{}, mesh_view()) {
@@ -25,7 +25,7 @@ Discovery::Discovery(Host& host, const base::SecretKey& key, const DiscoveryConf
     }
     if (!config.dht_bootstrap.empty()) open_dht(config.dht_bootstrap, key);
     if (finders_.empty()) return;
-    interfaces_ = std::make_unique<InterfaceWatch>(host.runtime(), [this] {
+    interfaces_ = std::make_unique<io::InterfaceWatch>(host.runtime(), [this] {
         lookup_.on_new_address();
         publish();
     });
@@ -40,7 +40,7 @@ void Discovery::take(base::Result<std::unique_ptr<Kind>> finder) {
     if (finder) {
         finders_.push_back(std::move(*finder));
     } else {
-        host_.runtime().log().write(LogLevel::error, "paths.open", "%s; this discovery mechanism is disabled",
+        host_.runtime().log().write(io::LogLevel::error, "paths.open", "%s; this discovery mechanism is disabled",
                                     finder.error().message.c_str());
     }
 }
@@ -51,7 +51,7 @@ void Discovery::open_mdns(const std::string& mesh) {
     take(std::move(finder));
 }
 
-void Discovery::open_dht(const std::vector<HostPort>& bootstrap, const base::SecretKey& key) {
+void Discovery::open_dht(const std::vector<io::HostPort>& bootstrap, const base::SecretKey& key) {
     take(DhtFinder::open(host_.runtime(), bootstrap, key, [this] { return host_.stack().addr(); }, found()));
 }
 
@@ -69,7 +69,7 @@ paths::MeshView Discovery::mesh_view() const {
 
 // Ignores `--advertise`, which is meant for peers outside the local network.
 void Discovery::publish() {
-    published_ = announced_addrs(host_.bound(), {}, interface_addrs(), published_);
+    published_ = io::announced_addrs(host_.bound(), {}, io::interface_addrs(), published_);
     for (const auto& finder : finders_)
         finder->publish(published_);
 }
@@ -111,7 +111,7 @@ void Discovery::carry_out(const paths::LookupEffects& effects) {
             for (const auto& finder : finders_)
                 finder->look_up(wanted->id);
         } else if (const auto* found = std::get_if<paths::TryFound>(&effect)) {
-            host_.runtime().log().write(LogLevel::debug, "paths.try", "trying discovered node %s",
+            host_.runtime().log().write(io::LogLevel::debug, "paths.try", "trying discovered node %s",
                                         found->peer.id.short_hex().c_str());
             host_.stack().try_found(found->peer, host_.now());
             host_.touch();
@@ -141,4 +141,4 @@ void Discovery::arm() {
     timer_.at(host_.runtime(), *due, distance / 8, [this] { run(); });
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -20,7 +20,7 @@
 #include "platform/loop/task.hpp"
 #include "platform/net/interfaces.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 enum class Mdns : std::uint8_t { off, on };
 
@@ -30,7 +30,7 @@ struct DiscoveryConfig {
     std::vector<NamedSeed> named_seeds{};
     std::optional<wire::DnsName> dns_origin{};  // The domain under which iroh's DNS records are looked up.
     std::optional<HttpPlace> pkarr{};           // A pkarr server, for both lookups and publishing.
-    std::vector<HostPort> dht_bootstrap{};      // Bootstrap nodes of the BitTorrent DHT.
+    std::vector<io::HostPort> dht_bootstrap{};  // Bootstrap nodes of the BitTorrent DHT.
 };
 
 class Discovery {
@@ -45,7 +45,7 @@ public:
 
 private:
     void open_mdns(const std::string& mesh);
-    void open_dht(const std::vector<HostPort>& bootstrap, const base::SecretKey& key);
+    void open_dht(const std::vector<io::HostPort>& bootstrap, const base::SecretKey& key);
     template <typename Kind>
     void take(base::Result<std::unique_ptr<Kind>> finder);
     [[nodiscard]] Finder::Found found();
@@ -61,10 +61,10 @@ private:
     paths::AddressLookup lookup_;
     std::vector<std::unique_ptr<Finder>> finders_;
     std::optional<NamedSeeds> named_;
-    std::unique_ptr<InterfaceWatch> interfaces_;
+    std::unique_ptr<io::InterfaceWatch> interfaces_;
     std::vector<base::SocketAddr> published_;
     paths::Connectivity connectivity_ = paths::Connectivity::isolated;
-    Task timer_;
+    io::Task timer_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -5,12 +5,12 @@
 
 #include "net/wire/endpoint_txt.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-DnsFinder::DnsFinder(Runtime& runtime, wire::DnsName origin, Found found, ResolverOptions options)
+DnsFinder::DnsFinder(io::Runtime& runtime, wire::DnsName origin, Found found, io::ResolverOptions options)
     : runtime_(runtime), origin_(std::move(origin)), found_(std::move(found)), lookups_(kLookupsMax) {
     for (Lookup& lookup : lookups_)
-        lookup.resolver = std::make_unique<Resolver>(runtime, options);
+        lookup.resolver = std::make_unique<io::Resolver>(runtime, options);
 }
 
 void DnsFinder::look_up(const base::EndpointId& id) {
@@ -27,11 +27,11 @@ void DnsFinder::on_answer(Lookup& lookup, const base::Result<base::Bytes>& answe
     lookup.is_open = false;
     const auto message = answer ? wire::decode_dns(*answer) : tl::unexpected(answer.error());
     if (!message) {
-        runtime_.log().write(LogLevel::debug, "paths.dns", "%s", message.error().message.c_str());
+        runtime_.log().write(io::LogLevel::debug, "paths.dns", "%s", message.error().message.c_str());
         return;
     }
     auto txt = wire::endpoint_txt_in(*message, wire::endpoint_txt_name(lookup.id, origin_));
     found_({{lookup.id, std::move(txt.addrs)}});
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

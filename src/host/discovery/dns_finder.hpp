@@ -10,7 +10,7 @@
 #include "net/wire/dns.hpp"
 #include "platform/net/host_resolver.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class DnsFinder final : public Finder {
 public:
@@ -19,22 +19,22 @@ public:
     static constexpr base::Duration kTimeout = std::chrono::seconds(10);
 
     // `runtime` outlives it.
-    DnsFinder(Runtime& runtime, wire::DnsName origin, Found found, ResolverOptions options = {});
+    DnsFinder(io::Runtime& runtime, wire::DnsName origin, Found found, io::ResolverOptions options = {});
 
     void look_up(const base::EndpointId& id) override;
 
 private:
     struct Lookup {
-        std::unique_ptr<Resolver> resolver;
+        std::unique_ptr<io::Resolver> resolver;
         base::EndpointId id;
         bool is_open = false;
     };
     void on_answer(Lookup& lookup, const base::Result<base::Bytes>& answer);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     wire::DnsName origin_;
     Found found_;
     std::vector<Lookup> lookups_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -9,7 +9,7 @@
 #include "base/socket_addr.hpp"
 #include "net/paths/address_lookup.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class Finder {
 public:
@@ -25,4 +25,4 @@ public:
     virtual void on_connectivity(paths::Connectivity /*connectivity*/) {}
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -16,7 +16,7 @@
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 const base::SocketAddr kPlace = base::SocketAddr::v4(10, 0, 0, 1, 80);
@@ -45,7 +45,7 @@ struct PkarrFinderTest : ::testing::Test {
     }
     HttpPlace place() const { return {{false, "127.0.0.1", server.port(), {}}, "/pkarr"}; }
 
-    Runtime runtime;
+    io::Runtime runtime;
     std::map<std::string, std::string> packets;
     TestHttpServer server{runtime, [this](const ServedRequest& request) { return serve(request); }};
     base::SecretKey key = base::SecretKey::generate();
@@ -56,10 +56,10 @@ struct PkarrFinderTest : ::testing::Test {
 
 TEST_F(PkarrFinderTest, WhoPublishedIsFound) {
     finder.publish({});
-    run_until(runtime, [&] { return !packets.empty(); });
+    io::run_until(runtime, [&] { return !packets.empty(); });
     ASSERT_TRUE(packets.contains("/pkarr/" + base::zbase32_encode(key.id().view())));
     finder.look_up(key.id());
-    run_until(runtime, [&] { return hint.has_value(); });
+    io::run_until(runtime, [&] { return hint.has_value(); });
     EXPECT_EQ(hint, (paths::Hint{{key.id(), {kPlace}}}));
 }
 
@@ -68,14 +68,15 @@ TEST_F(PkarrFinderTest, WhatSomebodyElseSignedIsRefused) {
     packets["/pkarr/" + base::zbase32_encode(key.id().view())] = base::to_text(wire::encode(forged));
     finder.look_up(key.id());
     finder.publish({});  // Comes after the answer.
-    run_until(runtime, [&] { return server.requests().size() == 2; });
+    io::run_until(runtime, [&] { return server.requests().size() == 2; });
     EXPECT_FALSE(hint);
 }
 
 // Answers each question for TXT records with one.
 class TxtServer {
 public:
-    explicit TxtServer(Runtime& runtime) : runtime_(runtime), socket_(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) {
+    explicit TxtServer(io::Runtime& runtime)
+        : runtime_(runtime), socket_(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) {
         sockaddr_in addr{};
         addr.sin_family = AF_INET;
         addr.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -105,30 +106,30 @@ private:
         const base::Bytes bytes = wire::encode(*message);
         ::sendto(socket_.get(), bytes.data(), bytes.size(), 0, reinterpret_cast<sockaddr*>(&from), length);
     }
-    Runtime& runtime_;
-    Fd socket_;
+    io::Runtime& runtime_;
+    io::Fd socket_;
     std::string address_;
-    FdWatch watch_;
+    io::FdWatch watch_;
 };
 
 TEST(DnsFinder, AsksForTheNameOfTheId) {
-    Runtime runtime;
+    io::Runtime runtime;
     const TxtServer server(runtime);
     std::optional<paths::Hint> hint;
     DnsFinder finder(runtime, *wire::DnsName::parse("dns.example"), [&](const auto& found) { hint = found; },
                      {server.address()});
     const base::EndpointId id = base::SecretKey::generate().id();
     finder.look_up(id);
-    run_until(runtime, [&] { return hint.has_value(); });
+    io::run_until(runtime, [&] { return hint.has_value(); });
     EXPECT_EQ(hint, (paths::Hint{{id, {kPlace}}}));
 }
 
 TEST(NamedSeeds, ANameBecomesTheAddressesOfTheSeed) {
-    Runtime runtime;
+    io::Runtime runtime;
     std::optional<wire::EndpointAddr> seed;
     const base::EndpointId id = base::SecretKey::generate().id();
     NamedSeeds seeds(runtime, {{id, "localhost", 7000}}, [&](const auto& resolved) { seed = resolved; });
-    run_until(runtime, [&] { return seed.has_value(); });
+    io::run_until(runtime, [&] { return seed.has_value(); });
     ASSERT_TRUE(seed);
     EXPECT_EQ(seed->id, id);
     EXPECT_EQ(seed->direct().front(), base::SocketAddr::v4(127, 0, 0, 1, 7000));
@@ -136,4 +137,4 @@ TEST(NamedSeeds, ANameBecomesTheAddressesOfTheSeed) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -4,13 +4,13 @@
 
 #include "platform/files/fd.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-base::Result<std::unique_ptr<MdnsFinder>> MdnsFinder::open(Runtime& runtime, const base::EndpointId& self,
+base::Result<std::unique_ptr<MdnsFinder>> MdnsFinder::open(io::Runtime& runtime, const base::EndpointId& self,
                                                            const base::SwarmId& swarm, paths::MeshView mesh,
                                                            Found found) {
     std::unique_ptr<MdnsFinder> finder(new MdnsFinder(runtime, self, swarm, std::move(mesh), std::move(found)));
-    auto socket = MulticastSocket::open(runtime, [raw = finder.get()](base::ByteView message, const auto& from) {
+    auto socket = io::MulticastSocket::open(runtime, [raw = finder.get()](base::ByteView message, const auto& from) {
         paths::MdnsEffects effects;
         raw->core_.on_message(message, from, raw->runtime_.now(), effects);
         raw->carry_out(effects);
@@ -21,11 +21,11 @@ base::Result<std::unique_ptr<MdnsFinder>> MdnsFinder::open(Runtime& runtime, con
     return finder;
 }
 
-MdnsFinder::MdnsFinder(Runtime& runtime, const base::EndpointId& self, const base::SwarmId& swarm, paths::MeshView mesh,
-                       Found found)
+MdnsFinder::MdnsFinder(io::Runtime& runtime, const base::EndpointId& self, const base::SwarmId& swarm,
+                       paths::MeshView mesh, Found found)
     : runtime_(runtime),
       found_(std::move(found)),
-      rng_(seeded_rng()),
+      rng_(io::seeded_rng()),
       core_(self, swarm, paths::MdnsConfig{}, std::move(mesh), rng_) {}
 
 void MdnsFinder::look_up(const base::EndpointId& /*id*/) {
@@ -69,4 +69,4 @@ void MdnsFinder::arm() {
     });
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

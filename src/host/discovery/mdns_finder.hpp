@@ -13,12 +13,12 @@
 #include "platform/loop/task.hpp"
 #include "platform/net/multicast_socket.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class MdnsFinder final : public Finder {
 public:
     // `runtime` outlives it.
-    static base::Result<std::unique_ptr<MdnsFinder>> open(Runtime& runtime, const base::EndpointId& self,
+    static base::Result<std::unique_ptr<MdnsFinder>> open(io::Runtime& runtime, const base::EndpointId& self,
                                                           const base::SwarmId& swarm, paths::MeshView mesh,
                                                           Found found);
     MdnsFinder(const MdnsFinder&) = delete;
@@ -31,17 +31,17 @@ public:
     [[nodiscard]] const paths::MdnsCounters& counters() const { return core_.counters(); }
 
 private:
-    MdnsFinder(Runtime& runtime, const base::EndpointId& self, const base::SwarmId& swarm, paths::MeshView mesh,
+    MdnsFinder(io::Runtime& runtime, const base::EndpointId& self, const base::SwarmId& swarm, paths::MeshView mesh,
                Found found);
     void carry_out(const paths::MdnsEffects& effects);
     void arm();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     Found found_;
     base::Rng rng_;
     paths::Mdns core_;
-    std::unique_ptr<MulticastSocket> socket_;
-    Task timer_;
+    std::unique_ptr<io::MulticastSocket> socket_;
+    io::Task timer_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -2,13 +2,13 @@
 
 #include <utility>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-NamedSeeds::NamedSeeds(Runtime& runtime, const std::vector<NamedSeed>& seeds, Resolved resolved,
-                       ResolverOptions options)
+NamedSeeds::NamedSeeds(io::Runtime& runtime, const std::vector<NamedSeed>& seeds, Resolved resolved,
+                       io::ResolverOptions options)
     : runtime_(runtime), resolved_(std::move(resolved)) {
     for (const NamedSeed& seed : seeds) {
-        seeds_.try_emplace(seed.id, Seed{seed, std::make_unique<Resolver>(runtime, options)});
+        seeds_.try_emplace(seed.id, Seed{seed, std::make_unique<io::Resolver>(runtime, options)});
         resolve(seed.id);
     }
 }
@@ -30,8 +30,8 @@ void NamedSeeds::on_result(Seed& seed, const base::Result<std::vector<base::Sock
     }
     if (seed.failure == result.error().message) return;
     seed.failure = result.error().message;
-    runtime_.log().write(LogLevel::warn, "paths.seed", "seed %s: %s; it is looked up again",
+    runtime_.log().write(io::LogLevel::warn, "paths.seed", "seed %s: %s; it is looked up again",
                          seed.name.id.short_hex().c_str(), seed.failure.c_str());
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

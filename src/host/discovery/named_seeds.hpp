@@ -15,7 +15,7 @@
 #include "net/wire/addr.hpp"
 #include "platform/net/host_resolver.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct NamedSeed {
     base::EndpointId id;
@@ -31,7 +31,8 @@ public:
 
     using Resolved = std::function<void(const wire::EndpointAddr&)>;
 
-    NamedSeeds(Runtime& runtime, const std::vector<NamedSeed>& seeds, Resolved resolved, ResolverOptions options = {});
+    NamedSeeds(io::Runtime& runtime, const std::vector<NamedSeed>& seeds, Resolved resolved,
+               io::ResolverOptions options = {});
 
     // Does nothing for a seed without a host name.
     void resolve(const base::EndpointId& id);
@@ -39,15 +40,15 @@ public:
 private:
     struct Seed {
         NamedSeed name;
-        std::unique_ptr<Resolver> resolver;
+        std::unique_ptr<io::Resolver> resolver;
         base::TimePoint next{};  // Earliest time of the next lookup.
         std::string failure{};   // The last failure logged.
     };
     void on_result(Seed& seed, const base::Result<std::vector<base::SocketAddr>>& result);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     Resolved resolved_;
     std::map<base::EndpointId, Seed> seeds_;  // Bounded by the configuration.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

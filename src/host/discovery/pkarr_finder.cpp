@@ -7,7 +7,7 @@
 #include "base/encoding.hpp"
 #include "net/wire/pkarr.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -40,7 +40,7 @@ base::Result<HttpPlace> parse_http_url(std::string_view text) {
     return place;
 }
 
-PkarrFinder::PkarrFinder(Runtime& runtime, const HttpPlace& place, const base::SecretKey& key,
+PkarrFinder::PkarrFinder(io::Runtime& runtime, const HttpPlace& place, const base::SecretKey& key,
                          std::function<wire::EndpointAddr()> own, Found found)
     : runtime_(runtime),
       key_(key),
@@ -106,7 +106,7 @@ void PkarrFinder::on_got(const base::EndpointId& id, const HttpResult& result) {
 // Suppresses repeats of the same failure.
 void PkarrFinder::log_failure(const std::string& text) {
     if (std::exchange(failure_, text) == text) return;
-    runtime_.log().write(LogLevel::warn, "paths.pkarr", "%s", text.c_str());
+    runtime_.log().write(io::LogLevel::warn, "paths.pkarr", "%s", text.c_str());
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -17,7 +17,7 @@
 #include "net/wire/addr.hpp"
 #include "platform/loop/task.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // "https://host:port/path"; without a slash at the end.
 struct HttpPlace {
@@ -32,7 +32,7 @@ public:
     static constexpr base::Duration kRetry = std::chrono::seconds(30);
 
     // `runtime` outlives the finder. `own` supplies the data to publish.
-    PkarrFinder(Runtime& runtime, const HttpPlace& place, const base::SecretKey& key,
+    PkarrFinder(io::Runtime& runtime, const HttpPlace& place, const base::SecretKey& key,
                 std::function<wire::EndpointAddr()> own, Found found);
     PkarrFinder(const PkarrFinder&) = delete;
     PkarrFinder& operator=(const PkarrFinder&) = delete;
@@ -48,7 +48,7 @@ private:
     void log_failure(const std::string& text);
     [[nodiscard]] std::string path_of(const base::EndpointId& id) const;
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     base::SecretKey key_;
     std::function<wire::EndpointAddr()> own_;
     Found found_;
@@ -57,8 +57,8 @@ private:
     bool is_putting_ = false;
     std::uint64_t last_timestamp_us_ = 0;
     std::string failure_;  // The last failure logged.
-    Task timer_;
+    io::Task timer_;
     HttpClient client_;  // Declared last, because its callbacks use the other members.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,7 +10,7 @@
 #include "platform/process/process.hpp"
 #include "services/topics/state_file.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -41,7 +41,7 @@ base::Status list_log_files(const fs::path& root, const std::string& folder, int
     }
     return !error || error == std::errc::no_such_file_or_directory
                ? base::Status()
-               : log_file_error(root / folder, "list", error.value());
+               : io::log_file_error(root / folder, "list", error.value());
 }
 
 base::Status list_event_files(const fs::path& root, DiskResult& result) {
@@ -60,22 +60,23 @@ DiskResult execute(const fs::path& root, const DiskOp& op) {
     base::Status done;
     switch (op.kind) {
         case DiskOp::Kind::list: done = list_event_files(root, result); break;
-        case DiskOp::Kind::read: done = read_log_file(home / name, op.at, op.size, result.data); break;
+        case DiskOp::Kind::read: done = io::read_log_file(home / name, op.at, op.size, result.data); break;
         case DiskOp::Kind::write:
-            done = write_log_file(home, name, op.at, op.data, op.is_synced ? Durability::synced : Durability::process);
+            done = io::write_log_file(home, name, op.at, op.data,
+                                      op.is_synced ? io::Durability::synced : io::Durability::process);
             break;
-        case DiskOp::Kind::rename: done = rename_log_file(home, name, place_of(root, op.to)); break;
-        case DiskOp::Kind::remove: done = remove_log_file(home / name); break;
+        case DiskOp::Kind::rename: done = io::rename_log_file(home, name, place_of(root, op.to)); break;
+        case DiskOp::Kind::remove: done = io::remove_log_file(home / name); break;
     }
     if (!done) result.error = done.error();
     return result;
 }
 
-DiskWorker::DiskWorker(Runtime& runtime) : runtime_(runtime) {
+DiskWorker::DiskWorker(io::Runtime& runtime) : runtime_(runtime) {
     try {
-        with_signals_blocked([this] { thread_ = std::thread([this] { work(); }); });
+        io::with_signals_blocked([this] { thread_ = std::thread([this] { work(); }); });
     } catch (const std::system_error& error) {
-        runtime.log().write(LogLevel::warn, "delivery.events",
+        runtime.log().write(io::LogLevel::warn, "delivery.events",
                             "cannot start the disk thread (%s); disk I/O will block the loop", error.what());
     }
 }
@@ -122,4 +123,4 @@ void DiskWorker::work() {
     }
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

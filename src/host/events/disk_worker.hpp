@@ -14,7 +14,7 @@
 #include "platform/loop/runtime.hpp"
 #include "services/topics/topic_types.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Runs the operation synchronously. The first write creates `root`, whose parent must exist.
 services::topics::DiskResult execute(const std::filesystem::path& root, const services::topics::DiskOp& op);
@@ -24,7 +24,7 @@ public:
     using Done = std::function<void(services::topics::DiskResult)>;
 
     // `runtime` outlives this.
-    explicit DiskWorker(Runtime& runtime);
+    explicit DiskWorker(io::Runtime& runtime);
     ~DiskWorker();
     DiskWorker(const DiskWorker&) = delete;
     DiskWorker& operator=(const DiskWorker&) = delete;
@@ -42,13 +42,13 @@ private:
     };
     void work();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     std::mutex mutex_;
     std::condition_variable changed_;
     std::deque<Job> jobs_;  // The first one is under way.
     bool is_ending_ = false;
-    ProcessLedgerEntry ledger_entry_{telemetry::Kind::thread};
+    io::ProcessLedgerEntry ledger_entry_{telemetry::Kind::thread};
     std::thread thread_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

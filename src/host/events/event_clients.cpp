@@ -9,7 +9,7 @@
 #include "services/common/operation.hpp"
 #include "services/topics/event_views.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 base::Result<std::optional<base::ByteView>> peek_client_frame(base::ByteView buffer) {
     if (buffer.size() < kClientFrameHeadBytes) return std::nullopt;
@@ -36,7 +36,7 @@ EventClients::~EventClients() {
         drop(clients_.begin()->first);
 }
 
-void EventClients::add(Fd socket, std::variant<services::PubRequest, services::SubRequest> request) {
+void EventClients::add(io::Fd socket, std::variant<services::PubRequest, services::SubRequest> request) {
     const Id id = ++last_;
     auto watch = host_.runtime().watch(socket.get(), [this, id] { on_readable(id, clients_.at(id)); });
     if (!watch) return;
@@ -61,7 +61,7 @@ void EventClients::say(Client& client, std::string_view line) {
 
 void EventClients::on_readable(Id id, Client& client) {
     const std::span<std::uint8_t> buffer = host_.runtime().scratch(kBufferBytes).first(kBufferBytes);
-    const Transfer got = receive_some(client.socket.get(), buffer);
+    const io::Transfer got = io::receive_some(client.socket.get(), buffer);
     if (got.would_block) return;
     if (!client.subscription) client.in.append(buffer.first(got.bytes));
     client.has_ended = client.has_ended || got.is_end();
@@ -179,7 +179,7 @@ void EventClients::deliver(Id id, Client& client, const services::SubRequest& re
 void EventClients::write(Id id, Client& client) {
     if (client.is_blocked) return;
     const std::string_view rest = std::string_view(client.out).substr(client.written);
-    const Transfer sent = rest.empty() ? Transfer() : send_some(client.socket.get(), base::as_bytes(rest));
+    const io::Transfer sent = rest.empty() ? io::Transfer() : io::send_some(client.socket.get(), base::as_bytes(rest));
     if (sent.error != 0) return drop(id);
     client.written += sent.bytes;
     if (client.written == client.out.size()) {
@@ -195,4 +195,4 @@ void EventClients::write(Id id, Client& client) {
     client.watch.when_writable(with(id, [](Client& same) { same.is_blocked = false; }));
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

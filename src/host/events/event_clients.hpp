@@ -21,7 +21,7 @@
 #include "platform/loop/task.hpp"
 #include "services/topics/operations.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Returns the first frame in `buffer`, or nullopt if it is incomplete. Fails if it exceeds the size limit for events.
 base::Result<std::optional<base::ByteView>> peek_client_frame(base::ByteView buffer);
@@ -40,16 +40,16 @@ public:
     EventClients& operator=(const EventClients&) = delete;
 
     [[nodiscard]] bool is_full() const { return clients_.size() >= kClientsMax; }
-    void add(Fd socket, std::variant<services::PubRequest, services::SubRequest> request);
+    void add(io::Fd socket, std::variant<services::PubRequest, services::SubRequest> request);
 
 private:
     using Id = std::uint64_t;
     struct Client {
-        Fd socket;
+        io::Fd socket;
         std::variant<services::PubRequest, services::SubRequest> request;
-        ConnectionRoom room{2};
-        FdWatch watch{};
-        Task task, cursor_timer;
+        io::ConnectionRoom room{2};
+        io::FdWatch watch{};
+        io::Task task, cursor_timer;
         wire::StreamBuffer in{};
         std::string out{};
         std::size_t written = 0;  // Bytes of `out` already written.
@@ -87,4 +87,4 @@ private:
     std::shared_ptr<EventClients*> self_ = std::make_shared<EventClients*>(this);
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -8,7 +8,7 @@
 #include "host/stack/services.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 EventDesk::EventDesk(Host& host, LoopShare& share, std::filesystem::path root)
     : host_(host), share_(share), root_(std::move(root)) {}
@@ -58,7 +58,7 @@ void EventDesk::on_report(topics::Report& report) {
                     room();
             },
             [&](const topics::Warning& warning) {
-                host_.runtime().log().write(LogLevel::warn, "delivery.events", "%s", warning.text.c_str());
+                host_.runtime().log().write(io::LogLevel::warn, "delivery.events", "%s", warning.text.c_str());
             },
             [&](const topics::LogTrouble& trouble) { stack::note_trouble(trouble, host_.health(), host_.now()); }},
         report);
@@ -99,4 +99,4 @@ std::optional<topics::Item> EventDesk::next(topics::SubscriptionId id) {
     return service().next(id);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

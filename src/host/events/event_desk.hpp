@@ -19,7 +19,7 @@ namespace grapevine::services {
 class Topics;
 }
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class Host;
 namespace topics = services::topics;
@@ -68,4 +68,4 @@ private:
     std::shared_ptr<EventDesk*> self_ = std::make_shared<EventDesk*>(this);
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

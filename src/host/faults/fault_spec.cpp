@@ -6,7 +6,7 @@
 #include "base/encoding.hpp"
 #include "base/units.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -62,4 +62,4 @@ std::string describe(const FaultSpec& spec) {
     return base::joined(parts, "; ");
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,7 +10,7 @@
 #include "host/faults/packet_faults.hpp"
 #include "host/faults/relay_fault.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 enum class DiskFault : std::uint8_t { none, full };
 enum class PortFault : std::uint8_t { none, shifted };
@@ -28,4 +28,4 @@ struct FaultSpec {
 // For people: "loses 20 % of what goes to and comes from 2 peers, the disk is full".
 std::string describe(const FaultSpec& spec);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

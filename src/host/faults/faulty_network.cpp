@@ -8,7 +8,7 @@
 
 #include "net/paths/relay_addrs.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::EndpointId& peer, base::TimePoint now) {
     std::vector<base::SocketAddr> all;
@@ -21,7 +21,7 @@ std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::En
     return all;
 }
 
-FaultyNetwork::FaultyNetwork(Runtime& runtime, stack::Stack& stack, PacketFaultCounters& counters,
+FaultyNetwork::FaultyNetwork(io::Runtime& runtime, stack::Stack& stack, PacketFaultCounters& counters,
                              PacketFaults::ReceiveSink received, PacketFaults::SendSink sent)
     : runtime_(runtime), stack_(stack), faults_(counters), received_(std::move(received)), sent_(std::move(sent)) {}
 
@@ -75,4 +75,4 @@ void FaultyNetwork::arm() {
     timer_.at(runtime_, *next, {}, [this] { release(); });
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -12,7 +12,7 @@
 #include "net/quic/quic_types.hpp"
 #include "platform/loop/task.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Returns all known direct addresses of a peer, including one that is in use but was never announced.
 std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::EndpointId& peer, base::TimePoint now);
@@ -23,7 +23,7 @@ public:
     static constexpr base::Duration kLookEvery = std::chrono::milliseconds(5);
 
     // Surviving datagrams go to `received` (the stack) or `sent` (the sockets). All references outlive this.
-    FaultyNetwork(Runtime& runtime, stack::Stack& stack, PacketFaultCounters& counters,
+    FaultyNetwork(io::Runtime& runtime, stack::Stack& stack, PacketFaultCounters& counters,
                   PacketFaults::ReceiveSink received, PacketFaults::SendSink sent);
     FaultyNetwork(const FaultyNetwork&) = delete;
     FaultyNetwork& operator=(const FaultyNetwork&) = delete;
@@ -41,14 +41,14 @@ private:
     void arm();
     [[nodiscard]] const base::EndpointId* relayed(const base::SocketAddr& addr) const;
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     stack::Stack& stack_;
     PacketFaults faults_;
     PacketFaults::ReceiveSink received_;
     PacketFaults::SendSink sent_;
     base::TimePoint looked_at_{};
-    Task timer_;
+    io::Task timer_;
     base::TimePoint timer_when_{};
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

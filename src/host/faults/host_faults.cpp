@@ -5,7 +5,7 @@
 
 #include "host/host.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 void Host::begin_fault(PacketFaults::Id id, const PacketRule& rule) {
     if (!faults_) {
@@ -37,14 +37,14 @@ std::vector<base::SocketAddr> Host::relay_addrs() const {
 
 base::Status Host::shift_ports() {
     struct Fresh {
-        std::unique_ptr<UdpSocket> udp;
-        FdWatch watch;
+        std::unique_ptr<io::UdpSocket> udp;
+        io::FdWatch watch;
     };
     std::vector<Fresh> all;
     for (Socket& entry : sockets_) {
         base::SocketAddr addr = entry.udp->bound();
         addr.port = 0;
-        auto udp = UdpSocket::bind(addr);
+        auto udp = io::UdpSocket::bind(addr);
         if (!udp) return tl::unexpected(udp.error());
         auto watch =
             runtime_.watch((*udp)->fd(), [this, &socket = *entry.udp] { on_readable(socket, SocketRole::own); });
@@ -63,4 +63,4 @@ base::Status Host::shift_ports() {
     return {};
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

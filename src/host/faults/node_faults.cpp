@@ -7,7 +7,7 @@
 #include "base/units.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -31,7 +31,7 @@ base::Result<ActiveFault> NodeFaults::begin(std::uint64_t holder, FaultSpec spec
     Entry entry{{last_id_ + 1, holder, std::move(spec), host_.now()}, {}};
     const FaultSpec& what = entry.fault.spec;
     if (what.disk == DiskFault::full) {
-        auto disk = FullDisk::begin();
+        auto disk = io::FullDisk::begin();
         if (!disk) return tl::unexpected(disk.error());
         entry.disk.push_back(std::move(*disk));
     }
@@ -43,7 +43,7 @@ base::Result<ActiveFault> NodeFaults::begin(std::uint64_t holder, FaultSpec spec
     faults_.emplace(++last_id_, std::move(entry));
     apply_relay_fault();
     tell_health();
-    host_.runtime().log().write(LogLevel::warn, kFaultSite, "fault %llu begins, injected on purpose: %s",
+    host_.runtime().log().write(io::LogLevel::warn, kFaultSite, "fault %llu begins, injected on purpose: %s",
                                 static_cast<unsigned long long>(begun.id), describe(begun.spec).c_str());
     host_.touch();
     return begun;
@@ -72,7 +72,7 @@ void NodeFaults::undo(const ActiveFault& fault) {
     if (fault.spec.packets) host_.end_fault(fault.id);
     host_.runtime().skew_wall(-fault.spec.clock_skew);
     host_.runtime().log().write(
-        LogLevel::warn, kFaultSite, "fault %llu ends after %lld ms: %s", static_cast<unsigned long long>(fault.id),
+        io::LogLevel::warn, kFaultSite, "fault %llu ends after %lld ms: %s", static_cast<unsigned long long>(fault.id),
         static_cast<long long>(base::in_ms(host_.now() - fault.since)), describe(fault.spec).c_str());
 }
 
@@ -105,4 +105,4 @@ std::vector<ActiveFault> NodeFaults::active() const {
     return all;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

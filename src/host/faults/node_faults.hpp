@@ -17,7 +17,7 @@
 #include "host/host.hpp"
 #include "platform/files/full_disk.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct ActiveFault {
     PacketFaults::Id id = 0;  // Numbered from 1 on each node.
@@ -48,7 +48,7 @@ public:
 private:
     struct Entry {
         ActiveFault fault;
-        std::vector<FullDisk> disk;  // One, or none.
+        std::vector<io::FullDisk> disk;  // One, or none.
     };
     void undo(const ActiveFault& fault);
     void apply_relay_fault();
@@ -59,4 +59,4 @@ private:
     PacketFaults::Id last_id_ = 0;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -15,14 +15,14 @@
 #include "platform/loop/runtime_testing.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
 using boost::json::object;
 
 struct FaultyNode : HostListener {
-    FaultyNode(Runtime& runtime, const std::vector<wire::EndpointAddr>& seeds) {
+    FaultyNode(io::Runtime& runtime, const std::vector<wire::EndpointAddr>& seeds) {
         HostConfig config;
         config.stack.mesh.emplace();
         config.stack.mesh->mesh = "m";
@@ -42,7 +42,7 @@ struct FaultyNode : HostListener {
     [[nodiscard]] std::size_t known() const { return host->stack().node().directory(host->now()).size(); }
     [[nodiscard]] bool is_ill() const { return host->health().find(telemetry::kFaultInjected) != nullptr; }
 
-    TempDir temp;
+    io::TempDir temp;
     IdleLoadRunner loads;
     std::unique_ptr<Host> host;
     std::unique_ptr<NodeControl> control;
@@ -51,12 +51,12 @@ struct FaultyNode : HostListener {
 struct NodeFaultsTest : ::testing::Test {
     NodeFaultsTest() {
         one.control->allow_faults();
-        EXPECT_TRUE(run_until(runtime, [&] { return one.known() == 2 && two.known() == 2; }));
+        EXPECT_TRUE(io::run_until(runtime, [&] { return one.known() == 2 && two.known() == 2; }));
     }
 
     object line(ControlClient& client) {
         base::Result<std::optional<std::string>> got = std::optional<std::string>();
-        EXPECT_TRUE(run_until(runtime, [&] {
+        EXPECT_TRUE(io::run_until(runtime, [&] {
             got = client.try_line();
             return !got || got->has_value();
         }));
@@ -72,7 +72,7 @@ struct NodeFaultsTest : ::testing::Test {
         return error == nullptr ? "" : base::text_in(error->as_object(), "message");
     }
 
-    Runtime runtime;
+    io::Runtime runtime;
     FaultyNode one{runtime, {}};
     FaultyNode two{runtime, {one.host->stack().addr()}};
 };
@@ -88,14 +88,14 @@ TEST_F(NodeFaultsTest, APeerIsCutOffUntilTheClientIsGone) {
     EXPECT_EQ(fault.at("targets").as_array().at(0).as_object().at("addrs").as_array().at(0).as_string(),
               two.host->addrs().front().text());
     EXPECT_TRUE(one.is_ill());
-    EXPECT_TRUE(run_until(runtime, [&] { return one.known() == 1 && two.known() == 1; })) << "both miss each other";
+    EXPECT_TRUE(io::run_until(runtime, [&] { return one.known() == 1 && two.known() == 1; })) << "both miss each other";
     EXPECT_GT(one.host->fault_counters().dropped_in, 0U);
     EXPECT_GT(one.host->fault_counters().dropped_out, 0U);
     ControlClient other = client_of(one);
     EXPECT_EQ(ask(other, R"({"op":"status"})").at("faults").as_array().size(), 1U);
     client.reset();
-    EXPECT_TRUE(run_until(runtime, [&] { return !one.is_ill(); }));
-    EXPECT_TRUE(run_until(runtime, [&] { return one.known() == 2 && two.known() == 2; })) << "they meet again";
+    EXPECT_TRUE(io::run_until(runtime, [&] { return !one.is_ill(); }));
+    EXPECT_TRUE(io::run_until(runtime, [&] { return one.known() == 2 && two.known() == 2; })) << "they meet again";
     std::string seen;
     while (seen != "fault_began fault_ended ") {
         const std::string event = base::string_member(line(watcher), "event").value_or("");
@@ -147,7 +147,7 @@ TEST_F(NodeFaultsTest, AnotherPortKeepsTheConnectionAndIsAnnounced) {
                 if (row.id == one.host->stack().id() && addr == wire::TransportAddr(present)) return true;
         return false;
     };
-    EXPECT_TRUE(run_until(runtime, sees));
+    EXPECT_TRUE(io::run_until(runtime, sees));
     ControlClient other = client_of(two);
     const std::string ping = R"({"op":"ping","name":")" + one.host->stack().id().hex() + "\"}";
     EXPECT_EQ(error_of(ask(other, ping)), "");
@@ -171,4 +171,4 @@ TEST_F(NodeFaultsTest, WhatIsNotAllowedOrNotPossibleChangesNothing) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -165,4 +165,4 @@ bool PacketFaults::has_flow(const base::SocketAddr& from, base::TimePoint now) c
     return last != nullptr && now - *last <= kFlowLifetime;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -32,7 +32,7 @@
 #include "net/quic/quic_types.hpp"
 #include "telemetry/counters.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 enum class FaultDirection : std::uint8_t { in, out, both };
 
@@ -130,4 +130,4 @@ private:
     std::size_t waiting_bytes_ = 0;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

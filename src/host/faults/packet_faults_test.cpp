@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
@@ -200,4 +200,4 @@ TEST_F(PacketFaultsTest, RulesAddUp) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

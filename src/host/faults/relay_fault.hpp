@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Ordered by strength. If several faults are active, the strongest applies.
 enum class RelayFault : std::uint8_t {
@@ -13,4 +13,4 @@ enum class RelayFault : std::uint8_t {
     shut,  // Its connections are closed, and new ones refused.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -5,7 +5,7 @@
 #include "kernel/wire/digest.hpp"
 #include "platform/files/files.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -15,15 +15,15 @@ constexpr mode_t kMode = 0644;
 }  // namespace
 
 base::Result<wire::SignedTicket> read_ticket_file(const std::filesystem::path& path) {
-    const auto text = read_file(kTicket, path, stack::kAdmissionFileMax, Privacy::anyone);
+    const auto text = io::read_file(kTicket, path, stack::kAdmissionFileMax, io::Privacy::anyone);
     if (!text) return tl::unexpected(text.error());
     auto ticket = wire::parse_admission_text(*text);
-    if (!ticket) return base::invalid(file_subject(kTicket, path) + ": " + ticket.error().message);
+    if (!ticket) return base::invalid(io::file_subject(kTicket, path) + ": " + ticket.error().message);
     return ticket;
 }
 
 base::Status write_ticket_file(const std::filesystem::path& path, const wire::SignedTicket& ticket) {
-    return write_file_atomically(kTicket, path, wire::admission_text(ticket) + "\n", kMode, Durability::synced);
+    return io::write_file_atomically(kTicket, path, wire::admission_text(ticket) + "\n", kMode, io::Durability::synced);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

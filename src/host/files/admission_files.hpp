@@ -9,11 +9,11 @@
 #include "host/stack/state/saved_admission.hpp"
 #include "services/admission/wire/admission.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 base::Result<wire::SignedTicket> read_ticket_file(const std::filesystem::path& path);
 
 // Writes the ticket and a newline, atomically replacing any existing file.
 base::Status write_ticket_file(const std::filesystem::path& path, const wire::SignedTicket& ticket);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

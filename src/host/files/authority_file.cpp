@@ -6,7 +6,7 @@
 #include "kernel/wire/digest.hpp"
 #include "platform/files/files.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -52,9 +52,9 @@ base::Result<Authority> decode_authority(std::string_view subject, std::string_v
 }
 
 base::Result<Authority> read_authority_file(const std::filesystem::path& path) {
-    auto text = read_file(kAuthorityFile, path, kReadMax, Privacy::owner_only);
+    auto text = io::read_file(kAuthorityFile, path, kReadMax, io::Privacy::owner_only);
     if (!text) return tl::unexpected(text.error());
-    auto authority = decode_authority(file_subject(kAuthorityFile, path), *text);
+    auto authority = decode_authority(io::file_subject(kAuthorityFile, path), *text);
     base::wipe(*text);
     return authority;
 }
@@ -62,13 +62,13 @@ base::Result<Authority> read_authority_file(const std::filesystem::path& path) {
 base::Status create_authority_file(const std::filesystem::path& path, const Authority& authority) {
     std::error_code error;
     if (std::filesystem::symlink_status(path, error).type() != std::filesystem::file_type::not_found)
-        return base::fail(file_subject(kAuthorityFile, path) + ": exists; an authority is never overwritten");
+        return base::fail(io::file_subject(kAuthorityFile, path) + ": exists; an authority is never overwritten");
     std::string text(kAuthorityHeading);
     text.append(kMeshWord).append(authority.mesh).append("\n");
     text.append(kSecretWord).append(base::hex_encode(authority.key.seed())).append("\n");
-    auto status = write_file_atomically(kAuthorityFile, path, text, 0600, Durability::synced);
+    auto status = io::write_file_atomically(kAuthorityFile, path, text, 0600, io::Durability::synced);
     base::wipe(text);
     return status;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

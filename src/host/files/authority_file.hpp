@@ -14,7 +14,7 @@
 #include "base/ed25519.hpp"
 #include "base/result.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct Authority {
     std::string mesh;
@@ -31,4 +31,4 @@ base::Result<Authority> read_authority_file(const std::filesystem::path& path);
 // returning.
 base::Status create_authority_file(const std::filesystem::path& path, const Authority& authority);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

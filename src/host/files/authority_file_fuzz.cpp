@@ -13,9 +13,9 @@ using namespace grapevine;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string text(base::as_text({data, size}));
-    const auto authority = io::decode_authority("authority file", text);
+    const auto authority = host::decode_authority("authority file", text);
     if (authority) {
-        const std::string again = std::string(io::kAuthorityHeading) + "mesh " + authority->mesh + "\nsecret " +
+        const std::string again = std::string(host::kAuthorityHeading) + "mesh " + authority->mesh + "\nsecret " +
                                   base::hex_encode(authority->key.seed()) + "\n";
         GRAPEVINE_ASSERT(again == text, "an authority has one text");
     } else {

@@ -9,7 +9,7 @@
 #include "base/encoding.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 std::string good_text() {
@@ -22,7 +22,7 @@ void write_text(const std::filesystem::path& path, const std::string& text) {
 }
 
 TEST(AuthorityFile, ComesBackAsItWasMadeAndIsClosedToOthers) {
-    const TempDir dir;
+    const io::TempDir dir;
     const Authority made{"mesh1", base::SecretKey::generate()};
     ASSERT_TRUE(create_authority_file(dir.path() / "a", made));
     const auto read = read_authority_file(dir.path() / "a");
@@ -34,7 +34,7 @@ TEST(AuthorityFile, ComesBackAsItWasMadeAndIsClosedToOthers) {
 }
 
 TEST(AuthorityFile, IsNeverOverwritten) {
-    const TempDir dir;
+    const io::TempDir dir;
     write_text(dir.path() / "a", "mine");
     const auto made = create_authority_file(dir.path() / "a", {"mesh1", base::SecretKey::generate()});
     ASSERT_FALSE(made);
@@ -43,7 +43,7 @@ TEST(AuthorityFile, IsNeverOverwritten) {
 }
 
 TEST(AuthorityFile, OpenToOthersIsDenied) {
-    const TempDir dir;
+    const io::TempDir dir;
     write_text(dir.path() / "a", good_text());
     std::filesystem::permissions(dir.path() / "a", std::filesystem::perms::others_read,
                                  std::filesystem::perm_options::add);
@@ -75,4 +75,4 @@ TEST(AuthorityFile, HasOneFormAndErrorsDoNotQuoteIt) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

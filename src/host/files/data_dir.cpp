@@ -8,7 +8,7 @@
 #include "platform/files/key_file.hpp"
 #include "platform/files/lock_file.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -20,31 +20,31 @@ constexpr const char* kRecordName = "node.json";
 }  // namespace
 
 base::Status check_data_format(const std::filesystem::path& path) {
-    const auto format = read_file("format file", path / "format", kFormatBytesMax, Privacy::anyone);
+    const auto format = io::read_file("format file", path / "format", kFormatBytesMax, io::Privacy::anyone);
     if (!format)
         return format.error().code == base::ErrorCode::not_found ? base::Status{} : tl::unexpected(format.error());
     if (base::trimmed(*format) == "1") return {};
     return base::invalid(
-        file_subject(kDataDirectory, path) + ": has format '" + base::printable(base::trimmed(*format)) +
+        io::file_subject(kDataDirectory, path) + ": has format '" + base::printable(base::trimmed(*format)) +
         "', which a newer release of grapevine has written; this one reads format 1, and has changed nothing");
 }
 
 base::Result<DataDir> DataDir::open(const std::filesystem::path& path, telemetry::Kind kind) {
-    if (const auto status = make_private_dir(kDataDirectory, path); !status) return tl::unexpected(status.error());
+    if (const auto status = io::make_private_dir(kDataDirectory, path); !status) return tl::unexpected(status.error());
     if (const auto status = check_data_format(path); !status) return tl::unexpected(status.error());
-    const std::string subject = file_subject(kDataDirectory, path);
-    auto lock = take_lock(subject, path / kLockName, kind);
+    const std::string subject = io::file_subject(kDataDirectory, path);
+    auto lock = io::take_lock(subject, path / kLockName, kind);
     if (!lock && lock.error().code == base::ErrorCode::busy) {
         const std::int64_t pid = data_dir_holder(path).value_or(0);
         lock.error().message += " by another node" + (pid == 0 ? "" : ", process " + std::to_string(pid));
     }
     if (!lock) return tl::unexpected(lock.error());
-    remove_file(path / kRecordName);  // Left by a crashed node.
+    io::remove_file(path / kRecordName);  // Left by a crashed node.
     return DataDir(path, std::move(*lock));
 }
 
 DataDir::~DataDir() {
-    if (lock_.valid() && is_ours()) remove_file(path_ / kRecordName);
+    if (lock_.valid() && is_ours()) io::remove_file(path_ / kRecordName);
 }
 
 base::Result<base::SecretKey> DataDir::load_or_mint_key() const {
@@ -52,8 +52,8 @@ base::Result<base::SecretKey> DataDir::load_or_mint_key() const {
 }
 
 base::Status DataDir::write_record(const NodeRecord& record) const {
-    return write_file_atomically("state file", path_ / kRecordName, encode_record(record) + '\n', 0600,
-                                 Durability::process);
+    return io::write_file_atomically("state file", path_ / kRecordName, encode_record(record) + '\n', 0600,
+                                     io::Durability::process);
 }
 
 bool DataDir::has_record() const {
@@ -61,11 +61,11 @@ bool DataDir::has_record() const {
 }
 
 bool DataDir::is_ours() const {
-    return is_still_at(lock_, path_ / kLockName);
+    return io::is_still_at(lock_, path_ / kLockName);
 }
 
 std::optional<std::int64_t> data_dir_holder(const std::filesystem::path& path) {
-    return lock_holder(path / kLockName);
+    return io::lock_holder(path / kLockName);
 }
 
 bool is_held_by(const std::filesystem::path& path, std::int64_t pid) {
@@ -78,4 +78,4 @@ bool has_node_record(const std::filesystem::path& path) {
     return std::filesystem::exists(path / kRecordName, ignored);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -24,7 +24,7 @@
 #include "platform/files/fd.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct NodeRecord;
 
@@ -48,9 +48,9 @@ public:
     [[nodiscard]] bool is_ours() const;
 
 private:
-    DataDir(std::filesystem::path path, Fd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
+    DataDir(std::filesystem::path path, io::Fd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
     std::filesystem::path path_;
-    Fd lock_;
+    io::Fd lock_;
 };
 
 // Checks the file "format". A release with an incompatible layout will write 2 or higher there; none has so far.
@@ -62,4 +62,4 @@ bool has_node_record(const std::filesystem::path& path);
 // Whether process `pid` may be the lock's holder.
 bool is_held_by(const std::filesystem::path& path, std::int64_t pid);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -4,10 +4,10 @@
 
 #include "platform/files/files.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 std::string DirectoryFiles::subject(stack::FileName file) const {
-    return file_subject(file.kind, directory_ / file.name);
+    return io::file_subject(file.kind, directory_ / file.name);
 }
 
 std::vector<std::string> DirectoryFiles::names() const {
@@ -19,12 +19,13 @@ std::vector<std::string> DirectoryFiles::names() const {
 }
 
 base::Result<std::string> DirectoryFiles::read(stack::FileName file, std::size_t bytes_max) const {
-    return read_file(file.kind, directory_ / file.name, bytes_max, Privacy::anyone);
+    return io::read_file(file.kind, directory_ / file.name, bytes_max, io::Privacy::anyone);
 }
 
 base::Status DirectoryFiles::write(stack::FileName file, std::string_view content, stack::Survives survives) {
-    const Durability durability = survives == stack::Survives::power_cut ? Durability::synced : Durability::process;
-    return write_file_atomically(file.kind, directory_ / file.name, content, 0600, durability);
+    const io::Durability durability =
+        survives == stack::Survives::power_cut ? io::Durability::synced : io::Durability::process;
+    return io::write_file_atomically(file.kind, directory_ / file.name, content, 0600, durability);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

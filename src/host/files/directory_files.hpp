@@ -7,7 +7,7 @@
 
 #include "host/stack/state/files.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class DirectoryFiles final : public stack::Files {
 public:
@@ -22,4 +22,4 @@ private:
     std::filesystem::path directory_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -18,12 +18,12 @@
 #include "platform/files/key_file.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 const std::string kSeedHex(64, 'a');
 
-std::filesystem::path put(const TempDir& dir, const std::string& name, const std::string& content, mode_t mode) {
+std::filesystem::path put(const io::TempDir& dir, const std::string& name, const std::string& content, mode_t mode) {
     const auto path = dir.path() / name;
     std::ofstream(path) << content;
     EXPECT_EQ(::chmod(path.c_str(), mode), 0);
@@ -40,9 +40,9 @@ struct BadKey {
 class BadKeyFile : public testing::TestWithParam<BadKey> {};
 
 TEST_P(BadKeyFile, IsRefusedWithFileAndRule) {
-    const TempDir dir;
+    const io::TempDir dir;
     const auto path = put(dir, "key", GetParam().content, GetParam().mode);
-    const auto key = load_or_mint_key(path);
+    const auto key = io::load_or_mint_key(path);
     ASSERT_FALSE(key);
     EXPECT_NE(key.error().message.find("key file '" + path.string() + "'"), std::string::npos) << key.error().message;
     EXPECT_NE(key.error().message.find(GetParam().rule), std::string::npos) << key.error().message;
@@ -66,15 +66,15 @@ INSTANTIATE_TEST_SUITE_P(
     [](const auto& test) { return test.param.name; });
 
 TEST(KeyFile, MintsOnceAndReadsBack) {
-    const TempDir dir;
+    const io::TempDir dir;
     const auto path = dir.path() / "key";
-    const auto minted = load_or_mint_key(path);
+    const auto minted = io::load_or_mint_key(path);
     ASSERT_TRUE(minted);
     struct stat info{};
     ASSERT_EQ(::stat(path.c_str(), &info), 0);
     EXPECT_EQ(info.st_mode & 07777, 0600U);
-    EXPECT_EQ(static_cast<std::size_t>(info.st_size), kKeyFileBytes);
-    const auto read = load_or_mint_key(path);
+    EXPECT_EQ(static_cast<std::size_t>(info.st_size), io::kKeyFileBytes);
+    const auto read = io::load_or_mint_key(path);
     ASSERT_TRUE(read);
     EXPECT_EQ(read->id(), minted->id());
     std::size_t files = 0;
@@ -84,47 +84,47 @@ TEST(KeyFile, MintsOnceAndReadsBack) {
 }
 
 TEST(KeyFile, DirectoriesAndLinksToNothingAreRefused) {
-    const TempDir dir;
-    EXPECT_NE(read_key_file(dir.path()).error().message.find("is a directory"), std::string::npos);
+    const io::TempDir dir;
+    EXPECT_NE(io::read_key_file(dir.path()).error().message.find("is a directory"), std::string::npos);
     std::filesystem::create_symlink(dir.path() / "later", dir.path() / "link");
-    EXPECT_NE(load_or_mint_key(dir.path() / "link").error().message.find("to a missing file"), std::string::npos);
+    EXPECT_NE(io::load_or_mint_key(dir.path() / "link").error().message.find("to a missing file"), std::string::npos);
     EXPECT_FALSE(std::filesystem::exists(dir.path() / "later")) << "a new identity was made up";
-    EXPECT_EQ(read_key_file(dir.path() / "none").error().code, base::ErrorCode::not_found);
+    EXPECT_EQ(io::read_key_file(dir.path() / "none").error().code, base::ErrorCode::not_found);
 }
 
 // As Kubernetes mounts a secret: key -> ..data/key, ..data -> ..2026_12_19.
 TEST(KeyFile, IsReadThroughLinks) {
-    const TempDir dir;
+    const io::TempDir dir;
     std::filesystem::create_directory(dir.path() / "..2026_12_19");
     put(dir, "..2026_12_19/key", kSeedHex + "\n", 0600);
     std::filesystem::create_symlink("..2026_12_19", dir.path() / "..data");
     std::filesystem::create_symlink("..data/key", dir.path() / "key");
-    EXPECT_TRUE(load_or_mint_key(dir.path() / "key"));
+    EXPECT_TRUE(io::load_or_mint_key(dir.path() / "key"));
     EXPECT_TRUE(std::filesystem::is_symlink(dir.path() / "key"));
-    const auto page = read_file("page", dir.path() / "key", 4096, Privacy::anyone, Links::refuse);
+    const auto page = io::read_file("page", dir.path() / "key", 4096, io::Privacy::anyone, io::Links::refuse);
     EXPECT_NE(page.error().message.find("is a symbolic link"), std::string::npos);
 }
 
 // `<(...)`, whose writer may open it later than we do.
 TEST(KeyFile, IsReadFromAPipe) {
-    const TempDir dir;
+    const io::TempDir dir;
     const auto path = dir.path() / "pipe";
     ASSERT_EQ(::mkfifo(path.c_str(), 0600), 0);
     std::thread writer([&] {
         std::ofstream out(path);
         out << kSeedHex.substr(0, 10) << std::flush << kSeedHex.substr(10) << "\n";
     });
-    const auto key = read_key_file(path);
+    const auto key = io::read_key_file(path);
     writer.join();
     EXPECT_TRUE(key) << key.error().message;
 }
 
 TEST(KeyFile, AFileOfAnotherUserIsRefused) {
     if (::geteuid() != 0) GTEST_SKIP() << "only root can make one";
-    const TempDir dir;
+    const io::TempDir dir;
     const auto path = put(dir, "key", kSeedHex + "\n", 0600);
     ASSERT_EQ(::chown(path.c_str(), 65534, 65534), 0);
-    const auto key = read_key_file(path);
+    const auto key = io::read_key_file(path);
     ASSERT_FALSE(key);
     EXPECT_EQ(key.error().code, base::ErrorCode::denied);
     EXPECT_NE(key.error().message.find("belongs to another user"), std::string::npos);
@@ -132,28 +132,28 @@ TEST(KeyFile, AFileOfAnotherUserIsRefused) {
 
 // Of no length that the kernel knows, and longer than a first guess.
 TEST(Files, AFileThatIsMadeUpAsItIsReadIsReadWhole) {
-    const auto whole = read_file("limits", "/proc/self/limits", 1U << 16U, Privacy::anyone);
+    const auto whole = io::read_file("limits", "/proc/self/limits", 1U << 16U, io::Privacy::anyone);
     ASSERT_TRUE(whole) << whole.error().message;
     EXPECT_TRUE(whole->starts_with("Limit"));
     EXPECT_TRUE(whole->ends_with("\n"));
     EXPECT_LT(whole->capacity(), 1U << 14U) << "it keeps no more than it is long";
-    EXPECT_FALSE(read_file("limits", "/proc/self/limits", 100, Privacy::anyone));
-    EXPECT_FALSE(read_file("limits", "/proc/self/limits", whole->size() - 1, Privacy::anyone));
-    EXPECT_TRUE(read_file("limits", "/proc/self/limits", whole->size(), Privacy::anyone));
+    EXPECT_FALSE(io::read_file("limits", "/proc/self/limits", 100, io::Privacy::anyone));
+    EXPECT_FALSE(io::read_file("limits", "/proc/self/limits", whole->size() - 1, io::Privacy::anyone));
+    EXPECT_TRUE(io::read_file("limits", "/proc/self/limits", whole->size(), io::Privacy::anyone));
 }
 
 TEST(Files, WhatTheDiskRefusesIsReported) {
-    const auto status = write_file_atomically("state file", "/dev/full/none", "x", 0600, Durability::synced);
+    const auto status = io::write_file_atomically("state file", "/dev/full/none", "x", 0600, io::Durability::synced);
     ASSERT_FALSE(status);
     EXPECT_NE(status.error().message.find("state file '/dev/full/none': cannot be created"), std::string::npos);
-    const Fd full(::open("/dev/full", O_WRONLY | O_CLOEXEC));
-    EXPECT_EQ(write_fully(full.get(), "x"), ENOSPC);
-    EXPECT_EQ(system_error("state file 'a'", "cannot be written", ENOSPC).message,
+    const io::Fd full(::open("/dev/full", O_WRONLY | O_CLOEXEC));
+    EXPECT_EQ(io::write_fully(full.get(), "x"), ENOSPC);
+    EXPECT_EQ(io::system_error("state file 'a'", "cannot be written", ENOSPC).message,
               "state file 'a': cannot be written: No space left on device");
 }
 
 TEST(DataDir, IsPrivateAndLockedByOne) {
-    const TempDir dir;
+    const io::TempDir dir;
     const auto path = dir.path() / "a" / "node";
     auto first = DataDir::open(path);
     ASSERT_TRUE(first) << first.error().message;
@@ -175,7 +175,7 @@ TEST(DataDir, IsPrivateAndLockedByOne) {
 
 // The directory was removed while its node ran, and made again by another one.
 TEST(DataDir, WhoEndsLeavesWhatIsItsSuccessors) {
-    const TempDir dir;
+    const io::TempDir dir;
     const auto path = dir.path() / "node";
     const NodeRecord record{};
     auto old = DataDir::open(path);
@@ -192,7 +192,7 @@ TEST(DataDir, WhoEndsLeavesWhatIsItsSuccessors) {
 }
 
 TEST(DataDir, TheLockEndsWithAKilledProcess) {
-    const TempDir dir;
+    const io::TempDir dir;
     const pid_t child = ::fork();
     if (child == 0) {
         auto held = DataDir::open(dir.path());
@@ -206,7 +206,7 @@ TEST(DataDir, TheLockEndsWithAKilledProcess) {
 }
 
 TEST(DataDir, BadDirectoriesAreRefusedByName) {
-    const TempDir dir;
+    const io::TempDir dir;
     const auto file = put(dir, "file", "", 0600);
     EXPECT_NE(DataDir::open(file).error().message.find("is not a directory"), std::string::npos);
     EXPECT_FALSE(DataDir::open(file / "below"));
@@ -242,7 +242,7 @@ TEST(NodeRegistry, RecordsSurviveTheirEncoding) {
 }
 
 TEST(NodeRegistry, FindsTheLivingAndCleansUpTheDead) {
-    const TempDir dir;
+    const io::TempDir dir;
     const NodeRegistry registry(dir.path());
     const auto one = DataDir::open(dir.path() / "one");
     const auto two = DataDir::open(dir.path() / "two");
@@ -261,7 +261,7 @@ TEST(NodeRegistry, FindsTheLivingAndCleansUpTheDead) {
 }
 
 TEST(NodeRegistry, TwoNodesWithOneKeyAreTwo) {
-    const TempDir dir;
+    const io::TempDir dir;
     const NodeRegistry registry(dir.path());
     const auto one = DataDir::open(dir.path() / "one");
     const auto two = DataDir::open(dir.path() / "two");
@@ -281,4 +281,4 @@ TEST(NodeRegistry, TwoNodesWithOneKeyAreTwo) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

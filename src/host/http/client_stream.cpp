@@ -8,9 +8,9 @@
 #include "platform/net/interfaces.hpp"
 #include "platform/net/tcp.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-ClientStream::ClientStream(Runtime& runtime, HttpServer server, Options options, Listener listener)
+ClientStream::ClientStream(io::Runtime& runtime, HttpServer server, Options options, Listener listener)
     : runtime_(runtime),
       server_(std::move(server)),
       options_(std::move(options)),
@@ -87,7 +87,7 @@ void ClientStream::note(HttpFailure failure, std::string why) {
 std::string ClientStream::dial(const base::SocketAddr& address) {
     if (options_.refuses && !proxy_)
         if (std::string why = options_.refuses(address); !why.empty()) return why;
-    auto socket = connect_tcp(address, has_small_segments_ ? kSmallSegment : 0, options_.counted_as);
+    auto socket = io::connect_tcp(address, has_small_segments_ ? kSmallSegment : 0, options_.counted_as);
     if (!socket) return socket.error().message;
     fd_ = std::move(*socket);
     auto watch = runtime_.watch(fd_.get(), [this] { on_event(); });
@@ -109,8 +109,8 @@ void ClientStream::start_timer() {
 }
 
 bool ClientStream::is_orphaned() const {
-    const auto addr = local_addr(fd_);
-    return addr && !addr->is_unspecified() && !is_on_this_machine(*addr);
+    const auto addr = io::local_addr(fd_);
+    return addr && !addr->is_unspecified() && !io::is_on_this_machine(*addr);
 }
 
 void ClientStream::await_writable() {
@@ -126,14 +126,14 @@ void ClientStream::on_event() {
 
 // Returns false if the connect failed or is still in progress.
 bool ClientStream::finish_connect() {
-    const int error = connect_result(fd_.get());
+    const int error = io::connect_result(fd_.get());
     if (error == EINPROGRESS) return false;
     if (error != 0) {
-        note(HttpFailure::connect, errno_text(error));
+        note(HttpFailure::connect, io::errno_text(error));
         try_next_address();
         return false;
     }
-    stream_ = std::make_unique<PlainStream>(fd_.get());
+    stream_ = std::make_unique<io::PlainStream>(fd_.get());
     const bool tunnels = proxy_ && (server_.https || options_.plain_proxy == Options::PlainProxy::tunnel);
     state_ = tunnels ? State::tunnelling : State::handshaking;
     start_timer();
@@ -145,13 +145,13 @@ bool ClientStream::finish_connect() {
 
 // Returns false if the tunnel failed or is not ready yet.
 bool ClientStream::make_tunnel() {
-    StreamStep step{StreamStep::State::done, 0, {}};
-    while (!to_proxy_.empty() && step.state == StreamStep::State::done) {
-        step = stream_->write(to_proxy_, ByteStream::More::no);
+    io::StreamStep step{io::StreamStep::State::done, 0, {}};
+    while (!to_proxy_.empty() && step.state == io::StreamStep::State::done) {
+        step = stream_->write(to_proxy_, io::ByteStream::More::no);
         to_proxy_.erase(0, step.bytes);
     }
     ConnectAnswer answer;
-    while (step.state == StreamStep::State::done && answer.state == ConnectAnswer::State::incomplete) {
+    while (step.state == io::StreamStep::State::done && answer.state == ConnectAnswer::State::incomplete) {
         std::array<std::uint8_t, 1024> room{};
         step = stream_->read(room);
         from_proxy_.append(base::as_text(base::ByteView(room).first(step.bytes)));
@@ -162,9 +162,9 @@ bool ClientStream::make_tunnel() {
         fail(HttpFailure::connect, std::move(answer.why));
     else if (answer.state == ConnectAnswer::State::refused)
         fail(HttpFailure::proxy, std::move(answer.why));
-    else if (step.state == StreamStep::State::want_write)
+    else if (step.state == io::StreamStep::State::want_write)
         await_writable();
-    else if (step.state != StreamStep::State::want_read)
+    else if (step.state != io::StreamStep::State::want_read)
         fail(HttpFailure::proxy, "closes the connection without an answer");
     return false;
 }
@@ -182,15 +182,16 @@ bool ClientStream::begin_handshake() {
 }
 
 void ClientStream::shake_hands() {
-    StreamStep step = stream_->handshake();
-    if (step.state == StreamStep::State::want_read) return;
-    if (step.state == StreamStep::State::want_write) return await_writable();
-    if (step.state == StreamStep::State::closed) return fail(HttpFailure::closed, "closed during the TLS handshake");
-    if (step.state != StreamStep::State::done) return fail(HttpFailure::tls, std::move(step.error));
+    io::StreamStep step = stream_->handshake();
+    if (step.state == io::StreamStep::State::want_read) return;
+    if (step.state == io::StreamStep::State::want_write) return await_writable();
+    if (step.state == io::StreamStep::State::closed)
+        return fail(HttpFailure::closed, "closed during the TLS handshake");
+    if (step.state != io::StreamStep::State::done) return fail(HttpFailure::tls, std::move(step.error));
     timer_.cancel();
     state_ = State::open;
     const auto opened = listener_.opened;  // It may destroy this stream.
     opened();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -25,7 +25,7 @@
 #include "platform/net/host_resolver.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class ClientStream {
 public:
@@ -36,7 +36,7 @@ public:
         std::function<void(HttpError error)> failed;  // Opening failed, and the stream is closed.
     };
     struct Options {
-        ResolverOptions resolver = {};
+        io::ResolverOptions resolver = {};
         AddressFilter refuses = {};                      // Not applied to a proxy.
         std::optional<telemetry::Kind> counted_as = {};  // The ledger kind of the stream's descriptor.
         // TCP connect timeout per address, if shorter than the address's share of the deadline.
@@ -46,7 +46,7 @@ public:
         PlainProxy plain_proxy = PlainProxy::tunnel;
     };
 
-    ClientStream(Runtime& runtime, HttpServer server, Options options, Listener listener);
+    ClientStream(io::Runtime& runtime, HttpServer server, Options options, Listener listener);
     ~ClientStream() { close(); }
     ClientStream(const ClientStream&) = delete;
     ClientStream& operator=(const ClientStream&) = delete;
@@ -70,12 +70,12 @@ public:
     [[nodiscard]] const std::optional<Proxy>& proxy() const { return proxy_; }
 
     // Requires an open stream.
-    StreamStep read(std::span<std::uint8_t> out) { return stream_->read(out); }
-    StreamStep write(std::string_view data, ByteStream::More more = ByteStream::More::no) {
+    io::StreamStep read(std::span<std::uint8_t> out) { return stream_->read(out); }
+    io::StreamStep write(std::string_view data, io::ByteStream::More more = io::ByteStream::More::no) {
         return stream_->write(data, more);
     }
     void await_writable();
-    [[nodiscard]] std::optional<CertificateValidity> certificate() const { return stream_->certificate(); }
+    [[nodiscard]] std::optional<io::CertificateValidity> certificate() const { return stream_->certificate(); }
 
 private:
     enum class State : std::uint8_t { closed, resolving, connecting, tunnelling, handshaking, open };
@@ -94,11 +94,11 @@ private:
     void shake_hands();
     void fail(HttpFailure failure, std::string why);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const HttpServer server_;
     const Options options_;
     const Listener listener_;
-    Resolver resolver_;
+    io::Resolver resolver_;
     State state_ = State::closed;
     base::TimePoint deadline_;
     std::optional<Proxy> proxy_;
@@ -108,10 +108,10 @@ private:
     std::size_t next_address_ = 0;
     HttpError error_;         // From the attempt that got furthest; the latest on a tie.
     bool was_taken_ = false;  // Some address accepted the TCP connection.
-    Task timer_;              // Timeout for the current address.
-    Fd fd_;
-    FdWatch watch_;
-    std::unique_ptr<ByteStream> stream_;
+    io::Task timer_;          // Timeout for the current address.
+    io::Fd fd_;
+    io::FdWatch watch_;
+    std::unique_ptr<io::ByteStream> stream_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -7,7 +7,7 @@
 #include "base/encoding.hpp"
 #include "host/http/http_client_connection.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -68,13 +68,13 @@ bool is_http_client_header(std::string_view key) {
     return std::find(kOwn.begin(), kOwn.end(), base::lower_case(key)) != kOwn.end();
 }
 
-std::optional<Proxy> proxy_for(const HttpServer& server, ProxiedProtocol protocol, Log& log) {
+std::optional<Proxy> proxy_for(const HttpServer& server, ProxiedProtocol protocol, io::Log& log) {
     const auto found = find_proxy(protocol, server.host, server.port);
-    if (!found) log.write(LogLevel::warn, "io.proxy", "%s", found.error().message.c_str());
+    if (!found) log.write(io::LogLevel::warn, "io.proxy", "%s", found.error().message.c_str());
     return found.value_or(std::nullopt);
 }
 
-HttpClient::HttpClient(Runtime& runtime, HttpServer server, ResolverOptions options, AddressFilter refuses)
+HttpClient::HttpClient(io::Runtime& runtime, HttpServer server, io::ResolverOptions options, AddressFilter refuses)
     : runtime_(runtime),
       server_(std::move(server)),
       connection_(std::make_unique<HttpConnection>(runtime, server_, std::move(options), std::move(refuses), counters_,
@@ -183,4 +183,4 @@ HttpError HttpClient::explain(HttpError error) const {
     return error;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

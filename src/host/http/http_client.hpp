@@ -36,7 +36,7 @@
 #include "platform/net/host_resolver.hpp"
 #include "platform/net/stream_io.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct HttpServer {
     bool https = false;
@@ -92,7 +92,7 @@ struct HttpClientCounters {
 };
 
 // The proxy that the environment names, if any. A malformed variable is logged, and counts as none.
-std::optional<Proxy> proxy_for(const HttpServer& server, ProxiedProtocol protocol, Log& log);
+std::optional<Proxy> proxy_for(const HttpServer& server, ProxiedProtocol protocol, io::Log& log);
 
 class HttpConnection;
 
@@ -103,7 +103,7 @@ public:
 
     using Done = std::function<void(HttpResult)>;
 
-    HttpClient(Runtime& runtime, HttpServer server, ResolverOptions options = {}, AddressFilter refuses = {});
+    HttpClient(io::Runtime& runtime, HttpServer server, io::ResolverOptions options = {}, AddressFilter refuses = {});
     // Overrides the environment: through this proxy, or directly.
     void set_proxy(std::optional<Proxy> proxy) { proxy_ = std::move(proxy); }
     // Cancels pending requests.
@@ -135,7 +135,7 @@ private:
     void finish(HttpResult result);
     [[nodiscard]] HttpError explain(HttpError error) const;
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const HttpServer server_;
     std::optional<Proxy> proxy_;
     HttpClientCounters counters_;
@@ -145,11 +145,11 @@ private:
     bool busy_ = false;
     bool again_ = false;  // This request was repeated on a new connection.
     base::TimePoint deadline_;
-    Task next_;
+    io::Task next_;
     bool scheduled_ = false;
-    Task timeout_;
-    Task refusal_;
+    io::Task timeout_;
+    io::Task refusal_;
     std::uint64_t last_id_ = 0;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

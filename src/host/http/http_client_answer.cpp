@@ -11,7 +11,7 @@
 #include "base/assert.hpp"
 #include "net/wire/http_head.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -134,4 +134,4 @@ HttpAnswer HttpAnswerParser::take() {
     return answer;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

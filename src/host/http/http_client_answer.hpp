@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct HttpAnswer {
     unsigned status = 0;
@@ -77,4 +77,4 @@ private:
     std::string error_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

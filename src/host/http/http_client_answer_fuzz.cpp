@@ -11,7 +11,7 @@
 #include "host/http/http_client_answer.hpp"
 
 using namespace grapevine;
-using io::HttpAnswerParser;
+using host::HttpAnswerParser;
 using State = HttpAnswerParser::State;
 
 namespace {
@@ -38,7 +38,7 @@ Outcome parse(std::string_view bytes, std::size_t piece, HttpAnswerParser::Expec
         GRAPEVINE_ASSERT(!parser.error().empty(), "a refusal says why");
         return outcome;
     }
-    const io::HttpAnswer answer = parser.take();
+    const host::HttpAnswer answer = parser.take();
     GRAPEVINE_ASSERT(answer.body.size() <= kBodyMax, "a body is bounded");
     GRAPEVINE_ASSERT(answer.status >= 200, "interim answers are skipped");
     outcome.status = answer.status;

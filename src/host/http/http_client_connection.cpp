@@ -5,7 +5,7 @@
 
 #include "base/assert.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -15,7 +15,7 @@ constexpr std::size_t kReadBytes = std::size_t{16} * 1024 + 1024;  // More than 
 
 }  // namespace
 
-HttpConnection::HttpConnection(Runtime& runtime, const HttpServer& server, ResolverOptions resolver,
+HttpConnection::HttpConnection(io::Runtime& runtime, const HttpServer& server, io::ResolverOptions resolver,
                                AddressFilter refuses, HttpClientCounters& counters, Done done)
     : runtime_(runtime),
       counters_(counters),
@@ -74,10 +74,11 @@ bool HttpConnection::send() {
         const std::string_view rest = in_head ? std::string_view(exchange_.head).substr(sent_)
                                               : exchange_.body.substr(sent_ - exchange_.head.size());
         const bool more = in_head && !exchange_.body.empty();
-        StreamStep step = stream_.write(rest, more ? ByteStream::More::yes : ByteStream::More::no);
-        if (step.state == StreamStep::State::want_write) stream_.await_writable();
-        if (step.state == StreamStep::State::want_write || step.state == StreamStep::State::want_read) return true;
-        if (step.state != StreamStep::State::done) {
+        io::StreamStep step = stream_.write(rest, more ? io::ByteStream::More::yes : io::ByteStream::More::no);
+        if (step.state == io::StreamStep::State::want_write) stream_.await_writable();
+        if (step.state == io::StreamStep::State::want_write || step.state == io::StreamStep::State::want_read)
+            return true;
+        if (step.state != io::StreamStep::State::done) {
             // The server may have answered before it closed; if not, receive() says so.
             sent_ = total;
             break;
@@ -92,11 +93,11 @@ bool HttpConnection::send() {
 void HttpConnection::receive() {
     for (int i = 0; i < kReadsMax; ++i) {
         const std::span<std::uint8_t> scratch = runtime_.scratch(kReadBytes).first(kReadBytes);
-        StreamStep step = stream_.read(scratch);
-        if (step.state == StreamStep::State::want_write) return stream_.await_writable();
-        if (step.state == StreamStep::State::want_read) return;
-        if (step.state == StreamStep::State::failed) return fail(HttpFailure::closed, std::move(step.error));
-        if (step.state == StreamStep::State::closed) {
+        io::StreamStep step = stream_.read(scratch);
+        if (step.state == io::StreamStep::State::want_write) return stream_.await_writable();
+        if (step.state == io::StreamStep::State::want_read) return;
+        if (step.state == io::StreamStep::State::failed) return fail(HttpFailure::closed, std::move(step.error));
+        if (step.state == io::StreamStep::State::closed) {
             if (parser_->end() == HttpAnswerParser::State::done) return settle(HttpAnswerParser::State::done);
             return fail(HttpFailure::closed, parser_->error());
         }
@@ -125,9 +126,9 @@ void HttpConnection::settle(HttpAnswerParser::State parsed) {
 // Unsolicited data closes the connection. Messages internal to TLS do not.
 void HttpConnection::watch_idle() {
     const std::span<std::uint8_t> scratch = runtime_.scratch(kReadBytes).first(kReadBytes);
-    const StreamStep step = stream_.read(scratch);
-    if (step.state == StreamStep::State::want_read || step.state == StreamStep::State::want_write) return;
+    const io::StreamStep step = stream_.read(scratch);
+    if (step.state == io::StreamStep::State::want_read || step.state == io::StreamStep::State::want_write) return;
     close();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -17,7 +17,7 @@
 #include "host/http/http_client_answer.hpp"
 #include "platform/loop/runtime.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class HttpConnection {
 public:
@@ -33,7 +33,7 @@ public:
     using Done = std::function<void(HttpResult)>;
 
     // `done` is called at the end of each exchange, as the last thing that the connection does.
-    HttpConnection(Runtime& runtime, const HttpServer& server, ResolverOptions resolver, AddressFilter refuses,
+    HttpConnection(io::Runtime& runtime, const HttpServer& server, io::ResolverOptions resolver, AddressFilter refuses,
                    HttpClientCounters& counters, Done done);
     HttpConnection(const HttpConnection&) = delete;
     HttpConnection& operator=(const HttpConnection&) = delete;
@@ -58,7 +58,7 @@ private:
     void watch_idle();
     void fail(HttpFailure failure, std::string why);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     HttpClientCounters& counters_;
     Done done_;
     ClientStream stream_;
@@ -70,4 +70,4 @@ private:
     bool stale_ = false;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

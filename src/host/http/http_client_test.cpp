@@ -11,7 +11,7 @@
 #include "host/http/http_client_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using std::chrono::milliseconds;
@@ -26,7 +26,7 @@ protected:
     std::optional<HttpResult> ask(HttpClient& client, HttpRequest request = {}) {
         std::optional<HttpResult> result;
         client.request(std::move(request), [&](HttpResult got) { result = std::move(got); });
-        run_until(runtime_, [&] { return result.has_value(); });
+        io::run_until(runtime_, [&] { return result.has_value(); });
         return result;
     }
     // The failure with which a request ends when the server answers with that.
@@ -41,7 +41,7 @@ protected:
         return result && !*result ? result->error().failure : HttpFailure::invalid;
     }
 
-    Runtime runtime_;
+    io::Runtime runtime_;
     HttpClientCounters last_;
 };
 
@@ -90,7 +90,7 @@ TEST_F(HttpClientTest, ServesRequestsInOrderAndRefusesWhatIsTooMany) {
             ends.push_back(result ? std::to_string(i) : std::string(name(result.error().failure)));
         });
     }
-    ASSERT_TRUE(run_until(runtime_, [&] { return ends.size() == HttpClient::kQueueMax + 2; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return ends.size() == HttpClient::kQueueMax + 2; }));
     EXPECT_EQ(std::count(ends.begin(), ends.end(), "busy"), 2);
     std::erase(ends, "busy");
     for (std::size_t i = 0; i < ends.size(); ++i)
@@ -102,7 +102,7 @@ TEST_F(HttpClientTest, ReplacesAConnectionThatTheServerDropped) {
     HttpClient client(runtime_, at(server));
     ASSERT_TRUE(ask(client).value());
     server.hang_up();
-    ASSERT_TRUE(run_until(runtime_, [&] { return !client.connected(); }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return !client.connected(); }));
     ASSERT_TRUE(ask(client).value());
     EXPECT_EQ(client.counters().reconnects, 0U);
     // Dropped at the moment of the request.
@@ -267,7 +267,7 @@ TEST_F(HttpClientTest, CancelledRequestsAreNotAnswered) {
     slow.path = "/slow";
     const HttpRequestId first = client.request(slow, [&](const HttpResult&) { called = true; });
     const HttpRequestId second = client.request(slow, [&](const HttpResult&) { called = true; });
-    ASSERT_TRUE(run_until(runtime_, [&] { return server.requests().size() == 1; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return server.requests().size() == 1; }));
     client.cancel(second);
     client.cancel(first);
     client.cancel(first);
@@ -280,16 +280,16 @@ TEST_F(HttpClientTest, MayBeDestroyedByItsCallbackAndWithRequestsUnderWay) {
     TestHttpServer server(runtime_, [](const ServedRequest&) { return ServedAnswer{http_answer(200), Then::close}; });
     auto client = std::make_unique<HttpClient>(runtime_, at(server));
     client->request({}, [&](const HttpResult&) { client.reset(); });
-    ASSERT_TRUE(run_until(runtime_, [&] { return client == nullptr; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return client == nullptr; }));
     TestHttpServer silent(runtime_, [](const ServedRequest&) { return ServedAnswer{"", Then::keep, seconds(3600)}; });
     bool called = false;
     auto other = std::make_unique<HttpClient>(runtime_, at(silent));
     other->request({}, [&](const HttpResult&) { called = true; });
-    ASSERT_TRUE(run_until(runtime_, [&] { return other->connected(); }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return other->connected(); }));
     other.reset();
-    ASSERT_TRUE(run_until(runtime_, [&] { return silent.open_connections() == 0; }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return silent.open_connections() == 0; }));
     EXPECT_FALSE(called);
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -11,12 +11,12 @@
 
 #include "base/assert.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
-Fd listen_on_loopback(std::uint16_t& port) {
-    Fd socket(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+io::Fd listen_on_loopback(std::uint16_t& port) {
+    io::Fd socket(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     sockaddr_in addr{};
     addr.sin_family = AF_INET;
     addr.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -62,17 +62,17 @@ std::string http_answer(unsigned status, const std::string& body, const std::str
 
 struct TestHttpServer::Connection {
     std::uint64_t id = 0;
-    Fd fd;
-    FdWatch watch;
-    std::unique_ptr<ByteStream> stream;
+    io::Fd fd;
+    io::FdWatch watch;
+    std::unique_ptr<io::ByteStream> stream;
     bool ready = false;  // The handshake is over.
     std::string in;
     std::optional<ServedAnswer> answer;
     std::size_t sent = 0;
-    TaskId timer;
+    io::TaskId timer;
 };
 
-TestHttpServer::TestHttpServer(Runtime& runtime, Handler handler, MakeStream make_stream)
+TestHttpServer::TestHttpServer(io::Runtime& runtime, Handler handler, MakeStream make_stream)
     : runtime_(runtime), handler_(std::move(handler)), make_stream_(std::move(make_stream)) {
     listener_ = listen_on_loopback(port_);
     watch_ = *runtime_.watch(listener_.get(), [this] { on_accept(); });
@@ -103,7 +103,7 @@ void TestHttpServer::drop(std::uint64_t id) {
 }
 
 void TestHttpServer::on_accept() {
-    Fd fd(::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    io::Fd fd(::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!fd.valid()) return;
     auto connection = std::make_unique<Connection>();
     const std::uint64_t id = ++accepted_;
@@ -111,7 +111,7 @@ void TestHttpServer::on_accept() {
     if (make_stream_)
         connection->stream = make_stream_(fd.get());
     else
-        connection->stream = std::make_unique<PlainStream>(fd.get());
+        connection->stream = std::make_unique<io::PlainStream>(fd.get());
     connection->watch = *runtime_.watch(fd.get(), [this, id] { on_event(id); });
     connection->fd = std::move(fd);
     connections_.emplace(id, std::move(connection));
@@ -124,16 +124,16 @@ void TestHttpServer::on_event(std::uint64_t id) {
 
 // False: it is over.
 bool TestHttpServer::serve(Connection& connection) {
-    using State = StreamStep::State;
+    using State = io::StreamStep::State;
     if (!connection.ready) {
-        const StreamStep step = connection.stream->handshake();
+        const io::StreamStep step = connection.stream->handshake();
         if (step.state == State::want_read) return true;
         if (step.state != State::done) return false;
         connection.ready = true;
     }
     std::array<std::uint8_t, 17000> buffer{};
     while (true) {
-        const StreamStep step = connection.stream->read(buffer);
+        const io::StreamStep step = connection.stream->read(buffer);
         if (step.state == State::want_read) break;
         if (step.state != State::done) return false;
         connection.in.append(reinterpret_cast<const char*>(buffer.data()), step.bytes);
@@ -156,7 +156,7 @@ void TestHttpServer::answer(Connection& connection, ServedRequest request) {
 }
 
 bool TestHttpServer::write(Connection& connection) {
-    using State = StreamStep::State;
+    using State = io::StreamStep::State;
     while (connection.answer && !connection.answer->each) {
         ServedAnswer& answer = *connection.answer;
         if (connection.sent == answer.bytes.size() && answer.more) {
@@ -169,8 +169,8 @@ bool TestHttpServer::write(Connection& connection) {
             connection.answer.reset();
             return true;
         }
-        const StreamStep step =
-            connection.stream->write(std::string_view(answer.bytes).substr(connection.sent), ByteStream::More::no);
+        const io::StreamStep step =
+            connection.stream->write(std::string_view(answer.bytes).substr(connection.sent), io::ByteStream::More::no);
         if (step.state == State::want_write) {
             connection.watch.when_writable([this, id = connection.id] { on_event(id); });
             return true;
@@ -192,9 +192,9 @@ void TestHttpServer::drip(std::uint64_t id) {
         connection.answer.reset();
         return on_event(id);
     }
-    const StreamStep step =
-        connection.stream->write(std::string_view(bytes).substr(connection.sent, 1), ByteStream::More::no);
-    if (step.state != StreamStep::State::done) return drop(id);
+    const io::StreamStep step =
+        connection.stream->write(std::string_view(bytes).substr(connection.sent, 1), io::ByteStream::More::no);
+    if (step.state != io::StreamStep::State::done) return drop(id);
     ++connection.sent;
     connection.timer =
         runtime_.at(runtime_.now() + *connection.answer->each, base::Duration(0), [this, id] { drip(id); });
@@ -206,4 +206,4 @@ std::uint16_t closed_port() {
     return port;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

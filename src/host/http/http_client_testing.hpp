@@ -15,7 +15,7 @@
 #include "platform/loop/runtime.hpp"
 #include "platform/net/byte_stream.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct ServedRequest {
     std::string method, path;
@@ -39,9 +39,9 @@ class TestHttpServer {
 public:
     using Handler = std::function<ServedAnswer(const ServedRequest&)>;
     // Makes the server's side of TLS on a connected socket.
-    using MakeStream = std::function<std::unique_ptr<ByteStream>(int fd)>;
+    using MakeStream = std::function<std::unique_ptr<io::ByteStream>(int fd)>;
 
-    TestHttpServer(Runtime& runtime, Handler handler, MakeStream make_stream = {});
+    TestHttpServer(io::Runtime& runtime, Handler handler, MakeStream make_stream = {});
     ~TestHttpServer();
     TestHttpServer(const TestHttpServer&) = delete;
     TestHttpServer& operator=(const TestHttpServer&) = delete;
@@ -65,11 +65,11 @@ private:
     void drip(std::uint64_t id);
     void drop(std::uint64_t id);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     Handler handler_;
     MakeStream make_stream_;
-    Fd listener_;
-    FdWatch watch_;
+    io::Fd listener_;
+    io::FdWatch watch_;
     std::uint16_t port_ = 0;
     std::uint64_t accepted_ = 0;
     std::map<std::uint64_t, std::unique_ptr<Connection>> connections_;
@@ -79,4 +79,4 @@ private:
 // A port of loopback on which nobody listens.
 std::uint16_t closed_port();
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -11,7 +11,7 @@
 #include "host/http/text.hpp"
 #include "net/wire/http_head.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -171,4 +171,4 @@ ConnectAnswer read_connect_answer(const Proxy& proxy, std::string_view input) {
     return {refused, "refuses to connect to the server" + status + ": have it allowed, or add the host to NO_PROXY"};
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

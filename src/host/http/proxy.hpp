@@ -19,7 +19,7 @@
 
 #include "base/result.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 inline constexpr std::size_t kProxyUrlMax = 2048;
 
@@ -64,4 +64,4 @@ struct ConnectAnswer {
 // `input` is all that the proxy has sent. After wire::kHttpHeadMax bytes the answer is never incomplete.
 ConnectAnswer read_connect_answer(const Proxy& proxy, std::string_view input);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

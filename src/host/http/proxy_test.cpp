@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 std::string chosen_proxy(const std::map<std::string, std::string>& set, ProxiedProtocol protocol) {
@@ -70,4 +70,4 @@ TEST(Proxy, AnswersToConnectAreToldApart) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -5,12 +5,13 @@
 #include "host/control/health_view.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-ServedCertificate::ServedCertificate(Runtime& runtime, std::string certificate_file, std::string key_file)
+ServedCertificate::ServedCertificate(io::Runtime& runtime, std::string certificate_file, std::string key_file)
     : runtime_(runtime), certificate_file_(std::move(certificate_file)), key_file_(std::move(key_file)) {}
 
-base::Result<std::unique_ptr<ServedCertificate>> ServedCertificate::load(Runtime& runtime, std::string certificate_file,
+base::Result<std::unique_ptr<ServedCertificate>> ServedCertificate::load(io::Runtime& runtime,
+                                                                         std::string certificate_file,
                                                                          std::string key_file,
                                                                          std::function<void()> changed) {
     std::unique_ptr<ServedCertificate> served(
@@ -23,7 +24,7 @@ base::Result<std::unique_ptr<ServedCertificate>> ServedCertificate::load(Runtime
 }
 
 ServedCertificate::Stamp ServedCertificate::stamp() const {
-    return {file_stamp(certificate_file_), file_stamp(key_file_)};
+    return {io::file_stamp(certificate_file_), io::file_stamp(key_file_)};
 }
 
 base::Status ServedCertificate::read() {
@@ -41,16 +42,16 @@ bool ServedCertificate::reload() {
     if (stamp() == stamp_) return false;
     const base::Status status = read();
     if (status)
-        runtime_.log().write(LogLevel::info, "io.tls", "new certificate: '%s'", certificate_file_.c_str());
+        runtime_.log().write(io::LogLevel::info, "io.tls", "new certificate: '%s'", certificate_file_.c_str());
     else
-        runtime_.log().write(LogLevel::error, "io.tls", "the former certificate stays: %s",
+        runtime_.log().write(io::LogLevel::error, "io.tls", "the former certificate stays: %s",
                              status.error().message.c_str());
     return status.has_value();
 }
 
 bool ServedCertificate::is_invalid() const {
     const auto state = validity_.state(runtime_.wall_now());
-    return state == CertificateValidity::State::expired || state == CertificateValidity::State::not_yet_valid;
+    return state == io::CertificateValidity::State::expired || state == io::CertificateValidity::State::not_yet_valid;
 }
 
 // True if problem() has changed.
@@ -63,7 +64,7 @@ bool ServedCertificate::judge() {
     }
     const bool differs = problem != problem_;
     if (differs && !problem.empty() && !problem_.empty())
-        runtime_.log().write(LogLevel::error, "io.tls", "%s", problem.c_str());
+        runtime_.log().write(io::LogLevel::error, "io.tls", "%s", problem.c_str());
     problem_ = std::move(problem);
     if (problem_.empty())
         health_.clear(kCode);
@@ -86,4 +87,4 @@ void ServedCertificate::look_later() {
     });
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

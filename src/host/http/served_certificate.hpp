@@ -21,7 +21,7 @@
 #include "platform/net/certificate_validity.hpp"
 #include "telemetry/health.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class ServedCertificate {
 public:
@@ -29,7 +29,7 @@ public:
 
     // `runtime` outlives it. `changed` is called when identity() or problem() has changed, not during load().
     // Errors: as load_tls_identity().
-    static base::Result<std::unique_ptr<ServedCertificate>> load(Runtime& runtime, std::string certificate_file,
+    static base::Result<std::unique_ptr<ServedCertificate>> load(io::Runtime& runtime, std::string certificate_file,
                                                                  std::string key_file, std::function<void()> changed);
     ServedCertificate(const ServedCertificate&) = delete;
     ServedCertificate& operator=(const ServedCertificate&) = delete;
@@ -38,7 +38,7 @@ public:
     void refresh();
 
     [[nodiscard]] const TlsIdentity& identity() const { return identity_; }
-    [[nodiscard]] const CertificateValidity& validity() const { return validity_; }
+    [[nodiscard]] const io::CertificateValidity& validity() const { return validity_; }
     // What is wrong with the certificate; empty if all is well.
     [[nodiscard]] const std::string& problem() const { return problem_; }
     // Whether clients refuse it because of its dates.
@@ -46,24 +46,24 @@ public:
 
 private:
     // Changes when a file is written or replaced, or its permissions change.
-    using Stamp = std::pair<FileStamp, FileStamp>;
+    using Stamp = std::pair<io::FileStamp, io::FileStamp>;
 
-    ServedCertificate(Runtime& runtime, std::string certificate_file, std::string key_file);
+    ServedCertificate(io::Runtime& runtime, std::string certificate_file, std::string key_file);
     [[nodiscard]] Stamp stamp() const;
     base::Status read();
     bool reload();
     bool judge();
     void look_later();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const std::string certificate_file_, key_file_;
     std::function<void()> changed_;
     Stamp stamp_{};
     TlsIdentity identity_;
-    CertificateValidity validity_;
+    io::CertificateValidity validity_;
     std::string problem_;
     telemetry::HealthBoard health_;
-    Task timer_;
+    io::Task timer_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -2,7 +2,7 @@
 
 #include "base/encoding.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 std::optional<std::string> decode_percent(std::string_view text) {
     std::string out;
@@ -21,4 +21,4 @@ std::optional<std::string> decode_percent(std::string_view text) {
     return out;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // %XX becomes its byte; nothing if a % is not followed by two hex digits.
 std::optional<std::string> decode_percent(std::string_view text);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

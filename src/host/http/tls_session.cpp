@@ -11,9 +11,9 @@
 #include "base/assert.hpp"
 #include "platform/net/stream_io.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-using State = StreamStep::State;
+using State = io::StreamStep::State;
 
 namespace {
 
@@ -36,7 +36,7 @@ struct TlsSession::Hooks {
     static ssize_t pull(gnutls_transport_ptr_t stream, void* out, std::size_t size) {
         TlsSession& it = self(stream);
         if (!it.is_reading_batch_) {
-            const Transfer got = receive_some(it.fd_, {static_cast<std::uint8_t*>(out), size});
+            const io::Transfer got = io::receive_some(it.fd_, {static_cast<std::uint8_t*>(out), size});
             if (!got.would_block && got.error == 0) return static_cast<ssize_t>(got.bytes);
             gnutls_transport_set_errno(it.session_, got.would_block ? EAGAIN : got.error);
             return -1;
@@ -84,7 +84,7 @@ TlsSession::~TlsSession() {
     gnutls_deinit(session_);
 }
 
-StreamStep TlsSession::handshake() {
+io::StreamStep TlsSession::handshake() {
     constexpr int kWarningsMax = 4;  // Alerts that are not fatal, in a row.
     int result = 0;
     for (int i = 0; !is_established_ && result != GNUTLS_E_AGAIN; ++i) {
@@ -97,7 +97,7 @@ StreamStep TlsSession::handshake() {
     return {state == State::done && !is_established_ ? State::want_read : state, 0, {}};
 }
 
-StreamStep TlsSession::read(std::span<std::uint8_t> out) {
+io::StreamStep TlsSession::read(std::span<std::uint8_t> out) {
     const ssize_t result = gnutls_record_recv(session_, out.data(), out.size());
     if (result > 0) return {State::done, static_cast<std::size_t>(result), {}};
     if (result == 0) return {State::closed, 0, {}};
@@ -105,7 +105,7 @@ StreamStep TlsSession::read(std::span<std::uint8_t> out) {
     return {State::want_read, 0, {}};
 }
 
-StreamStep TlsSession::write(std::string_view data, More /*more*/) {
+io::StreamStep TlsSession::write(std::string_view data, More /*more*/) {
     if (taken_ == 0) {
         taken_ = std::min(data.size(), kRecordBytes);
         if (!encrypt(base::as_bytes(data).first(taken_))) return failure(GNUTLS_E_INVALID_SESSION);
@@ -120,14 +120,14 @@ bool TlsSession::was_certificate_refused() const {
     return (alert >= GNUTLS_A_BAD_CERTIFICATE && alert <= GNUTLS_A_CERTIFICATE_UNKNOWN) || alert == GNUTLS_A_UNKNOWN_CA;
 }
 
-StreamStep TlsSession::read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out) {
+io::StreamStep TlsSession::read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out) {
     GRAPEVINE_ASSERT(out.size() >= 2 * kRecordBytes, "the output buffer must hold two TLS records");
-    const Transfer got = receive_some(fd_, sealed.first(std::min(sealed.size(), out.size() - kRecordBytes)));
+    const io::Transfer got = io::receive_some(fd_, sealed.first(std::min(sealed.size(), out.size() - kRecordBytes)));
     if (got.bytes == 0)
         return {got.would_block ? State::want_read : got.error != 0 ? State::failed : State::closed, 0, {}};
     arrived_ = sealed.first(got.bytes);
     is_reading_batch_ = true;
-    StreamStep step{State::done, 0, {}};
+    io::StreamStep step{State::done, 0, {}};
     while (step.state == State::done) {
         const std::size_t left = arrived_.size();
         const ssize_t result = gnutls_record_recv(session_, out.data() + step.bytes, out.size() - step.bytes);
@@ -155,7 +155,7 @@ bool TlsSession::encrypt(base::ByteView data) {
     return true;
 }
 
-StreamStep TlsSession::write(std::span<const base::ByteView> pieces) {
+io::StreamStep TlsSession::write(std::span<const base::ByteView> pieces) {
     if (has_unsent()) return {State::want_write, 0, {}};
     if (spare_ != nullptr) std::swap(unsent_, *spare_);
     std::array<std::uint8_t, kRecordBytes> small;
@@ -193,7 +193,7 @@ State TlsSession::flush() {
 State TlsSession::send_unsent() {
     std::size_t sent = 0;
     while (sent < unsent_.size()) {
-        const Transfer step = send_some(fd_, base::ByteView(unsent_).subspan(sent));
+        const io::Transfer step = io::send_some(fd_, base::ByteView(unsent_).subspan(sent));
         if (step.error != 0) return State::failed;
         if (step.would_block) break;
         sent += step.bytes;
@@ -206,7 +206,7 @@ State TlsSession::send_unsent() {
     return State::want_write;
 }
 
-StreamStep TlsSession::failure(int error) {
+io::StreamStep TlsSession::failure(int error) {
     std::string text = std::string("TLS: ") + gnutls_strerror(error);
     if (error == GNUTLS_E_FATAL_ALERT_RECEIVED)
         if (const char* alert = gnutls_alert_get_name(gnutls_alert_get(session_)); alert != nullptr)
@@ -221,4 +221,4 @@ void TlsSession::close() {
     flush();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -18,11 +18,11 @@
 
 struct gnutls_session_int;
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 enum class TlsSide : std::uint8_t { client, server };
 
-class TlsSession : public ByteStream {
+class TlsSession : public io::ByteStream {
 public:
     static constexpr std::size_t kRecordBytes = 16U * 1024U;  // RFC 8446, section 5.1.
     static constexpr std::size_t kWriteBytes = 4 * kRecordBytes;
@@ -33,24 +33,24 @@ public:
     TlsSession(const TlsSession&) = delete;
     TlsSession& operator=(const TlsSession&) = delete;
 
-    StreamStep handshake() override;
-    StreamStep read(std::span<std::uint8_t> out) override;
-    StreamStep write(std::string_view data, More more) override;
+    io::StreamStep handshake() override;
+    io::StreamStep read(std::span<std::uint8_t> out) override;
+    io::StreamStep write(std::string_view data, More more) override;
     void close() override;
 
     // Reads the socket once, into `sealed`, and decrypts that into `out`, which is at least 2 * kRecordBytes long.
     // `bytes` may be more than zero in every state.
-    StreamStep read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out);
+    io::StreamStep read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out);
     // Consumes at most kWriteBytes from the front of `pieces`, and nothing while has_unsent() is true.
-    StreamStep write(std::span<const base::ByteView> pieces);
+    io::StreamStep write(std::span<const base::ByteView> pieces);
     [[nodiscard]] bool has_unsent() const { return !unsent_.empty(); }
     // Whether the client has ended the handshake because of our certificate.
     [[nodiscard]] bool was_certificate_refused() const;
     // Returns done, want_write or failed.
-    StreamStep::State flush();
+    io::StreamStep::State flush();
 
 protected:
-    virtual StreamStep failure(int error);
+    virtual io::StreamStep failure(int error);
 
     gnutls_session_int* session_ = nullptr;
     bool is_established_ = false;
@@ -58,7 +58,7 @@ protected:
 private:
     struct Hooks;  // Called by GnuTLS.
     bool encrypt(base::ByteView data);
-    StreamStep::State send_unsent();
+    io::StreamStep::State send_unsent();
 
     const int fd_;
     const TlsIdentity identity_;
@@ -69,4 +69,4 @@ private:
     std::size_t taken_ = 0;  // Of the data that a ByteStream's owner has to offer again.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -13,10 +13,10 @@
 #include "platform/files/fd.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
-using StreamState = StreamStep::State;
+using StreamState = io::StreamStep::State;
 
 // A server and a client at the two ends of a socket, after their handshake.
 class TlsSessionTest : public ::testing::Test {
@@ -24,8 +24,8 @@ protected:
     void SetUp() override {
         std::array<int, 2> ends{};
         ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
-        near_ = Fd(ends[0]);
-        far_ = Fd(ends[1]);
+        near_ = io::Fd(ends[0]);
+        far_ = io::Fd(ends[1]);
         const TestCertificate own = authority_.issue("localhost");
         std::filesystem::permissions(own.key_file, std::filesystem::perms(0600));
         auto identity = load_tls_identity(own.certificate_file, own.key_file);
@@ -46,7 +46,8 @@ protected:
     std::string read_at_client() {
         std::string all;
         std::vector<std::uint8_t> buffer(100'000);
-        for (StreamStep step = client_->read(buffer); step.state == StreamState::done; step = client_->read(buffer)) {
+        for (io::StreamStep step = client_->read(buffer); step.state == StreamState::done;
+             step = client_->read(buffer)) {
             record_bytes_.push_back(step.bytes);
             all += base::as_text(base::ByteView(buffer).first(step.bytes));
         }
@@ -60,13 +61,13 @@ protected:
         return text;
     }
 
-    TempDir folder_;
+    io::TempDir folder_;
     TestAuthority authority_{folder_.path(), "ca"};
-    Fd near_, far_;
+    io::Fd near_, far_;
     TlsIdentity identity_;
     base::Bytes spare_;
     std::unique_ptr<TlsSession> server_;
-    std::unique_ptr<ByteStream> client_;
+    std::unique_ptr<io::ByteStream> client_;
     std::vector<std::size_t> record_bytes_;
 };
 
@@ -75,7 +76,7 @@ TEST_F(TlsSessionTest, SmallPiecesShareRecords) {
     std::vector<base::ByteView> pieces;
     for (std::size_t at = 0; at < text.size(); at += 1000)
         pieces.push_back(base::as_bytes(text).subspan(at, 1000));
-    const StreamStep step = server_->write(pieces);
+    const io::StreamStep step = server_->write(pieces);
     EXPECT_EQ(step.state, StreamState::done);
     EXPECT_EQ(step.bytes, text.size());
     EXPECT_EQ(read_at_client(), text);
@@ -88,7 +89,7 @@ TEST_F(TlsSessionTest, WhatTheSocketDoesNotTakeIsSentLater) {
     std::string received;
     while (written < text.size()) {
         const std::array<base::ByteView, 1> piece{base::as_bytes(text).subspan(written)};
-        const StreamStep step = server_->write(piece);
+        const io::StreamStep step = server_->write(piece);
         ASSERT_EQ(step.state, StreamState::done);
         ASSERT_LE(step.bytes, TlsSession::kWriteBytes);
         written += step.bytes;
@@ -110,10 +111,11 @@ TEST_F(TlsSessionTest, RecordsMayComeInPieces) {
     std::string received;
     for (std::size_t written = 0; received.size() < text.size();) {
         if (written < text.size()) {
-            const StreamStep sent = client_->write(std::string_view(text).substr(written), ByteStream::More::no);
+            const io::StreamStep sent =
+                client_->write(std::string_view(text).substr(written), io::ByteStream::More::no);
             if (sent.state == StreamState::done) written += sent.bytes;
         }
-        const StreamStep step = server_->read(sealed, out);
+        const io::StreamStep step = server_->read(sealed, out);
         ASSERT_TRUE(step.state == StreamState::done || step.state == StreamState::want_read) << step.error;
         received += base::as_text(base::ByteView(out).first(step.bytes));
     }
@@ -121,10 +123,10 @@ TEST_F(TlsSessionTest, RecordsMayComeInPieces) {
 }
 
 TEST_F(TlsSessionTest, WhatCameBeforeTheEndIsNotLost) {
-    ASSERT_EQ(client_->write("last words", ByteStream::More::no).state, StreamState::done);
+    ASSERT_EQ(client_->write("last words", io::ByteStream::More::no).state, StreamState::done);
     client_->close();
     std::vector<std::uint8_t> sealed(100'000), out(100'000);
-    const StreamStep step = server_->read(sealed, out);
+    const io::StreamStep step = server_->read(sealed, out);
     EXPECT_EQ(step.state, StreamState::closed);
     EXPECT_EQ(base::as_text(base::ByteView(out).first(step.bytes)), "last words");
     server_->close();
@@ -135,10 +137,10 @@ TEST_F(TlsSessionTest, GarbageFails) {
     const std::string garbage(100, 'x');
     ASSERT_EQ(::send(far_.get(), garbage.data(), garbage.size(), 0), 100);
     std::vector<std::uint8_t> sealed(100'000), out(100'000);
-    const StreamStep step = server_->read(sealed, out);
+    const io::StreamStep step = server_->read(sealed, out);
     EXPECT_EQ(step.state, StreamState::failed);
     EXPECT_EQ(step.error.substr(0, 5), "TLS: ");
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

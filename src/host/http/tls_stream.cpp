@@ -15,7 +15,7 @@
 #include "host/http/tls_session.hpp"
 #include "platform/files/files.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -85,7 +85,7 @@ base::Result<TlsIdentity> load_client_identity(const TlsFiles& files) {
 }
 
 tl::unexpected<base::Error> unusable(std::string_view what, const std::filesystem::path& path, const std::string& why) {
-    return base::invalid(file_subject(what, path) + ": " + why);
+    return base::invalid(io::file_subject(what, path) + ": " + why);
 }
 
 std::string describe(unsigned verdict) {
@@ -102,7 +102,7 @@ base::WallTime wall_time_of(std::time_t seconds) {
     return {static_cast<std::uint64_t>(std::max<std::time_t>(seconds, 0)) * 1000};
 }
 
-CertificateValidity dates_of(gnutls_x509_crt_t certificate) {
+io::CertificateValidity dates_of(gnutls_x509_crt_t certificate) {
     return {wall_time_of(gnutls_x509_crt_get_activation_time(certificate)),
             wall_time_of(gnutls_x509_crt_get_expiration_time(certificate))};
 }
@@ -129,7 +129,7 @@ std::string faults_of(gnutls_x509_crt_t certificate, unsigned verdict) {
         add("is for another name" + (name.empty() ? "" : " ('" + name + "')"));
     }
     const base::WallTime now = wall_time_of(std::time(nullptr));
-    const CertificateValidity dates = dates_of(certificate);
+    const io::CertificateValidity dates = dates_of(certificate);
     if (now.unix_ms < dates.begins.unix_ms || now.unix_ms > dates.ends.unix_ms) add(dates.problem(now));
     if ((verdict & GNUTLS_CERT_SIGNER_NOT_FOUND) != 0) add("is signed by an authority that is not trusted here");
     return all.empty() ? "is refused: " + describe(verdict) : all;
@@ -147,17 +147,17 @@ public:
 
     // Sets the expected host name and the trusted authorities.
     base::Status expect(std::string host, std::string ca_file);
-    [[nodiscard]] std::optional<CertificateValidity> certificate() const override { return certificate_; }
+    [[nodiscard]] std::optional<io::CertificateValidity> certificate() const override { return certificate_; }
 
 private:
-    StreamStep failure(int error) override;
+    io::StreamStep failure(int error) override;
     void judge();
     int import_chain(Chain& chain) const;
 
     std::string host_;
     std::string ca_file_;
-    std::optional<CertificateValidity> certificate_;  // The server's.
-    std::string refused_;                             // Why judge() refused.
+    std::optional<io::CertificateValidity> certificate_;  // The server's.
+    std::string refused_;                                 // Why judge() refused.
 };
 
 base::Status TlsClient::expect(std::string host, std::string ca_file) {
@@ -211,12 +211,12 @@ void TlsClient::judge() {
         certificate_ = dates_of(chain.certificates.front());
 }
 
-StreamStep TlsClient::failure(int error) {
+io::StreamStep TlsClient::failure(int error) {
     // A load balancer whose backend is down accepts the connection and then closes it.
     const bool is_cut =
         error == GNUTLS_E_PREMATURE_TERMINATION || error == GNUTLS_E_PULL_ERROR || error == GNUTLS_E_PUSH_ERROR;
-    if (is_cut && !is_established_) return {StreamStep::State::closed, 0, {}};
-    StreamStep step = TlsSession::failure(error);
+    if (is_cut && !is_established_) return {io::StreamStep::State::closed, 0, {}};
+    io::StreamStep step = TlsSession::failure(error);
     if (!certificate_ && is_no_record(error))
         step.error = "answers without TLS, as a captive portal or a server for http:// does";
     if (!refused_.empty()) step.error = "the certificate of '" + host_ + "' " + refused_;
@@ -235,9 +235,9 @@ base::Status check_tls_files(const TlsFiles& files) {
 base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certificate_path,
                                             const std::filesystem::path& key_path) {
     constexpr std::string_view kCertificate = "certificate", kKey = "key of the certificate";
-    const auto certificate = read_file(kCertificate, certificate_path, kFileBytesMax, Privacy::anyone);
+    const auto certificate = io::read_file(kCertificate, certificate_path, kFileBytesMax, io::Privacy::anyone);
     if (!certificate) return tl::unexpected(certificate.error());
-    const auto key = read_file(kKey, key_path, kFileBytesMax, Privacy::owner_only);
+    const auto key = io::read_file(kKey, key_path, kFileBytesMax, io::Privacy::owner_only);
     if (!key) return tl::unexpected(key.error());
     // Parse the certificate and key separately first, so that the error can name the bad file.
     gnutls_x509_crt_t* list = nullptr;
@@ -286,7 +286,7 @@ TlsIdentity self_signed_identity() {
     return identity;
 }
 
-CertificateValidity validity_of(const TlsIdentity& identity) {
+io::CertificateValidity validity_of(const TlsIdentity& identity) {
     gnutls_datum_t der{};
     Chain chain;
     gnutls_x509_crt_t& certificate = chain.certificates.emplace_back();
@@ -297,7 +297,7 @@ CertificateValidity validity_of(const TlsIdentity& identity) {
     return dates_of(certificate);
 }
 
-base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files) {
+base::Result<std::unique_ptr<io::ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files) {
     auto identity = load_client_identity(files);
     if (!identity) return tl::unexpected(identity.error());
     auto stream = std::make_unique<TlsClient>(fd, *identity);
@@ -305,4 +305,4 @@ base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::str
     return stream;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

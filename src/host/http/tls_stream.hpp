@@ -20,7 +20,7 @@
 
 struct gnutls_certificate_credentials_st;
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct TlsFiles {                            // PEM.
     std::string ca_file;                     // Empty: the system's.
@@ -40,9 +40,9 @@ base::Result<TlsIdentity> load_tls_identity(const std::filesystem::path& certifi
 // Returns a new key with a self-signed certificate, for a server whose clients do not verify it.
 TlsIdentity self_signed_identity();
 // Returns the validity of the first certificate in the chain.
-CertificateValidity validity_of(const TlsIdentity& identity);
+io::CertificateValidity validity_of(const TlsIdentity& identity);
 
 // `fd` outlives the stream. Errors: unusable files.
-base::Result<std::unique_ptr<ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files);
+base::Result<std::unique_ptr<io::ByteStream>> open_tls_client(int fd, const std::string& host, const TlsFiles& files);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

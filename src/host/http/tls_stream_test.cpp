@@ -11,7 +11,7 @@
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using Validity = TestAuthority::Validity;
@@ -32,7 +32,7 @@ protected:
             HttpRequest request;
             request.timeout = std::chrono::seconds(5);
             client.request(std::move(request), [&](HttpResult got) { result = std::move(got); });
-            run_until(runtime_, [&] { return result.has_value(); });
+            io::run_until(runtime_, [&] { return result.has_value(); });
             if (!result) return "no result";
             if (!*result) return std::string(name(result->error().failure)) + ": " + result->error().message;
             outcome = std::to_string((*result)->status) + ' ' + std::to_string((*result)->body.size());
@@ -42,8 +42,8 @@ protected:
     }
     TlsFiles trusting(const TestAuthority& authority) { return {authority.file(), {}, {}}; }
 
-    Runtime runtime_;
-    TempDir folder_;
+    io::Runtime runtime_;
+    io::TempDir folder_;
     TestAuthority authority_{folder_.path(), "ca"};
     TestAuthority stranger_{folder_.path(), "stranger"};
 };
@@ -88,7 +88,7 @@ TEST_F(TlsStreamTest, AServerWithoutTlsIsAnError) {
     HttpRequest request;
     request.timeout = std::chrono::milliseconds(300);  // The server waits for a request that never comes.
     client.request(std::move(request), [&](HttpResult got) { result = std::move(got); });
-    ASSERT_TRUE(run_until(runtime_, [&] { return result.has_value(); }));
+    ASSERT_TRUE(io::run_until(runtime_, [&] { return result.has_value(); }));
     ASSERT_FALSE(*result);
     EXPECT_EQ(result->error().failure, HttpFailure::timeout);
 }
@@ -109,4 +109,4 @@ TEST_F(TlsStreamTest, UnusableFilesAreFoundBeforeUse) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -11,7 +11,7 @@
 
 #include "base/assert.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -34,7 +34,7 @@ std::string host_of(const std::string& host, std::vector<unsigned char>& ip) {
     return host;
 }
 
-class TlsSession : public ByteStream {
+class TlsSession : public io::ByteStream {
 public:
     TlsSession(int fd, const TestCertificate& own, const std::string& client_ca) {
         must(gnutls_certificate_allocate_credentials(&credentials_), "credentials");
@@ -58,21 +58,21 @@ public:
     TlsSession(const TlsSession&) = delete;
     TlsSession& operator=(const TlsSession&) = delete;
 
-    StreamStep handshake() override {
+    io::StreamStep handshake() override {
         const int result = gnutls_handshake(session_);
-        return result == 0 ? StreamStep{StreamStep::State::done, 0, {}} : step(result);
+        return result == 0 ? io::StreamStep{io::StreamStep::State::done, 0, {}} : step(result);
     }
-    StreamStep read(std::span<std::uint8_t> out) override {
+    io::StreamStep read(std::span<std::uint8_t> out) override {
         return step(gnutls_record_recv(session_, out.data(), out.size()));
     }
-    StreamStep write(std::string_view data, More) override {
+    io::StreamStep write(std::string_view data, More) override {
         return step(gnutls_record_send(session_, data.data(), data.size()));
     }
     void close() override { gnutls_bye(session_, GNUTLS_SHUT_WR); }
 
 private:
-    StreamStep step(ssize_t result) {
-        using State = StreamStep::State;
+    io::StreamStep step(ssize_t result) {
+        using State = io::StreamStep::State;
         if (result > 0) return {State::done, static_cast<std::size_t>(result), {}};
         if (result == 0) return {State::closed, 0, {}};
         if (result == GNUTLS_E_AGAIN || result == GNUTLS_E_INTERRUPTED)
@@ -162,8 +162,9 @@ TestCertificate TestAuthority::issue(const std::string& host, Validity validity,
     return keys.write(folder_ / (name_ + '-' + std::to_string(issued_)));
 }
 
-std::unique_ptr<ByteStream> make_tls_server_stream(int fd, const TestCertificate& own, const std::string& client_ca) {
+std::unique_ptr<io::ByteStream> make_tls_server_stream(int fd, const TestCertificate& own,
+                                                       const std::string& client_ca) {
     return std::make_unique<TlsSession>(fd, own, client_ca);
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

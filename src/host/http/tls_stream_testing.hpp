@@ -9,7 +9,7 @@
 
 #include "platform/net/byte_stream.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Files of one certificate and its key, PEM.
 struct TestCertificate {
@@ -41,7 +41,7 @@ private:
 };
 
 // With `client_ca`, a client must show a certificate of that authority.
-std::unique_ptr<ByteStream> make_tls_server_stream(int fd, const TestCertificate& own,
-                                                   const std::string& client_ca = {});
+std::unique_ptr<io::ByteStream> make_tls_server_stream(int fd, const TestCertificate& own,
+                                                       const std::string& client_ca = {});
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

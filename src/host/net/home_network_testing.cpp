@@ -14,7 +14,7 @@
 
 #include "base/assert.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -40,12 +40,12 @@ bool shell(const std::string& command) {
     return std::system(command.c_str()) == 0;
 }
 
-Fd new_namespace() {
+io::Fd new_namespace() {
     GRAPEVINE_ASSERT(::unshare(CLONE_NEWNET) == 0, "a network namespace can be had");
-    return Fd(::open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
+    return io::Fd(::open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
 }
 
-std::string path_of(const Fd& fd) {
+std::string path_of(const io::Fd& fd) {
     return "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(fd.get());
 }
 
@@ -71,7 +71,7 @@ void HomeNetwork::run(const std::function<void(HomeNetwork&)>& test) {
 }
 
 HomeNetwork::HomeNetwork() : router_(new_namespace()) {
-    const Fd home = new_namespace();
+    const io::Fd home = new_namespace();
     put_file(dir_.path() / "tables.nft", std::string(kTables));
     const bool made = shell("ip link set lo up && ip link add eth0 type veth peer name lan netns " + path_of(router_) +
                             " && ip address add 192.168.77.2/24 dev eth0 && ip link set eth0 up") &&
@@ -125,4 +125,4 @@ void HomeNetwork::stop_router() {
     pid_ = 0;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -14,7 +14,7 @@
 #include "platform/files/fd.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class HomeNetwork {
 public:
@@ -40,10 +40,10 @@ public:
 
 private:
     HomeNetwork();
-    Fd router_;  // Its namespace.
-    TempDir dir_;
+    io::Fd router_;  // Its namespace.
+    io::TempDir dir_;
     std::FILE* output_ = nullptr;
     pid_t pid_ = 0;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,7 +10,7 @@
 #include "platform/net/gateway.hpp"
 #include "platform/net/multicast_socket.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -38,7 +38,7 @@ wire::MappingNonce mapping_nonce(std::uint16_t local_port) {
         const std::string secret = machine + " " + std::to_string(local_port);
         base::blake3_derive_key_xof("grapevine 2026-12 nonce of a port mapping", base::as_bytes(secret), nonce);
     } else {
-        fill_random(nonce.data(), nonce.size());
+        io::fill_random(nonce.data(), nonce.size());
     }
     return nonce;
 }
@@ -48,15 +48,15 @@ wire::MappingNonce mapping_nonce(std::uint16_t local_port) {
 bool can_be_mapped(const base::SocketAddr& bound) {
     if (bound.family != base::IpFamily::v4 || bound.is_loopback()) return false;
     if (bound.is_unspecified()) return true;
-    const auto gateway = default_gateway();
+    const auto gateway = io::default_gateway();
     return gateway && has_ip(bound, gateway->self);
 }
 
-PortMapping::PortMapping(Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
+PortMapping::PortMapping(io::Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
                          const paths::PortMapperConfig& config)
     : runtime_(runtime),
       changed_(std::move(changed)),
-      rng_(seeded_rng()),
+      rng_(io::seeded_rng()),
       mapper_(local_port, mapping_nonce(local_port), config, rng_) {
     network_changed();
 }
@@ -97,7 +97,7 @@ void PortMapping::step(Input input) {
 }
 
 void PortMapping::carry_out(const paths::FindGateway&, paths::PortMapperEffects& more) {
-    const auto gateway = default_gateway();
+    const auto gateway = io::default_gateway();
     if (gateway != gateway_) {
         close_socket();
         close_announcements();
@@ -147,7 +147,7 @@ void PortMapping::carry_out(const paths::MappingChanged&, paths::PortMapperEffec
 
 void PortMapping::send(const base::SocketAddr& to, base::ByteView datagram) {
     if (!socket_) {
-        auto socket = UdpSocket::bind(with_port(gateway_->self, 0));
+        auto socket = io::UdpSocket::bind(with_port(gateway_->self, 0));
         if (!socket) return;  // The address is gone. There will be no answer, and the network has changed.
         auto watch = runtime_.watch((*socket)->fd(), [this] { receive(); });
         if (!watch) return;
@@ -164,7 +164,7 @@ void PortMapping::send(const base::SocketAddr& to, base::ByteView datagram) {
 void PortMapping::receive() {
     bool is_closed = false;
     socket_->receive(
-        runtime_.scratch(UdpSocket::kScratchBytes),
+        runtime_.scratch(io::UdpSocket::kScratchBytes),
         [this](const quic::ReceivedDatagram& got) { on_datagram(got.remote, got.payload); },
         [&](const base::SocketAddr& remote, quic::Unreachable) { is_closed |= remote.port == wire::kRouterPort; });
     if (is_closed) step([this](auto& out) { mapper_.on_port_unreachable(runtime_.now(), out); });
@@ -184,7 +184,7 @@ void PortMapping::on_datagram(const base::SocketAddr& from, base::ByteView datag
 // Listens for router announcements, on a port shared by this machine's nodes. If that fails, a router restart is
 // noticed at the next renewal.
 void PortMapping::listen() {
-    Fd socket = listen_to_all_hosts(gateway_->self, wire::kAnnouncementPort);
+    io::Fd socket = io::listen_to_all_hosts(gateway_->self, wire::kAnnouncementPort);
     if (!socket.valid()) return;
     auto watch = runtime_.watch(socket.get(), [this] { hear(); });
     if (!watch) return;
@@ -195,7 +195,7 @@ void PortMapping::listen() {
 void PortMapping::hear() {
     std::array<std::uint8_t, wire::kRouterAnswerMax + 1> datagram;
     std::span<std::uint8_t> received = datagram;
-    const auto remote = receive_datagram(announcements_, received);
+    const auto remote = io::receive_datagram(announcements_, received);
     if (!remote || !gateway_ || !has_ip(*remote, gateway_->router)) return;
     step([&](auto&) { mapper_.on_announcement(received, runtime_.now()); });
 }
@@ -230,4 +230,4 @@ void PortMapping::close_announcements() {
     announcements_.reset();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

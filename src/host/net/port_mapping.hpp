@@ -25,7 +25,7 @@
 #include "platform/loop/task.hpp"
 #include "platform/net/udp_socket.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct PortMapped {
     base::SocketAddr external;
@@ -44,7 +44,7 @@ public:
 
     // Maps a node's IPv4 port. `changed` is called on the loop, at the end of a turn, when the mapping is created,
     // changed or lost. It may destroy this object.
-    PortMapping(Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
+    PortMapping(io::Runtime& runtime, std::uint16_t local_port, std::function<void()> changed,
                 const paths::PortMapperConfig& config = {});
     // Deletes the mapping, except with UPnP, which needs a round trip; see end().
     ~PortMapping();
@@ -79,22 +79,22 @@ private:
     void close_socket();
     void close_announcements();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     std::function<void()> changed_;
     base::Rng rng_;
     paths::PortMapper mapper_;
     std::optional<paths::Gateway> gateway_;
     std::optional<PortMapped> mapped_;
-    std::unique_ptr<UdpSocket> socket_;  // Open while a request is pending.
-    FdWatch socket_watch_;
-    Fd announcements_;  // Open while a PCP or NAT-PMP mapping exists.
-    FdWatch announcements_watch_;
+    std::unique_ptr<io::UdpSocket> socket_;  // Open while a request is pending.
+    io::FdWatch socket_watch_;
+    io::Fd announcements_;  // Open while a PCP or NAT-PMP mapping exists.
+    io::FdWatch announcements_watch_;
     std::deque<std::string> calls_;  // The bodies of pending UPnP requests, in the order they are served.
     std::unique_ptr<HttpClient> client_;
-    Task timer_, settling_, giving_up_;
+    io::Task timer_, settling_, giving_up_;
     bool has_ended_ = false;
     bool is_settling_ = false;
     bool has_changed_ = false;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -6,7 +6,7 @@
 #include "platform/loop/runtime_testing.hpp"
 #include "platform/net/gateway.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using base::SocketAddr;
@@ -26,12 +26,12 @@ paths::PortMapperConfig quick() {
 }
 
 struct MappedNode {
-    Runtime runtime;
+    io::Runtime runtime;
     int changes = 0;
     std::optional<PortMapping> mapping{std::in_place, runtime, kPort, [this] { ++changes; }, quick()};
 
     void expect_mapped_by(std::string_view protocol) {
-        EXPECT_TRUE(run_until(runtime, [this] { return mapping->mapped().has_value(); })) << mapping->why_not();
+        EXPECT_TRUE(io::run_until(runtime, [this] { return mapping->mapped().has_value(); })) << mapping->why_not();
         if (!mapping->mapped()) return;
         EXPECT_EQ(mapping->mapped()->external, kForwarded);
         EXPECT_EQ(mapping->mapped()->protocol, protocol);
@@ -59,7 +59,7 @@ TEST_F(PortMappingTest, PcpMapsAndTheEndDeletes) {
         MappedNode next_incarnation;
         next_incarnation.expect_mapped_by("pcp");
         next_incarnation.mapping.reset();
-        EXPECT_TRUE(run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
+        EXPECT_TRUE(io::run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
     });
 }
 
@@ -73,9 +73,9 @@ TEST_F(PortMappingTest, ARouterThatRestartsIsAskedAtOnce) {
         // Its epoch must not go on as if nothing had happened: that takes it more than 2 s. It counts whole seconds,
         // and may have reached 1 by its announcement.
         const base::TimePoint later = node.runtime.now() + milliseconds(5500);
-        run_until(node.runtime, [&] { return node.runtime.now() > later; });
+        io::run_until(node.runtime, [&] { return node.runtime.now() > later; });
         home.start_router(Speaks::all);
-        EXPECT_TRUE(run_until(node.runtime, [&] { return home.is_forwarded(kPort); }));
+        EXPECT_TRUE(io::run_until(node.runtime, [&] { return home.is_forwarded(kPort); }));
         EXPECT_EQ(node.changes, 1);
     });
 }
@@ -91,7 +91,7 @@ TEST_F(PortMappingTest, NatPmpMapsWherePcpIsNotHeard) {
         node.expect_mapped_by("nat-pmp");
         EXPECT_TRUE(home.is_forwarded(kPort));
         node.mapping.reset();
-        EXPECT_TRUE(run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
+        EXPECT_TRUE(io::run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
     });
 }
 
@@ -103,9 +103,9 @@ TEST_F(PortMappingTest, UpnpMapsWhereNothingElseIsSpoken) {
         EXPECT_TRUE(home.is_forwarded(kPort));
         node.mapping->end();
         EXPECT_TRUE(node.mapping->is_ending());
-        EXPECT_TRUE(run_until(node.runtime, [&] { return !node.mapping->is_ending(); }));
+        EXPECT_TRUE(io::run_until(node.runtime, [&] { return !node.mapping->is_ending(); }));
         EXPECT_EQ(node.changes, 2);
-        EXPECT_TRUE(run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
+        EXPECT_TRUE(io::run_until(node.runtime, [&] { return !home.is_forwarded(kPort); }));
         EXPECT_EQ(node.mapping->mapped().has_value(), false);
     });
 }
@@ -116,7 +116,7 @@ TEST_F(PortMappingTest, OnlyTheGatewayIsBelieved) {
         home.start_router(Speaks::upnp_only);
         home.rename_gateway();
         MappedNode node;
-        EXPECT_TRUE(run_until(node.runtime, [&] { return node.mapping->why_not() == kSpeaksNone; }));
+        EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.mapping->why_not() == kSpeaksNone; }));
         EXPECT_EQ(node.changes, 0);
     });
 }
@@ -124,12 +124,12 @@ TEST_F(PortMappingTest, OnlyTheGatewayIsBelieved) {
 TEST_F(PortMappingTest, WithoutARouterItSaysSo) {
     HomeNetwork::run([](HomeNetwork& home) {
         MappedNode node;
-        EXPECT_TRUE(run_until(node.runtime, [&] { return node.mapping->why_not() == kSpeaksNone; }));
+        EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.mapping->why_not() == kSpeaksNone; }));
         EXPECT_TRUE(can_be_mapped(SocketAddr::v4(192, 168, 77, 2, kPort)));
         EXPECT_TRUE(home.on_router("ip link del lan"));
         node.mapping->network_changed();
         EXPECT_EQ(node.mapping->why_not(), "no gateway");
-        EXPECT_EQ(default_gateway(), std::nullopt);
+        EXPECT_EQ(io::default_gateway(), std::nullopt);
         EXPECT_EQ(node.changes, 0);
     });
 }
@@ -142,4 +142,4 @@ TEST(PortMapping, OnlySocketsTowardsTheRouterCanBeMapped) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

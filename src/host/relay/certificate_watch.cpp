@@ -1,8 +1,8 @@
 #include "host/relay/certificate_watch.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-void CertificateWatch::on_seen(const std::optional<CertificateValidity>& validity) {
+void CertificateWatch::on_seen(const std::optional<io::CertificateValidity>& validity) {
     validity_ = validity;
     seen_at_ = runtime_.wall_now();
     problem_ = validity_ ? validity_->problem(seen_at_) : "";
@@ -13,7 +13,7 @@ void CertificateWatch::check(const ClientStream& connection) {
     if (look_ || !validity_) return;
     const auto state = validity_->state(now);
     const auto age = std::chrono::milliseconds(static_cast<std::int64_t>(now.unix_ms - seen_at_.unix_ms));
-    const bool is_known = state == CertificateValidity::State::valid || std::chrono::abs(age) < kLookAgain;
+    const bool is_known = state == io::CertificateValidity::State::valid || std::chrono::abs(age) < kLookAgain;
     if (is_known && state == validity_->state(seen_at_)) return;
     // If the check fails, as it does once the certificate has expired, use the last certificate seen.
     look_ = connection.to_same_server(
@@ -21,10 +21,10 @@ void CertificateWatch::check(const ClientStream& connection) {
     look_->open(runtime_.now() + kLookTimeout, connection.proxy());
 }
 
-void CertificateWatch::end_look(const std::optional<CertificateValidity>& validity) {
+void CertificateWatch::end_look(const std::optional<io::CertificateValidity>& validity) {
     on_seen(validity);
     changed_();
     look_.reset();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

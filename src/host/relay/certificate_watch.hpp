@@ -15,7 +15,7 @@
 #include "platform/loop/runtime.hpp"
 #include "platform/net/certificate_validity.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class CertificateWatch {
 public:
@@ -23,25 +23,25 @@ public:
     static constexpr base::Duration kLookTimeout = std::chrono::seconds(10);
 
     // `runtime` outlives this. `changed` is called after each check.
-    CertificateWatch(Runtime& runtime, std::function<void()> changed)
+    CertificateWatch(io::Runtime& runtime, std::function<void()> changed)
         : runtime_(runtime), changed_(std::move(changed)) {}
 
     // A handshake has just shown this certificate.
-    void on_seen(const std::optional<CertificateValidity>& validity);
+    void on_seen(const std::optional<io::CertificateValidity>& validity);
     // Rechecks the server's certificate if a check is due.
     void check(const ClientStream& connection);
     // CertificateValidity::problem() as of the last check.
     [[nodiscard]] const std::string& problem() const { return problem_; }
 
 private:
-    void end_look(const std::optional<CertificateValidity>& validity);
+    void end_look(const std::optional<io::CertificateValidity>& validity);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const std::function<void()> changed_;
-    std::optional<CertificateValidity> validity_;
+    std::optional<io::CertificateValidity> validity_;
     base::WallTime seen_at_;
     std::string problem_;
     std::unique_ptr<ClientStream> look_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

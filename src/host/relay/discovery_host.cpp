@@ -6,9 +6,9 @@
 #include "base/ed25519.hpp"
 #include "platform/files/fd.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-DiscoveryHost::DiscoveryHost(Runtime& runtime, TlsIdentity identity) : runtime_(runtime), rng_(seeded_rng()) {
+DiscoveryHost::DiscoveryHost(io::Runtime& runtime, TlsIdentity identity) : runtime_(runtime), rng_(io::seeded_rng()) {
     set_identity(std::move(identity));
 }
 
@@ -24,7 +24,7 @@ void DiscoveryHost::set_identity(TlsIdentity identity) {
 }
 
 base::Status DiscoveryHost::listen(const base::SocketAddr& addr) {
-    auto udp = UdpSocket::bind(addr);
+    auto udp = io::UdpSocket::bind(addr);
     if (!udp) return tl::unexpected(udp.error());
     auto watch = runtime_.watch((*udp)->fd(), [this, socket = udp->get()] { on_readable(*socket); });
     if (!watch) return tl::unexpected(watch.error());
@@ -40,9 +40,9 @@ std::vector<base::SocketAddr> DiscoveryHost::bound() const {
     return all;
 }
 
-void DiscoveryHost::on_readable(UdpSocket& socket) {
+void DiscoveryHost::on_readable(io::UdpSocket& socket) {
     socket.receive(
-        runtime_.scratch(UdpSocket::kScratchBytes),
+        runtime_.scratch(io::UdpSocket::kScratchBytes),
         [this](const quic::ReceivedDatagram& datagram) { endpoint_->on_datagram(datagram, runtime_.now()); },
         [](const base::SocketAddr&, quic::Unreachable) {});
     finish();
@@ -72,4 +72,4 @@ void DiscoveryHost::finish() {
     });
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -18,12 +18,12 @@
 #include "platform/net/udp_socket.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class DiscoveryHost {
 public:
     // `runtime` outlives it.
-    DiscoveryHost(Runtime& runtime, TlsIdentity identity);
+    DiscoveryHost(io::Runtime& runtime, TlsIdentity identity);
     DiscoveryHost(const DiscoveryHost&) = delete;
     DiscoveryHost& operator=(const DiscoveryHost&) = delete;
 
@@ -35,21 +35,21 @@ public:
 
 private:
     struct Socket {
-        std::unique_ptr<UdpSocket> udp;
-        FdWatch watch;
+        std::unique_ptr<io::UdpSocket> udp;
+        io::FdWatch watch;
     };
 
-    void on_readable(UdpSocket& socket);
+    void on_readable(io::UdpSocket& socket);
     void send(const quic::Transmit& batch);
     void finish();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     base::Rng rng_;
     telemetry::Ledger ledger_;
     TlsIdentity identity_;
     std::optional<quic::Endpoint> endpoint_;
     std::vector<Socket> sockets_;
-    Task timer_;
+    io::Task timer_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -5,7 +5,7 @@
 #include "host/stack/services.hpp"
 #include "net/paths/relay_addrs.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -13,7 +13,7 @@ constexpr std::size_t kServedClientsMax = 4096;
 
 }  // namespace
 
-NodeRelays::NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
+NodeRelays::NodeRelays(io::Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
                        std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
                        RelayedPath relayed)
     : runtime_(runtime),
@@ -153,4 +153,4 @@ std::vector<RelayRow> NodeRelays::rows() const {
     return rows;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -22,7 +22,7 @@
 #include "platform/loop/runtime.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class NodeRelays final : public RelayListener {
 public:
@@ -31,7 +31,7 @@ public:
         std::function<void()> came;                                   // Called after input was passed to the stack.
     };
     // Runtime, ledger and stack outlive this object.
-    NodeRelays(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
+    NodeRelays(io::Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, stack::Stack& stack,
                std::vector<wire::RelayUrl> configured, RelayLinksConfig config, RelayTrust::Loopback loopback,
                RelayedPath relayed);
 
@@ -64,7 +64,7 @@ private:
     RelayLinks& links();
     void review_access();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const base::SecretKey key_;
     telemetry::Ledger& ledger_;
     stack::Stack& stack_;
@@ -82,4 +82,4 @@ private:
     std::uint64_t unknown_ = 0;        // Batches for an address that no longer maps to a peer.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -5,9 +5,9 @@
 #include "base/encoding.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
-RelayHealth::RelayHealth(Runtime& runtime, telemetry::HealthBoard* board, std::string url)
+RelayHealth::RelayHealth(io::Runtime& runtime, telemetry::HealthBoard* board, std::string url)
     : runtime_(runtime), board_(board), url_(std::move(url)) {}
 
 RelayHealth::~RelayHealth() {
@@ -33,7 +33,7 @@ void RelayHealth::report(Need need, const std::string& outage, const std::string
     const bool began = set(telemetry::kRelayUnreachable, need == Need::yes ? text : "");
     if (outage.empty()) return logged_.clear();
     if (logged_.size() < kCausesMax && logged_.insert(outage).second && !began)
-        runtime_.log().write(LogLevel::warn, "io.relay", "%s", text.c_str());
+        runtime_.log().write(io::LogLevel::warn, "io.relay", "%s", text.c_str());
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

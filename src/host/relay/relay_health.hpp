@@ -15,14 +15,14 @@
 #include "platform/loop/runtime.hpp"
 #include "telemetry/health.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class RelayHealth {
 public:
     static constexpr std::size_t kCausesMax = 4;
 
     // `runtime` and `board` outlive this. If `board` is null, issues are only logged.
-    RelayHealth(Runtime& runtime, telemetry::HealthBoard* board, std::string url);
+    RelayHealth(io::Runtime& runtime, telemetry::HealthBoard* board, std::string url);
     // Clears its issues.
     ~RelayHealth();
     RelayHealth(const RelayHealth&) = delete;
@@ -35,10 +35,10 @@ public:
 private:
     bool set(telemetry::HealthCode code, std::string text);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     telemetry::HealthBoard* board_;
     const std::string url_;
     std::set<std::string> logged_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

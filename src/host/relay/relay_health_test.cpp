@@ -15,7 +15,7 @@
 #include "platform/loop/runtime_testing.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
@@ -56,10 +56,10 @@ protected:
         const telemetry::HealthIssue* found = board_.find(code, url_.text);
         return found == nullptr ? "" : found->text;
     }
-    bool wait(const std::function<bool()>& condition) { return run_until(runtime_, condition, 20s); }
+    bool wait(const std::function<bool()>& condition) { return io::run_until(runtime_, condition, 20s); }
 
-    Runtime runtime_;
-    TempDir folder_;
+    io::Runtime runtime_;
+    io::TempDir folder_;
     TestAuthority authority_{folder_.path(), "ca"};
     int news_ = 0;
     telemetry::HealthBoard board_{[this] { ++news_; }};
@@ -107,9 +107,9 @@ TEST_F(RelayHealthTest, AConnectionThatOutlivesItsCertificateWarnsOnlyUntilTheRe
 }
 
 TEST(CertificateValidity, TheEndIsNearInTheLastTwoWeeksOrTheLastQuarter) {
-    using enum CertificateValidity::State;
+    using enum io::CertificateValidity::State;
     const auto day = [](std::uint64_t number) { return base::WallTime{number * 24 * 3600 * 1000}; };
-    const CertificateValidity usual{day(10), day(100)}, brief{day(10), day(18)};
+    const io::CertificateValidity usual{day(10), day(100)}, brief{day(10), day(18)};
     EXPECT_EQ(usual.state(day(9)), not_yet_valid);
     EXPECT_EQ(usual.state(day(85)), valid);
     EXPECT_EQ(usual.state(day(87)), near_end);
@@ -119,4 +119,4 @@ TEST(CertificateValidity, TheEndIsNearInTheLastTwoWeeksOrTheLastQuarter) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,11 +10,11 @@
 #include "platform/net/tcp.hpp"
 #include "platform/process/process.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
-using State = StreamStep::State;
+using State = io::StreamStep::State;
 
 constexpr std::uint64_t kSlotMask = 0xffffffffU;
 constexpr int kAcceptsMax = 64;  // In one turn.
@@ -25,18 +25,18 @@ constexpr base::Duration kDeadlineSlack = std::chrono::milliseconds(500);
 
 // Returns `clients`, capped to fit the process's limit on open files.
 std::size_t clients_that_fit(std::size_t clients) {
-    return std::min<std::size_t>(clients, std::max(descriptor_limit(), kOtherDescriptors + 1) - kOtherDescriptors);
+    return std::min<std::size_t>(clients, std::max(io::descriptor_limit(), kOtherDescriptors + 1) - kOtherDescriptors);
 }
 
 // A listener's key in the SocketSet is its index. Clients have larger keys.
-base::Status begin_listening(SocketSet& events, const Fd& socket, std::size_t listener) {
-    base::Status listening = listen_on(socket);
+base::Status begin_listening(io::SocketSet& events, const io::Fd& socket, std::size_t listener) {
+    base::Status listening = io::listen_on(socket);
     if (listening) events.add(socket, listener);
     return listening;
 }
 
-StreamStep write_plain(int fd, std::span<const base::ByteView> pieces) {
-    const Transfer sent = send_gathered(fd, pieces);
+io::StreamStep write_plain(int fd, std::span<const base::ByteView> pieces) {
+    const io::Transfer sent = io::send_gathered(fd, pieces);
     return {sent.would_block ? State::want_write : sent.error != 0 ? State::failed : State::done, sent.bytes, {}};
 }
 
@@ -44,18 +44,18 @@ StreamStep write_plain(int fd, std::span<const base::ByteView> pieces) {
 
 struct RelayHost::Socket {
     Ref ref;
-    Fd fd;
+    io::Fd fd;
     std::unique_ptr<TlsSession> tls;  // Null for plain TCP.
-    SocketSet::Events wanted{.in = true};
+    io::SocketSet::Events wanted{.in = true};
     bool ready = false;    // The TLS handshake is over.
     bool blocked = false;  // The send buffer is full.
-    ConnectionRoom room{1};
+    io::ConnectionRoom room{1};
 };
 
-RelayHost::RelayHost(Runtime& runtime, RelayHostConfig config)
-    : runtime_(runtime), config_(std::move(config)), server_(config_.server, seeded_rng()) {}
+RelayHost::RelayHost(io::Runtime& runtime, RelayHostConfig config)
+    : runtime_(runtime), config_(std::move(config)), server_(config_.server, io::seeded_rng()) {}
 
-base::Result<std::unique_ptr<RelayHost>> RelayHost::start(Runtime& runtime, RelayHostConfig config) {
+base::Result<std::unique_ptr<RelayHost>> RelayHost::start(io::Runtime& runtime, RelayHostConfig config) {
     config.server.clients_max = clients_that_fit(config.server.clients_max);
     std::unique_ptr<RelayHost> host(new RelayHost(runtime, std::move(config)));
     if (const auto status = host->open(); !status) return tl::unexpected(status.error());
@@ -82,14 +82,14 @@ base::Status RelayHost::open() {
 }
 
 bool is_taken_for_relay(const base::SocketAddr& addr) {
-    const auto fd = bind_tcp(addr);
+    const auto fd = io::bind_tcp(addr);
     return !fd && fd.error().code == base::ErrorCode::busy;
 }
 
 base::Status RelayHost::listen(const base::SocketAddr& addr) {
-    auto fd = bind_tcp(addr);
+    auto fd = io::bind_tcp(addr);
     if (!fd) return tl::unexpected(fd.error());
-    bound_.push_back(local_addr(*fd).value_or(addr));
+    bound_.push_back(io::local_addr(*fd).value_or(addr));
     listeners_.push_back(std::move(*fd));
     return begin_listening(events_, listeners_.back(), listeners_.size() - 1);
 }
@@ -125,7 +125,7 @@ bool RelayHost::is_due(Advice& advice, std::uint64_t failures) const {
 
 void RelayHost::advise() {
     const auto warn = [this](const std::string& text) {
-        runtime_.log().write(LogLevel::warn, "io.relay", "%s", text.c_str());
+        runtime_.log().write(io::LogLevel::warn, "io.relay", "%s", text.c_str());
     };
     if (is_due(about_url_, server_.counters().wrong_signatures))
         warn(
@@ -141,7 +141,7 @@ void RelayHost::advise() {
 }
 
 void RelayHost::on_events() {
-    events_.each_ready([this](std::uint64_t key, SocketSet::Events events) {
+    events_.each_ready([this](std::uint64_t key, io::SocketSet::Events events) {
         key < listeners_.size() ? accept_from(key) : on_event(Ref{key}, events);
     });
     finish();
@@ -150,7 +150,7 @@ void RelayHost::on_events() {
 
 void RelayHost::accept_from(std::size_t listener) {
     for (int i = 0; i < kAcceptsMax; ++i) {
-        auto client = accept_on(listeners_[listener]);
+        auto client = io::accept_on(listeners_[listener]);
         if (!client) return pause_accepting(client.error());
         if (!client->socket.valid()) return;
         add_client(std::move(client->socket), client->from);
@@ -159,9 +159,9 @@ void RelayHost::accept_from(std::size_t listener) {
 
 // Without a pause, the kernel would keep reporting the pending connection, and the loop would spin.
 void RelayHost::pause_accepting(const base::Error& cause) {
-    runtime_.log().write(LogLevel::error, "io.relay", "cannot accept connections: %s", cause.message.c_str());
+    runtime_.log().write(io::LogLevel::error, "io.relay", "cannot accept connections: %s", cause.message.c_str());
     if (accept_task_.is_pending()) return;
-    const auto set = [this](SocketSet::Events wanted) {
+    const auto set = [this](io::SocketSet::Events wanted) {
         for (std::size_t i = 0; i < listeners_.size(); ++i)
             events_.change(listeners_[i], i, wanted);
     };
@@ -169,10 +169,10 @@ void RelayHost::pause_accepting(const base::Error& cause) {
     accept_task_.after(runtime_, kAcceptPause, kAcceptPause / 4, [set] { set({.in = true}); });
 }
 
-void RelayHost::add_client(Fd fd, const base::SocketAddr& from) {
+void RelayHost::add_client(io::Fd fd, const base::SocketAddr& from) {
     const auto ref = server_.connect(runtime_.now(), from);
     if (!ref) return;
-    limit_unsent(fd, kKernelBytesMax);
+    io::limit_unsent(fd, kKernelBytesMax);
     auto socket = std::make_unique<Socket>();
     socket->ref = *ref;
     socket->ready = !certificate_;
@@ -193,7 +193,7 @@ RelayHost::Socket* RelayHost::find(Ref ref) {
     return socket != nullptr && socket->ref == ref ? socket : nullptr;
 }
 
-void RelayHost::on_event(Ref ref, SocketSet::Events events) {
+void RelayHost::on_event(Ref ref, io::SocketSet::Events events) {
     Socket* const socket = find(ref);
     if (socket == nullptr) return;
     if (events.out) socket->blocked = socket->tls && socket->tls->flush() == State::want_write;
@@ -204,7 +204,7 @@ void RelayHost::on_event(Ref ref, SocketSet::Events events) {
 }
 
 bool RelayHost::shake_hands(Socket& socket) {
-    const StreamStep step = socket.tls->handshake();
+    const io::StreamStep step = socket.tls->handshake();
     socket.ready = step.state == State::done;
     socket.blocked = socket.tls->has_unsent();
     if (step.state == State::failed && socket.tls->was_certificate_refused()) ++certificates_refused_;
@@ -218,7 +218,7 @@ bool RelayHost::shake_hands(Socket& socket) {
 void RelayHost::read(Socket& socket) {
     if (socket.tls) return read_tls(socket);
     const std::span<std::uint8_t> scratch = runtime_.scratch(kReadBytes).first(kReadBytes);
-    const Transfer got = receive_some(socket.fd.get(), scratch);
+    const io::Transfer got = io::receive_some(socket.fd.get(), scratch);
     if (got.bytes > 0) put(socket, scratch.first(got.bytes));
     if (got.is_end()) close(socket.ref);
 }
@@ -227,7 +227,7 @@ void RelayHost::read_tls(Socket& socket) {
     const Ref ref = socket.ref;
     const std::span<std::uint8_t> scratch = runtime_.scratch(2 * kReadBytes);
     const std::span<std::uint8_t> plain = scratch.first(kReadBytes);
-    const StreamStep step = socket.tls->read(scratch.subspan(kReadBytes, kReadBytes), plain);
+    const io::StreamStep step = socket.tls->read(scratch.subspan(kReadBytes, kReadBytes), plain);
     if (step.bytes > 0) put(socket, plain.first(step.bytes));
     if (step.state == State::closed || step.state == State::failed) close(ref);
 }
@@ -241,7 +241,7 @@ void RelayHost::put(Socket& socket, std::span<std::uint8_t> input) {
     server_.settle();
 }
 
-StreamStep RelayHost::write_pieces(Socket& socket, std::span<const base::ByteView> pieces) {
+io::StreamStep RelayHost::write_pieces(Socket& socket, std::span<const base::ByteView> pieces) {
     if (fault_ == RelayFault::drop) {
         std::size_t lost = 0;
         for (const base::ByteView piece : pieces)
@@ -253,9 +253,9 @@ StreamStep RelayHost::write_pieces(Socket& socket, std::span<const base::ByteVie
 
 void RelayHost::write(Socket& socket) {
     while (!socket.blocked && socket.ready && server_.waiting_bytes(socket.ref) > 0) {
-        std::array<base::ByteView, kGatheredPiecesMax> room;
+        std::array<base::ByteView, io::kGatheredPiecesMax> room;
         const std::span pieces(room.data(), server_.gather(socket.ref, room));
-        const StreamStep step = write_pieces(socket, pieces);
+        const io::StreamStep step = write_pieces(socket, pieces);
         if (step.state == State::failed) return close(socket.ref);
         server_.sent(socket.ref, step.bytes);
         socket.blocked = step.state == State::want_write || (socket.tls && socket.tls->has_unsent());
@@ -264,7 +264,7 @@ void RelayHost::write(Socket& socket) {
 }
 
 void RelayHost::want(Socket& socket) {
-    const SocketSet::Events wanted{!server_.is_paused(socket.ref), socket.blocked};
+    const io::SocketSet::Events wanted{!server_.is_paused(socket.ref), socket.blocked};
     if (std::exchange(socket.wanted, wanted) != wanted) events_.change(socket.fd, socket.ref.value, wanted);
 }
 
@@ -319,14 +319,14 @@ void RelayHost::set_fault(RelayFault fault) {
         base::Status done;
         if (fault == RelayFault::shut) listeners_[i].reset();
         if (!listeners_[i].valid()) {
-            auto fd = bind_tcp(bound_[i]);
+            auto fd = io::bind_tcp(bound_[i]);
             if (fd)
                 listeners_[i] = std::move(*fd);
             else
                 done = tl::unexpected(fd.error());
         }
         if (done && before == RelayFault::shut) done = begin_listening(events_, listeners_[i], i);
-        if (!done) runtime_.log().write(LogLevel::error, "io.relay", "%s", done.error().message.c_str());
+        if (!done) runtime_.log().write(io::LogLevel::error, "io.relay", "%s", done.error().message.c_str());
     }
     if (fault != RelayFault::drop) close_all();
 }
@@ -342,4 +342,4 @@ void RelayHost::restart(base::Duration patience, std::function<void()> done) {
     finish();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -31,7 +31,7 @@
 #include "platform/loop/readiness.hpp"
 #include "platform/loop/task.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct RelayHostConfig {
     std::vector<base::SocketAddr> listen;
@@ -54,7 +54,7 @@ public:
     static constexpr int kKernelBytesMax = 256 * 1024;
 
     // `runtime` outlives the host. May lower server.clients_max to fit the process's limit on open files.
-    static base::Result<std::unique_ptr<RelayHost>> start(Runtime& runtime, RelayHostConfig config);
+    static base::Result<std::unique_ptr<RelayHost>> start(io::Runtime& runtime, RelayHostConfig config);
     ~RelayHost();
     RelayHost(const RelayHost&) = delete;
     RelayHost& operator=(const RelayHost&) = delete;
@@ -89,7 +89,7 @@ private:
         std::optional<base::TimePoint> given_at;
     };
 
-    RelayHost(Runtime& runtime, RelayHostConfig config);
+    RelayHost(io::Runtime& runtime, RelayHostConfig config);
     base::Status open();
     base::Status listen(const base::SocketAddr& addr);
     void on_certificate_changed();
@@ -98,10 +98,10 @@ private:
 
     void on_events();
     void accept_from(std::size_t listener);
-    void add_client(Fd fd, const base::SocketAddr& from);
+    void add_client(io::Fd fd, const base::SocketAddr& from);
     void pause_accepting(const base::Error& cause);
     Socket* find(Ref ref);
-    void on_event(Ref ref, SocketSet::Events events);
+    void on_event(Ref ref, io::SocketSet::Events events);
     bool shake_hands(Socket& socket);
     void read(Socket& socket);
     void read_tls(Socket& socket);
@@ -111,31 +111,31 @@ private:
     void close(Ref ref) { closing_.push_back(ref); }  // Deferred, because the socket may be in use.
     void drop(Ref ref);
     void close_all();
-    StreamStep write_pieces(Socket& socket, std::span<const base::ByteView> pieces);
+    io::StreamStep write_pieces(Socket& socket, std::span<const base::ByteView> pieces);
     void finish();
     void arm();
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const RelayHostConfig config_;
     relay::RelayServer server_;
-    std::vector<Fd> listeners_;
+    std::vector<io::Fd> listeners_;
     std::vector<base::SocketAddr> bound_;
     std::unique_ptr<ServedCertificate> certificate_;  // Null for plain TCP.
     std::unique_ptr<DiscoveryHost> discovery_;        // Null until serve_discovery().
     std::uint64_t certificates_refused_ = 0;
     Advice about_url_, about_upgrade_, about_certificate_;
     base::TimePoint files_seen_;
-    SocketSet events_;
-    FdWatch watch_;
+    io::SocketSet events_;
+    io::FdWatch watch_;
     std::vector<std::unique_ptr<Socket>> sockets_;  // By the slot of the client.
     std::vector<Ref> closing_;
     base::Bytes tls_spare_;  // Scratch buffer for TLS writes.
     RelayFault fault_ = RelayFault::none;
-    Task timer_;
+    io::Task timer_;
     base::TimePoint timer_when_;
-    Task accept_task_;
+    io::Task accept_task_;
     std::function<void()> gone_;  // The `done` callback of restart().
-    Task gone_task_;
+    io::Task gone_task_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

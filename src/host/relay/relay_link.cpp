@@ -5,7 +5,7 @@
 
 #include "base/overloaded.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -20,7 +20,7 @@ HttpServer relay_server_of(const wire::RelayUrl& url, const RelayLinksConfig& co
     return {place.https, std::move(place.host), place.port, {config.ca_file, {}, {}}};
 }
 
-std::optional<Proxy> relay_proxy(const wire::RelayUrl& url, const RelayTrust& trust, Log& log) {
+std::optional<Proxy> relay_proxy(const wire::RelayUrl& url, const RelayTrust& trust, io::Log& log) {
     const HttpServer server = relay_server_of(url, {});
     if (!trust.is_named(url) && is_loopback_host(server.host)) return std::nullopt;
     return proxy_for(server, server.https ? ProxiedProtocol::https : ProxiedProtocol::plain_websocket, log);
@@ -65,7 +65,7 @@ AddressFilter RelayTrust::filter_for(const wire::RelayUrl& relay) const {
     };
 }
 
-RelayLink::RelayLink(Runtime& runtime, const RelayLinksConfig& config, const RelayTrust& trust,
+RelayLink::RelayLink(io::Runtime& runtime, const RelayLinksConfig& config, const RelayTrust& trust,
                      const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger, wire::RelayUrl url,
                      RelayLinkOwner& owner)
     : runtime_(runtime),
@@ -154,11 +154,11 @@ void RelayLink::on_ready() {
 void RelayLink::read() {
     for (int i = 0; i < kRelayReadsMax; ++i) {
         const std::span<std::uint8_t> scratch = runtime_.scratch(kRelayReadBytes).first(kRelayReadBytes);
-        StreamStep step = stream_.read(scratch);
-        if (step.state == StreamStep::State::want_read) return flush();
-        if (step.state == StreamStep::State::want_write) return stream_.await_writable();
-        if (step.state == StreamStep::State::closed) return fail("closes the connection");
-        if (step.state == StreamStep::State::failed) return fail(std::move(step.error));
+        io::StreamStep step = stream_.read(scratch);
+        if (step.state == io::StreamStep::State::want_read) return flush();
+        if (step.state == io::StreamStep::State::want_write) return stream_.await_writable();
+        if (step.state == io::StreamStep::State::closed) return fail("closes the connection");
+        if (step.state == io::StreamStep::State::failed) return fail(std::move(step.error));
         client_->put(scratch.first(step.bytes), runtime_.now());
         if (!take_events()) return;
     }
@@ -333,13 +333,13 @@ void RelayLink::send_queued() {
 
 void RelayLink::flush() {
     while (client_ && !blocked_ && !client_->outgoing().empty()) {
-        StreamStep step = stream_.write(base::as_text(client_->outgoing()));
-        if (step.state == StreamStep::State::done) {
+        io::StreamStep step = stream_.write(base::as_text(client_->outgoing()));
+        if (step.state == io::StreamStep::State::done) {
             client_->sent(step.bytes);
-        } else if (step.state == StreamStep::State::want_write) {
+        } else if (step.state == io::StreamStep::State::want_write) {
             blocked_ = true;
             stream_.await_writable();
-        } else if (step.state == StreamStep::State::want_read) {
+        } else if (step.state == io::StreamStep::State::want_read) {
             return;
         } else {
             return fail(step.error.empty() ? "closes the connection" : std::move(step.error));
@@ -391,4 +391,4 @@ std::optional<base::TimePoint> RelayLink::next_deadline() const {
     return next;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

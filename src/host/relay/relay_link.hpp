@@ -31,7 +31,7 @@
 #include "platform/loop/task.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct RelayLinksConfig {
     relay::RelayClientConfig client;  // Its token is not used, see below.
@@ -39,7 +39,7 @@ struct RelayLinksConfig {
     std::vector<std::pair<wire::RelayUrl, std::string>> tokens;
     std::function<std::string()> default_token;  // For all other relays; called on each connect. May be empty.
     std::string ca_file;                         // PEM; empty: the system's authorities.
-    ResolverOptions resolver;
+    io::ResolverOptions resolver;
     base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
     // TCP retransmits its SYN after 1, 3 and 7 s. Starting over after 3 s reaches a recovered host sooner.
     base::Duration tcp_timeout = std::chrono::seconds(3);
@@ -91,7 +91,7 @@ public:
 
 class RelayLink {
 public:
-    RelayLink(Runtime& runtime, const RelayLinksConfig& config, const RelayTrust& trust, const base::SecretKey& key,
+    RelayLink(io::Runtime& runtime, const RelayLinksConfig& config, const RelayTrust& trust, const base::SecretKey& key,
               base::Rng& rng, telemetry::Ledger& ledger, wire::RelayUrl url, RelayLinkOwner& owner);
     RelayLink(const RelayLink&) = delete;
     RelayLink& operator=(const RelayLink&) = delete;
@@ -164,7 +164,7 @@ private:
     [[nodiscard]] bool is_used() const;
     [[nodiscard]] std::string token() const;
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const RelayLinksConfig& config_;
     const RelayTrust& trust_;
     const base::SecretKey& key_;
@@ -196,10 +196,10 @@ private:
     bool bypasses_proxy_ = false;  // In the next attempt.
     std::deque<Queued> queue_;
     std::size_t queued_bytes_ = 0;
-    Task read_again_;
+    io::Task read_again_;
     bool keep_ = false;
     bool displaced_ = false;
     bool blocked_ = false;  // The socket is full.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

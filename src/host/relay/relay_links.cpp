@@ -6,7 +6,7 @@
 #include "base/encoding.hpp"
 #include "platform/files/fd.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -24,15 +24,15 @@ base::Duration smooth(const std::optional<base::Duration>& before, base::Duratio
 
 }  // namespace
 
-RelayLinks::RelayLinks(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, RelayLinksConfig config,
-                       RelayTrust trust, RelayListener& listener)
+RelayLinks::RelayLinks(io::Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger,
+                       RelayLinksConfig config, RelayTrust trust, RelayListener& listener)
     : runtime_(runtime),
       key_(key),
       ledger_(ledger),
       config_(std::move(config)),
       trust_(std::move(trust)),
       listener_(listener),
-      rng_(seeded_rng()) {}
+      rng_(io::seeded_rng()) {}
 
 void RelayLinks::set_candidates(std::vector<wire::RelayUrl> urls) {
     std::vector<Candidate> next;
@@ -226,9 +226,9 @@ void RelayLinks::note_home(std::optional<wire::RelayUrl> home) {
     home_ = std::move(home);
     ++counters_.home_changes;
     if (home_)
-        runtime_.log().write(LogLevel::info, "io.relay", "home relay: %s", base::printable(home_->text).c_str());
+        runtime_.log().write(io::LogLevel::info, "io.relay", "home relay: %s", base::printable(home_->text).c_str());
     else
-        runtime_.log().write(LogLevel::info, "io.relay", "no relay answers");
+        runtime_.log().write(io::LogLevel::info, "io.relay", "no relay answers");
 }
 
 void RelayLinks::drop_links() {
@@ -337,4 +337,4 @@ RelayLinksCounters RelayLinks::counters() const {
     return sum;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -40,7 +40,7 @@
 #include "platform/loop/task.hpp"
 #include "telemetry/ledger.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 // Datagrams back to back, all of `segment_bytes` but the last, which may be shorter. 0: one datagram.
 struct RelayedBatch {
@@ -92,7 +92,7 @@ public:
     static constexpr std::size_t kCandidatesMax = 16;
 
     // All references outlive this object.
-    RelayLinks(Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, RelayLinksConfig config,
+    RelayLinks(io::Runtime& runtime, const base::SecretKey& key, telemetry::Ledger& ledger, RelayLinksConfig config,
                RelayTrust trust, RelayListener& listener);
     RelayLinks(const RelayLinks&) = delete;
     RelayLinks& operator=(const RelayLinks&) = delete;
@@ -145,7 +145,7 @@ private:
     void on_measured(const wire::RelayUrl& url, const HttpResult& result);
     [[nodiscard]] relay::RelayCandidate view_of(const Candidate& candidate) const;
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const base::SecretKey& key_;
     telemetry::Ledger& ledger_;
     const RelayLinksConfig config_;
@@ -161,11 +161,11 @@ private:
     std::optional<base::TimePoint> measure_next_;
     bool crowded_ = false;          // A link must be evicted.
     bool network_changed_ = false;  // This and crowded_ are left to update(), because a link may be mid-call.
-    Task update_task_;
-    Task flush_task_;
-    Task timer_;
+    io::Task update_task_;
+    io::Task flush_task_;
+    io::Task timer_;
     base::TimePoint timer_when_;
     RelayLinksCounters counters_;  // Excludes the counters of links_.
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -18,13 +18,13 @@
 #include "platform/loop/runtime_testing.hpp"
 #include "platform/net/sockaddr.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using namespace std::chrono_literals;
 
 struct RelayedNode : RelayListener {
-    explicit RelayedNode(Runtime& runtime, RelayLinksConfig config = {}, std::vector<wire::RelayUrl> named = {})
+    explicit RelayedNode(io::Runtime& runtime, RelayLinksConfig config = {}, std::vector<wire::RelayUrl> named = {})
         : links(runtime, key, ledger, std::move(config), {std::move(named), RelayTrust::Loopback::allowed}, *this) {}
 
     void on_relayed(const RelayedBatch& batch) override {
@@ -72,9 +72,9 @@ protected:
     static wire::RelayUrl url_of(std::uint16_t port) {
         return *wire::RelayUrl::parse("http://127.0.0.1:" + std::to_string(port) + '/');
     }
-    bool wait(const std::function<bool()>& condition) { return run_until(runtime_, condition, 20s); }
+    bool wait(const std::function<bool()>& condition) { return io::run_until(runtime_, condition, 20s); }
 
-    Runtime runtime_;
+    io::Runtime runtime_;
 };
 
 TEST_F(RelayLinksTest, DatagramsGoThroughTheHomeRelay) {
@@ -170,7 +170,7 @@ TEST_F(RelayLinksTest, ARelayThatDropsOnPurposePassesNothingOnUntilItIsOver) {
     host->set_fault(RelayFault::drop);
     a.send(url, b, "lost");
     a.send(url, a, "lost");
-    EXPECT_FALSE(run_until(runtime_, [&] { return !a.last.empty() || !b.last.empty(); }, 200ms));
+    EXPECT_FALSE(io::run_until(runtime_, [&] { return !a.last.empty() || !b.last.empty(); }, 200ms));
     EXPECT_EQ(a.links.home(), url) << "it keeps its connections, unlike a relay that is shut";
     host->set_fault(RelayFault::none);
     EXPECT_TRUE(wait([&] {
@@ -291,7 +291,7 @@ RelayHostConfig with_certificate(TestAuthority& authority) {
 }
 
 TEST_F(RelayLinksTest, ARelayOfNoUseIsLeftForAnotherThoughItAnswers) {
-    const TempDir folder;
+    const io::TempDir folder;
     TestAuthority authority(folder.path(), "ca");
     const auto forged = relay(with_certificate(authority));  // Nobody knows this authority.
     RelayHostConfig without_memory;
@@ -316,7 +316,7 @@ TEST_F(RelayLinksTest, ARelayOfNoUseIsLeftForAnotherThoughItAnswers) {
 }
 
 TEST_F(RelayLinksTest, SpeaksTlsAndChecksTheCertificate) {
-    const TempDir folder;
+    const io::TempDir folder;
     TestAuthority authority(folder.path(), "ca");
     const auto host = relay(with_certificate(authority));
     const wire::RelayUrl url = url_of(*host, "https");
@@ -364,9 +364,9 @@ TEST_F(RelayLinksTest, WhatWaitsForAConnectionIsLimitedAndDropped) {
 }
 
 // Sockets that only connect.
-std::vector<Fd> idle_connections(const base::SocketAddr& to, std::size_t count) {
-    std::vector<Fd> sockets;
-    const NativeAddr native = to_native(to);
+std::vector<io::Fd> idle_connections(const base::SocketAddr& to, std::size_t count) {
+    std::vector<io::Fd> sockets;
+    const io::NativeAddr native = io::to_native(to);
     for (std::size_t i = 0; i < count; ++i) {
         sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
         static_cast<void>(::connect(sockets.back().get(), native.get(), native.length) == 0);
@@ -383,7 +383,7 @@ TEST_F(RelayLinksTest, OthersDoNotNoticeWhoOnlyConnectsFloodsOrDoesNotRead) {
     b.answers = true;
     b.links.set_candidates({url});
     ASSERT_TRUE(wait([&] { return b.links.home() == url; }));
-    const std::vector<Fd> idle = idle_connections(host->bound().front(), 500);
+    const std::vector<io::Fd> idle = idle_connections(host->bound().front(), 500);
     const std::string large(60'000, 'f');
     for (int i = 0; i < 50; ++i)
         flooder.links.send({url, flooder.key.id(), quic::Ecn::not_ect, 1200, base::as_bytes(large)});
@@ -394,4 +394,4 @@ TEST_F(RelayLinksTest, OthersDoNotNoticeWhoOnlyConnectsFloodsOrDoesNotRead) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

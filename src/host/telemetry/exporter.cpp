@@ -10,7 +10,7 @@
 #include "platform/files/fd.hpp"
 #include "telemetry/otlp/encode.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -61,7 +61,7 @@ private:
 
 }  // namespace
 
-Exporter::Exporter(Runtime& runtime, const ExportConfig& config, telemetry::Resource resource,
+Exporter::Exporter(io::Runtime& runtime, const ExportConfig& config, telemetry::Resource resource,
                    telemetry::Recorder& recorder, Collect collect)
     : runtime_(runtime),
       config_(config),
@@ -197,4 +197,4 @@ std::vector<stack::NamedCounter> Exporter::named_counters() const {
     return out;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -29,7 +29,7 @@
 #include "telemetry/recorder.hpp"
 #include "telemetry/resource.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class Exporter {
 public:
@@ -37,8 +37,8 @@ public:
 
     // `runtime` and `recorder` outlive the exporter. `collect` is called once per metric interval and by stop();
     // metrics count from the construction of the exporter.
-    Exporter(Runtime& runtime, const ExportConfig& config, telemetry::Resource resource, telemetry::Recorder& recorder,
-             Collect collect);
+    Exporter(io::Runtime& runtime, const ExportConfig& config, telemetry::Resource resource,
+             telemetry::Recorder& recorder, Collect collect);
     Exporter(const Exporter&) = delete;
     Exporter& operator=(const Exporter&) = delete;
 
@@ -69,21 +69,21 @@ private:
     void finish();
     void add_lane_counters(std::vector<stack::NamedCounter>& out) const;
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const ExportConfig config_;
     const telemetry::Resource resource_;
     telemetry::Recorder& recorder_;
     const Collect collect_;
     const std::uint64_t start_unix_ns_;
-    base::Rng rng_ = seeded_rng();
+    base::Rng rng_ = io::seeded_rng();
     std::vector<std::unique_ptr<HttpClient>> clients_;  // One per server; they outlive the lanes.
     Lane spans_, logs_, metrics_;                       // Absent: not exported.
     std::vector<ExportLane*> lanes_;
     int flushing_ = 0;  // Span and log lanes that are still flushing.
     bool stopping_ = false;
     std::function<void()> done_;
-    Task limit_;
-    Task report_;
+    io::Task limit_;
+    io::Task report_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -6,7 +6,7 @@
 
 #include "base/assert.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 std::string gzip(std::string_view data) {
     GRAPEVINE_ASSERT(data.size() < std::numeric_limits<uInt>::max() / 2, "a batch is small");
@@ -28,4 +28,4 @@ std::string gzip(std::string_view data) {
     return out;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

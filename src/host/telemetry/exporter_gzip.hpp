@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 std::string gzip(std::string_view data);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,7 +10,7 @@
 #include "platform/loop/wall_clock.hpp"
 #include "telemetry/otlp/encode.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -35,7 +35,7 @@ std::time_t parse_http_date(const std::string& text) {
     if (static_cast<std::size_t>(used) != text.size() || at == std::string_view::npos || at % 3 != 0) return -1;
     tm.tm_mon = static_cast<int>(at / 3);
     tm.tm_year -= 1900;
-    return unix_time(tm);
+    return io::unix_time(tm);
 }
 
 }  // namespace
@@ -52,7 +52,7 @@ base::Duration parse_retry_after(std::string_view value, base::WallTime now) {
     return std::chrono::seconds(std::min(static_cast<std::uint64_t>(date) - now.unix_ms / 1000, kFar));
 }
 
-ExportLane::ExportLane(Runtime& runtime, HttpClient& client, base::Rng rng, Settings settings, Source source)
+ExportLane::ExportLane(io::Runtime& runtime, HttpClient& client, base::Rng rng, Settings settings, Source source)
     : runtime_(runtime),
       client_(client),
       rng_(rng),
@@ -133,7 +133,7 @@ void ExportLane::on_accepted(const HttpAnswer& answer) {
     ++counters_.batches_sent;
     batch_ = {};
     backoff_ = kRetryFirst;
-    if (failing_) runtime_.log().write(LogLevel::info, "telemetry.export", "%s arrive again", settings_.name);
+    if (failing_) runtime_.log().write(io::LogLevel::info, "telemetry.export", "%s arrive again", settings_.name);
     failing_ = false;
     next();
 }
@@ -166,7 +166,7 @@ void ExportLane::count_failure(const HttpResult& result) {
 void ExportLane::report_failing(const std::string& why) {
     if (failing_) return;
     failing_ = true;
-    runtime_.log().write(LogLevel::warn, "telemetry.export",
+    runtime_.log().write(io::LogLevel::warn, "telemetry.export",
                          "%s do not arrive: %s (logged once; later failures are counted)", settings_.name, why.c_str());
 }
 
@@ -218,4 +218,4 @@ void ExportLane::abandon() {
     if (!settings_.periodic) counters_.dropped_stopping += source_.waiting();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -28,7 +28,7 @@
 #include "platform/loop/task.hpp"
 #include "telemetry/counters.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 struct ExportBatch {
     std::string body;       // The encoded request.
@@ -69,7 +69,7 @@ public:
         std::function<ExportBatch()> take;
     };
 
-    ExportLane(Runtime& runtime, HttpClient& client, base::Rng rng, Settings settings, Source source);
+    ExportLane(io::Runtime& runtime, HttpClient& client, base::Rng rng, Settings settings, Source source);
     ~ExportLane();
     ExportLane(const ExportLane&) = delete;
     ExportLane& operator=(const ExportLane&) = delete;
@@ -102,7 +102,7 @@ private:
     [[nodiscard]] bool flushing() const { return static_cast<bool>(flushed_); }
     void report_failing(const std::string& why);
 
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     HttpClient& client_;
     base::Rng rng_;
     Settings settings_;
@@ -110,7 +110,7 @@ private:
     std::vector<std::pair<std::string, std::string>> headers_;
     State state_ = State::idle;
     bool hurried_ = false;  // The timer was moved because a full batch waits.
-    Task timer_;
+    io::Task timer_;
     HttpRequestId request_;
     ExportBatch batch_;
     base::TimePoint taken_at_;
@@ -124,4 +124,4 @@ private:
 // Parses Retry-After (RFC 9110, section 10.2.3), in seconds or as a date. Returns zero if it is invalid or in the past.
 base::Duration parse_retry_after(std::string_view value, base::WallTime now);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

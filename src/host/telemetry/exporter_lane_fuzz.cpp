@@ -40,14 +40,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     std::memcpy(&date_s, data + sizeof(now_s), sizeof(date_s));
     const base::WallTime now{now_s % (UINT64_MAX / 1000) * 1000};
 
-    const base::Duration wait = io::parse_retry_after(base::as_text({data + 16, size - 16}), now);
+    const base::Duration wait = host::parse_retry_after(base::as_text({data + 16, size - 16}), now);
     GRAPEVINE_ASSERT(wait >= seconds(0) && wait <= kDay, "a wait is bounded");
 
     date_s %= kDatesEnd;
     std::array<char, 64> buffer{};
     const std::uint64_t to_go = date_s > now.unix_ms / 1000 ? date_s - now.unix_ms / 1000 : 0;
     const seconds expected = std::min(kDay, seconds(std::min<std::uint64_t>(to_go, 1'000'000)));
-    GRAPEVINE_ASSERT(io::parse_retry_after(date_text(date_s, buffer), now) == expected,
+    GRAPEVINE_ASSERT(host::parse_retry_after(date_text(date_s, buffer), now) == expected,
                      "a date is the wait until then");
     return 0;
 }

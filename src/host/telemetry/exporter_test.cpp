@@ -17,7 +17,7 @@
 #include "telemetry/otlp/decode.hpp"
 #include "telemetry/otlp/encode.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using std::chrono::milliseconds;
@@ -101,7 +101,7 @@ protected:
         ADD_FAILURE() << "no counter " << name;
         return 0;
     }
-    bool until(const std::function<bool()>& condition) { return run_until(runtime_, condition); }
+    bool until(const std::function<bool()>& condition) { return io::run_until(runtime_, condition); }
     // Ends within until()'s ten seconds: before a `limit` that is longer, and long before the receivers would answer.
     void stop(base::Duration limit) {
         bool done = false;
@@ -114,7 +114,7 @@ protected:
                                                       [&](const ServedRequest& one) { return one.path == path; }));
     }
 
-    Runtime runtime_;
+    io::Runtime runtime_;
     FixedClock clock_;
     telemetry::Recorder recorder_{{}, base::Rng(1), clock_};
     std::unique_ptr<Exporter> exporter_;
@@ -400,4 +400,4 @@ TEST(RetryAfter, IsSecondsOrADate) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

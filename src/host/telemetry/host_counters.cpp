@@ -4,20 +4,20 @@
 #include "host/host.hpp"
 #include "services/forward/forwarder.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
 struct FeatureName {
     const char* name;
-    bool UdpFeatures::* member;
+    bool io::UdpFeatures::* member;
 };
 
 constexpr FeatureName kFeatureNames[] = {
-    {"udp.sockets_with_gso", &UdpFeatures::gso},
-    {"udp.sockets_with_gro", &UdpFeatures::gro},
-    {"udp.sockets_with_ecn", &UdpFeatures::ecn},
-    {"udp.sockets_with_error_queue", &UdpFeatures::error_queue},
+    {"udp.sockets_with_gso", &io::UdpFeatures::gso},
+    {"udp.sockets_with_gro", &io::UdpFeatures::gro},
+    {"udp.sockets_with_ecn", &io::UdpFeatures::ecn},
+    {"udp.sockets_with_error_queue", &io::UdpFeatures::error_queue},
 };
 
 std::uint64_t us_of(base::Duration time) {
@@ -34,7 +34,7 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
             total += value_of(*socket.udp);
         return total;
     };
-    UdpCounters udp_counters = side_sockets_.counters();
+    io::UdpCounters udp_counters = side_sockets_.counters();
     for (const Socket& socket : sockets_)
         udp_counters.add(socket.udp->counters());
     append(all, "udp.", udp_counters);
@@ -42,7 +42,7 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
     all.push_back({"udp.side_sockets", side_sockets_.size()});
     all.push_back({"udp.side_sockets_refused", side_sockets_.refused()});
     for (const FeatureName& feature : kFeatureNames)
-        all.push_back({feature.name, sum([&](const UdpSocket& udp) { return udp.features().*feature.member; })});
+        all.push_back({feature.name, sum([&](const io::UdpSocket& udp) { return udp.features().*feature.member; })});
     all.push_back({"udp.dropped_unroutable", unroutable_});
     all.push_back({"udp.dropped_relayed_source", relayed_sources_});
     append(all, "faults.", fault_counters_);
@@ -57,7 +57,7 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
                    stack_->leak_limits().broken_ever() + leak_watch_.leak_limits().broken_ever()});
     all.push_back({"log.lines_suppressed", runtime_.log().suppressed()});
     all.push_back({"log.lines_lost", runtime_.log().lost()});
-    const LoopLag& lag = runtime_.lag();
+    const io::LoopLag& lag = runtime_.lag();
     all.push_back({"loop.slow_turns", lag.slow_turns().seen});
     all.push_back({"loop.longest_turn_us", us_of(lag.slow_turns().longest)});
     all.push_back({"loop.pauses", lag.pauses().seen});
@@ -72,4 +72,4 @@ std::vector<stack::NamedCounter> Host::named_counters() const {
     return all;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -10,7 +10,7 @@
 #include "host/relay/relay_links.hpp"
 #include "telemetry/health_codes.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -41,12 +41,12 @@ telemetry::Count open_spans(const telemetry::Recorder& recorder, base::TimePoint
 
 }  // namespace
 
-LeakWatch::LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
+LeakWatch::LeakWatch(io::Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
                      std::function<void()> wake)
     : runtime_(runtime), node_(node), recorder_(recorder), wake_(std::move(wake)) {}
 
 telemetry::Census LeakWatch::census() const {
-    telemetry::Census all = process_census().census;
+    telemetry::Census all = io::process_census().census;
     telemetry::add(all, node_);
     telemetry::add(all, runtime_.ledger());
     if (recorder_ != nullptr) all[static_cast<std::size_t>(Kind::span)] = open_spans(*recorder_, runtime_.now());
@@ -54,7 +54,7 @@ telemetry::Census LeakWatch::census() const {
 }
 
 telemetry::Allowances LeakWatch::allowances() const {
-    const ProcessCensus process = process_census();
+    const io::ProcessCensus process = io::process_census();
     const std::uint64_t nodes = of(process.census, Kind::node).alive();
     telemetry::Allowances out;
     out.set(Kind::span, kSpansMax);
@@ -102,4 +102,4 @@ void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base
         health.clear(telemetry::kInvariantBroken, telemetry::name(kept->kind));
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

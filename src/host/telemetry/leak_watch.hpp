@@ -17,12 +17,12 @@
 #include "telemetry/ledger.hpp"
 #include "telemetry/recorder.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class LeakWatch {
 public:
     // `runtime`, `node` (the node's ledger) and `recorder` (may be null) outlive this. `wake` schedules a turn.
-    LeakWatch(Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
+    LeakWatch(io::Runtime& runtime, const telemetry::Ledger& node, telemetry::Recorder* recorder,
               std::function<void()> wake);
     LeakWatch(const LeakWatch&) = delete;
     LeakWatch& operator=(const LeakWatch&) = delete;
@@ -38,17 +38,17 @@ public:
     [[nodiscard]] const telemetry::LeakLimits& leak_limits() const { return leak_limits_; }
 
 private:
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     const telemetry::Ledger& node_;
     telemetry::Recorder* recorder_;
     std::function<void()> wake_;
-    ProcessLedgerEntry ledger_entry_{telemetry::Kind::node};
+    io::ProcessLedgerEntry ledger_entry_{telemetry::Kind::node};
     telemetry::LeakLimits leak_limits_;
     std::deque<stack::Event> events_;
-    Task timer_;
+    io::Task timer_;
 };
 
 // Raises a health issue when a leak limit is exceeded, and clears it on recovery. Ignores other events.
 void judge_leaks(telemetry::HealthBoard& health, const stack::Event& event, base::TimePoint now);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

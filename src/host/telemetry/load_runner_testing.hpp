@@ -6,7 +6,7 @@
 
 #include "host/control/node_control.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class IdleLoadRunner : public LoadRunner {
 public:
@@ -14,4 +14,4 @@ public:
     void stop_load(ClientId) override {}
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

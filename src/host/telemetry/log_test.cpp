@@ -15,7 +15,7 @@
 #include "base/utf8.hpp"
 #include "platform/files/fd.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using telemetry::Filter;
@@ -27,8 +27,8 @@ struct Wire {
     Wire() {
         int ends[2] = {-1, -1};
         EXPECT_EQ(::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
-        log_end = Fd(ends[0]);
-        other_end = Fd(ends[1]);
+        log_end = io::Fd(ends[0]);
+        other_end = io::Fd(ends[1]);
     }
     std::vector<std::string> packets() {
         std::vector<std::string> all;
@@ -37,11 +37,11 @@ struct Wire {
             all.push_back(buffer.substr(0, static_cast<std::size_t>(got)));
         return all;
     }
-    Fd log_end, other_end;
+    io::Fd log_end, other_end;
 };
 
 LogRecord record(std::string body) {
-    return {1'700'000'000'123'000'000, LogLevel::warn, Target::io, "io.udp", std::move(body), {}, {}};
+    return {1'700'000'000'123'000'000, io::LogLevel::warn, Target::io, "io.udp", std::move(body), {}, {}};
 }
 
 base::TraceContext context() {
@@ -49,11 +49,12 @@ base::TraceContext context() {
 }
 
 TEST(LogLine, ForPeople) {
-    EXPECT_EQ(log_line(LogFormat::human, record("it works"), 0), "2023-11-14T22:13:20.123Z warn  io.udp: it works\n");
+    EXPECT_EQ(io::log_line(io::LogFormat::human, record("it works"), 0),
+              "2023-11-14T22:13:20.123Z warn  io.udp: it works\n");
     LogRecord full = record("a\nb");
     full.attributes = {{"peer", std::string("x y")}, {"n", std::int64_t{-3}}, {"ok", true}, {"r", 0.5}};
     full.context = context();
-    EXPECT_EQ(log_line(LogFormat::human, full, 7),
+    EXPECT_EQ(io::log_line(io::LogFormat::human, full, 7),
               "2023-11-14T22:13:20.123Z warn  io.udp: a\\nb (7 lines of io.udp left out)"
               " trace=0af7651916cd43dd8448eb211c80319c peer=x y n=-3 ok=true r=0.5\n");
 }
@@ -65,7 +66,7 @@ TEST(LogLine, AsJson) {
                        {"ok", true},
                        {"r", std::numeric_limits<double>::quiet_NaN()}};
     full.context = context();
-    const std::string line = log_line(LogFormat::json, full, 7);
+    const std::string line = io::log_line(io::LogFormat::json, full, 7);
     EXPECT_EQ(line, R"({"time":"2023-11-14T22:13:20.123Z","level":"warn","target":"io","site":"io.udp",)"
                     R"("message":"say \"hi\"\\\u0001","trace_id":"0af7651916cd43dd8448eb211c80319c",)"
                     R"("span_id":"b7ad6b7169203331","suppressed":7,)"
@@ -74,14 +75,14 @@ TEST(LogLine, AsJson) {
 }
 
 void check_line(const LogRecord& made, std::uint64_t suppressed) {
-    for (const LogFormat format : {LogFormat::human, LogFormat::json}) {
-        const std::string line = log_line(format, made, suppressed);
-        RC_ASSERT(!line.empty() && line.size() <= kLogLineBytesMax);
+    for (const io::LogFormat format : {io::LogFormat::human, io::LogFormat::json}) {
+        const std::string line = io::log_line(format, made, suppressed);
+        RC_ASSERT(!line.empty() && line.size() <= io::kLogLineBytesMax);
         RC_ASSERT(line.back() == '\n');
         RC_ASSERT(base::is_utf8(line));
         const auto control = [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; };
         RC_ASSERT(std::none_of(line.begin(), line.end() - 1, control));
-        if (format == LogFormat::json) {
+        if (format == io::LogFormat::json) {
             const auto parsed = base::parse_json_object("line", std::string_view(line).substr(0, line.size() - 1));
             RC_ASSERT(parsed.has_value());
             RC_ASSERT(base::string_member(*parsed, "message").has_value());
@@ -113,10 +114,10 @@ TEST(LogLine, SaysWhatItCut) {
     LogRecord made = record(std::string(5000, '"'));
     for (int i = 0; i < 20; ++i)
         made.attributes.push_back({"key", std::string(5000, 'v')});
-    const std::string json = log_line(LogFormat::json, made, 0);
+    const std::string json = io::log_line(io::LogFormat::json, made, 0);
     EXPECT_NE(json.find(R"(...","attributes")"), std::string::npos);
     EXPECT_NE(json.find(R"("cut":true)"), std::string::npos);
-    EXPECT_NE(log_line(LogFormat::human, made, 0).find("(cut)"), std::string::npos);
+    EXPECT_NE(io::log_line(io::LogFormat::human, made, 0).find("(cut)"), std::string::npos);
     check_line(made, 0);
 }
 
@@ -130,10 +131,10 @@ TEST(LogLine, CutsBetweenCharacters) {
 
 TEST(Log, OneWriteALine) {
     Wire wire;
-    Log log(Filter(), LogFormat::human, wire.log_end.get());
-    log.write(LogLevel::info, "io.udp", "first %d", 1);
-    log.write(LogLevel::warn, "control", context(), "second %s", "two\nlines");
-    log.write(LogLevel::debug, "io.udp", "not wanted");
+    io::Log log(Filter(), io::LogFormat::human, wire.log_end.get());
+    log.write(io::LogLevel::info, "io.udp", "first %d", 1);
+    log.write(io::LogLevel::warn, "control", context(), "second %s", "two\nlines");
+    log.write(io::LogLevel::debug, "io.udp", "not wanted");
     const auto packets = wire.packets();
     ASSERT_EQ(packets.size(), 2U);
     EXPECT_TRUE(packets[0].ends_with(" info  io.udp: first 1\n")) << packets[0];
@@ -143,26 +144,26 @@ TEST(Log, OneWriteALine) {
 
 TEST(Log, FiltersByTheTargetThatTheSiteBeginsWith) {
     Wire wire;
-    Log log(*Filter::parse("warn,gossip=debug,io=off"), LogFormat::human, wire.log_end.get());
-    EXPECT_TRUE(log.enabled(LogLevel::debug));
-    EXPECT_FALSE(log.enabled(LogLevel::trace));
-    log.write(LogLevel::debug, "gossip.join", "yes");
-    log.write(LogLevel::debug, "directory", "no");
-    log.write(LogLevel::error, "io.udp", "no");
-    log.write(LogLevel::error, "supervisor", "no: a site without a target is io's");
+    io::Log log(*Filter::parse("warn,gossip=debug,io=off"), io::LogFormat::human, wire.log_end.get());
+    EXPECT_TRUE(log.enabled(io::LogLevel::debug));
+    EXPECT_FALSE(log.enabled(io::LogLevel::trace));
+    log.write(io::LogLevel::debug, "gossip.join", "yes");
+    log.write(io::LogLevel::debug, "directory", "no");
+    log.write(io::LogLevel::error, "io.udp", "no");
+    log.write(io::LogLevel::error, "supervisor", "no: a site without a target is io's");
     EXPECT_EQ(wire.packets().size(), 1U);
-    log.set_filter(Filter(LogLevel::trace));
-    log.write(LogLevel::trace, "directory", "yes");
+    log.set_filter(Filter(io::LogLevel::trace));
+    log.write(io::LogLevel::trace, "directory", "yes");
     EXPECT_EQ(wire.packets().size(), 1U);
 }
 
 TEST(Log, ASiteHasABurstAndTheRestIsCounted) {
     Wire wire;
-    Log log(Filter(), LogFormat::json, wire.log_end.get());
+    io::Log log(Filter(), io::LogFormat::json, wire.log_end.get());
     LogRecord made = record("x");
-    for (std::uint32_t i = 0; i < Log::kBurst + 5; ++i)
+    for (std::uint32_t i = 0; i < io::Log::kBurst + 5; ++i)
         log.write(made);
-    EXPECT_EQ(wire.packets().size(), Log::kBurst);
+    EXPECT_EQ(wire.packets().size(), io::Log::kBurst);
     EXPECT_EQ(log.suppressed(), 5U);
     LogRecord other = record("another site");
     other.site = "io.other";
@@ -181,15 +182,15 @@ TEST(Log, TheRecorderGetsWhatIsPrintedAndTheFilter) {
     } clock;
     telemetry::Recorder recorder(telemetry::RecorderConfig{}, base::Rng(1), clock);
     Wire wire;
-    Log log(*Filter::parse("warn"), LogFormat::human, wire.log_end.get());
+    io::Log log(*Filter::parse("warn"), io::LogFormat::human, wire.log_end.get());
     log.set_recorder(recorder);
     EXPECT_EQ(recorder.filter(), log.filter());
-    log.write(LogLevel::warn, "control", context(), "kept");
-    log.write(LogLevel::info, "control", "not wanted");
-    log.set_filter(Filter(LogLevel::error));
-    EXPECT_EQ(recorder.filter(), Filter(LogLevel::error));
+    log.write(io::LogLevel::warn, "control", context(), "kept");
+    log.write(io::LogLevel::info, "control", "not wanted");
+    log.set_filter(Filter(io::LogLevel::error));
+    EXPECT_EQ(recorder.filter(), Filter(io::LogLevel::error));
     log.drop_recorder(recorder);
-    log.write(LogLevel::error, "control", "printed only");
+    log.write(io::LogLevel::error, "control", "printed only");
     const auto logs = recorder.take_logs(9);
     ASSERT_EQ(logs.size(), 1U);
     EXPECT_EQ(logs[0].body, "kept");
@@ -200,10 +201,10 @@ TEST(Log, TheRecorderGetsWhatIsPrintedAndTheFilter) {
 }
 
 TEST(LogFormat, IsOneOfTwoWords) {
-    EXPECT_EQ(parse_log_format("human"), LogFormat::human);
-    EXPECT_EQ(parse_log_format("json"), LogFormat::json);
-    EXPECT_EQ(parse_log_format("JSON"), std::nullopt);
+    EXPECT_EQ(io::parse_log_format("human"), io::LogFormat::human);
+    EXPECT_EQ(io::parse_log_format("json"), io::LogFormat::json);
+    EXPECT_EQ(io::parse_log_format("JSON"), std::nullopt);
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

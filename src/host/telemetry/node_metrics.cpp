@@ -7,7 +7,7 @@
 #include "telemetry/health_codes.hpp"
 #include "telemetry/metric_catalogue.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -37,4 +37,4 @@ std::vector<telemetry::Metric> collect_metrics(const Host& host, const NodeTelem
     return all;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -9,8 +9,8 @@
 #include "host/telemetry/node_telemetry.hpp"
 #include "telemetry/metrics.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 std::vector<telemetry::Metric> collect_metrics(const Host& host, const NodeTelemetry& telemetry);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

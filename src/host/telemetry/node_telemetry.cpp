@@ -5,7 +5,7 @@
 
 #include "platform/files/fd.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -26,14 +26,14 @@ void set(telemetry::Resource& resource, const std::string& key, const std::strin
 
 }  // namespace
 
-NodeTelemetry::NodeTelemetry(Runtime& runtime, const OtelEnvironment& environment, base::Duration clock_offset)
+NodeTelemetry::NodeTelemetry(io::Runtime& runtime, const OtelEnvironment& environment, base::Duration clock_offset)
     : runtime_(runtime),
       config_(environment.config),
       clock_(clock_offset),
-      recorder_(recorder_config(config_), seeded_rng(), clock_) {
+      recorder_(recorder_config(config_), io::seeded_rng(), clock_) {
     runtime_.log().set_recorder(recorder_);
     for (const std::string& warning : environment.warnings)
-        runtime_.log().write(LogLevel::warn, "telemetry", "%s", warning.c_str());
+        runtime_.log().write(io::LogLevel::warn, "telemetry", "%s", warning.c_str());
 }
 
 NodeTelemetry::~NodeTelemetry() {
@@ -75,4 +75,4 @@ std::vector<stack::NamedCounter> NodeTelemetry::named_counters() const {
     return all;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

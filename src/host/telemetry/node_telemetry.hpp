@@ -15,18 +15,18 @@
 #include "telemetry/recorder.hpp"
 #include "telemetry/resource.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 class NodeTelemetry {
 public:
     // Logs the environment's warnings. Without an endpoint nothing is recorded.
-    NodeTelemetry(Runtime& runtime, const OtelEnvironment& environment, base::Duration clock_offset);
+    NodeTelemetry(io::Runtime& runtime, const OtelEnvironment& environment, base::Duration clock_offset);
     ~NodeTelemetry();
     NodeTelemetry(const NodeTelemetry&) = delete;
     NodeTelemetry& operator=(const NodeTelemetry&) = delete;
 
     [[nodiscard]] telemetry::Recorder& recorder() { return recorder_; }
-    [[nodiscard]] const WallClock& clock() const { return clock_; }
+    [[nodiscard]] const io::WallClock& clock() const { return clock_; }
 
     // `collect` is called in later turns, until stop() is done.
     // OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES override `resource`.
@@ -40,11 +40,11 @@ public:
     [[nodiscard]] std::vector<stack::NamedCounter> named_counters() const;
 
 private:
-    Runtime& runtime_;
+    io::Runtime& runtime_;
     ExportConfig config_;
-    WallClock clock_;
+    io::WallClock clock_;
     telemetry::Recorder recorder_;
     std::unique_ptr<Exporter> exporter_;
 };
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

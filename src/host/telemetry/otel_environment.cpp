@@ -12,7 +12,7 @@
 #include "host/http/tls_stream.hpp"
 #include "host/telemetry/otel_environment_value.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -343,4 +343,4 @@ OtelEnvironment read_otel_environment(const std::function<const char*(const char
     return VariableReader(environment).read();
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -31,7 +31,7 @@
 #include "base/time.hpp"
 #include "telemetry/recorder.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 inline constexpr std::size_t kOtelValueBytesMax = 64 * 1024;  // A longer variable is ignored, with a warning.
 inline constexpr std::size_t kOtelHeadersMax = 64;
@@ -77,4 +77,4 @@ struct OtelEnvironment {
 // OTEL_TRACES_EXPORTER=none (and the like) disable it. `environment` is like getenv().
 OtelEnvironment read_otel_environment(const std::function<const char*(const char*)>& environment);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -44,11 +44,11 @@ std::map<std::string, std::string> make_variables(std::string_view text) {
     return variables;
 }
 
-void check_target(const io::SignalTarget& target) {
+void check_target(const host::SignalTarget& target) {
     if (!target.enabled || target.https) return;
     GRAPEVINE_ASSERT(!target.host.empty() && target.port != 0, "an enabled signal has somewhere to go");
     GRAPEVINE_ASSERT(target.path.starts_with('/'), "a path is absolute");
-    GRAPEVINE_ASSERT(target.headers.size() <= io::kOtelHeadersMax, "headers are bounded");
+    GRAPEVINE_ASSERT(target.headers.size() <= host::kOtelHeadersMax, "headers are bounded");
     for (const auto& [key, value] : target.headers)
         GRAPEVINE_ASSERT((key + value).find_first_of("\r\n") == std::string::npos, "a header is one line");
 }
@@ -58,19 +58,19 @@ void check_target(const io::SignalTarget& target) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text = base::as_text({data, size});
     const auto variables = make_variables(text);
-    const auto result = io::read_otel_environment([&](const char* name) -> const char* {
+    const auto result = host::read_otel_environment([&](const char* name) -> const char* {
         const auto it = variables.find(name);
         return it == variables.end() ? nullptr : it->second.c_str();
     });
-    const io::ExportConfig& config = result.config;
+    const host::ExportConfig& config = result.config;
     for (const auto* target : {&config.traces, &config.metrics, &config.logs})
         check_target(*target);
     GRAPEVINE_ASSERT(config.span_batch_max >= 1 && config.span_batch_max <= config.recorder.spans_max, "batches fit");
-    GRAPEVINE_ASSERT(config.recorder.spans_max <= io::kOtelQueueMax, "queues are bounded");
+    GRAPEVINE_ASSERT(config.recorder.spans_max <= host::kOtelQueueMax, "queues are bounded");
     GRAPEVINE_ASSERT(config.recorder.sampler.ratio >= 0 && config.recorder.sampler.ratio <= 1, "a ratio");
     for (const std::string& line : result.warnings)
         GRAPEVINE_ASSERT(line.find('\n') == std::string::npos, "a warning is one line");
-    if (const auto url = io::parse_otel_url(text); url)
+    if (const auto url = host::parse_otel_url(text); url)
         GRAPEVINE_ASSERT(!url->host.empty() && url->path.starts_with('/'), "a URL has a host and a path");
     return 0;
 }

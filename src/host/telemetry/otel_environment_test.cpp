@@ -10,7 +10,7 @@
 #include "host/telemetry/otel_environment_value.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 namespace {
 
 using std::chrono::milliseconds;
@@ -220,7 +220,7 @@ TEST(OtelEnvironment, ResourceAndServiceName) {
 }
 
 TEST(OtelEnvironment, UnusableCertificatesSwitchTheSignalOff) {
-    TempDir folder;
+    io::TempDir folder;
     const std::string text = (folder.path() / "text.pem").string();
     std::ofstream(text) << "no certificate";
     for (const char* variable :
@@ -247,4 +247,4 @@ TEST(OtelEnvironment, WarningsAreOnePrintableLine) {
 }
 
 }  // namespace
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -7,7 +7,7 @@
 #include "base/utf8.hpp"
 #include "host/http/text.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 namespace {
 
@@ -114,4 +114,4 @@ base::Result<OtelUrl> parse_otel_url(std::string_view text) {
     return url;
 }
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

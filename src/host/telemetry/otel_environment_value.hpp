@@ -11,7 +11,7 @@
 
 #include "base/result.hpp"
 
-namespace grapevine::io {
+namespace grapevine::host {
 
 using OtelPairs = std::vector<std::pair<std::string, std::string>>;
 
@@ -37,4 +37,4 @@ struct OtelUrl {
 // Accepts only http and https, without credentials, which belong in a header. Errors name the rule, not the URL.
 base::Result<OtelUrl> parse_otel_url(std::string_view text);
 
-}  // namespace grapevine::io
+}  // namespace grapevine::host

@@ -40,9 +40,11 @@ namespace boost::asio {
 class io_context;
 }
 
-namespace grapevine::io {
-
+namespace grapevine::host {
 class LoopShare;
+}
+
+namespace grapevine::io {
 
 struct TaskId {
     std::uint64_t value = 0;
@@ -147,7 +149,7 @@ public:
     // the turn ends. Untouched pages cost nothing.
     [[nodiscard]] std::span<std::uint8_t> scratch(std::size_t bytes);
     // For LoopShare::of().
-    [[nodiscard]] std::weak_ptr<LoopShare>& share() { return share_; }
+    [[nodiscard]] std::weak_ptr<host::LoopShare>& share() { return share_; }
     // For services that are written on Asio itself.
     [[nodiscard]] boost::asio::io_context& context();
 
@@ -158,7 +160,7 @@ private:
     std::atomic<int> wake_fd_{-1};  // The same, for other threads.
     std::unique_ptr<Impl> impl_;
     LoopOwner owner_;
-    std::weak_ptr<LoopShare> share_;
+    std::weak_ptr<host::LoopShare> share_;
     std::uint64_t exceptions_ = 0;
     base::Duration wall_skew_{};
 };

@@ -12,7 +12,7 @@ namespace grapevine::apps {
 namespace {
 
 base::Result<io::Fd> only_one() {
-    const auto dir = io::registry_dir();
+    const auto dir = host::registry_dir();
     if (!dir) return tl::unexpected(dir.error());
     auto lock = io::take_lock((*dir / "chaos.lock").string(), *dir / "chaos.lock");
     if (!lock && lock.error().code == base::ErrorCode::busy)

@@ -18,9 +18,9 @@ chaos::Member member_of(const boost::json::object& row) {
 
 }  // namespace
 
-base::Status NodeLine::connect(std::optional<io::ControlClient>& socket) {
+base::Status NodeLine::connect(std::optional<host::ControlClient>& socket) {
     if (socket) return {};
-    auto opened = io::ControlClient::connect(data_dir_, kConnectMax);
+    auto opened = host::ControlClient::connect(data_dir_, kConnectMax);
     if (!opened) return tl::unexpected(opened.error());
     socket = std::move(*opened);
     return {};
@@ -38,7 +38,7 @@ base::Result<boost::json::object> NodeLine::ask(std::string_view request) {
 void NodeLine::listen() {
     if (!listening_) {
         view_.reset();
-        auto socket = io::ControlClient::connect(data_dir_, kConnectMax);
+        auto socket = host::ControlClient::connect(data_dir_, kConnectMax);
         if (!socket || !socket->ask(R"({"op":"watch"})", kNodeAnswerMax)) return;
         listening_ = std::move(*socket);
     }
@@ -84,8 +84,8 @@ std::optional<std::uint16_t> NodeLine::port() {
     return std::nullopt;
 }
 
-std::optional<io::ControlClient> NodeLine::begin(const std::string& request) {
-    std::optional<io::ControlClient> socket;
+std::optional<host::ControlClient> NodeLine::begin(const std::string& request) {
+    std::optional<host::ControlClient> socket;
     if (!idle_.empty()) {
         socket = std::move(idle_.back());
         idle_.pop_back();

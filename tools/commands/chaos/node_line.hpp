@@ -34,8 +34,8 @@ public:
 
     // Sends a small request to another node; `request` is {"op":"ping"} or {"op":"send"}. Sockets are used again.
     // Returns the socket on which the answer will come, or nothing if the request could not be sent.
-    std::optional<io::ControlClient> begin(const std::string& request);
-    void give_back(io::ControlClient socket) { idle_.push_back(std::move(socket)); }
+    std::optional<host::ControlClient> begin(const std::string& request);
+    void give_back(host::ControlClient socket) { idle_.push_back(std::move(socket)); }
 
     // A fault that lasts until end_faults(), or until this process ends.
     base::Status begin_fault(const std::string& request);
@@ -43,18 +43,18 @@ public:
 
 private:
     // Opens `socket` unless it is open.
-    base::Status connect(std::optional<io::ControlClient>& socket);
+    base::Status connect(std::optional<host::ControlClient>& socket);
     base::Result<boost::json::object> ask(std::string_view request);
     void listen();
 
     std::string data_dir_;
-    std::optional<io::ControlClient> asking_;
-    std::optional<io::ControlClient> listening_;
+    std::optional<host::ControlClient> asking_;
+    std::optional<host::ControlClient> listening_;
     std::vector<std::string> buried_;
     std::optional<chaos::View> view_;  // Absent: something has changed.
     base::TimePoint viewed_;
-    std::vector<io::ControlClient> idle_;
-    std::optional<io::ControlClient> holding_;  // The node ends its faults when this is closed.
+    std::vector<host::ControlClient> idle_;
+    std::optional<host::ControlClient> holding_;  // The node ends its faults when this is closed.
 };
 
 }  // namespace grapevine::apps

@@ -57,7 +57,7 @@ std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
     std::vector<Process> out;
     const auto reply = apps::ask(connect_supervisor(parsed_), R"({"op":"list"})");
     if (!reply) {  // The supervisor is busy or gone. Use the last known state of the processes that still exist.
-        const auto is_there = [](const Process& one) { return io::is_held_by(one.data_dir, one.pid); };
+        const auto is_there = [](const Process& one) { return host::is_held_by(one.data_dir, one.pid); };
         std::ranges::copy_if(processes_, std::back_inserter(out), is_there);
         return out;
     }
@@ -79,9 +79,9 @@ std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
 
 std::vector<ProcessCluster::Process> ProcessCluster::registered() {
     std::vector<Process> out;
-    const auto registry = io::Registry<io::NodeRecord>::open();
+    const auto registry = host::Registry<host::NodeRecord>::open();
     if (!registry) return out;
-    for (const io::NodeRecord& record : registry->list())
+    for (const host::NodeRecord& record : registry->list())
         out.push_back({{record.name, record.mesh, record.type, true, true},
                        record.id,
                        record.data_dir,
@@ -155,7 +155,7 @@ std::vector<std::string> ProcessCluster::relays() {
 
 // Within a mesh, probes with a ping, which also reports the clock offset. Across meshes, sends a message.
 std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair> pairs) {
-    std::vector<std::optional<io::ControlClient>> open;  // By pair, until it has its answer.
+    std::vector<std::optional<host::ControlClient>> open;  // By pair, until it has its answer.
     for (const auto& [from, to] : pairs) {
         const Process *one = find(from), *other = find(to);
         NodeLine* line = one == nullptr || other == nullptr ? nullptr : line_to(from);
@@ -233,8 +233,8 @@ base::Status ProcessCluster::release() {
 
 // An idle node would not notice a full disk. Backdating its registry entry makes it rewrite the entry soon.
 void ProcessCluster::age_entries(const std::vector<std::string>& nodes) const {
-    const auto dir = io::registry_dir();
-    const auto long_ago = std::filesystem::file_time_type::clock::now() - 2 * io::kRecordAgeMax;
+    const auto dir = host::registry_dir();
+    const auto long_ago = std::filesystem::file_time_type::clock::now() - 2 * host::kRecordAgeMax;
     std::error_code ignored;
     for (const std::string& node : nodes)
         if (const Process* process = find(node); dir && process != nullptr)

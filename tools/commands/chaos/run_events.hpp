@@ -36,7 +36,7 @@ private:
     bool prints_;
     ExperimentKind kind_;
     std::string command_;
-    std::optional<io::ControlClient> supervisor_;
+    std::optional<host::ControlClient> supervisor_;
     std::size_t unanswered_ = 0;
 };
 

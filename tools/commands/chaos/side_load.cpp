@@ -63,7 +63,7 @@ void SideLoad::send(const Sender& sender, std::uint64_t rate) {
                                                                            {"deadline_ms", kDeadline / 1ms},
                                                                            {"report_ms", 0}});
     for (std::size_t turn = 0; !is_over_; ++turn) {
-        auto node = io::ControlClient::connect(sender.data_dirs[turn % sender.data_dirs.size()], 500ms);
+        auto node = host::ControlClient::connect(sender.data_dirs[turn % sender.data_dirs.size()], 500ms);
         if (!node || !node->send(request, 500ms)) {
             std::unique_lock lock(mutex_);
             over_.wait_for(lock, kPause, [this] { return is_over_.load(); });

@@ -41,7 +41,7 @@ base::Result<AlertHookOptions> alert_options(const cli::Parsed& parsed) {
     if (parsed.has("--alert-command") && options.command.empty())
         return base::invalid("--alert-command: must not be empty");
     if (parsed.has("--alert-url")) {
-        if (const auto url = io::parse_otel_url(options.url); !url)
+        if (const auto url = host::parse_otel_url(options.url); !url)
             return base::invalid("--alert-url: " + url.error().message);
     }
     return options;
@@ -124,7 +124,7 @@ private:
 
 class AlertHook::Url final : public Line {
 public:
-    Url(io::Runtime& runtime, const AlertHookOptions& options, const io::OtelUrl& url)
+    Url(io::Runtime& runtime, const AlertHookOptions& options, const host::OtelUrl& url)
         : Line(runtime, "--alert-url", kTriesMax, options.try_again),
           time_max_(options.time_max),
           path_(url.path),
@@ -132,13 +132,13 @@ public:
 
 private:
     void send(const Item& item, Done done) override {
-        io::HttpRequest request;
+        host::HttpRequest request;
         request.method = "POST";
         request.path = path_;
         request.headers = {{"Content-Type", "application/json"}};
         request.body = item.json;  // The item stays at the front of the queue until `done`.
         request.timeout = time_max_;
-        client_.request(std::move(request), [done = std::move(done)](const io::HttpResult& result) {
+        client_.request(std::move(request), [done = std::move(done)](const host::HttpResult& result) {
             const bool good = result && result->status / 100 == 2;
             done(good     ? ""
                  : result ? "answered with status " + std::to_string(result->status)
@@ -148,12 +148,12 @@ private:
 
     base::Duration time_max_;
     std::string path_;
-    io::HttpClient client_;
+    host::HttpClient client_;
 };
 
 AlertHook::AlertHook(io::Runtime& runtime, const AlertHookOptions& options) {
     if (!options.command.empty()) lines_.push_back(std::make_unique<Command>(runtime, options));
-    if (const auto url = io::parse_otel_url(options.url); !options.url.empty() && url)
+    if (const auto url = host::parse_otel_url(options.url); !options.url.empty() && url)
         lines_.push_back(std::make_unique<Url>(runtime, options, *url));
 }
 

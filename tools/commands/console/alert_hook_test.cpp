@@ -77,8 +77,8 @@ TEST_F(AlertHookTest, AtMostSoManyWait) {
 
 TEST_F(AlertHookTest, AUrlGetsItAndIsTriedAgain) {
     int refusals = 2;
-    io::TestHttpServer server(runtime, [&](const io::ServedRequest&) {
-        return io::ServedAnswer{io::http_answer(refusals-- > 0 ? 503 : 204)};
+    host::TestHttpServer server(runtime, [&](const host::ServedRequest&) {
+        return host::ServedAnswer{host::http_answer(refusals-- > 0 ? 503 : 204)};
     });
     AlertHookOptions options;
     options.url = "http://127.0.0.1:" + std::to_string(server.port()) + "/hook?key=1";
@@ -97,7 +97,7 @@ TEST_F(AlertHookTest, AUrlGetsItAndIsTriedAgain) {
 }
 
 TEST_F(AlertHookTest, AUrlThatNobodyAnswersIsGivenUp) {
-    AlertHookOptions options{"echo told >> " + path, "http://127.0.0.1:" + std::to_string(io::closed_port())};
+    AlertHookOptions options{"echo told >> " + path, "http://127.0.0.1:" + std::to_string(host::closed_port())};
     options.try_again = 1ms;
     AlertHook hook(runtime, options);
     hook.tell(notice("x"));

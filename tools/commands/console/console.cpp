@@ -76,7 +76,7 @@ base::Status read_admission(const cli::Parsed& parsed, NodeOptions& node) {
         node.authority = authority->hex();
     }
     for (const std::string& file : parsed.list("--ticket")) {
-        const auto ticket = io::read_ticket_file(file);
+        const auto ticket = host::read_ticket_file(file);
         if (!ticket) return base::fail(ticket.error().code, "--ticket: " + ticket.error().message);
         node.tickets.push_back(wire::admission_text(*ticket));
     }
@@ -100,7 +100,7 @@ base::Result<std::optional<NodeOptions>> node_of(const cli::Parsed& parsed, cons
     return std::optional(std::move(node));
 }
 
-base::Result<io::TlsIdentity> identity_of(const cli::Parsed& parsed, const base::SocketAddr& listen) {
+base::Result<host::TlsIdentity> identity_of(const cli::Parsed& parsed, const base::SocketAddr& listen) {
     const bool both = parsed.has("--tls-cert") && parsed.has("--tls-key");
     if (!both && (parsed.has("--tls-cert") || parsed.has("--tls-key")))
         return base::invalid(parsed.has("--tls-cert") ? "--tls-cert: needs --tls-key" : "--tls-key: needs --tls-cert");
@@ -108,8 +108,8 @@ base::Result<io::TlsIdentity> identity_of(const cli::Parsed& parsed, const base:
         return base::invalid("--listen: '" + listen.text() +
                              "' is not loopback: another address needs TLS, by --tls-cert and --tls-key");
     }
-    return both ? io::load_tls_identity(parsed.text("--tls-cert"), parsed.text("--tls-key"))
-                : base::Result<io::TlsIdentity>(nullptr);
+    return both ? host::load_tls_identity(parsed.text("--tls-cert"), parsed.text("--tls-key"))
+                : base::Result<host::TlsIdentity>(nullptr);
 }
 
 bool is_plain_host(std::string_view text) {

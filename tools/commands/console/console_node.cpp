@@ -24,9 +24,9 @@ bool is_below(const std::filesystem::path& path, const std::filesystem::path& di
 // Returns local nodes of the mesh as seeds.
 std::vector<std::string> seeds_here(const std::string& mesh, const std::filesystem::path& run_dir) {
     std::vector<std::string> seeds;
-    const auto registry = io::registry_dir();
+    const auto registry = host::registry_dir();
     if (!registry) return seeds;
-    for (const io::NodeRecord& record : io::NodeRegistry(*registry).list()) {
+    for (const host::NodeRecord& record : host::NodeRegistry(*registry).list()) {
         if (record.mesh == mesh && record.type != kObserverType && is_below(record.data_dir, run_dir) &&
             seeds.size() < ConsoleNode::kSeedsMax) {
             seeds.push_back(record.ticket);

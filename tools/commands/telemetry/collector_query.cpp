@@ -25,13 +25,13 @@ struct Where {
     bool named = false;  // By the user, or by a collector that runs.
 };
 
-base::Result<io::HttpServer> parse_url(std::string_view url) {
-    const auto parsed = io::parse_otel_url(url);
+base::Result<host::HttpServer> parse_url(std::string_view url) {
+    const auto parsed = host::parse_otel_url(url);
     const bool plain = (url.starts_with("http://") || url.starts_with("https://")) &&
                        url.find_first_of(" \t\r\n#") == std::string_view::npos;
     if (!parsed || !plain || parsed->has_path || parsed->host.find_first_of("[]") != std::string::npos)
         return base::invalid("collector '" + base::printable(url) + "': is not a URL like " + std::string(kDefaultUrl));
-    return io::HttpServer{parsed->https, parsed->host, parsed->port, {}};
+    return host::HttpServer{parsed->https, parsed->host, parsed->port, {}};
 }
 
 Where choose(const cli::Parsed& parsed) {
@@ -47,16 +47,16 @@ Where choose(const cli::Parsed& parsed) {
     return running.empty() ? Where{std::string(kDefaultUrl), false} : Where{running.front().url, true};
 }
 
-base::Error error_of(const io::HttpError& error, const Where& where) {
-    if (error.failure == io::HttpFailure::timeout) return {base::ErrorCode::busy, "collector: " + error.message};
-    if (error.failure != io::HttpFailure::connect && error.failure != io::HttpFailure::resolve)
+base::Error error_of(const host::HttpError& error, const Where& where) {
+    if (error.failure == host::HttpFailure::timeout) return {base::ErrorCode::busy, "collector: " + error.message};
+    if (error.failure != host::HttpFailure::connect && error.failure != host::HttpFailure::resolve)
         return {base::ErrorCode::failed, "collector: " + error.message};
     return {base::ErrorCode::not_found, where.named
                                             ? "collector: " + error.message
                                             : "no collector runs on this machine; try: grapevine telemetry collect"};
 }
 
-base::Result<Reply> reply_of(const io::HttpAnswer& answer, const std::string& url) {
+base::Result<Reply> reply_of(const host::HttpAnswer& answer, const std::string& url) {
     boost::json::error_code error;
     boost::json::value value = boost::json::parse(answer.body, error);
     if (error || !value.is_object())
@@ -96,13 +96,13 @@ base::Result<Reply> ask_collector(const cli::Parsed& parsed, const std::string& 
     const auto server = parse_url(where.url);
     if (!server) return tl::unexpected(server.error());
     io::Runtime runtime;
-    io::HttpClient client(runtime, *server);
-    io::HttpRequest request;
+    host::HttpClient client(runtime, *server);
+    host::HttpRequest request;
     request.path = target;
     request.timeout = *timeout;
     request.answer_bytes_max = kAnswerBytesMax;
-    std::optional<io::HttpResult> result;
-    client.request(request, [&](io::HttpResult came) {
+    std::optional<host::HttpResult> result;
+    client.request(request, [&](host::HttpResult came) {
         result = std::move(came);
         runtime.stop();
     });

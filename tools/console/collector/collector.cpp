@@ -66,7 +66,7 @@ json::object to_json(const StoreCounters& counters) {
 // Members are declared in dependency order.
 class RunningCollector final : public Collector {
 public:
-    RunningCollector(io::Runtime& runtime, const CollectorConfig& config, io::DataDir lock,
+    RunningCollector(io::Runtime& runtime, const CollectorConfig& config, host::DataDir lock,
                      std::unique_ptr<Store> store, CollectorRegistry registry)
         : runtime_(runtime),
           config_(config),
@@ -132,7 +132,7 @@ private:
 
     io::Runtime& runtime_;
     CollectorConfig config_;
-    io::DataDir lock_;
+    host::DataDir lock_;
     CollectorRegistry registry_;
     std::unique_ptr<Store> store_;
     Queries queries_;
@@ -154,9 +154,9 @@ base::Result<std::unique_ptr<Collector>> Collector::start(io::Runtime& runtime, 
 }
 
 base::Result<std::unique_ptr<Collector>> Collector::open(io::Runtime& runtime, const CollectorConfig& config) {
-    auto lock = io::DataDir::open(config.directory, telemetry::Kind::descriptor);
+    auto lock = host::DataDir::open(config.directory, telemetry::Kind::descriptor);
     if (!lock) {
-        const auto holder = io::data_dir_holder(config.directory);
+        const auto holder = host::data_dir_holder(config.directory);
         return lock.error().code != base::ErrorCode::busy || !holder
                    ? tl::unexpected(lock.error())
                    : base::fail(base::ErrorCode::busy,

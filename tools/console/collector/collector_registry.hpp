@@ -19,13 +19,13 @@ struct CollectorRecord {
 
     static constexpr std::string_view kSubject = "collector record";
     static constexpr std::string_view kFolder = "collectors";
-    io::RecordMembers members() {
+    host::RecordMembers members() {
         return {{"url", &url}, {"store", &store}, {"pid", &pid}, {"started_unix_ms", &started_unix_ms, false}};
     }
     [[nodiscard]] std::string file_name() const { return std::to_string(pid); }
     [[nodiscard]] const std::string& locked() const { return store; }
     [[nodiscard]] bool is_before(const CollectorRecord& other) const { return started_unix_ms > other.started_unix_ms; }
 };
-using CollectorRegistry = io::Registry<CollectorRecord>;
+using CollectorRegistry = host::Registry<CollectorRecord>;
 
 }  // namespace grapevine::console

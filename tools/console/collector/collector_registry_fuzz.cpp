@@ -29,7 +29,7 @@ public:
     Place() : registry_(dir_.path() / "collectors") {
         GRAPEVINE_ASSERT(io::make_private_dir("registry", registry_).has_value(), "a registry");
         GRAPEVINE_ASSERT(::chdir(dir_.path().c_str()) == 0, "a working directory");
-        auto store = io::DataDir::open("store");
+        auto store = host::DataDir::open("store");
         GRAPEVINE_ASSERT(store.has_value(), "a store");
         store_.emplace(std::move(*store));
     }
@@ -39,7 +39,7 @@ public:
     void check(std::string_view text) {
         const auto path = registry_ / "1.json";
         GRAPEVINE_ASSERT(io::write_file_atomically("file", path, text, 0600, io::Durability::process).has_value(), "");
-        const auto record = io::decode_record<console::CollectorRecord>(text);
+        const auto record = host::decode_record<console::CollectorRecord>(text);
         const auto listed = console::CollectorRegistry(registry_).list();
         GRAPEVINE_ASSERT(listed.size() <= 1, "one file, one collector");
         if (!listed.empty()) {
@@ -55,20 +55,20 @@ public:
 private:
     io::TempDir dir_;
     std::filesystem::path registry_;
-    std::optional<io::DataDir> store_;
+    std::optional<host::DataDir> store_;
 };
 
 void check_record(std::string_view text) {
-    const auto record = io::decode_record<console::CollectorRecord>(text);
+    const auto record = host::decode_record<console::CollectorRecord>(text);
     if (!record) {
         const std::string& why = record.error().message;
         GRAPEVINE_ASSERT(why.starts_with("collector record: ") && why.find('\n') == std::string::npos, "one line");
         return;
     }
-    GRAPEVINE_ASSERT(text.size() <= io::kRecordBytesMax && record->pid >= 0, "limits are kept");
-    const std::string encoded = io::encode_record(*record);
-    const auto again = io::decode_record<console::CollectorRecord>(encoded);
-    GRAPEVINE_ASSERT(encoded.size() > io::kRecordBytesMax || (again && *again == *record),
+    GRAPEVINE_ASSERT(text.size() <= host::kRecordBytesMax && record->pid >= 0, "limits are kept");
+    const std::string encoded = host::encode_record(*record);
+    const auto again = host::decode_record<console::CollectorRecord>(encoded);
+    GRAPEVINE_ASSERT(encoded.size() > host::kRecordBytesMax || (again && *again == *record),
                      "a record survives its encoding");
 }
 
@@ -80,7 +80,7 @@ std::string edited(std::string text, std::string_view edits) {
 }
 
 bool leads_out(std::string_view text) {
-    const auto record = io::decode_record<console::CollectorRecord>(text);
+    const auto record = host::decode_record<console::CollectorRecord>(text);
     return record && (record->store.starts_with('/') || record->store.find("..") != std::string::npos);
 }
 
@@ -91,7 +91,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (size == 0) return 0;
     const std::string_view rest = base::as_text({data + 1, size - 1});
     const std::string text =
-        (data[0] & 1U) != 0 ? edited(io::encode_record(Place::running()), rest) : std::string(rest);
+        (data[0] & 1U) != 0 ? edited(host::encode_record(Place::running()), rest) : std::string(rest);
     check_record(text);
     if (!leads_out(text)) place.check(text);
     return 0;

@@ -39,24 +39,24 @@ protected:
         ASSERT_TRUE(started) << started.error().message;
         collector_ = std::move(*started);
         const auto address = base::SocketAddr::parse(collector_->record().url.substr(7));
-        client_ = std::make_unique<io::HttpClient>(runtime_, io::HttpServer{false, "127.0.0.1", address->port, {}});
+        client_ = std::make_unique<host::HttpClient>(runtime_, host::HttpServer{false, "127.0.0.1", address->port, {}});
     }
 
-    io::HttpAnswer ask(io::HttpRequest request) {
-        io::HttpAnswer out;
+    host::HttpAnswer ask(host::HttpRequest request) {
+        host::HttpAnswer out;
         request.timeout = std::chrono::seconds(60);  // A busy machine under a sanitizer is slow, and not wrong.
-        client_->request(std::move(request), [&](io::HttpResult result) {
+        client_->request(std::move(request), [&](host::HttpResult result) {
             EXPECT_TRUE(result) << (result ? "" : result.error().message);
-            out = result ? std::move(*result) : io::HttpAnswer{};
+            out = result ? std::move(*result) : host::HttpAnswer{};
             runtime_.stop();
         });
         runtime_.run();
         return out;
     }
 
-    io::HttpAnswer post(const std::string& path, std::string_view body,
-                        const std::string& type = "application/x-protobuf", bool packed = false) {
-        io::HttpRequest request;
+    host::HttpAnswer post(const std::string& path, std::string_view body,
+                          const std::string& type = "application/x-protobuf", bool packed = false) {
+        host::HttpRequest request;
         request.method = "POST";
         request.path = path;
         request.body = body;
@@ -66,10 +66,10 @@ protected:
     }
 
     json::value get(const std::string& path, unsigned status = 200) {
-        io::HttpRequest request;
+        host::HttpRequest request;
         request.path = path;
         request.answer_bytes_max = 1U << 20U;
-        const io::HttpAnswer answer = ask(std::move(request));
+        const host::HttpAnswer answer = ask(std::move(request));
         EXPECT_EQ(answer.status, status) << path << ": " << answer.body;
         return json::parse(answer.body);
     }
@@ -93,7 +93,7 @@ protected:
     io::Runtime runtime_;
     CollectorConfig config_;
     std::unique_ptr<Collector> collector_;
-    std::unique_ptr<io::HttpClient> client_;
+    std::unique_ptr<host::HttpClient> client_;
 };
 
 TEST_F(CollectorTest, ReceivesAndAnswers) {
@@ -159,7 +159,7 @@ TEST_F(CollectorTest, SaysThatTheStoreIsFull) {
         spans[i].attributes = {{"text", std::string(600, 'x')}};
     }
     const std::string packed = httpd::gzip(otlp::encode_traces(resource(), std::span(spans).first(6000)));
-    const io::HttpAnswer answer = post("/v1/traces", packed, "application/x-protobuf", true);
+    const host::HttpAnswer answer = post("/v1/traces", packed, "application/x-protobuf", true);
     EXPECT_EQ(answer.status, 503U) << answer.body;
     EXPECT_EQ(answer.header("Retry-After"), "10");
     EXPECT_NE(answer.body.find("full"), std::string::npos);

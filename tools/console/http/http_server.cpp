@@ -185,7 +185,7 @@ HttpServer::~HttpServer() {
     impl_->close();
 }
 
-void HttpServer::set_identity(io::TlsIdentity identity) {
+void HttpServer::set_identity(host::TlsIdentity identity) {
     impl_->identity_ = std::move(identity);
 }
 

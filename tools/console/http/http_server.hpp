@@ -60,7 +60,7 @@ struct HttpPolicy {
     // The host name that url() uses instead of the address.
     std::string name{};
     // The TLS identity. Without one, the server speaks plain HTTP.
-    io::TlsIdentity identity{};
+    host::TlsIdentity identity{};
 };
 
 using HttpHandler = std::function<HttpResponse(const HttpRequest&)>;
@@ -105,7 +105,7 @@ public:
     HttpServer& operator=(const HttpServer&) = delete;
 
     // Replaces HttpPolicy::identity for new connections.
-    void set_identity(io::TlsIdentity identity);
+    void set_identity(host::TlsIdentity identity);
     // Sends a deferred response (HttpResponse::later). Does nothing if the connection is closed.
     void reply(HttpExchange exchange, HttpResponse response);
     // Appends to a stream. Returns false if the stream is closed, or is dropped by this call.

@@ -59,7 +59,7 @@ public:
     const HttpLimits limits_;
     const std::vector<HttpRoute> routes_;
     const HttpPolicy policy_;
-    io::TlsIdentity identity_ = policy_.identity;  // For new connections.
+    host::TlsIdentity identity_ = policy_.identity;  // For new connections.
     const io::ConnectionRoom room_{limits_.connections_max};
     std::size_t streams_ = 0;
     Counters counters_;

@@ -20,12 +20,12 @@ constexpr std::string_view kPlainAnswer =
 
 }  // namespace
 
-HttpStream::HttpStream(io::Runtime& runtime, Socket socket, const io::TlsIdentity& identity)
+HttpStream::HttpStream(io::Runtime& runtime, Socket socket, const host::TlsIdentity& identity)
     : runtime_(runtime), socket_(std::move(socket)) {
     error_code ignored;
     socket_.non_blocking(true, ignored);
     if (identity)
-        stream_ = std::make_unique<io::TlsSession>(socket_.native_handle(), identity, io::TlsSide::server);
+        stream_ = std::make_unique<host::TlsSession>(socket_.native_handle(), identity, host::TlsSide::server);
     else
         stream_ = std::make_unique<io::PlainStream>(socket_.native_handle());
 }

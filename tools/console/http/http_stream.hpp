@@ -39,7 +39,7 @@ public:
     using error_code = boost::beast::error_code;
 
     // Uses TLS if an identity is given. The owner must call close() before destruction.
-    HttpStream(io::Runtime& runtime, Socket socket, const io::TlsIdentity& identity);
+    HttpStream(io::Runtime& runtime, Socket socket, const host::TlsIdentity& identity);
     HttpStream(const HttpStream&) = delete;
     HttpStream& operator=(const HttpStream&) = delete;
 

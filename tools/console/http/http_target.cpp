@@ -11,7 +11,7 @@ namespace {
 
 // Percent-decodes `text`, rejecting NUL bytes.
 std::optional<std::string> decoded(std::string_view text) {
-    auto out = io::decode_percent(text);
+    auto out = host::decode_percent(text);
     return out && out->find('\0') == std::string::npos ? std::move(out) : std::nullopt;
 }
 

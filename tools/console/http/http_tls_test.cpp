@@ -33,7 +33,7 @@ public:
         const io::NativeAddr native = io::to_native(address);
         if (::connect(socket_.get(), native.get(), native.length) != 0) return;
         ::fcntl(socket_.get(), F_SETFL, O_NONBLOCK);
-        auto stream = io::open_tls_client(socket_.get(), "127.0.0.1", {authority, {}, {}});
+        auto stream = host::open_tls_client(socket_.get(), "127.0.0.1", {authority, {}, {}});
         EXPECT_TRUE(stream) << stream.error().message;
         stream_ = std::move(*stream);
         greeted_ = finish([this] { return stream_->handshake(); }).state == StreamStep::State::done;
@@ -132,9 +132,9 @@ protected:
             EXPECT_TRUE(server_->push(exchange, std::string(5000, static_cast<char>('a' + i))));
         EXPECT_TRUE(server_->push(exchange, "the end"));
     }
-    static base::Result<io::TlsIdentity> load(const io::TestCertificate& files) {
+    static base::Result<host::TlsIdentity> load(const host::TestCertificate& files) {
         std::filesystem::permissions(files.key_file, std::filesystem::perms::owner_read);
-        return io::load_tls_identity(files.certificate_file, files.key_file);
+        return host::load_tls_identity(files.certificate_file, files.key_file);
     }
     static std::string post(std::string_view body, std::string_view headers = {}) {
         return "POST /echo HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: " + std::to_string(body.size()) + "\r\n" +
@@ -143,8 +143,8 @@ protected:
     [[nodiscard]] TlsClient client() const { return {address_, authority_.file()}; }
 
     io::TempDir folder_;
-    io::TestAuthority authority_{folder_.path(), "authority"};
-    io::TestCertificate own_ = authority_.issue("127.0.0.1");
+    host::TestAuthority authority_{folder_.path(), "authority"};
+    host::TestCertificate own_ = authority_.issue("127.0.0.1");
     io::Runtime runtime_;
     std::unique_ptr<HttpServer> server_;
     base::SocketAddr address_;
@@ -266,12 +266,12 @@ TEST_F(HttpTlsTest, ManyHonestClientsAtOnceAreAllServed) {
 
 TEST_F(HttpTlsTest, AnIdentityThatCannotBeUsedIsNamed) {
     const auto trouble = [](const std::string& certificate, const std::string& key) {
-        const auto loaded = io::load_tls_identity(certificate, key);
+        const auto loaded = host::load_tls_identity(certificate, key);
         return loaded ? std::string("none") : loaded.error().message;
     };
     ASSERT_TRUE(load(own_));
     ASSERT_TRUE(load(authority_.issue("other.example")));
-    const io::TestCertificate other = authority_.issue("other.example");
+    const host::TestCertificate other = authority_.issue("other.example");
     std::filesystem::permissions(other.key_file, std::filesystem::perms::owner_read);
     EXPECT_EQ(trouble(own_.certificate_file, other.key_file),
               "key of the certificate '" + other.key_file + "': is not the key of '" + own_.certificate_file + "'");

@@ -24,7 +24,7 @@ Feed::Feed(io::Runtime& runtime, WorldInput& world, std::function<void()> change
     : runtime_(runtime), world_(world), changed_(std::move(changed)) {}
 
 base::Status Feed::start() {
-    auto directory = io::registry_dir();
+    auto directory = host::registry_dir();
     if (!directory) return tl::unexpected(directory.error());
     registry_ = std::move(*directory);
     auto changes = io::watch_folder("registry", registry_);
@@ -48,8 +48,8 @@ void Feed::scan_soon() {
 
 // Rescans the registry. Nodes that have disappeared are treated as ended.
 void Feed::scan() {
-    std::map<Id, io::NodeRecord> present;
-    for (io::NodeRecord& record : io::NodeRegistry(registry_).list())
+    std::map<Id, host::NodeRecord> present;
+    for (host::NodeRecord& record : host::NodeRegistry(registry_).list())
         if (const auto id = Id::parse(record.id)) present.emplace(*id, std::move(record));
     // A node that answers is running, even if its registry entry was lost to a file cleaner or a full disk.
     for (const auto& [id, node] : nodes_)
@@ -64,7 +64,7 @@ void Feed::scan() {
         meshes.insert(it->second.record.mesh);
         forget_unheard(it->second);
         const Id id = it->first;
-        const bool tidy = !io::has_node_record(it->second.record.data_dir);  // A crash leaves the record behind.
+        const bool tidy = !host::has_node_record(it->second.record.data_dir);  // A crash leaves the record behind.
         it = nodes_.erase(it);
         world_.on_viewer_lost(id, tidy ? WorldInput::Loss::left : WorldInput::Loss::ended, moment());
     }
@@ -97,16 +97,16 @@ void Feed::scan() {
     changed_();
 }
 
-void Feed::follow(const Id& id, io::NodeRecord record) {
+void Feed::follow(const Id& id, host::NodeRecord record) {
     Node& node = nodes_[id];
     const std::filesystem::path directory = record.data_dir;
     node.record = std::move(record);
-    node.follower = std::make_unique<io::NodeFollower>(
+    node.follower = std::make_unique<host::NodeFollower>(
         runtime_, directory,
-        io::NodeFollower::Handlers{[this, id] { on_opened(id); },
-                                   [this, id](const boost::json::object& event) { on_event(id, event); },
-                                   [this, id](Query question, std::string_view line) { on_answer(id, question, line); },
-                                   [this, id](const base::Error& error) { on_lost(id, error); }},
+        host::NodeFollower::Handlers{
+            [this, id] { on_opened(id); }, [this, id](const boost::json::object& event) { on_event(id, event); },
+            [this, id](Query question, std::string_view line) { on_answer(id, question, line); },
+            [this, id](const base::Error& error) { on_lost(id, error); }},
         kRetryMax);
 }
 

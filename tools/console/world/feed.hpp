@@ -64,17 +64,17 @@ public:
 
 private:
     struct Node {
-        io::NodeRecord record;
-        std::unique_ptr<io::NodeFollower> follower;
+        host::NodeRecord record;
+        std::unique_ptr<host::NodeFollower> follower;
         std::optional<base::TimePoint> lost_at;  // When the running node stopped answering.
         bool unheard = false;                    // It has been reported as unresponsive.
     };
     using Id = base::EndpointId;
-    using Query = io::NodeFollower::Query;
+    using Query = host::NodeFollower::Query;
 
     void scan_soon();
     void scan();
-    void follow(const Id& id, io::NodeRecord record);
+    void follow(const Id& id, host::NodeRecord record);
     void on_opened(const Id& id);
     void on_event(const Id& id, const boost::json::object& event);
     void on_answer(const Id& id, Query question, std::string_view line);

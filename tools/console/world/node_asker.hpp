@@ -51,7 +51,7 @@ private:
     struct Job {
         std::size_t open = 0;
         boost::json::object answers, errors;
-        std::list<io::ControlStream> asks;
+        std::list<host::ControlStream> asks;
         Done done;
     };
     void finish_one(std::uint64_t id, const std::string& member, const base::Result<std::string>& line);

@@ -27,7 +27,7 @@ std::string_view name(LinkKind kind) {
 bool is_down(const NodeRow& node) {
     if (node.process == ProcessState::wedged || node.process == ProcessState::starting)
         return false;  // Reported as wedged or starting instead.
-    const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !io::ended_in_order(node.ended);
+    const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !host::ended_in_order(node.ended);
     // A requested kill counts as down only once the mesh has detected it, or if only the supervisor knows the node.
     const bool told = node.state != NodeState::left && (!node.end_was_asked || node.state == NodeState::unknown);
     return node.state == NodeState::dead || (killed && told);
