@@ -200,7 +200,7 @@ int run_chaos(const cli::Parsed& parsed, const sim::CommandOptions& options) {
     command.seeds = options.seeds;
     command.output = options.output;
     command.trace = options.trace;
-    if (parsed.has("--control")) command.deed = chaos::Deed::nothing;
+    if (parsed.has("--control")) command.injection = chaos::Injection::nothing;
     if (parsed.has("--primitive")) {
         const auto primitive = chaos::parse_primitive(parsed.text("--primitive"));
         if (!primitive)

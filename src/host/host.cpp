@@ -5,7 +5,7 @@
 
 #include "base/units.hpp"
 #include "host/control/health_view.hpp"
-#include "host/events/event_desk.hpp"
+#include "host/events/event_driver.hpp"
 #include "host/forward_port.hpp"
 #include "net/paths/relay_addrs.hpp"
 #include "platform/files/fd.hpp"
@@ -73,7 +73,7 @@ Host::Host(io::Runtime& runtime, const HostConfig& config, HostListener& listene
       rng_(io::seeded_rng()),
       side_sockets_(runtime, [this](io::UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
       advertise_(config.advertise),
-      events_(std::make_unique<EventDesk>(*this, *share_, config.events_dir)) {
+      events_(std::make_unique<EventDriver>(*this, *share_, config.events_dir)) {
     if (config.stack.mesh) {
         wire::Load budget;
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;

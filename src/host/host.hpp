@@ -49,7 +49,7 @@ class Forwarder;
 
 namespace grapevine::host {
 
-class EventDesk;
+class EventDriver;
 class ForwardPort;
 
 struct HostConfig {
@@ -126,7 +126,7 @@ public:
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
     // Mesh nodes only.
     [[nodiscard]] services::forward::Forwarder& forwarder() const;
-    [[nodiscard]] EventDesk& events() const { return *events_; }  // Mesh nodes only.
+    [[nodiscard]] EventDriver& events() const { return *events_; }  // Mesh nodes only.
     [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
     // The router's port mapping, if any. One is requested when peers see this node behind a NAT.
     [[nodiscard]] const std::optional<PortMapped>& port_mapped() const;
@@ -202,7 +202,7 @@ private:
     std::unique_ptr<NodeRelays> relays_;
     std::unique_ptr<stack::StackView> view_;
     std::unique_ptr<ForwardPort> forwarding_;
-    std::unique_ptr<EventDesk> events_;
+    std::unique_ptr<EventDriver> events_;
     std::deque<stack::Event> early_events_;  // From before the event logs were open.
     PacketFaultCounters fault_counters_;
     std::unique_ptr<FaultyNetwork> faults_;  // Null unless faults are being injected.

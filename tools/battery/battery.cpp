@@ -87,8 +87,8 @@ TestResult run_test(const TestSpec& test, Ground& ground, Ground::State state) {
         result.finding = test.run(ground);
     } else {
         Finding during;
-        const auto done = chaos::work_while_hurt(ground.cluster(), seed_of_faults(test, ground.seed()),
-                                                 kFaultsMeanwhile, [&] { during = test.run(ground); });
+        const auto done = chaos::run_under_faults(ground.cluster(), seed_of_faults(test, ground.seed()),
+                                                  kFaultsMeanwhile, [&] { during = test.run(ground); });
         for (const chaos::Fault& fault : done.faults)
             result.faults.push_back(chaos::to_text(fault));
         result.finding = combined(std::move(during), done);

@@ -60,7 +60,7 @@ inline constexpr std::size_t kFaultsMeanwhile = 3;
 
 struct TestResult {
     const TestSpec* test = nullptr;
-    bool is_hurt = false;               // The test ran under faults.
+    bool is_under_faults = false;       // The test ran under faults.
     std::vector<std::string> faults{};  // The injected faults.
     Finding finding{};
     std::uint64_t started_unix_ms = 0;

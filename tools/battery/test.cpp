@@ -69,7 +69,7 @@ int run_test_ls(const cli::Parsed& parsed) {
 object object_of(const TestResult& result) {
     const bool is_passed = result.finding.outcome == TestOutcome::passed;
     return {{"test", cli::json_text(result.test->name)},
-            {"faults", result.is_hurt},
+            {"faults", result.is_under_faults},
             {"outcome", cli::json_text(name(result.finding.outcome))},
             {"why", cli::json_text(is_passed ? "" : result.finding.text)},
             {"detail", cli::json_text(is_passed ? result.finding.text : "")},

@@ -49,8 +49,8 @@ struct Neighbor {
 struct View {
     std::vector<Member> members;  // Of its own mesh, with itself.
     std::vector<Neighbor> neighbors;
-    std::vector<std::string> issues;  // Codes, as docs/reference/health.md has them.
-    std::vector<std::string> buried;  // Members declared dead since startup, one entry per death.
+    std::vector<std::string> issues;         // Codes, as docs/reference/health.md has them.
+    std::vector<std::string> declared_dead;  // Members declared dead since startup, one entry per death.
 };
 
 // An answer to a small request from one node to another, over the path that messages take.

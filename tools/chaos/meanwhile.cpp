@@ -40,7 +40,8 @@ base::Status apply_all(Cluster& cluster, const std::vector<Fault>& faults) {
 
 }  // namespace
 
-Meanwhile work_while_hurt(Cluster& cluster, std::uint64_t seed, std::size_t faults, const std::function<void()>& work) {
+Meanwhile run_under_faults(Cluster& cluster, std::uint64_t seed, std::size_t faults,
+                           const std::function<void()>& work) {
     Meanwhile done;
     if (std::string wrong = wrong_after(cluster, kRightMax); !wrong.empty()) {
         done.why = "the cluster was unhealthy before any fault: " + wrong;

@@ -29,7 +29,7 @@ struct Meanwhile {
 };
 
 // At most kAtOnceMax faults.
-[[nodiscard]] Meanwhile work_while_hurt(Cluster& cluster, std::uint64_t seed, std::size_t faults,
-                                        const std::function<void()>& work);
+[[nodiscard]] Meanwhile run_under_faults(Cluster& cluster, std::uint64_t seed, std::size_t faults,
+                                         const std::function<void()>& work);
 
 }  // namespace grapevine::chaos

@@ -14,7 +14,7 @@ TEST(Meanwhile, SoManyFaultsAreAtWorkWhileTheWorkIsDone) {
         IdealCluster cluster;
         std::size_t during = 0;
         int reverts = 0;
-        const Meanwhile done = work_while_hurt(cluster, seed, 3, [&] {
+        const Meanwhile done = run_under_faults(cluster, seed, 3, [&] {
             during = cluster.applied.size();
             reverts = cluster.reverts;
         });
@@ -30,7 +30,7 @@ TEST(Meanwhile, SoManyFaultsAreAtWorkWhileTheWorkIsDone) {
 TEST(Meanwhile, TheSeedChoosesTheFaults) {
     const auto faults = [](std::uint64_t seed) {
         IdealCluster cluster;
-        return work_while_hurt(cluster, seed, 3, [] {}).faults;
+        return run_under_faults(cluster, seed, 3, [] {}).faults;
     };
     EXPECT_EQ(faults(7), faults(7));
     EXPECT_NE(faults(7), faults(8));
@@ -38,7 +38,7 @@ TEST(Meanwhile, TheSeedChoosesTheFaults) {
 
 TEST(Meanwhile, WorkThatThrowsLeavesNothingHurt) {
     IdealCluster cluster;
-    EXPECT_THROW((void)work_while_hurt(cluster, 1, 3, [] { throw std::runtime_error("no"); }), std::runtime_error);
+    EXPECT_THROW((void)run_under_faults(cluster, 1, 3, [] { throw std::runtime_error("no"); }), std::runtime_error);
     EXPECT_EQ(cluster.reverts, 1);
 }
 
@@ -46,18 +46,18 @@ TEST(Meanwhile, WhatCannotBeHurtIsSkipped) {
     IdealCluster cluster;
     cluster.refusal = base::Error{base::ErrorCode::denied, "faults are not allowed"};
     bool is_worked = false;
-    const Meanwhile refused = work_while_hurt(cluster, 1, 3, [&] { is_worked = true; });
+    const Meanwhile refused = run_under_faults(cluster, 1, 3, [&] { is_worked = true; });
     EXPECT_EQ(refused.verdict, Verdict::skipped);
     EXPECT_NE(refused.why.find("faults are not allowed"), std::string::npos) << refused.why;
     for (Node& node : cluster.truth)
         node.accepts_faults = false;
-    EXPECT_EQ(work_while_hurt(cluster, 1, 3, [&] { is_worked = true; }).verdict, Verdict::skipped);
+    EXPECT_EQ(run_under_faults(cluster, 1, 3, [&] { is_worked = true; }).verdict, Verdict::skipped);
     EXPECT_FALSE(is_worked);
 }
 
 TEST(Meanwhile, WhatDoesNotHealIsSaid) {
     IdealCluster cluster;
-    const Meanwhile done = work_while_hurt(
+    const Meanwhile done = run_under_faults(
         cluster, 1, 3, [&] { cluster.distort = [](const std::string&, View& view) { view.members.pop_back(); }; });
     EXPECT_EQ(done.verdict, Verdict::not_healed);
     EXPECT_NE(done.why.find("does not list"), std::string::npos) << done.why;

@@ -143,7 +143,7 @@ std::string to_json(const SoakReport& report) {
                             {"at_once", report.plan.at_once}};
     return json::serialize(json::object{{"build", report.build},
                                         {"seed", report.plan.seed},
-                                        {"control", report.deed == Deed::nothing},
+                                        {"control", report.injection == Injection::nothing},
                                         {"lasted_ms", ms(report.lasted)},
                                         {"interrupted", report.is_interrupted},
                                         {"passed", report.passed()},
@@ -165,7 +165,7 @@ base::Result<SoakReport> read_report(std::string_view text) {
     Reader reader;
     SoakReport report;
     if (const json::value* control = in.if_contains("control"); control != nullptr && *control != json::value(false))
-        report.deed = Deed::nothing;
+        report.injection = Injection::nothing;
     report.build = reader.text(in, "build");
     report.plan.seed = reader.number(in, "seed");
     for (const json::value& node : reader.array(in, "nodes", kNodesMax))

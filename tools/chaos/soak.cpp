@@ -15,7 +15,7 @@ public:
     Soak(Cluster& cluster, const PlanOptions& plan, const SoakOptions& options)
         : cluster_(cluster), options_(options), began_(cluster.now()) {
         report_.plan = plan;
-        report_.deed = options.trial.deed;
+        report_.injection = options.trial.injection;
         report_.nodes = cluster.nodes();
         report_.relays = cluster.relays();
         std::sort(report_.nodes.begin(), report_.nodes.end(),
@@ -103,7 +103,7 @@ SoakReport run_soak(Cluster& cluster, const PlanOptions& planned, base::Duration
 }
 
 SoakReport replay(Cluster& cluster, const SoakReport& earlier, SoakOptions options) {
-    options.trial.deed = earlier.deed;
+    options.trial.injection = earlier.injection;
     Soak soak(cluster, earlier.plan, options);
     const auto names = successors(earlier, soak.report());
     for (const StepResult& done : earlier.steps) {

@@ -30,7 +30,7 @@ struct UsageSample {
 struct SoakReport {
     std::string build;  // The program's build, as given by the caller.
     PlanOptions plan;
-    Deed deed = Deed::apply;
+    Injection injection = Injection::apply;
     std::vector<Node> nodes;  // The nodes at the start, sorted by name.
     std::vector<std::string> relays;
     std::vector<StepResult> steps;
@@ -44,7 +44,7 @@ struct SoakReport {
 };
 
 struct SoakOptions {
-    TrialOptions trial{};  // With Deed::nothing the whole soak is a negative control.
+    TrialOptions trial{};  // With Injection::nothing the whole soak is a negative control.
     std::function<void(const StepResult&)> on_step{};
     std::function<bool()> is_cancelled{};  // Asked between two steps.
 };

@@ -97,7 +97,7 @@ TEST(Soak, GoesOnForItsTimeAndPassesWhereAllDoes) {
 TEST(Soak, AsAControlItDoesNothingAndSaysSo) {
     IdealCluster cluster;
     SoakOptions options;
-    options.trial.deed = Deed::nothing;
+    options.trial.injection = Injection::nothing;
     const SoakReport report = run_soak(cluster, options_of(7), 10min, options);
     EXPECT_TRUE(report.passed()) << failures(report);
     EXPECT_TRUE(cluster.applied.empty());
@@ -131,8 +131,8 @@ TEST(Soak, OneFlakeIsTooMany) {
     IdealCluster cluster;
     const base::TimePoint began = cluster.now();
     cluster.distort = [&](const std::string& name, View& view) {
-        if (name == "mesh1.broker.aa0001" && cluster.now() > began + 2min && view.buried.empty())
-            view.buried.emplace_back("mesh1.registry.aa0005");
+        if (name == "mesh1.broker.aa0001" && cluster.now() > began + 2min && view.declared_dead.empty())
+            view.declared_dead.emplace_back("mesh1.registry.aa0005");
     };
     PlanOptions options;
     options.primitives = {Primitive::slow_link};

@@ -52,11 +52,11 @@ public:
             return end(Verdict::skipped, "nodes compare clocks only while they record traces, as with a console");
         if (detectors_.empty()) return end(Verdict::skipped, "no node could observe this fault");
         Revert revert(cluster_);
-        if (options_.deed == Deed::apply)
+        if (options_.injection == Injection::apply)
             for (const Fault& fault : faults_)
                 if (const auto status = cluster_.apply(fault); !status)
                     return end(Verdict::skipped, status.error().message);
-        observer_.on_applied(faults_, options_.deed);
+        observer_.on_applied(faults_, options_.injection);
         watch();
         heal(revert);
         return std::move(result_);
@@ -108,7 +108,7 @@ private:
     TrialObserver nobody_;
     TrialObserver& observer_;
     std::vector<Node> nodes_;  // The nodes before the fault.
-    std::map<std::string, std::multiset<std::string>> buried_before_;
+    std::map<std::string, std::multiset<std::string>> declared_dead_before_;
     std::vector<Watched> detectors_;
     std::vector<std::string> nearby_;
     base::TimePoint began_{};
@@ -146,7 +146,7 @@ bool Trial::is_silent(const std::string& node, const Fault* but) const {
 }
 
 bool Trial::may_be_lost(const std::string& observer, const std::string& subject) const {
-    if (options_.deed == Deed::nothing) return false;
+    if (options_.injection == Injection::nothing) return false;
     return std::any_of(faults_.begin(), faults_.end(),
                        [&](const Fault& fault) { return may_lose(fault, observer, subject); });
 }
@@ -154,7 +154,7 @@ bool Trial::may_be_lost(const std::string& observer, const std::string& subject)
 void Trial::prepare() {
     const Views views = ask_all(cluster_, nodes_);
     for (const auto& [name, view] : views)
-        buried_before_[name] = {view.buried.begin(), view.buried.end()};
+        declared_dead_before_[name] = {view.declared_dead.begin(), view.declared_dead.end()};
     std::vector<Check> asked;
     std::vector<Primitive> about;
     for (const Fault& fault : faults_)
@@ -201,8 +201,9 @@ std::string Trial::false_loss(const Views& views, const std::vector<Node>& nodes
         for (const Node& node : nodes) {
             if (!node.is_running || !meshes.contains(node.name) || node.mesh != meshes[observer]) continue;
             if (may_be_lost(observer, node.name)) continue;
-            const auto times = static_cast<std::size_t>(std::count(view.buried.begin(), view.buried.end(), node.name));
-            if (times > buried_before_[observer].count(node.name))
+            const auto times =
+                static_cast<std::size_t>(std::count(view.declared_dead.begin(), view.declared_dead.end(), node.name));
+            if (times > declared_dead_before_[observer].count(node.name))
                 return observer + " declared " + node.name + " dead, which runs";
             if (!listed.contains(node.name)) return observer + " does not list " + node.name + ", which runs";
         }
@@ -213,7 +214,7 @@ std::string Trial::false_loss(const Views& views, const std::vector<Node>& nodes
 void Trial::look() {
     Views views;
     for (const Node& node : nodes_)
-        if (node.is_running && (options_.deed == Deed::nothing || !is_silent(node.name)))
+        if (node.is_running && (options_.injection == Injection::nothing || !is_silent(node.name)))
             if (auto view = cluster_.ask(node.name)) views.emplace(node.name, std::move(*view));
     check_losses(views);
     std::vector<Pair> pairs;
@@ -261,7 +262,7 @@ void Trial::watch() {
     const auto has_time = [&](const Watched& one) { return cluster_.now() - began_ <= limit_of(one); };
     const auto is_over = [&] {
         return is_judged_ || is_cancelled() || std::ranges::none_of(detectors_, has_time) ||
-               (options_.deed == Deed::apply &&
+               (options_.injection == Injection::apply &&
                 std::all_of(detectors_.begin(), detectors_.end(), [](const Watched& one) { return one.after; }));
     };
     do {
@@ -272,11 +273,11 @@ void Trial::watch() {
     for (const Watched& watched : detectors_) {
         const Check& check = watched.detector.check();
         result_.notices.push_back(notice_of(watched));
-        if (options_.deed == Deed::nothing && watched.after)
+        if (options_.injection == Injection::nothing && watched.after)
             judge(Verdict::noticed_falsely,
                   check.observer + " detected a fault at " + check.subject + ", but none was injected");
     }
-    const std::string names = options_.deed == Deed::apply ? late() : "";
+    const std::string names = options_.injection == Injection::apply ? late() : "";
     if (names.empty()) return;
     const auto is_excused = [](const Watched& one) {
         return is_in_time(one) || (one.was_overloaded && spec(one.primitive).evidence == Evidence::gone);

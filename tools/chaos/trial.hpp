@@ -30,7 +30,7 @@ enum class Verdict : std::uint8_t { passed, not_noticed, noticed_falsely, not_he
     return verdict != Verdict::passed && verdict != Verdict::skipped && verdict != Verdict::inconclusive;
 }
 
-enum class Deed : std::uint8_t { apply, nothing };
+enum class Injection : std::uint8_t { apply, nothing };
 
 struct Notice {
     std::string observer;
@@ -54,8 +54,8 @@ struct TrialResult {
 class TrialObserver {
 public:
     virtual ~TrialObserver() = default;
-    // All faults are now active, except with Deed::nothing, which injects none.
-    virtual void on_applied(std::span<const Fault> /*faults*/, Deed /*deed*/) {}
+    // All faults are now active, except with Injection::nothing, which injects none.
+    virtual void on_applied(std::span<const Fault> /*faults*/, Injection /*injection*/) {}
     // `notice.after` is present.
     virtual void on_noticed(const Notice& /*notice*/) {}
     virtual void on_reverted() {}
@@ -63,7 +63,7 @@ public:
 };
 
 struct TrialOptions {
-    Deed deed = Deed::apply;
+    Injection injection = Injection::apply;
     base::Duration look_every = std::chrono::milliseconds(100);  // The polling interval.
     TrialObserver* observer = nullptr;                           // Outlives the trial.
     std::function<bool()> is_cancelled{};                        // Called before each poll.

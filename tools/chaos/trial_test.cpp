@@ -20,8 +20,8 @@ Fault some(Cluster& cluster, Primitive primitive) {
     return fault;
 }
 
-TrialResult attempt(Cluster& cluster, const Fault& fault, Deed deed = Deed::apply) {
-    return run_trial(cluster, std::span(&fault, 1), {deed, 100ms});
+TrialResult attempt(Cluster& cluster, const Fault& fault, Injection injection = Injection::apply) {
+    return run_trial(cluster, std::span(&fault, 1), {injection, 100ms});
 }
 
 class EachPrimitive : public ::testing::TestWithParam<PrimitiveSpec> {
@@ -45,7 +45,7 @@ TEST_P(EachPrimitive, IsNoticedByAllWhoMustAndHeals) {
 
 TEST_P(EachPrimitive, NobodyNoticesWhereNothingWasDone) {
     const base::TimePoint began = cluster.now();
-    const TrialResult result = attempt(cluster, fault, Deed::nothing);
+    const TrialResult result = attempt(cluster, fault, Injection::nothing);
     EXPECT_EQ(result.verdict, Verdict::passed) << result.why;
     EXPECT_TRUE(cluster.applied.empty());
     EXPECT_FALSE(result.notices.empty());
@@ -85,13 +85,13 @@ TEST(Trial, WhoDeclaresSomebodyElseDeadFailsIt) {
     const base::TimePoint began = cluster.now();
     cluster.distort = [&](const std::string& name, View& view) {
         if (name == "mesh1.gateway.aa0004" && cluster.now() > began + 1s)
-            view.buried.emplace_back("mesh1.broker.aa0002");
+            view.declared_dead.emplace_back("mesh1.broker.aa0002");
     };
     const TrialResult result = attempt(cluster, fault);
     EXPECT_EQ(result.verdict, Verdict::noticed_falsely);
     EXPECT_EQ(result.why, "mesh1.gateway.aa0004 declared mesh1.broker.aa0002 dead, which runs");
     EXPECT_EQ(cluster.reverts, 1);
-    EXPECT_EQ(attempt(cluster, fault, Deed::nothing).verdict, Verdict::passed) << "what was before is no news";
+    EXPECT_EQ(attempt(cluster, fault, Injection::nothing).verdict, Verdict::passed) << "what was before is no news";
 }
 
 TEST(Trial, WhoLosesSomebodyElseForAMomentFailsIt) {
@@ -191,7 +191,9 @@ TEST(Trial, FailsIfABystanderWasStartedAgainMeanwhile) {
 
 // What an observer heard, a word each.
 struct Heard final : TrialObserver {
-    void on_applied(std::span<const Fault> faults, Deed) override { words.push_back("applied " + to_text(faults[0])); }
+    void on_applied(std::span<const Fault> faults, Injection) override {
+        words.push_back("applied " + to_text(faults[0]));
+    }
     void on_noticed(const Notice& notice) override { words.push_back(notice.observer); }
     void on_reverted() override { words.emplace_back("reverted"); }
     void on_healed(base::Duration after) override { words.emplace_back(after >= kHealTime ? "healed" : "too early"); }

@@ -27,7 +27,7 @@ void add(fabric::Counters& sum, const fabric::Counters& other) {
         sum.said[i] += other.said[i];
     sum.accepted += other.accepted;
     sum.sequence_jumps += other.sequence_jumps;
-    sum.fellows_heard += other.fellows_heard;
+    sum.siblings_heard += other.siblings_heard;
     sum.appeared += other.appeared;
     sum.gone_stale += other.gone_stale;
     sum.gone_displaced += other.gone_displaced;

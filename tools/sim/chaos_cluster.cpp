@@ -89,7 +89,7 @@ void ChaosCluster::add_nodes(const ChaosClusterConfig& config) {
 
 void ChaosCluster::start(std::size_t node) {
     if (world_.power(node) != Power::off) return;
-    members_[node].buried.clear();
+    members_[node].declared_dead.clear();
     members_[node].board = std::make_unique<telemetry::HealthBoard>();
     members_[node].health = std::make_unique<stack::MeshHealth>();
     world_.start(node);
@@ -101,7 +101,7 @@ void ChaosCluster::hear(std::size_t node, const stack::Event& event) {
     if (const auto* change = std::get_if<stack::DirectoryChanged>(&event)) {
         const bool is_dead = change->change == stack::EntryChange::died || change->change == stack::EntryChange::stale;
         const auto subject = is_dead ? world_.find(change->id) : std::nullopt;
-        if (subject) members_[node].buried.push_back(members_[*subject].name);
+        if (subject) members_[node].declared_dead.push_back(members_[*subject].name);
     }
     if (const auto* handle = stack::report_in<delivery::Handle>(event)) unanswered_.emplace_back(node, handle->handle);
     const auto* end = stack::report_in<delivery::Finished>(event);
@@ -182,7 +182,7 @@ std::optional<chaos::View> ChaosCluster::ask(const std::string& name) {
     Member& member = members_[*node];
     const stack::Stack& stack = world_.stack(*node);
     chaos::View view;
-    view.buried = member.buried;
+    view.declared_dead = member.declared_dead;
     for (const auto& row : world_.directory(*node)) {
         const auto other = world_.find(row.id);
         chaos::Member known{

@@ -57,7 +57,7 @@ public:
 private:
     struct Member {
         std::string name;
-        std::vector<std::string> buried;
+        std::vector<std::string> declared_dead;
         std::unique_ptr<telemetry::HealthBoard> board;
         std::unique_ptr<stack::MeshHealth> health;
     };

@@ -58,7 +58,7 @@ std::string percentile(std::vector<base::Duration>& times, std::size_t percent) 
 
 std::string chaos_replay(const ChaosCommand& command, std::uint64_t seed, chaos::Primitive primitive) {
     return "grapevine lab sim chaos --seed " + std::to_string(seed) + " --primitive " +
-           std::string(spec(primitive).name) + (command.deed == chaos::Deed::nothing ? " --control" : "");
+           std::string(spec(primitive).name) + (command.injection == chaos::Injection::nothing ? " --control" : "");
 }
 
 void print_failed(const ChaosCommand& command, std::uint64_t seed, const ChaosRun& run, std::ostream& out) {
@@ -114,13 +114,13 @@ chaos::Fault choose_fault(chaos::Cluster& cluster, std::uint64_t seed, chaos::Pr
     return chaos::Plan(std::move(options), cluster.nodes(), cluster.relays()).complete(chaos::usual(primitive));
 }
 
-ChaosRun run_chaos(std::uint64_t seed, chaos::Primitive primitive, chaos::Deed deed,
+ChaosRun run_chaos(std::uint64_t seed, chaos::Primitive primitive, chaos::Injection injection,
                    const std::function<void(const std::string&)>& trace) {
     ChaosCluster cluster(chaos_cluster_config(seed, primitive));
     if (trace) cluster.world().on_trace(trace);
     ChaosRun run;
     run.fault = choose_fault(cluster, seed, primitive);
-    run.result = run_trial(cluster, std::span(&run.fault, 1), {deed});
+    run.result = run_trial(cluster, std::span(&run.fault, 1), {injection});
     run.trace_hash = cluster.world().trace_hash();
     cluster.world().stop_all();
     run.faults = cluster.faults();
@@ -141,7 +141,7 @@ int run_chaos_command(const ChaosCommand& command, std::ostream& out) {
         if (command.primitive && *command.primitive != rules.primitive) continue;
         ChaosRow row;
         for (std::uint64_t seed = command.seeds.first;; ++seed) {
-            const ChaosRun run = run_chaos(seed, rules.primitive, command.deed, std::exchange(trace, {}));
+            const ChaosRun run = run_chaos(seed, rules.primitive, command.injection, std::exchange(trace, {}));
             row.add(run);
             if (run.failed()) print_failed(command, seed, run, out);
             if (seed == command.seeds.last) break;

@@ -32,13 +32,13 @@ ChaosClusterConfig chaos_cluster_config(std::uint64_t seed, chaos::Primitive pri
 chaos::Fault choose_fault(chaos::Cluster& cluster, std::uint64_t seed, chaos::Primitive primitive);
 
 // One trial on a new cluster.
-ChaosRun run_chaos(std::uint64_t seed, chaos::Primitive primitive, chaos::Deed deed,
+ChaosRun run_chaos(std::uint64_t seed, chaos::Primitive primitive, chaos::Injection injection,
                    const std::function<void(const std::string&)>& trace = {});
 
 struct ChaosCommand {
     SeedRange seeds;
-    std::optional<chaos::Primitive> primitive;  // Absent: all.
-    chaos::Deed deed = chaos::Deed::apply;      // nothing: the negative control.
+    std::optional<chaos::Primitive> primitive;             // Absent: all.
+    chaos::Injection injection = chaos::Injection::apply;  // nothing: the negative control.
     Output output = Output::text;
     std::optional<std::string> trace;  // A file for the event log of the first run.
 };

@@ -14,7 +14,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using chaos::Broken;
-using chaos::Deed;
+using chaos::Injection;
 using chaos::Primitive;
 using chaos::Verdict;
 
@@ -38,7 +38,7 @@ protected:
 
 TEST_P(ChaosOf, IsNoticedByTheSurvivorsAndHeals) {
     for (std::uint64_t seed = 1; seed <= 2; ++seed) {
-        const ChaosRun run = run_chaos(seed, GetParam(), Deed::apply);
+        const ChaosRun run = run_chaos(seed, GetParam(), Injection::apply);
         EXPECT_EQ(run.result.verdict, Verdict::passed)
             << "grapevine lab sim chaos --seed " << seed << " --primitive " << spec(GetParam()).name << "\n"
             << to_text(run.fault) << ": " << run.result.why;
@@ -49,7 +49,7 @@ TEST_P(ChaosOf, IsNoticedByTheSurvivorsAndHeals) {
 }
 
 TEST_P(ChaosOf, IsNotNoticedWhereNothingWasDone) {
-    const ChaosRun run = run_chaos(1, GetParam(), Deed::nothing);
+    const ChaosRun run = run_chaos(1, GetParam(), Injection::nothing);
     EXPECT_EQ(run.result.verdict, Verdict::passed) << run.result.why;
     EXPECT_FALSE(run.result.notices.empty());
 }
@@ -69,17 +69,17 @@ INSTANTIATE_TEST_SUITE_P(Chaos, ChaosOf, ::testing::ValuesIn(simulated()), [](co
 });
 
 TEST(Chaos, AFullDiskIsSkippedAndSaysSo) {
-    const ChaosRun run = run_chaos(1, Primitive::disk_full, Deed::apply);
+    const ChaosRun run = run_chaos(1, Primitive::disk_full, Injection::apply);
     EXPECT_EQ(run.result.verdict, Verdict::skipped);
     EXPECT_EQ(run.result.why, "disk-full: simulated nodes have no disk");
 }
 
 TEST(Chaos, ASeedGivesTheSameRun) {
-    const ChaosRun first = run_chaos(5, Primitive::lossy_link, Deed::apply);
-    const ChaosRun second = run_chaos(5, Primitive::lossy_link, Deed::apply);
+    const ChaosRun first = run_chaos(5, Primitive::lossy_link, Injection::apply);
+    const ChaosRun second = run_chaos(5, Primitive::lossy_link, Injection::apply);
     EXPECT_EQ(first.fault, second.fault);
     EXPECT_EQ(first.trace_hash, second.trace_hash);
-    EXPECT_NE(run_chaos(6, Primitive::lossy_link, Deed::apply).fault, first.fault);
+    EXPECT_NE(run_chaos(6, Primitive::lossy_link, Injection::apply).fault, first.fault);
 }
 
 TEST(Chaos, ASoakIsReplayedStepForStep) {

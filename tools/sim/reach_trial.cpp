@@ -26,7 +26,7 @@ constexpr std::array<std::pair<std::string_view, std::uint64_t>, 2> kAtRest{
 constexpr std::array<std::string_view, kRoles> kRoleNames{"a", "b", "a's gateway", "b's gateway"};
 
 // The sequence of transfers from one worker to the other. Each is retried until it succeeds.
-struct Errand {
+struct Assignment {
     enum Step : std::uint8_t { small_request, large_request, stream, done };
     Step step = small_request;
     std::optional<delivery::MessageSequence> open;
@@ -87,8 +87,8 @@ private:
         const std::string when = phase == Phase::before ? "" : " after the change";
         for (const Role worker : {kWorkerA, kWorkerB}) {
             const std::string who = std::string(kRoleNames[worker]) + when;
-            ++(errands_[worker].step == Errand::done ? report_.through : report_.stopped);
-            if (errands_[worker].step == Errand::done) continue;
+            ++(errands_[worker].step == Assignment::done ? report_.through : report_.stopped);
+            if (errands_[worker].step == Assignment::done) continue;
             note(who + " was stopped at step " + std::to_string(errands_[worker].step) +
                  "; it was said:" + said[worker]);
             if (must[worker])
@@ -103,7 +103,7 @@ private:
 
     // Runs until all `awaited` transfers are done, at most until `until`.
     void run_errands(base::TimePoint until, std::array<bool, 2> awaited) {
-        const auto waits = [&](Role worker) { return awaited[worker] && errands_[worker].step != Errand::done; };
+        const auto waits = [&](Role worker) { return awaited[worker] && errands_[worker].step != Assignment::done; };
         for (; world_.now() < until && (waits(kWorkerA) || waits(kWorkerB)); world_.run_for(kTick))
             for (const Role worker : {kWorkerA, kWorkerB})
                 if (waits(worker) && !errands_[worker].open && errands_[worker].again_at <= world_.now())
@@ -111,45 +111,45 @@ private:
     }
 
     void submit(Role worker) {
-        Errand& errand = errands_[worker];
-        const bool is_stream = errand.step == Errand::stream;
-        const std::size_t bytes = errand.step == Errand::large_request ? kLargeRequestBytes : is_stream ? 0 : 1;
+        Assignment& assignment = errands_[worker];
+        const bool is_stream = assignment.step == Assignment::stream;
+        const std::size_t bytes = assignment.step == Assignment::large_request ? kLargeRequestBytes : is_stream ? 0 : 1;
         delivery::Submission message{{names_[other(worker)]},
                                      is_stream ? delivery::MessageKind::stream : delivery::MessageKind::request,
                                      base::Bytes(bytes),
                                      {bytes == kLargeRequestBytes ? 30s : 10s}};
-        errand.open = world_.stack(worker).services()->delivery.submit(std::move(message), world_.now())->sequence;
-        errand.streamed = 0;
+        assignment.open = world_.stack(worker).services()->delivery.submit(std::move(message), world_.now())->sequence;
+        assignment.streamed = 0;
         world_.turn(worker);
     }
 
     void on_finished(Role worker, const delivery::Finished& finished) {
-        Errand& errand = errands_[worker];
-        if (errand.open != finished.message) return;
+        Assignment& assignment = errands_[worker];
+        if (assignment.open != finished.message) return;
         if (finished.ending == delivery::Ending::acknowledged ||
-            std::exchange(errand.failure, finished.ending) != finished.ending)
-            note(std::string(kRoleNames[worker]) + ", step " + std::to_string(errand.step) + ": " +
+            std::exchange(assignment.failure, finished.ending) != finished.ending)
+            note(std::string(kRoleNames[worker]) + ", step " + std::to_string(assignment.step) + ": " +
                  std::string(delivery::name(finished.ending)));
-        if (finished.ending == delivery::Ending::acknowledged && errand.step == Errand::stream) {
+        if (finished.ending == delivery::Ending::acknowledged && assignment.step == Assignment::stream) {
             const stack::ByteStreamRef stream{stack::StreamSide::ours, finished.message.value};
             (void)world_.stack(worker).services()->streams.write(stream, base::Bytes(kStreamBytes), node::Last::yes,
                                                                  world_.now());
             return;
         }
-        errand.open.reset();
-        errand.again_at = world_.now() + (finished.ending == delivery::Ending::acknowledged ? 0ms : 500ms);
+        assignment.open.reset();
+        assignment.again_at = world_.now() + (finished.ending == delivery::Ending::acknowledged ? 0ms : 500ms);
         if (finished.ending != delivery::Ending::acknowledged) return;
-        if (errand.step == Errand::small_request) errand.answered_at = world_.now();
-        errand.step = static_cast<Errand::Step>(errand.step + 1);
+        if (assignment.step == Assignment::small_request) assignment.answered_at = world_.now();
+        assignment.step = static_cast<Assignment::Step>(assignment.step + 1);
     }
 
     void on_stream(Role worker, const stack::ByteStreamEvent& event) {
         if (const auto* bytes = std::get_if<stack::StreamBytes>(&event)) {
             world_.stack(worker).services()->streams.consume(bytes->stream, bytes->data.size(), world_.now());
-            Errand& errand = errands_[other(worker)];
-            errand.streamed += bytes->data.size();
-            if (bytes->fin && errand.step == Errand::stream && errand.streamed == kStreamBytes)
-                errand.step = Errand::done;
+            Assignment& assignment = errands_[other(worker)];
+            assignment.streamed += bytes->data.size();
+            if (bytes->fin && assignment.step == Assignment::stream && assignment.streamed == kStreamBytes)
+                assignment.step = Assignment::done;
         }
         const auto* over = std::get_if<stack::StreamOver>(&event);
         const bool is_ours = over != nullptr && over->stream.side == stack::StreamSide::ours;
@@ -226,7 +226,7 @@ private:
     ReachSites world_;
     base::TimePoint began_ = world_.now();
     std::array<std::string, kRoles> names_;
-    std::array<Errand, 2> errands_;
+    std::array<Assignment, 2> errands_;
     std::size_t deaths_ = 0;
     ReachReport report_;
 };

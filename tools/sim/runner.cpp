@@ -53,9 +53,9 @@ RunFigures Runner::run() {
         // An application event may schedule an earlier action.
         (void)world_->run_until(next, [&] { return !timeline_.empty() && timeline_.begin()->first < next; });
         if (timeline_.empty() || timeline_.begin()->first > end) break;
-        Deed deed = std::move(timeline_.begin()->second);
+        Injection injection = std::move(timeline_.begin()->second);
         timeline_.erase(timeline_.begin());
-        deed();
+        injection();
     }
     collect();
     judge_end();

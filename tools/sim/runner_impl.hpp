@@ -21,7 +21,7 @@ public:
     RunFigures run();
 
 private:
-    using Deed = std::function<void()>;
+    using Injection = std::function<void()>;
     struct Usage {
         std::uint32_t starts = 0;
         NodeCounters counters;
@@ -38,8 +38,8 @@ private:
     void plan();
     void place_middleboxes();
     void plan_steps();
-    void at(base::TimePoint when, Deed deed) { timeline_.emplace(when, std::move(deed)); }
-    void after(base::Duration delay, Deed deed) { at(world_->now() + delay, std::move(deed)); }
+    void at(base::TimePoint when, Injection injection) { timeline_.emplace(when, std::move(injection)); }
+    void after(base::Duration delay, Injection injection) { at(world_->now() + delay, std::move(injection)); }
     std::size_t add_node();
     void start(std::size_t node, Change change);
 
@@ -92,7 +92,7 @@ private:
     std::unique_ptr<World> world_;
     StackWorld* stacks_ = nullptr;  // Points to world_ in Mode::stack.
     Observer observer_;
-    std::multimap<base::TimePoint, Deed> timeline_;
+    std::multimap<base::TimePoint, Injection> timeline_;
     std::vector<base::SwarmId> swarms_;  // By mesh.
     std::vector<Usage> usage_;
     std::vector<std::uint32_t> starts_;  // By node.

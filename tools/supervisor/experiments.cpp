@@ -169,7 +169,7 @@ void Experiments::bound_events() {
 }
 
 // The child's last line on stderr, ignoring the supervisor's own notes.
-std::string Experiments::last_words() const {
+std::string Experiments::log_tail() const {
     std::string last;
     for (std::size_t begin = 0; begin < log_.size();) {
         const std::size_t end = std::min(log_.find('\n', begin), log_.size());
@@ -184,7 +184,7 @@ std::string Experiments::last_words() const {
 void Experiments::judge(ExperimentRun& run, int wait_status) const {
     const bool was_stopped = run.state == ExperimentRun::State::stopping;
     if (!summary_) {
-        const std::string words = last_words();
+        const std::string words = log_tail();
         run.outcome = was_stopped ? "stopped" : "broken";
         run.why = words.empty() ? "it ended too early, " + io::describe_wait_status(wait_status) : words;
     } else if (number_in(*summary_, "failed") > 0) {
@@ -193,7 +193,7 @@ void Experiments::judge(ExperimentRun& run, int wait_status) const {
         run.outcome = "stopped";
     } else if (wait_status != 0 && number_in(*summary_, "passed") > 0) {
         run.outcome = "failed";  // No step failed, but messages were lost.
-        run.why = last_words();
+        run.why = log_tail();
     } else {
         run.outcome = number_in(*summary_, "passed") > 0 ? "passed" : "skipped";
     }
@@ -204,7 +204,7 @@ void Experiments::on_exit(int wait_status) {
     late_.cancel();
     ExperimentRun& run = runs_.back();
     if (run.state == ExperimentRun::State::starting) {
-        const std::string words = last_words();
+        const std::string words = log_tail();
         const base::Error error{error_code_of(wait_status),
                                 words.empty() ? run.command + ": " + io::describe_wait_status(wait_status) : words};
         runs_.pop_back();

@@ -95,7 +95,7 @@ private:
     void on_late();
     void refuse(host::ClientId client, const base::Error& error);
     void judge(ExperimentRun& run, int wait_status) const;
-    [[nodiscard]] std::string last_words() const;
+    [[nodiscard]] std::string log_tail() const;
     void bound_events();
     void tell(const boost::json::object* news);
     [[nodiscard]] bool is_busy() const { return process_ != nullptr || reporter_; }

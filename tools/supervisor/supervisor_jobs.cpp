@@ -43,7 +43,7 @@ base::Error SupervisorJobs::failure(const JobNode& node) const {
     const Child* child = cluster_.nodes().find(node.id);
     if (child == nullptr) return {base::ErrorCode::failed, "node: ended before it was ready, and is forgotten"};
     std::string message = label(*child) + ": ended before it was ready, " + describe_end(*child);
-    const std::vector<std::string> words = child->pid != 0 ? last_words(*child) : std::vector<std::string>{};
+    const std::vector<std::string> words = child->pid != 0 ? log_tail(*child) : std::vector<std::string>{};
     // The last line is the supervisor's exit note; the one before gives the cause.
     if (words.size() > 1) message += "; its log ends: " + words[words.size() - 2];
     return {base::ErrorCode::failed, message};

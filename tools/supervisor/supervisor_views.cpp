@@ -86,7 +86,7 @@ std::string encode_nodes(const std::vector<const Child*>& nodes, const std::opti
     array list;
     for (const Child* child : nodes) {
         object row = child_object(*child, now);
-        if (error && !child->alive()) row["log"] = cli::json_texts(last_words(*child));
+        if (error && !child->alive()) row["log"] = cli::json_texts(log_tail(*child));
         list.emplace_back(std::move(row));
     }
     out["nodes"] = std::move(list);
@@ -126,7 +126,7 @@ std::optional<std::string> encode_event(Cluster::Event event, const Child* child
     return boost::json::serialize(out);
 }
 
-std::vector<std::string> last_words(const Child& child) {
+std::vector<std::string> log_tail(const Child& child) {
     return read_log_tail(child.spec.data_dir / "node.log", kLastWords).lines;
 }
 

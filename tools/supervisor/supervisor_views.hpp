@@ -38,6 +38,6 @@ std::string encode_log_line(const Child& child, const std::optional<std::string>
 std::optional<std::string> encode_event(Cluster::Event event, const Child* child, base::WallTime wall);
 
 // The last few lines of a child's log.
-std::vector<std::string> last_words(const Child& child);
+std::vector<std::string> log_tail(const Child& child);
 
 }  // namespace grapevine::apps

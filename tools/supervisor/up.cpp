@@ -35,7 +35,7 @@ constexpr int kPssEvery = 5;  // Sample PSS, which is expensive, only every this
 // The last log line of a node that never became ready.
 std::string why_never(const Child& child) {
     const std::vector<std::string> words =
-        child.name.empty() && !child.asked_to_end() ? last_words(child) : std::vector<std::string>();
+        child.name.empty() && !child.asked_to_end() ? log_tail(child) : std::vector<std::string>();
     const auto last = std::find_if(words.rbegin(), words.rend(),
                                    [](const std::string& line) { return !line.starts_with("grapevine up: "); });
     return last == words.rend() ? "" : ": " + base::printable(*last, 400);
@@ -229,8 +229,8 @@ private:
     }
 
     void on_signal() {
-        const bool in_vain = options_.duration.has_value() && !cluster_.converged();
-        stop(in_vain ? cli::exit_code(cli::Exit::not_ready) : 0);
+        const bool failed_attempts = options_.duration.has_value() && !cluster_.converged();
+        stop(failed_attempts ? cli::exit_code(cli::Exit::not_ready) : 0);
     }
 
     // Always finishes, because children are killed after the grace period. Nodes stop before the console, so that their

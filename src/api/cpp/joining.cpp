@@ -164,7 +164,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
         kept && kept->value.issuance && kept->value.issuance->invitation == wire::first_eight(invitation.key.view());
     const bool is_this_node = kept && kept->value.mesh == invitation.mesh && kept->authority == invitation.authority &&
                               kept->value.types == std::vector{invitation.type};
-    if (is_inhabited(path) && !is_this_token && !is_this_node) return join_fails(lives_there(path));
+    if (is_inhabited(path) && !is_this_token && !is_this_node) return join_fails(is_data_dir_in_use(path));
     auto options = options_by(given, token.invitation);
     if (!options) return join_fails(options.error());
     std::optional<DataDirDraft> draft(path);
@@ -220,7 +220,7 @@ bool is_inhabited(const fs::path& data_dir) {
                                [&](const char* name) { return fs::exists(data_dir / name, ignored); });
 }
 
-base::Error lives_there(const fs::path& data_dir) {
+base::Error is_data_dir_in_use(const fs::path& data_dir) {
     const auto ticket = host::read_ticket_file(data_dir / stack::kTicketFile);
     return {base::ErrorCode::busy,
             io::file_subject("data directory", data_dir) + ": a node" +

@@ -41,7 +41,7 @@ tl::expected<Joined, JoinError> join_mesh(const NodeOptions& options);
 
 // Whether a node has run in this data directory, or was made there. A key alone does not count.
 [[nodiscard]] bool is_inhabited(const std::filesystem::path& data_dir);
-base::Error lives_there(const std::filesystem::path& data_dir);
+base::Error is_data_dir_in_use(const std::filesystem::path& data_dir);
 
 // Rolls back the creation of a data directory: unless keep() is called, removes everything that was not there before.
 class DataDirDraft {

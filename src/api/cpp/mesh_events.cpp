@@ -5,7 +5,7 @@
 #include "api/cpp/convert.hpp"
 #include "api/cpp/mesh_part.hpp"
 #include "base/overloaded.hpp"
-#include "host/events/event_desk.hpp"
+#include "host/events/event_driver.hpp"
 
 namespace grapevine {
 
@@ -43,7 +43,7 @@ struct Subscription::Impl {
     std::string last_cursor;  // Saved when the node is destroyed.
 
     // Null: the node has gone.
-    [[nodiscard]] host::EventDesk* desk(const std::source_location& where = std::source_location::current()) const {
+    [[nodiscard]] host::EventDriver* desk(const std::source_location& where = std::source_location::current()) const {
         const auto locked = part.lock();
         if (!locked) return nullptr;
         (*locked)->runtime().check_thread(where);
@@ -54,11 +54,11 @@ struct Subscription::Impl {
 Subscription::Subscription() : impl_(std::make_unique<Impl>()) {}
 
 Subscription::~Subscription() {
-    if (host::EventDesk* desk = impl_->desk()) desk->unsubscribe(impl_->id);
+    if (host::EventDriver* desk = impl_->desk()) desk->unsubscribe(impl_->id);
 }
 
 std::optional<Notification> Subscription::next() {
-    host::EventDesk* desk = impl_->desk();
+    host::EventDriver* desk = impl_->desk();
     const auto item = desk != nullptr ? desk->next(impl_->id) : std::nullopt;
     if (!item) return std::nullopt;
     return std::visit(
@@ -88,27 +88,27 @@ std::optional<Notification> Subscription::next() {
 }
 
 std::string Subscription::cursor() const {
-    const host::EventDesk* desk = impl_->desk();
+    const host::EventDriver* desk = impl_->desk();
     if (desk != nullptr) impl_->last_cursor = wire::cursor_text(desk->engine().cursor(impl_->id));
     return impl_->last_cursor;
 }
 
 std::vector<HolderNote> Subscription::waiting_for() const {
     std::vector<HolderNote> notes;
-    if (const host::EventDesk* desk = impl_->desk())
+    if (const host::EventDriver* desk = impl_->desk())
         for (const topics::Awaited& awaited : desk->engine().status(impl_->id).awaited)
             notes.push_back({awaited.holder ? awaited.holder->hex() : "", awaited.why});
     return notes;
 }
 
 std::uint64_t Subscription::lag() const {
-    const host::EventDesk* desk = impl_->desk();
+    const host::EventDriver* desk = impl_->desk();
     return desk != nullptr ? desk->engine().status(impl_->id).lag : 0;
 }
 
 Result<std::unique_ptr<Subscription>> Node::subscribe(std::string_view pattern, const SubscribeOptions& options,
                                                       std::function<void(Subscription&)> readable) {
-    host::EventDesk& desk = mesh_of(impl()).events();
+    host::EventDriver& desk = mesh_of(impl()).events();
     auto cursor = cursor_for(pattern, options);
     if (!cursor) return tl::unexpected(cursor.error());
     std::unique_ptr<Subscription> subscription(new Subscription);
@@ -126,7 +126,7 @@ Result<std::unique_ptr<Subscription>> Node::subscribe(std::string_view pattern, 
 Result<Position> Node::publish(std::string_view topic, std::span<const std::uint8_t> payload,
                                const PublishOptions& options, std::function<void(const Status&)> stored) {
     MeshPart& part = mesh_of(impl());
-    host::EventDesk::Stored tell;
+    host::EventDriver::Stored tell;
     if (stored)
         tell = [&runtime = part.runtime(), stored = std::move(stored)](const base::Status& status) {
             run_user_code(runtime, "the callback of Node::publish",

@@ -5,7 +5,7 @@
 #include "api/cpp/convert.hpp"
 #include "api/cpp/node_events.hpp"
 #include "api/toolkit/version.hpp"
-#include "host/events/event_desk.hpp"
+#include "host/events/event_driver.hpp"
 #include "host/stack/services.hpp"
 #include "platform/files/files.hpp"
 #include "platform/log/audit_log.hpp"

@@ -83,7 +83,7 @@ public:
     Status serve(const std::string& name, Handler handler, const ServiceOptions& options);
 
     // mesh_events.cpp
-    [[nodiscard]] host::EventDesk& events() const { return host_.events(); }
+    [[nodiscard]] host::EventDriver& events() const { return host_.events(); }
     [[nodiscard]] std::weak_ptr<MeshPart*> weak() const { return self_; }
     void await_publish_room();
 

@@ -286,7 +286,7 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
     const auto joined = join_mesh(*options);
     if (!joined) return exit_code_of(joined.error());
     if (joined->when == Joined::When::with_another_token && other_token == OtherToken::refuse)
-        return cli::fail_with(lives_there(*data_dir));
+        return cli::fail_with(is_data_dir_in_use(*data_dir));
     if (joined->when != Joined::When::now && is_kept) {
         if (other_token == OtherToken::refuse)
             cli::complain("this node has joined before, so options apply only to this run; to keep one, edit '" +

@@ -74,7 +74,7 @@ int run_init(const cli::Parsed& given) {
     const fs::path data_dir =
         is_default("data_dir") ? cli::default_node_dir(environment) : fs::path(settings->at("data_dir").text());
     if (data_dir.empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
-    if (is_inhabited(data_dir) || host::data_dir_holder(data_dir)) return cli::fail_with(lives_there(data_dir));
+    if (is_inhabited(data_dir) || host::data_dir_holder(data_dir)) return cli::fail_with(is_data_dir_in_use(data_dir));
     const std::string type = is_default("type") ? std::string(kFirstType) : settings->at("type").text();
     parsed.values["--data-dir"] = {data_dir.string()};
     parsed.values["--type"] = {type};

@@ -15,7 +15,7 @@
 #include <variant>
 
 #include "base/wire/stream_buffer.hpp"
-#include "host/events/event_desk.hpp"
+#include "host/events/event_driver.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/process_ledger.hpp"
 #include "platform/loop/task.hpp"

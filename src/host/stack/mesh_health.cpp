@@ -54,10 +54,10 @@ std::string trouble_of(const SeedRow& seed) {
 
 std::string troubles_of(const std::vector<SeedRow>& seeds) {
     std::string out;
-    for (std::size_t i = 0; i < std::min(seeds.size(), MeshHealth::kSeedsTold); ++i)
+    for (std::size_t i = 0; i < std::min(seeds.size(), MeshHealth::kSeedsShown); ++i)
         out += (i == 0 ? "" : "; ") + trouble_of(seeds[i]);
-    if (seeds.size() > MeshHealth::kSeedsTold)
-        out += "; and " + std::to_string(seeds.size() - MeshHealth::kSeedsTold) + " seeds more";
+    if (seeds.size() > MeshHealth::kSeedsShown)
+        out += "; and " + std::to_string(seeds.size() - MeshHealth::kSeedsShown) + " seeds more";
     return out;
 }
 
@@ -197,9 +197,9 @@ void MeshHealth::judge_relay(const Stack& stack, HealthBoard& board, base::TimeP
         return;
     }
     std::string names;
-    for (std::size_t i = 0; i < std::min(members.size(), kMembersTold); ++i)
+    for (std::size_t i = 0; i < std::min(members.size(), kMembersShown); ++i)
         names += (i == 0 ? "" : ", ") + stack.node().name_of(members[i]);
-    if (members.size() > kMembersTold) names += " and " + std::to_string(members.size() - kMembersTold) + " more";
+    if (members.size() > kMembersShown) names += " and " + std::to_string(members.size() - kMembersShown) + " more";
     const std::string relay = relay_trouble(board);
     board.raise(telemetry::kNoRelay, {},
                 "this node cannot reach " + names + ": all are behind NATs or firewalls" +

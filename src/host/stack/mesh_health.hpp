@@ -51,8 +51,8 @@ public:
     static constexpr base::Duration kSeedGrace = std::chrono::seconds(60);
     static constexpr base::Duration kCrowdWindow = std::chrono::seconds(30);
     static constexpr std::uint64_t kTurnedAwayMin = 100;
-    static constexpr std::size_t kSeedsTold = 3;  // Seeds named in the text of one issue.
-    static constexpr std::size_t kMembersTold = 3;
+    static constexpr std::size_t kSeedsShown = 3;  // Seeds named in the text of one issue.
+    static constexpr std::size_t kMembersShown = 3;
 
     // Runs the checks at most once per kLookEvery. Other calls return immediately.
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);

@@ -10,14 +10,14 @@ namespace grapevine::stack {
 
 namespace {
 
-constexpr std::size_t kTriedTold = 4;  // Addresses named in the text; the rest are only counted.
+constexpr std::size_t kTriedShown = 4;  // Addresses named in the text; the rest are only counted.
 
 std::string no_answer_from(const std::vector<std::string>& tried) {
     if (tried.empty()) return "no answer";
     std::string out = "no answer from ";
-    for (std::size_t i = 0; i < std::min(tried.size(), kTriedTold); ++i)
+    for (std::size_t i = 0; i < std::min(tried.size(), kTriedShown); ++i)
         out += (i == 0 ? "" : ", ") + tried[i];
-    return tried.size() <= kTriedTold ? out : out + " and " + std::to_string(tried.size() - kTriedTold) + " more";
+    return tried.size() <= kTriedShown ? out : out + " and " + std::to_string(tried.size() - kTriedShown) + " more";
 }
 
 std::string why_relayed(const Obstacle& obstacle) {

@@ -293,7 +293,7 @@ void PeerHistory::on_knock_answered(const base::SocketAddr& remote) {
             tried(history_of_peer(watched.seen.peer), remote).answered_knock = true;
 }
 
-void PeerHistory::dials_in_vain(const base::EndpointId& peer, base::TimePoint now) {
+void PeerHistory::on_peer_dial_unanswered(const base::EndpointId& peer, base::TimePoint now) {
     tell(history_of_peer(peer), HistoryKind::dial_failed, "it dials this node, and has had no answer so far", {}, now);
 }
 

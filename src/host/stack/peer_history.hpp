@@ -135,7 +135,7 @@ public:
         history_of_peer(peer).name_elsewhere = std::move(name);
     }
     // Records a neighbour's report that the peer's dial to this node gets no answer.
-    void dials_in_vain(const base::EndpointId& peer, base::TimePoint now);
+    void on_peer_dial_unanswered(const base::EndpointId& peer, base::TimePoint now);
     void on_unreachable(const base::SocketAddr& remote, quic::Unreachable what);
 
     [[nodiscard]] const History* of(const base::EndpointId& peer) const { return peers_.find(peer); }

@@ -93,7 +93,7 @@ void ReachHealth::check(const Stack& stack, telemetry::HealthBoard& board, base:
 
 void ReachHealth::judge_deliveries(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now) {
     std::vector<services::FailingName> failing = stack.services()->delivery.failing(now);
-    if (failing.size() > kNamesTold) failing.resize(kNamesTold);
+    if (failing.size() > kNamesShown) failing.resize(kNamesShown);
     auto before = std::exchange(told_, {});
     for (const services::FailingName& one : failing) {
         const std::string name = base::printable(one.name);

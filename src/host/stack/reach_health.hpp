@@ -4,7 +4,7 @@
 // users. MeshHealth calls it.
 //
 // Rules
-//  1. Each failing name (failing_names.hpp) is an issue, up to kNamesTold. Its text gives the likely cause. Finding
+//  1. Each failing name (failing_names.hpp) is an issue, up to kNamesShown. Its text gives the likely cause. Finding
 //     that scans the directory, so it is repeated only after another failure.
 //  2. A node is reported as not reachable only on evidence that lasts for kUnreachableGrace. Either it serves a relay
 //     that nobody uses while members have none. Or it is a gateway behind a NAT, with neither a relay nor a public
@@ -23,7 +23,7 @@ namespace grapevine::stack {
 
 class ReachHealth {
 public:
-    static constexpr std::size_t kNamesTold = 8;
+    static constexpr std::size_t kNamesShown = 8;
     static constexpr base::Duration kUnreachableGrace = std::chrono::seconds(8);
 
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);

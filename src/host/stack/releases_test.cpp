@@ -106,7 +106,7 @@ std::function<Again(base::ByteView)> signed_again(Open open, ValueOf value_of) {
 WatchFrame any_watch_frame(base::Rng& rng) {
     switch (rng.below(6)) {
         case 0: return WatchBegin{kWatchVersion, testing::any_name(rng), testing::any_integer<std::uint32_t>(rng)};
-        case 1: return WatchTold{testing::any_integer<std::uint32_t>(rng), testing::any_bytes(rng, 300)};
+        case 1: return WatchEntry{testing::any_integer<std::uint32_t>(rng), testing::any_bytes(rng, 300)};
         case 2: return WatchWhole{};
         case 3:
             return WatchGone{testing::any_id<base::EndpointId>(rng),

@@ -231,7 +231,7 @@ void Stack::close(quic::ConnectionRef connection, std::uint64_t code, std::strin
 }
 
 void Stack::refuse(quic::ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now) {
-    impl_->endpoint_.fine(connection, now);
+    impl_->endpoint_.penalize(connection, now);
     close(connection, code, reason, now);
 }
 

@@ -33,7 +33,7 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
 node::LinkEnd link_end(const quic::CloseReason& reason) {
     // A node that receives nothing closes all its links. That must not count as graceful, or its failure would go
     // unnoticed.
-    if (reason.was_deaf) return node::LinkEnd::lost;
+    if (reason.was_unacknowledged) return node::LinkEnd::lost;
     switch (reason.cause) {
         case quic::CloseCause::application_local:
         case quic::CloseCause::application_remote:

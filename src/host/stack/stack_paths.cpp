@@ -341,7 +341,7 @@ void Stack::Impl::let_in(const node::OpenNats& waiting) {
     const bool lets_in = node_.observed().mapping() == paths::NatMapping::endpoint_independent;
     const bool is_near = peer_paths_.active(waiting.who) || endpoint_.is_dialling(waiting.who);
     if (is_near || !node_.is_member(waiting.who)) return;
-    peer_history_.dials_in_vain(waiting.who, now_);
+    peer_history_.on_peer_dial_unanswered(waiting.who, now_);
     if (!lets_in) node_.dial_back(waiting, now_);
 }
 

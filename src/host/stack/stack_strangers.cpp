@@ -43,7 +43,7 @@ void Stack::Impl::limit_held_bytes() {
     while (holdings.weight() > base::strangers::kHeldBytesMax + (services_ ? services_->delivery.reply_bytes() : 0)) {
         const quic::ConnectionRef connection = holdings.evict();
         ++dropped_unread_;
-        endpoint_.fine(connection, now_);
+        endpoint_.penalize(connection, now_);
         endpoint_.close(connection, transport::kCloseViolation, "too much unread data is buffered", now_);
     }
 }

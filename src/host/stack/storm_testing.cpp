@@ -107,8 +107,8 @@ private:
     // What waits for its handler is lost with it; what was handled stays handled.
     void crash(std::size_t index) {
         ++tally_.crashes;
-        const std::size_t fellow = index % 5 == 0 ? index + 1 : index - index % 5;
-        cluster_.restart(index, {fellow});
+        const std::size_t sibling = index % 5 == 0 ? index + 1 : index - index % 5;
+        cluster_.restart(index, {sibling});
         if (index >= kBroker) serve(index);
         cluster_.settle(index);
     }

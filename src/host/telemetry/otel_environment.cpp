@@ -69,7 +69,7 @@ private:
     void read_limits(telemetry::RecorderConfig& out);
     void read_resource();
     void read_unsupported();
-    void expect(const char* name, std::initializer_list<std::string_view> fine, std::string_view rule);
+    void expect(const char* name, std::initializer_list<std::string_view> accepted, std::string_view rule);
 
     const Environment& environment_;
     OtelEnvironment result_;
@@ -299,11 +299,11 @@ void VariableReader::read_resource() {
         warn_secret(*name, "is not UTF-8; the node's type is used");
 }
 
-void VariableReader::expect(const char* name, std::initializer_list<std::string_view> fine, std::string_view rule) {
+void VariableReader::expect(const char* name, std::initializer_list<std::string_view> accepted, std::string_view rule) {
     const auto variable = get(name);
     if (!variable) return;
     const std::string value = base::lower_case(variable->value);
-    if (std::find(fine.begin(), fine.end(), value) == fine.end()) warn(*variable, rule);
+    if (std::find(accepted.begin(), accepted.end(), value) == accepted.end()) warn(*variable, rule);
 }
 
 void VariableReader::read_unsupported() {

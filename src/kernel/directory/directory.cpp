@@ -164,19 +164,20 @@ std::optional<base::TimePoint> Directory::next_deadline() const {
 // Also applies to this node's id: a sequence that we did not use comes from an earlier incarnation.
 bool Directory::wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const {
     if (const Entry* entry = table_.find(id)) return sequence > entry->digest().sequence;
-    const Tombstone* grave = table_.tombstone(id);
-    return grave == nullptr || grave->until <= now || !grave->refuses(sequence);
+    const Tombstone* tombstone = table_.tombstone(id);
+    return tombstone == nullptr || tombstone->until <= now || !tombstone->refuses(sequence);
 }
 
 std::optional<base::Bytes> Directory::contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now) {
-    const Tombstone* grave = table_.tombstone(id);
-    if (grave == nullptr || grave->until <= now || !grave->refuses(offered) || table_.find(id) != nullptr) return {};
-    const bool died = grave->cause == RemovalCause::died || grave->is_provisional;
-    if (grave->is_second_hand || (!died && grave->proof.empty())) return {};
+    const Tombstone* tombstone = table_.tombstone(id);
+    if (tombstone == nullptr || tombstone->until <= now || !tombstone->refuses(offered) || table_.find(id) != nullptr)
+        return {};
+    const bool died = tombstone->cause == RemovalCause::died || tombstone->is_provisional;
+    if (tombstone->is_second_hand || (!died && tombstone->proof.empty())) return {};
     if (!contests_.take(config_.contests, now)) return {};
     ++counters_.contests_made;
-    if (!died) return grave->proof;
-    return accusation(id, grave->sequence, wire::AccusationPhase::confirmed, wire::AccusationReason::silent, {});
+    if (!died) return tombstone->proof;
+    return accusation(id, tombstone->sequence, wire::AccusationPhase::confirmed, wire::AccusationReason::silent, {});
 }
 
 Source Directory::sync_source(const base::EndpointId& peer) const {
@@ -189,7 +190,7 @@ Source Directory::sync_source(const base::EndpointId& peer) const {
 std::string Directory::name_of(const base::EndpointId& id) const {
     const auto called = [&](const std::string& type) { return table_.names().name_of(config_.mesh, type, id); };
     if (const Entry* entry = table_.find(id)) return called(entry->digest().type);
-    if (const Tombstone* grave = table_.tombstone(id)) return called(grave->type);
+    if (const Tombstone* tombstone = table_.tombstone(id)) return called(tombstone->type);
     const auto death = std::find_if(deaths_.rbegin(), deaths_.rend(), [&](const Death& d) { return d.id == id; });
     return death == deaths_.rend() ? std::string() : death->name;
 }

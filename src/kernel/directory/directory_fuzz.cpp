@@ -33,7 +33,7 @@ const std::vector<base::SecretKey>& keys() {
 struct ReferenceModel {
     struct Member {
         bool alive = false;
-        bool buried = false;
+        bool declared_dead = false;
         std::uint64_t sequence = 0;
         base::TimePoint until;  // Stale at, or buried until.
     };
@@ -42,13 +42,13 @@ struct ReferenceModel {
     void pass(base::TimePoint now) {
         for (auto& [id, m] : members) {
             if (m.alive && m.until <= now) m = {false, true, m.sequence, now + 60s};
-            if (m.buried && m.until <= now) m = {};
+            if (m.declared_dead && m.until <= now) m = {};
         }
     }
     void hear(const base::EndpointId& id, std::uint64_t sequence, wire::Presence presence, base::Duration window,
               base::TimePoint now) {
         Member& m = members[id];
-        if ((m.alive || m.buried) && sequence <= m.sequence) return;
+        if ((m.alive || m.declared_dead) && sequence <= m.sequence) return;
         if (presence == wire::Presence::leaving)
             m = {false, true, sequence, now + 60s};
         else

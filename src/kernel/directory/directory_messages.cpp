@@ -39,12 +39,12 @@ Change change_of(const wire::Digest& before, const wire::Digest& after) {
 }
 
 // The neighbours that a member names may accuse it. If it names none, everybody may.
-bool has_standing(const base::EndpointId& accuser, const Entry& accused) {
+bool may_accuse(const base::EndpointId& accuser, const Entry& accused) {
     return accused.digest().neighbors.empty() || accused.names(accuser);
 }
 
 bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
-    return accused.unverified_accusations >= kUnverifiedAccusationsMax && !has_standing(accuser, accused);
+    return accused.unverified_accusations >= kUnverifiedAccusationsMax && !may_accuse(accuser, accused);
 }
 
 // A digest of another incarnation is never superseded: it must reach its author, which may have a duplicate key or a
@@ -173,12 +173,12 @@ std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const w
         if (entry->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
         return std::nullopt;
     }
-    if (const Tombstone* grave = table_.tombstone(header.signer); grave != nullptr && grave->until > now) {
+    if (const Tombstone* tombstone = table_.tombstone(header.signer); tombstone != nullptr && tombstone->until > now) {
         // The member restarted with a slow clock, and no peer still has its old digest to correct its sequence.
         const bool is_back =
-            header.started_unix_ms != grave->started_unix_ms && now >= grave->heard_at + config_.staleness;
-        if (grave->refuses(header.sequence) && !is_back) return Refusal::after_removal;
-        if (grave->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
+            header.started_unix_ms != tombstone->started_unix_ms && now >= tombstone->heard_at + config_.staleness;
+        if (tombstone->refuses(header.sequence) && !is_back) return Refusal::after_removal;
+        if (tombstone->digests.empty(config_.digests_per_signer, now)) return Refusal::rate_limited;
     }
     if (table_.full() && !table_.displaceable(now)) return Refusal::directory_full;
     return std::nullopt;
@@ -252,11 +252,11 @@ void Directory::accept_digest(const SignedMessageRef& pooled, Source source, bas
     const Entry* known = table_.find(signed_message.signer);
     const bool added = known == nullptr;
     const bool has_restarted = !added && known->digest().started_unix_ms != digest.started_unix_ms;
-    const Tombstone* grave = added ? table_.tombstone(signed_message.signer) : nullptr;
-    const bool is_buried_digest = grave != nullptr && grave->sequence == digest.sequence;
-    const base::TimePoint heard_at = is_buried_digest ? grave->heard_at : now;
+    const Tombstone* tombstone = added ? table_.tombstone(signed_message.signer) : nullptr;
+    const bool is_tombstoned_digest = tombstone != nullptr && tombstone->sequence == digest.sequence;
+    const base::TimePoint heard_at = is_tombstoned_digest ? tombstone->heard_at : now;
     if (added) {
-        if (grave != nullptr) ++counters_.returned;
+        if (tombstone != nullptr) ++counters_.returned;
         if (table_.full()) remove(base::EndpointId(*table_.displaceable(now)), RemovalCause::displaced, {}, now, out);
         out.emplace_back(EntryAdded{signed_message.signer, source});
     } else {
@@ -267,11 +267,11 @@ void Directory::accept_digest(const SignedMessageRef& pooled, Source source, bas
     Entry& entry = table_.put(pooled, source, now);
     // A tombstoned digest is no evidence that the member is alive, so it stays cut off until a survey finds it linked.
     // Otherwise two nodes could keep reviving a dead member for each other.
-    if (is_buried_digest) {
+    if (is_tombstoned_digest) {
         entry.cut_off_at = now;
         table_.backdate(signed_message.signer, heard_at);
     }
-    if (!is_same_overlay) want_survey(now, has_lost || is_buried_digest ? Haste::some : Haste::none);
+    if (!is_same_overlay) want_survey(now, has_lost || is_tombstoned_digest ? Haste::some : Haste::none);
     entry.digests.take(config_.digests_per_signer, now);
     entry.is_update = !added && source == Source::gossip;
     witness(signed_message.signer, signed_message.envelope, now);
@@ -293,17 +293,17 @@ void Directory::accept_leaving(const wire::SignedMessage& signed_message, Source
     const auto& digest = std::get<wire::Digest>(signed_message.claim);
     if (table_.find(signed_message.signer) != nullptr) remove(signed_message.signer, RemovalCause::left, {}, now, out);
     witness(signed_message.signer, signed_message.envelope, now);
-    Tombstone grave{digest.sequence, RemovalCause::left, digest.type, {}, now + config_.staleness * 2, {}, {}};
-    grave.started_unix_ms = digest.started_unix_ms;
-    grave.heard_at = now;
-    grave.buried_at = now;
+    Tombstone tombstone{digest.sequence, RemovalCause::left, digest.type, {}, now + config_.staleness * 2, {}, {}};
+    tombstone.started_unix_ms = digest.started_unix_ms;
+    tombstone.heard_at = now;
+    tombstone.declared_dead_at = now;
     if (const Tombstone* earlier = table_.tombstone(signed_message.signer)) {
-        grave.digests = earlier->digests;
-        grave.accusations = earlier->accusations;
+        tombstone.digests = earlier->digests;
+        tombstone.accusations = earlier->accusations;
     }
-    grave.digests.take(config_.digests_per_signer, now);
-    if (signed_message.envelope.size() <= kProofBytesMax) grave.proof = signed_message.envelope;
-    table_.bury(signed_message.signer, std::move(grave));
+    tombstone.digests.take(config_.digests_per_signer, now);
+    if (signed_message.envelope.size() <= kProofBytesMax) tombstone.proof = signed_message.envelope;
+    table_.add_tombstone(signed_message.signer, std::move(tombstone));
     counters_.tombstones_displaced = table_.tombstones_displaced();
     queue_forward(signed_message, source, now);
 }
@@ -313,7 +313,7 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Sign
     const auto& claim = std::get<wire::Accusation>(signed_message.claim);
     Entry* author = table_.find(signed_message.signer);
     Entry* accused = table_.find(claim.accused);  // Either may be null only if this node itself is accused.
-    const bool is_unverified = accused != nullptr && !has_standing(signed_message.signer, *accused);
+    const bool is_unverified = accused != nullptr && !may_accuse(signed_message.signer, *accused);
     // Only forwarded accusations count against the limits. Otherwise an attacker could exhaust the limits near the
     // accused alone, and its next accusation would reach everyone except the node that can refute it.
     const auto count = [&] {

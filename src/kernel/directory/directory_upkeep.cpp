@@ -129,10 +129,10 @@ bool Directory::vouches_for(const Entry& entry, base::TimePoint now) const {
 }
 
 std::optional<wire::Sequence> Directory::tombstone(const base::EndpointId& id, base::TimePoint now) const {
-    const Tombstone* grave = table_.tombstone(id);
-    if (grave == nullptr || grave->until <= now || table_.find(id) != nullptr) return {};
-    if (grave->cause == RemovalCause::displaced || grave->is_second_hand) return {};
-    return grave->sequence;
+    const Tombstone* tombstone = table_.tombstone(id);
+    if (tombstone == nullptr || tombstone->until <= now || table_.find(id) != nullptr) return {};
+    if (tombstone->cause == RemovalCause::displaced || tombstone->is_second_hand) return {};
+    return tombstone->sequence;
 }
 
 void Directory::on_tombstone(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out) {
@@ -141,7 +141,7 @@ void Directory::on_tombstone(const base::EndpointId& id, wire::Sequence sequence
     if (!std::ranges::binary_search(lost(), id)) return;
     if (is_suspected(id)) return die(id, now, out);
     remove(id, RemovalCause::stale, {}, now, out);
-    if (Tombstone* grave = table_.tombstone(id)) grave->is_second_hand = true;
+    if (Tombstone* tombstone = table_.tombstone(id)) tombstone->is_second_hand = true;
 }
 
 base::Duration Directory::unheard_for(const Entry& entry, base::TimePoint now) const {

@@ -70,8 +70,8 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
     const bool is_guess =
         cause == RemovalCause::stale || cause == RemovalCause::displaced ||
         (cause == RemovalCause::died && (!own_digest_.speaks() || (entry->cut_off_at && !has_witness)));
-    if (Tombstone* grave = table_.tombstone(id))
-        grave->is_provisional = is_guess && entry->digest().upkeep == wire::Upkeep::by_links;
+    if (Tombstone* tombstone = table_.tombstone(id))
+        tombstone->is_provisional = is_guess && entry->digest().upkeep == wire::Upkeep::by_links;
     want_survey(now);
     suspicions_.erase(id);
     counters_.tombstones_displaced = table_.tombstones_displaced();
@@ -120,8 +120,8 @@ bool Directory::still_worth(const Forward& forward) const {
     if (!forward.sequence) return true;
     const Entry* entry = table_.find(forward.signer);
     if (entry != nullptr) return entry->digest().sequence == *forward.sequence && entry->source != Source::gossip;
-    const Tombstone* grave = table_.tombstone(forward.signer);
-    return grave != nullptr && grave->sequence == *forward.sequence && grave->cause == RemovalCause::left;
+    const Tombstone* tombstone = table_.tombstone(forward.signer);
+    return tombstone != nullptr && tombstone->sequence == *forward.sequence && tombstone->cause == RemovalCause::left;
 }
 
 }  // namespace grapevine::directory

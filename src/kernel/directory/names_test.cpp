@@ -71,7 +71,8 @@ TEST(Names, DigitsOfTheRecentlyRemovedResolveToNobodyElse) {
     telemetry::Ledger ledger;
     const Config c = config();
     Table table(c, ledger);
-    table.bury(with_digits("abcdef1"), Tombstone{wire::Sequence{1}, RemovalCause::died, "broker", {}, at(60s), {}, {}});
+    table.add_tombstone(with_digits("abcdef1"),
+                        Tombstone{wire::Sequence{1}, RemovalCause::died, "broker", {}, at(60s), {}, {}});
     EXPECT_TRUE(table.recently_removed("broker", "abcdef"));
     EXPECT_FALSE(table.recently_removed("gateway", "abcdef"));
     EXPECT_FALSE(table.recently_removed("broker", "abcde0"));

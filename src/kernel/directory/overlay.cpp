@@ -84,8 +84,9 @@ private:
             const auto index = index_of(named);
             if (!index) {
                 if (member.entry->digest().upkeep == wire::Upkeep::refresh) continue;  // The neighbour has no digest.
-                const Tombstone* grave = table_.tombstone(named);
-                note_mismatch(std::max(member.entry->heard_at, grave ? grave->buried_at : base::TimePoint::min()));
+                const Tombstone* tombstone = table_.tombstone(named);
+                note_mismatch(
+                    std::max(member.entry->heard_at, tombstone ? tombstone->declared_dead_at : base::TimePoint::min()));
                 continue;
             }
             const Entry& other = *survey_.members[*index].entry;

@@ -14,10 +14,10 @@ Entry& Table::put(SignedMessageRef signed_message, Source source, base::TimePoin
         GRAPEVINE_ASSERT(!full(), "room is made before an entry is added");
         Entry fresh;
         fresh.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::directory_entry);
-        if (const Tombstone* grave = tombstone(id)) {
-            fresh.digests = grave->digests;
-            fresh.accusations = grave->accusations;
-            unbury(id);
+        if (const Tombstone* tombstone = this->tombstone(id)) {
+            fresh.digests = tombstone->digests;
+            fresh.accusations = tombstone->accusations;
+            remove_tombstone(id);
         }
         found = entries_.emplace(id, std::move(fresh)).first;
         names_.insert(type, id);
@@ -83,35 +83,35 @@ std::optional<Entry> Table::remove(const base::EndpointId& id, RemovalCause caus
     octant_sums_[octant_of(id)] -= entry.signed_message->hash;
     ++version_;
     if (cause == RemovalCause::unlisted) return entry;
-    bury(id, Tombstone{entry.digest().sequence,
-                       cause,
-                       entry.digest().type,
-                       {},
-                       now + config_.staleness * 2,
-                       entry.digests,
-                       entry.accusations,
-                       entry.digest().started_unix_ms,
-                       entry.heard_at,
-                       now});
+    add_tombstone(id, Tombstone{entry.digest().sequence,
+                                cause,
+                                entry.digest().type,
+                                {},
+                                now + config_.staleness * 2,
+                                entry.digests,
+                                entry.accusations,
+                                entry.digest().started_unix_ms,
+                                entry.heard_at,
+                                now});
     return entry;
 }
 
-void Table::bury(const base::EndpointId& id, Tombstone tombstone) {
-    unbury(id);
-    if (tombstones_.size() >= config_.tombstones_max && !burial_.empty()) {
-        unbury(base::EndpointId(burial_.begin()->second));
+void Table::add_tombstone(const base::EndpointId& id, Tombstone tombstone) {
+    remove_tombstone(id);
+    if (tombstones_.size() >= config_.tombstones_max && !by_expiry_.empty()) {
+        remove_tombstone(base::EndpointId(by_expiry_.begin()->second));
         ++tombstones_displaced_;
     }
     if (tombstones_.size() >= config_.tombstones_max) return;
-    burial_.insert({tombstone.until, id});
+    by_expiry_.insert({tombstone.until, id});
     tombstone.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::tombstone);
     tombstones_.emplace(id, std::move(tombstone));
 }
 
-void Table::unbury(const base::EndpointId& id) {
+void Table::remove_tombstone(const base::EndpointId& id) {
     const auto found = tombstones_.find(id);
     if (found == tombstones_.end()) return;
-    burial_.erase({found->second.until, id});
+    by_expiry_.erase({found->second.until, id});
     tombstones_.erase(found);
 }
 
@@ -127,8 +127,8 @@ std::optional<base::EndpointId> Table::next_stale(base::TimePoint now) const {
 }
 
 void Table::drop_old_tombstones(base::TimePoint now) {
-    while (!burial_.empty() && burial_.begin()->first <= now)
-        unbury(base::EndpointId(burial_.begin()->second));
+    while (!by_expiry_.empty() && by_expiry_.begin()->first <= now)
+        remove_tombstone(base::EndpointId(by_expiry_.begin()->second));
 }
 
 // Tombstones expire lazily and need no deadline.

@@ -62,7 +62,7 @@ struct Tombstone {
     base::TokenBucket accusations;
     std::uint64_t started_unix_ms = 0;  // Start time of the removed incarnation.
     base::TimePoint heard_at{};         // Of the entry.
-    base::TimePoint buried_at{};
+    base::TimePoint declared_dead_at{};
     // No neighbour witnessed the death, and the member does not refresh its digest, so the same digest may restore it.
     bool is_provisional = false;
     bool is_second_hand = false;  // Made because of a peer's tombstone.
@@ -95,7 +95,7 @@ public:
     // Removes and returns the entry. Leaves a tombstone unless the cause is `unlisted`.
     std::optional<Entry> remove(const base::EndpointId& id, RemovalCause cause, base::TimePoint now);
     // Adds a tombstone, even for a member that never had an entry.
-    void bury(const base::EndpointId& id, Tombstone tombstone);
+    void add_tombstone(const base::EndpointId& id, Tombstone tombstone);
 
     [[nodiscard]] bool full() const { return entries_.size() >= config_.entries_max; }
     // The entry that may be displaced by a newcomer.
@@ -127,14 +127,14 @@ private:
     using Expiry = std::set<std::pair<base::TimePoint, base::EndpointId>>;
 
     void schedule(const base::EndpointId& id, Entry& entry);
-    void unbury(const base::EndpointId& id);
+    void remove_tombstone(const base::EndpointId& id);
 
     const Config& config_;
     telemetry::Ledger& ledger_;
     std::map<base::EndpointId, Entry> entries_;
     std::map<base::EndpointId, Tombstone> tombstones_;
     Expiry stale_;
-    Expiry burial_;
+    Expiry by_expiry_;
     Names names_;
     std::array<FingerprintSum, kOctants> octant_sums_{};
     std::uint64_t version_ = 0;

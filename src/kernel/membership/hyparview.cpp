@@ -142,7 +142,7 @@ void HyParView::on(const EndpointId& from, const wire::ForwardJoin& message, Tim
         return send_disconnect(from, Parting::alive, now, out);
     }
     const std::optional<EndpointId> next = next_hop(from, newcomer);
-    const bool roomy = asks_politely || (of_standing(now) && active().size() < config_.active_view_max);
+    const bool roomy = asks_politely || (is_established(now) && active().size() < config_.active_view_max);
     if (roomy || is_active(newcomer) || ttl.value == 0 || active().size() <= 1 || !next) {
         learn(newcomer, message.peer.data, out);
         // A polite asker already has a neighbour. Low priority lets the link start as lazy.

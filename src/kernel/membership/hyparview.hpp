@@ -209,7 +209,7 @@ public:
     // True while this swarm has a use for a connection to the peer: it is active or asked to be.
     [[nodiscard]] bool wants(const EndpointId& peer) const;
     // Whether this node has been in the swarm for walk_end_after, so that any initial mass join is over.
-    [[nodiscard]] bool of_standing(TimePoint now) const;
+    [[nodiscard]] bool is_established(TimePoint now) const;
     // Returns the network that is flooding this node with joins, if other networks hold fewer than half of the slots.
     [[nodiscard]] std::optional<base::SocketAddr> crowded_by(TimePoint now) const;
     [[nodiscard]] std::size_t requests() const { return requests_.size(); }

@@ -11,7 +11,7 @@ namespace grapevine::membership {
 HyParView::Taken HyParView::add_active(const EndpointId& peer, const std::optional<wire::PeerData>& data,
                                        wire::Priority priority, Reply reply, TimePoint now, Effects& out) {
     if (!is_active(peer)) {
-        const bool invited = reply == Reply::no && (is_former(peer) || of_standing(now));
+        const bool invited = reply == Reply::no && (is_former(peer) || is_established(now));
         const bool is_welcome =
             config_.growth == Growth::by_owner && (reply == Reply::no || priority == wire::Priority::high);
         const std::size_t room = invited || is_welcome ? config_.active_view_max : config_.active_view_capacity;
@@ -132,7 +132,7 @@ bool HyParView::parted_lately(const EndpointId& peer, TimePoint now) const {
     return std::any_of(parted_.begin(), parted_.end(), lately);
 }
 
-bool HyParView::of_standing(TimePoint now) const {
+bool HyParView::is_established(TimePoint now) const {
     return started_at_ && now - *started_at_ >= config_.walk_end_after;
 }
 

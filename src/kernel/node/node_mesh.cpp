@@ -302,20 +302,20 @@ void Node::replace_neighbor(const base::EndpointId& lost) {
 }
 
 void Node::refill_neighbors() {
-    const auto in_vain = mesh_->refill.take_turn(now_);
+    const auto failed_attempts = mesh_->refill.take_turn(now_);
     const bool knows_few = mesh_->exchanges.is_fetching() && mesh_->directory.size() <= directory::kSmallMeshMax;
-    if (!in_vain || knows_few) return;
+    if (!failed_attempts || knows_few) return;
     // Prefer members that also lack neighbours, so that one link helps both. After two failures, widen the choice,
     // since those members may be unreachable.
-    const std::size_t least = kNeighborsWanted - (*in_vain < 2 ? 1 : 0);
+    const std::size_t least = kNeighborsWanted - (*failed_attempts < 2 ? 1 : 0);
     for (std::size_t most = least; most < membership::Config{}.active_view_max; ++most) {
         const auto member = pick_member([&](const base::EndpointId& id, const wire::Digest& digest) {
             return digest.neighbors.size() <= most && !mesh_->directory.is_suspected(id);
         });
         if (!member) continue;
         book_.learn(member->id, member->addrs, paths::AddressSource::directory, now_);
-        const auto asking =
-            most <= kNeighborsWanted && *in_vain < 3 ? membership::Asking::polite : membership::Asking::insisting;
+        const auto asking = most <= kNeighborsWanted && *failed_attempts < 3 ? membership::Asking::polite
+                                                                             : membership::Asking::insisting;
         return gossip_.ask_for_room(mesh_->swarm, member->id, asking, now_, work_.gossip);
     }
 }

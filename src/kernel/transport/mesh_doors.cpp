@@ -19,7 +19,7 @@ void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef str
     end_session(connection, "the peer is not admitted to this mesh", now, out);
 }
 
-std::optional<quic::ConnectionRef> MeshSessions::guest_to_go(const base::SocketAddr& newcomer) const {
+std::optional<quic::ConnectionRef> MeshSessions::session_to_evict(const base::SocketAddr& newcomer) const {
     if (const auto next = guests_.next_victim(); guests_.owes_room(next.source, newcomer)) return next.key;
     // Evict an idle session, but not from a source with a smaller share: that one will soon be used or end anyway.
     for (const auto& guest : guests_.places())

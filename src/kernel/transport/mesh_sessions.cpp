@@ -137,7 +137,7 @@ void MeshSessions::on_hello(quic::ConnectionRef connection, quic::StreamRef stre
     if (session.greeted || session.turned_away) return violate(connection, "a second hello", now, out);
     const auto caller = session.origin == quic::Origin::outgoing ? node::Caller::us : node::Caller::them;
     const bool is_full = caller == node::Caller::them && guests_.size() >= kMeshConnectionsMax;
-    const auto to_go = is_full ? guest_to_go(session.source) : std::nullopt;
+    const auto to_go = is_full ? session_to_evict(session.source) : std::nullopt;
     if (is_full && !to_go) {
         ++counters_.connections_refused;
         span.fail("busy");

@@ -189,7 +189,7 @@ private:
     void welcome(quic::ConnectionRef connection, quic::StreamRef stream, const wire::Hello& hello, PeerRole standing,
                  telemetry::OpenSpan& span, base::TimePoint now, SessionEffects& out);
     // Chooses an incoming session to evict from the full table, if any qualifies.
-    [[nodiscard]] std::optional<quic::ConnectionRef> guest_to_go(const base::SocketAddr& newcomer) const;
+    [[nodiscard]] std::optional<quic::ConnectionRef> session_to_evict(const base::SocketAddr& newcomer) const;
     void violate(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out);
     void end_session(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,
                      SessionEffects& out);

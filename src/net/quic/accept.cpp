@@ -115,7 +115,7 @@ void Endpoint::Impl::limit_gaps(const Connection& grown, base::TimePoint now) {
     if (holdings.weight() <= base::strangers::kGapBytesMax) return;
     const ConnectionRef most = holdings.evict();
     ++shared_.counters.dropped_gaps;
-    fine(most, now);
+    penalize(most, now);
     close(most, CloseCause::application_local, 0, "too much out-of-order data", now);
 }
 
@@ -127,9 +127,9 @@ void Endpoint::Impl::prove(ConnectionRef ref, Proof proof) {
     connection->meter.if_unused = TrafficClass::membership;
 }
 
-void Endpoint::Impl::fine(ConnectionRef ref, base::TimePoint now) {
+void Endpoint::Impl::penalize(ConnectionRef ref, base::TimePoint now) {
     const Connection* connection = find(ref);
-    if (connection != nullptr) unproven_.fine(shared_.source_of(connection->remote()), clamp(now));
+    if (connection != nullptr) unproven_.penalize(shared_.source_of(connection->remote()), clamp(now));
 }
 
 bool Endpoint::Impl::may_accept(const base::SocketAddr& source, base::TimePoint now) {

@@ -83,7 +83,7 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
         }
         // A shrinking congestion window indicates loss, and retransmission must not be delayed.
         may_wait = is_plain && after.cwnd >= before.cwnd && (got_data_ || (ack_due_ && has_acknowledged));
-        if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
+        if (now - acknowledged_at_ < kNoAckTimeout) last_answered_ = now;
         if (!also_.empty()) settle_on(packet.remote);
     }
     acknowledge(packet, may_wait, now);
@@ -93,7 +93,7 @@ void Connection::receive(const ReceivedPacket& packet, base::TimePoint now) {
 
 void Connection::acknowledge(const ReceivedPacket& packet, bool may_wait, base::TimePoint now) {
     ack_bytes_ += packet.payload.size();
-    if (!may_wait || ack_bytes_ >= kAckWaitBytesMax || has_data()) return stir();
+    if (!may_wait || ack_bytes_ >= kAckWaitBytesMax || has_data()) return request_write();
     if (!ack_due_) ack_due_ = now + kAckWait;
 }
 
@@ -112,7 +112,7 @@ void Connection::expire(base::TimePoint now) {
     if (ending_ || waits_out_outage(now)) return;
     if (const Armed over = telling_deadline(); over && *over <= now) return end_unanswered();
     const bool is_timer = expiry_ > last_stamp_;  // A requested PING leaves an expiry that is not a timeout.
-    stir();
+    request_write();
     const int rv = ngtcp2_conn_handle_expiry(conn_, stamp(now));
     if (rv != 0) return fail(rv, now);
     if (!misses_echo(now) && (!is_timer || !is_unanswered(now))) return;
@@ -206,7 +206,7 @@ void Connection::close(CloseCause cause, std::uint64_t code, std::string_view re
     ngtcp2_ccerr error{};
     ngtcp2_ccerr_set_application_error(&error, std::min<std::uint64_t>(code, NGTCP2_MAX_VARINT), bytes.data(),
                                        bytes.size());
-    std::vector<base::Bytes> packets = write_last_words(now);
+    std::vector<base::Bytes> packets = write_final_packets(now);
     end_with_packet({cause, code, std::string(reason)}, error, now);
     std::move(ending_->packets.begin(), ending_->packets.end(), std::back_inserter(packets));
     ending_->packets = std::move(packets);
@@ -214,10 +214,10 @@ void Connection::close(CloseCause cause, std::uint64_t code, std::string_view re
 
 // Writes pending acknowledgements, which ngtcp2 does not send with CONNECTION_CLOSE. Otherwise, if the application
 // closes right after reading the end of a stream, a peer that awaits the acknowledgement would assume the data lost.
-std::vector<base::Bytes> Connection::write_last_words(base::TimePoint now) {
+std::vector<base::Bytes> Connection::write_final_packets(base::TimePoint now) {
     std::vector<base::Bytes> packets;
     std::array<std::uint8_t, kPacketBytesMax> room;
-    while (established_ && packets.size() < kLastWordsMax) {
+    while (established_ && packets.size() < kFinalPacketsMax) {
         ngtcp2_path_storage path;
         ngtcp2_path_storage_zero(&path);
         ngtcp2_pkt_info info{};
@@ -332,7 +332,7 @@ void Connection::on_peer_closed() {
         CloseCause cause = alert ? CloseCause::tls : CloseCause::transport_remote;
         cause = application ? CloseCause::application_remote : cause;
         const auto text = base::as_text({error->reason, std::min(error->reasonlen, kReasonBytesMax)});
-        end({cause, error->error_code, std::string(text), last_received_ - acknowledged_at_ >= kDeafAtClose});
+        end({cause, error->error_code, std::string(text), last_received_ - acknowledged_at_ >= kNoAckAtClose});
         blame_candidate();
     }
     ending_->linger = linger_time();

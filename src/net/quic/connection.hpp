@@ -17,7 +17,7 @@
 //   Config::zero_rtt, it first waits up to kTicketWait for session tickets.
 // - The acknowledgement of a little stream data is delayed for kAckWait, so that it can share a packet (RFC 9000
 //   section 13.2.1). ngtcp2 would wait only an eighth of a round trip, and half of all gossip packets would be
-//   acknowledgements. To delay it, ngtcp2 is asked to write only when something must not wait (stir()).
+//   acknowledgements. To delay it, ngtcp2 is asked to write only when something must not wait (request_write()).
 // - Streams that are opened for early data keep their refs (connection_early.cpp). If the server rejects the data or
 //   the dial restarts, they are reopened in the same order, get the same ids, and are sent again from the start.
 
@@ -59,9 +59,10 @@ inline constexpr std::size_t kDatagramOverhead = 1 + 20 + 4 + 3 + 16;
 inline constexpr std::size_t kAmplificationMax = 3;  // RFC 9000 section 8.1.
 inline constexpr std::size_t kReasonBytesMax = 256;
 // How long a peer may send packets but acknowledge nothing. Longer than the queueing delay of most slow links.
-inline constexpr base::Duration kDeafAfter = base::Duration(std::chrono::seconds(3));
-inline constexpr base::Duration kDeafAtClose = base::Duration(std::chrono::seconds(1));  // CloseReason::was_deaf.
-inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));     // Some five probe timeouts.
+inline constexpr base::Duration kNoAckTimeout = base::Duration(std::chrono::seconds(3));
+inline constexpr base::Duration kNoAckAtClose =
+    base::Duration(std::chrono::seconds(1));  // CloseReason::was_unacknowledged.
+inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));  // Some five probe timeouts.
 // Well below our advertised max_ack_delay of 25 ms, because timers can fire late.
 inline constexpr base::Duration kAckWait = base::Duration(std::chrono::milliseconds(10));
 // Less than a full packet. The minimum congestion window is two packets, so a delayed ACK never blocks the peer.
@@ -77,7 +78,7 @@ inline constexpr base::Duration kDialAgainAfter = base::Duration(std::chrono::se
 inline constexpr int kStalledAfter = 3;
 
 // Maximum packets written before CONNECTION_CLOSE. An MTU probe may precede the acknowledgement.
-inline constexpr std::size_t kLastWordsMax = 3;
+inline constexpr std::size_t kFinalPacketsMax = 3;
 
 // How a connection ended, and the packets that remain to be sent.
 struct Ending {
@@ -158,7 +159,7 @@ public:
     void resume(base::TimePoint now);
     void probe(base::Now now);
     // Signals that ngtcp2 may have something urgent to send.
-    void stir() { is_stirred_ = true; }
+    void request_write() { is_stirred_ = true; }
     [[nodiscard]] bool is_unanswered_dial() const { return dialing_ && !answered_ && !ending_; }
     // Returns true if this attempt was ended so that the dial restarts with the new candidates included.
     bool add_candidates(const std::vector<base::SocketAddr>& candidates, base::TimePoint now);
@@ -296,7 +297,7 @@ private:
     void end_unanswered();
     void end(CloseReason reason);
     void end_with_packet(CloseReason reason, const ngtcp2_ccerr& error, base::TimePoint now);
-    [[nodiscard]] std::vector<base::Bytes> write_last_words(base::TimePoint now);
+    [[nodiscard]] std::vector<base::Bytes> write_final_packets(base::TimePoint now);
     [[nodiscard]] base::Duration linger_time() const;
 
     // Writing.

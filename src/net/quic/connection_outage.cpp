@@ -4,7 +4,7 @@
 // recovery could take as long as the outage did, and the first acknowledgement would give an RTT sample of a minute.
 //
 // So a connection whose peer does not answer is *suspended*: ngtcp2's clock stops, and only one echo (echoes.hpp) a
-// second is sent. An answer or a packet resumes it. To ngtcp2, the outage appears to have lasted kDeafAfter.
+// second is sent. An answer or a packet resumes it. To ngtcp2, the outage appears to have lasted kNoAckTimeout.
 
 #include "net/quic/connection.hpp"
 
@@ -17,7 +17,7 @@ constexpr base::Duration kOutageProbeEvery = std::chrono::seconds(1);
 
 Armed Connection::suspension_due() const {
     if (!has_isolated_streams() || !waiting_since_ || last_received_ > *waiting_since_) return std::nullopt;
-    return *waiting_since_ + std::max(kDeafAfter, kStalledAfter * probe_timeout());
+    return *waiting_since_ + std::max(kNoAckTimeout, kStalledAfter * probe_timeout());
 }
 
 bool Connection::waits_out_outage(base::TimePoint now) {
@@ -41,7 +41,7 @@ void Connection::resume(base::TimePoint now) {
     unacknowledged_since_.reset();
     waiting_since_ = acknowledged_at_ = now;
     is_resumed_ = true;
-    stir();
+    request_write();
 }
 
 }  // namespace grapevine::quic

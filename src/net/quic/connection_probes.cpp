@@ -51,10 +51,10 @@ void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now)
     echoed_at_ = now;
     const bool is_fresh = heard == Echoes::Heard::answer || now - last_received_ < idle_timeout() / 3;
     if (is_fresh && !waiting_since_) acknowledged_at_ = now;
-    if (now - acknowledged_at_ < kDeafAfter) last_answered_ = now;
+    if (now - acknowledged_at_ < kNoAckTimeout) last_answered_ = now;
     if (!were_known) {
         set_keep_alive();
-        stir();
+        request_write();
     }
     if (heard == Echoes::Heard::answer) {
         echo_due_.reset();

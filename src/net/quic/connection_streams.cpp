@@ -159,7 +159,7 @@ void Connection::consume(StreamRef ref, std::size_t bytes, base::TimePoint now) 
     bytes = std::min<std::uint64_t>(bytes, stream->in.unconsumed());
     stream->in.on_consumed(bytes, now);
     account(*stream);
-    if (!ack_due_ || bytes >= kAckWaitBytesMax || stream->closed) stir();
+    if (!ack_due_ || bytes >= kAckWaitBytesMax || stream->closed) request_write();
     if (stream->closed) {
         if (stream->in.unconsumed() == 0) forget_stream(ref);
     } else if (const std::uint64_t credit = stream->in.grant(window_of(*stream)); credit > 0) {
@@ -190,7 +190,7 @@ int Connection::on_stream_data(StreamRef ref, base::ByteView data, bool fin) {
     stream->in_window += data.size();
     account(*stream);
     got_data_ = true;
-    if (fin) stir();  // The peer may be waiting for the stream's acknowledgement.
+    if (fin) request_write();  // The peer may be waiting for the stream's acknowledgement.
     shared_.events.push_data(ref_, ref, data, fin);
     return 0;
 }

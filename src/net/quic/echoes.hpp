@@ -13,7 +13,7 @@
 // Rules
 // - A challenge needs a higher number than all before, and an answer the number of the pending challenge. So replayed
 //   packets cannot keep a dead peer alive.
-// - A peer that has never sent an echo gets only kEchoesInVainMax challenges. It is probably another implementation.
+// - A peer that has never sent an echo gets only kUnansweredEchoesMax challenges. It probably lacks echoes.
 
 #include <array>
 #include <cstddef>
@@ -28,7 +28,7 @@
 namespace grapevine::quic {
 
 inline constexpr std::size_t kEchoBytes = 1 + kCidBytes + 4 + 16;
-inline constexpr std::uint32_t kEchoesInVainMax = 3;
+inline constexpr std::uint32_t kUnansweredEchoesMax = 3;
 
 [[nodiscard]] inline bool is_echo(base::ByteView datagram) {
     return datagram.size() == kEchoBytes && (datagram[0] & 0xfeU) == 0x32U;
@@ -44,7 +44,7 @@ public:
 
     // Whether the peer has sent an echo, and so supports them.
     [[nodiscard]] bool are_known() const { return are_known_; }
-    [[nodiscard]] bool may_ask() const { return asked_ < (are_known_ ? UINT32_MAX : kEchoesInVainMax); }
+    [[nodiscard]] bool may_ask() const { return asked_ < (are_known_ ? UINT32_MAX : kUnansweredEchoesMax); }
     // Creates a challenge, which replaces the pending one.
     [[nodiscard]] Packet ask(PeerCid to);
     [[nodiscard]] bool owes_answer() const { return owes_answer_; }

@@ -90,8 +90,8 @@ void Endpoint::prove(ConnectionRef connection, Proof proof) {
     impl_->prove(connection, proof);
 }
 
-void Endpoint::fine(ConnectionRef connection, base::TimePoint now) {
-    impl_->fine(connection, now);
+void Endpoint::penalize(ConnectionRef connection, base::TimePoint now) {
+    impl_->penalize(connection, now);
 }
 
 void Endpoint::reset_stream(ConnectionRef connection, StreamRef stream, std::uint64_t code) {

@@ -109,7 +109,7 @@ public:
     // With Config::awaits_proof, marks an incoming connection as proven (unproven.hpp). No effect on other connections.
     void prove(ConnectionRef connection, Proof proof);
     // Penalizes the peer's host for abusing the connection, by the cost of a connection that was never proven.
-    void fine(ConnectionRef connection, base::TimePoint now);
+    void penalize(ConnectionRef connection, base::TimePoint now);
 
     // An ack-eliciting PING now. An answer shows as last_answered().
     void ping(ConnectionRef connection);

@@ -60,7 +60,7 @@ base::Result<ConnectionRef> Endpoint::Impl::connect(const base::EndpointId& peer
 
 Connection* Endpoint::Impl::touch(ConnectionRef ref) {
     Connection* connection = visit(ref);
-    if (connection != nullptr) connection->stir();
+    if (connection != nullptr) connection->request_write();
     return connection;
 }
 

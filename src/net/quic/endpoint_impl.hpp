@@ -41,7 +41,7 @@ public:
     void flush_data(base::TimePoint now, const TransmitSink& sink);
     void close(ConnectionRef ref, CloseCause cause, std::uint64_t code, std::string_view reason, base::TimePoint now);
     void prove(ConnectionRef ref, Proof proof);
-    void fine(ConnectionRef ref, base::TimePoint now);
+    void penalize(ConnectionRef ref, base::TimePoint now);
     void shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
     void steer(const base::EndpointId& peer, const Steering& steering);
     [[nodiscard]] bool is_dialling(const base::EndpointId& peer) const;
@@ -49,9 +49,9 @@ public:
     void add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                         base::TimePoint now);
 
-    // Returns the live connection or null. Marks it for flush() and calls its stir().
+    // Returns the live connection or null. Marks it for flush() and calls its request_write().
     [[nodiscard]] Connection* touch(ConnectionRef ref);
-    // Like touch(), but leaves it to the connection to call stir() if needed.
+    // Like touch(), but leaves it to the connection to call request_write() if needed.
     [[nodiscard]] Connection* visit(ConnectionRef ref);
     void probe(ConnectionRef ref, base::Now now);
     [[nodiscard]] const Connection* find(ConnectionRef ref) const;

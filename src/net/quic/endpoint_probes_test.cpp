@@ -85,7 +85,7 @@ TEST_F(SparingTest, APeerThatKnowsNoEchoesGetsPings) {
     drops_echoes = true;
     for (int second = 0; second < 20; ++second)
         ASSERT_TRUE(probe());
-    EXPECT_EQ(echoes, kEchoesInVainMax);
+    EXPECT_EQ(echoes, kUnansweredEchoesMax);
     EXPECT_TRUE(client.seen<PeerQuiet>().empty());
 }
 

@@ -87,8 +87,8 @@ GRAPEVINE_NAMED_ENUM(
 struct CloseReason {
     CloseCause cause = CloseCause::application_local;
     std::uint64_t code = 0;
-    std::string text;       // The peer's text: untrusted, at most 256 bytes are kept.
-    bool was_deaf = false;  // The peer closed, and had acknowledged nothing for a second: it may not hear us.
+    std::string text;                 // The peer's text: untrusted, at most 256 bytes are kept.
+    bool was_unacknowledged = false;  // The peer closed, and had acknowledged nothing for a second: it may not hear us.
 };
 
 // What became of early data (0-RTT) on a connection.

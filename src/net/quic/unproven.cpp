@@ -72,7 +72,7 @@ void Unproven::on_closed(ConnectionRef connection) {
     established_.erase(connection);
 }
 
-void Unproven::fine(const base::SocketAddr& source, base::TimePoint now) {
+void Unproven::penalize(const base::SocketAddr& source, base::TimePoint now) {
     deposits_.charge(source, strangers::kDeposit, now);
 }
 

@@ -47,7 +47,7 @@ public:
     bool on_proven(ConnectionRef connection, Proof proof);
     void on_closed(ConnectionRef connection);
     // The host pays another deposit, which it does not get back.
-    void fine(const base::SocketAddr& source, base::TimePoint now);
+    void penalize(const base::SocketAddr& source, base::TimePoint now);
 
 private:
     struct Entry {

@@ -15,7 +15,7 @@ using base::Overloaded;
 
 namespace {
 
-constexpr base::RateLimit kDenialsTold{1, 16};  // Keeps repeated denials from flooding the log.
+constexpr base::RateLimit kDenialsShown{1, 16};  // Keeps repeated denials from flooding the log.
 constexpr std::size_t kDenialsKept = 64;
 constexpr base::Duration kDenialToldAgain = std::chrono::minutes(10);
 
@@ -125,7 +125,7 @@ void Admission::on_denied(const base::EndpointId& peer, std::string_view why, ba
     const auto known = denials_.find(peer);
     if (known != denials_.end() && known->second.why == why && kernel_.now() - known->second.told < kDenialToldAgain)
         return;
-    if (!denials_told_.take(kDenialsTold, kernel_.now())) return;
+    if (!denials_told_.take(kDenialsShown, kernel_.now())) return;
     if (known == denials_.end() && denials_.size() >= kDenialsKept)
         denials_.erase(std::min_element(denials_.begin(), denials_.end(),
                                         [](const auto& a, const auto& b) { return a.second.told < b.second.told; }));
@@ -198,7 +198,7 @@ void Admission::carry_out(admission::Effects& effects) {
                            for (const auto& holder : e.holders)
                                put_out(holder, "its ticket is revoked");
                        },
-                       [&](const admission::GrantExpired& e) { put_out_expired(e.holder); },
+                       [&](const admission::GrantExpired& e) { expel_expired(e.holder); },
                        [&](const admission::RecordTaken& e) { on_record_taken(e.envelope); },
                        [&](const admission::OwnTicketRestored&) { report_(TicketReplaced{state_.own_ticket()}); },
                        [&](const admission::GrantWithdrawn& e) {
@@ -221,14 +221,14 @@ void Admission::carry_out(admission::Effects& effects) {
 
 // The gatekeeper has forgotten the holder already.
 void Admission::put_out(const admission::Holder& holder, std::string_view why) {
-    state_.count_put_out();
+    state_.count_expelled();
     report_(AdmissionNews{AdmissionEvent::put_out, holder.id, std::string(why)});
     work_.tell(node::CloseSessions{holder.id});
     if (holder.use == admission::Use::member) cut_off(holder.id);
 }
 
 // Remembers the peer's address, because it may have renewed its ticket while this node was suspended.
-void Admission::put_out_expired(const admission::Holder& holder) {
+void Admission::expel_expired(const admission::Holder& holder) {
     const directory::Entry* entry = holder.use == admission::Use::member ? directory_.find(holder.id) : nullptr;
     const auto ticket = wire::read_ticket(entry != nullptr ? entry->digest().ticket : base::ByteView());
     const bool may_renew = ticket && ticket->value.issuance;
@@ -259,7 +259,7 @@ base::Status Admission::set_policy(admission::Policy policy) {
         report_(AuthoritiesChanged{after.authority, after.second_authority});
     if (after.own_ticket != before.own_ticket) report_(TicketReplaced{after.own_ticket});
     overlay_.set_ticket(state_.own_ticket());
-    if (!was_closed && state_.closed()) put_out_unadmitted();
+    if (!was_closed && state_.closed()) expel_unadmitted();
     kernel_.run_queued();  // The listeners may ask the directory.
     for (const auto& listener : listeners_)
         listener();
@@ -313,14 +313,14 @@ void Admission::on_refused(const base::EndpointId& peer, const wire::Refused& re
     const auto& seeds = config_.seeds;
     const bool of_mesh = state_.holds_for(peer, overlay_.mesh_swarm()) || directory_.find(peer) != nullptr ||
                          std::any_of(seeds.begin(), seeds.end(), [&](const auto& seed) { return seed.id == peer; });
-    if (of_mesh && refusals_told_.take(kDenialsTold, kernel_.now()))
+    if (of_mesh && refusals_told_.take(kDenialsShown, kernel_.now()))
         report_(AdmissionNews{
             AdmissionEvent::refused, peer,
             answer != nullptr && !answer->text.empty() ? refusal.text + "; " + answer->text : refusal.text});
 }
 
 // Checks all existing peers when an open mesh becomes closed.
-void Admission::put_out_unadmitted() {
+void Admission::expel_unadmitted() {
     std::vector<base::EndpointId> denied;
     for (const auto& [id, entry] : directory_.entries())
         if (id != directory_.self() && !state_.admits(id, entry.digest(), kernel_.now())) denied.push_back(id);
@@ -332,7 +332,7 @@ void Admission::put_out_unadmitted() {
                 denied.push_back(peer);
     work_.tell(node::CloseSessions{});
     for (const auto& peer : denied) {
-        state_.count_put_out();
+        state_.count_expelled();
         cut_off(peer);
     }
 }

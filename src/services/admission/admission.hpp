@@ -141,8 +141,8 @@ private:
     void carry_out(admission::Effects& effects);
     base::Status set_policy(admission::Policy policy);
     void put_out(const admission::Holder& holder, std::string_view why);
-    void put_out_expired(const admission::Holder& holder);
-    void put_out_unadmitted();
+    void expel_expired(const admission::Holder& holder);
+    void expel_unadmitted();
     void on_record_taken(base::ByteView envelope);
     // Sends the full message to revoked neighbours, which would be disconnected before they could request it.
     void tell_revoked(const admission::Effects& effects, const base::Bytes& message);

@@ -68,9 +68,9 @@ bool leads_from_outside(const wire::TransportAddr& addr) {
     return !at || !(at->is_loopback() || paths::is_private(*at));
 }
 
-class MemberDesk {
+class MemberHandler {
 public:
-    explicit MemberDesk(const Call& call)
+    explicit MemberHandler(const Call& call)
         : call_(call),
           view_(call.use<NodeView>()),
           admission_(call.use<Admission>()),
@@ -107,7 +107,7 @@ private:
     base::WallTime wall_;
 };
 
-CallResult MemberDesk::done(const base::Status& status, json::object answer) const {
+CallResult MemberHandler::done(const base::Status& status, json::object answer) const {
     if (!status) return tl::unexpected(status.error());
     answer["node"] = view_.node().own_name();
     answer["mesh"] = gatekeeper_.policy().mesh;
@@ -115,7 +115,7 @@ CallResult MemberDesk::done(const base::Status& status, json::object answer) con
     return answer;
 }
 
-bool MemberDesk::is_removed(const admission::RosterEntry& member) const {
+bool MemberHandler::is_removed(const admission::RosterEntry& member) const {
     const auto ticket = wire::read_ticket(member.ticket);
     if (!ticket || !gatekeeper_.trusts(ticket->authority)) return true;
     const wire::SignedRecord* record = gatekeeper_.records().voiding(ticket->authority, ticket->value);
@@ -124,7 +124,7 @@ bool MemberDesk::is_removed(const admission::RosterEntry& member) const {
 
 // Accepts an id, an id prefix, a name, or "mesh.type" if only one member has that type. A full id, alone or in a name,
 // need not be in the roster.
-base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
+base::Result<base::EndpointId> MemberHandler::find(const std::string& name) const {
     if (const auto id = base::EndpointId::parse(name)) return id;
     const auto parts = wire::split_name(name);
     if (parts && parts->mesh == gatekeeper_.policy().mesh)
@@ -144,7 +144,7 @@ base::Result<base::EndpointId> MemberDesk::find(const std::string& name) const {
                          issuing_.name_of(fits[0]) + " and " + issuing_.name_of(fits[1]));
 }
 
-json::object MemberDesk::member_row(const base::EndpointId& id, const admission::RosterEntry& member) const {
+json::object MemberHandler::member_row(const base::EndpointId& id, const admission::RosterEntry& member) const {
     const auto in_use =
         wire::read_ticket(is_present(id) && !member.is_issuer ? admission_.ticket_of(id) : base::ByteView());
     const wire::AdmissionTicket ticket = (in_use ? in_use : wire::read_ticket(member.ticket))->value;
@@ -170,7 +170,7 @@ json::object MemberDesk::member_row(const base::EndpointId& id, const admission:
     return row;
 }
 
-json::object MemberDesk::invitation_row(const base::EndpointId& key, const admission::InvitationState& state) const {
+json::object MemberHandler::invitation_row(const base::EndpointId& key, const admission::InvitationState& state) const {
     json::object row{{"id", key.short_hex(kTokenIdDigits)},
                      {"type", state.terms.type},
                      {"state", state.is_withdrawn               ? "withdrawn"
@@ -184,7 +184,7 @@ json::object MemberDesk::invitation_row(const base::EndpointId& key, const admis
     return row;
 }
 
-json::array MemberDesk::peer_rows() const {
+json::array MemberHandler::peer_rows() const {
     json::array rows;
     for (const fabric::Pin& pin : admission_.pins()) {
         const wire::Rights& visitors = gatekeeper_.peering(pin.mesh)->visitors;
@@ -197,16 +197,16 @@ json::array MemberDesk::peer_rows() const {
     return rows;
 }
 
-wire::Peering MemberDesk::own_card() const {
+wire::Peering MemberHandler::own_card() const {
     wire::Peering card{gatekeeper_.policy().mesh, 0, gatekeeper_.policy().authority, {}, {}};
     const fabric::Backbone& backbone = call_.use<Lookups>().backbone();
     if (backbone.on_duty()) card.gateways.push_back(view_.addr());
-    for (const wire::EndpointAddr& gateway : backbone.fellows())
+    for (const wire::EndpointAddr& gateway : backbone.siblings())
         if (card.gateways.size() < wire::kPeeringGatewaysMax) card.gateways.push_back(gateway);
     return card;
 }
 
-CallResult MemberDesk::list() {
+CallResult MemberHandler::list() {
     const std::string name = call_.text("name");
     const bool with_signed = call_.flag("signed");
     if (!gatekeeper_.closed())
@@ -240,7 +240,7 @@ CallResult MemberDesk::list() {
     return done({}, std::move(answer));
 }
 
-CallResult MemberDesk::invite() {
+CallResult MemberHandler::invite() {
     const auto type = wire::parse_name("type", call_.text("type"));
     if (!type) return tl::unexpected(type.error());
     admission::InvitationTerms terms{*type, grants_in(call_)};
@@ -265,7 +265,7 @@ CallResult MemberDesk::invite() {
     return done({}, std::move(answer));
 }
 
-CallResult MemberDesk::withdraw() {
+CallResult MemberHandler::withdraw() {
     std::vector<base::EndpointId> fits;
     for (const auto& [key, state] : issuing_.invitations())
         if (key.hex().starts_with(call_.text("id"))) fits.push_back(key);
@@ -284,7 +284,7 @@ CallResult MemberDesk::withdraw() {
     return done(withdrawn, std::move(row));
 }
 
-CallResult MemberDesk::remove() {
+CallResult MemberHandler::remove() {
     const auto id = find(call_.text("name"));
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
@@ -302,13 +302,13 @@ CallResult MemberDesk::remove() {
     return done(issuing_.remove(*id, call_.now()), std::move(answer));
 }
 
-CallResult MemberDesk::delegate() {
+CallResult MemberHandler::delegate() {
     const auto certificate = wire::parse_certificate_text(call_.text("certificate"));
     return done(certificate ? issuing_.set_certificate(*certificate, call_.now())
                             : tl::unexpected(certificate.error()));
 }
 
-CallResult MemberDesk::record() {
+CallResult MemberHandler::record() {
     const auto record = wire::parse_record_text(call_.text("record"));
     if (!record) return tl::unexpected(record.error());
     const auto* removal = std::get_if<wire::Removal>(&record->value.content);
@@ -322,7 +322,7 @@ CallResult MemberDesk::record() {
     return done(is_final ? issuing_.check_removed(removal->node) : told);
 }
 
-CallResult MemberDesk::peer() {
+CallResult MemberHandler::peer() {
     const auto asked = peering_in(call_);
     if (!asked) return tl::unexpected(asked.error());
     const wire::Peering& wanted = *asked;
@@ -334,9 +334,9 @@ CallResult MemberDesk::peer() {
         {{"peers", peer_rows()}, {"card", wire::card_text(own_card())}, {"has_gateway", !own_card().gateways.empty()}});
 }
 
-template <CallResult (MemberDesk::*handle)()>
+template <CallResult (MemberHandler::*handle)()>
 CallResult at_desk(const Call& call) {
-    return (MemberDesk(call).*handle)();
+    return (MemberHandler(call).*handle)();
 }
 
 }  // namespace
@@ -352,7 +352,7 @@ std::vector<Operation> member_operations() {
          {P::text("name", "only this member", kNameArgumentMax), P::flag("signed", "add the tickets and the records")},
          "members[], invites[], peers[], records[], id, authority, is_issuer, card, has_gateway, node, mesh, "
          "has_neighbor",
-         at_desk<&MemberDesk::list>},
+         at_desk<&MemberHandler::list>},
         {"invite", "make a token with which nodes can join; needs an issuer", changes,
          with_grants({P::text("type", "the type of the nodes that it admits").required(),
                       P::integer("uses", "how many nodes it admits", {1, admission::kInvitationUsesMax}, usual.uses),
@@ -362,38 +362,38 @@ std::vector<Operation> member_operations() {
                       P::flag("no_topics", "grant no topics; the default is all")}),
          "token, leads_from_outside, id, type, state, used, uses, is_ephemeral, expires_unix_s, publish[], "
          "subscribe[], keep[], node, mesh, has_neighbor",
-         at_desk<&MemberDesk::invite>},
+         at_desk<&MemberHandler::invite>},
         {"withdraw",
          "make a token invalid; needs the issuer that made it",
          changes,
          {P::text("id", "the token's id, or its beginning", 2 * base::kIdBytes).required()},
          "admitted[], id, type, state, used, uses, is_ephemeral, expires_unix_s, publish[], subscribe[], keep[], node, "
          "mesh, has_neighbor",
-         at_desk<&MemberDesk::withdraw>},
+         at_desk<&MemberHandler::withdraw>},
         {"remove",
          "remove a member; needs an issuer",
          changes,
          {P::text("name", "its name or id", kNameArgumentMax).required()},
          "name, id, open_token_ids[], was_keeper, away, node, mesh, has_neighbor",
-         at_desk<&MemberDesk::remove>},
+         at_desk<&MemberHandler::remove>},
         {"peer", "let another closed mesh visit this one, or end that; needs an issuer", changes,
          with_grants({P::text("card", "the other mesh's card, from its 'members' operation"),
                       P::text("end", "instead of a card: the mesh whose peering ends"),
                       P::texts("visit", "the types that may visit, or *")}),
-         "peers[], card, has_gateway, node, mesh, has_neighbor", at_desk<&MemberDesk::peer>},
+         "peers[], card, has_gateway, node, mesh, has_neighbor", at_desk<&MemberHandler::peer>},
         {"delegate",
          "make this node an issuer",
          changes,
          {P::text("certificate", "the certificate that grapevine mesh delegate signs").required()},
          "node, mesh, has_neighbor",
-         at_desk<&MemberDesk::delegate>},
+         at_desk<&MemberHandler::delegate>},
         {"record",
          "spread a record that the authority has signed",
          changes,
          {P::text("record", "the record that grapevine mesh revoke prints").required(),
           P::flag("more", "further records follow, so do not check whether a removal is complete")},
          "node, mesh, has_neighbor",
-         at_desk<&MemberDesk::record>},
+         at_desk<&MemberHandler::record>},
     };
 }
 

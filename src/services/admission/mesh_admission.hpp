@@ -135,7 +135,7 @@ public:
     void forget(const base::EndpointId& peer);
     void count_stranger() { ++counters_.strangers; }
     void count_failed() { ++counters_.introductions_failed; }
-    void count_put_out() { ++counters_.put_out; }
+    void count_expelled() { ++counters_.put_out; }
 
     void session_began(const base::EndpointId& peer, node::PeerRole standing);
     void session_ended(const base::EndpointId& peer, node::PeerRole standing);

@@ -41,7 +41,7 @@ base::Status add_allowed(ForwardRules& rules, const std::string& text) {
     if (!id && !parts && !wire::parse_name("mesh", who)) return base::invalid("must allow an id, MESH.TYPE or MESH");
     if (auto named = wire::check_services({service}); !named) return named;
     if (rule == rules.exposed.end())  // Not an error, so that deleting just the service from the settings works.
-        rules.allowed_in_vain.insert(service);
+        rules.allowed_but_not_exposed.insert(service);
     else
         rule->second.allowed.push_back(is_dumbpipe ? dumbpipe_name(*id) : id ? id->hex() : who);
     return {};

@@ -29,7 +29,7 @@ struct ExposeRule {
 struct ForwardRules {
     std::map<std::string, ExposeRule, std::less<>> exposed;  // By service.
     std::map<StreamAddr, std::string> forwards;              // To "mesh.type/service", or a ticket.
-    std::set<std::string> allowed_in_vain;                   // Services that have an allow rule but are not exposed.
+    std::set<std::string> allowed_but_not_exposed;           // Services that have an allow rule but are not exposed.
 };
 
 // The values of the settings with these names.

@@ -38,7 +38,7 @@ base::Status Forwarder::apply(ForwardRules configured, ForwardRules added) {
     ForwardRules rules = overlaid(added, configured);
     if (auto ready = check(rules); !ready) return ready;
     offer(rules);
-    for (const std::string& service : std::exchange(configured.allowed_in_vain, {}))
+    for (const std::string& service : std::exchange(configured.allowed_but_not_exposed, {}))
         parts_.port.log(telemetry::Level::warn, "io.expose", service + ": callers are allowed, but it is not exposed");
     configured_ = std::move(configured);
     added_ = std::move(added);

@@ -164,18 +164,18 @@ World::Node& World::add(Config config) {
     return node;
 }
 
-void World::later(Node& node, base::Duration wait, std::function<void()> deed) {
-    after(wait, [this, &node, life = node.incarnation, deed = std::move(deed)] {
+void World::later(Node& node, base::Duration wait, std::function<void()> injection) {
+    after(wait, [this, &node, life = node.incarnation, injection = std::move(injection)] {
         if (!node.engine || node.incarnation != life) return;
-        deed();
+        injection();
         settle(node);
     });
 }
 
-void World::send(const Node& from, std::size_t to, std::function<void(Node&)> deed) {
+void World::send(const Node& from, std::size_t to, std::function<void(Node&)> injection) {
     if (is_cut(from.index, to)) return;
-    later(node(to), latency, [this, &from, to, life = from.incarnation, deed = std::move(deed)] {
-        if (from.incarnation == life && !is_cut(from.index, to)) deed(node(to));
+    later(node(to), latency, [this, &from, to, life = from.incarnation, injection = std::move(injection)] {
+        if (from.incarnation == life && !is_cut(from.index, to)) injection(node(to));
     });
 }
 
@@ -299,13 +299,13 @@ void World::set_cut(std::size_t a, std::size_t b, bool cut) {
 bool World::run_until(const std::function<bool()>& condition, base::Duration limit) {
     const base::TimePoint end = now_ + limit;
     while (!condition()) {
-        if (deeds_.empty() || deeds_.begin()->first > end) {
+        if (injections_.empty() || injections_.begin()->first > end) {
             now_ = end;
             return false;
         }
-        auto deed = deeds_.extract(deeds_.begin());
-        now_ = deed.key();
-        deed.mapped()();
+        auto injection = injections_.extract(injections_.begin());
+        now_ = injection.key();
+        injection.mapped()();
     }
     return true;
 }

@@ -116,7 +116,9 @@ public:
     void settle(Node& node);
 
     [[nodiscard]] base::TimePoint now() const { return now_; }
-    void after(base::Duration wait, std::function<void()> deed) { deeds_.emplace(now_ + wait, std::move(deed)); }
+    void after(base::Duration wait, std::function<void()> injection) {
+        injections_.emplace(now_ + wait, std::move(injection));
+    }
     void run_for(base::Duration time);
     bool run_until(const std::function<bool()>& condition, base::Duration limit);
 
@@ -128,9 +130,9 @@ public:
 
 private:
     // Unless the node has crashed by then.
-    void later(Node& node, base::Duration wait, std::function<void()> deed);
+    void later(Node& node, base::Duration wait, std::function<void()> injection);
     // Over a link, unless the two are cut off by then.
-    void send(const Node& from, std::size_t to, std::function<void(Node&)> deed);
+    void send(const Node& from, std::size_t to, std::function<void(Node&)> injection);
     void tell_of(Node& observer, const Node& subject, base::Duration wait);
     void break_links(Node& node, std::size_t peer);
 
@@ -138,7 +140,7 @@ private:
     std::vector<std::unique_ptr<Node>> nodes_;
     std::map<base::EndpointId, std::size_t> by_id_;
     std::set<std::pair<std::size_t, std::size_t>> cuts_;
-    std::multimap<base::TimePoint, std::function<void()>> deeds_;
+    std::multimap<base::TimePoint, std::function<void()>> injections_;
 };
 
 }  // namespace grapevine::services::topics

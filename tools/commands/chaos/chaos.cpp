@@ -105,10 +105,10 @@ std::string verdict_text(const Terminal& terminal, const chaos::TrialResult& res
     return result.why.empty() ? text : text + ": " + harmless(result.why);
 }
 
-std::string trial_text(const chaos::Fault& fault, const chaos::TrialResult& result, chaos::Deed deed) {
+std::string trial_text(const chaos::Fault& fault, const chaos::TrialResult& result, chaos::Injection injection) {
     const Terminal terminal = inspect_terminal(io::kStdout);
     std::string text = chaos::to_text(fault) + "\n" + verdict_text(terminal, result) + "\n";
-    if (deed == chaos::Deed::nothing) return "control, nothing was done: " + text;
+    if (injection == chaos::Injection::nothing) return "control, nothing was done: " + text;
     std::vector<std::vector<Cell>> rows;
     for (const chaos::Notice& notice : result.notices)
         rows.push_back({{notice.observer},
@@ -127,7 +127,7 @@ int code_of(chaos::Verdict verdict) {
 
 chaos::TrialOptions trial_options(const cli::Parsed& parsed, EventLines& events) {
     chaos::TrialOptions options;
-    if (parsed.has("--control")) options.deed = chaos::Deed::nothing;
+    if (parsed.has("--control")) options.injection = chaos::Injection::nothing;
     options.observer = &events;
     options.is_cancelled = [] { return interrupted != 0; };
     return options;
@@ -155,7 +155,7 @@ int run_trial_command(const cli::Parsed& parsed) {
     events.ended();
     if (parsed.has("--events")) return code_of(result.verdict);
     const std::string text = parsed.has("--json") ? boost::json::serialize(trial_object(*fault, result)) + "\n"
-                                                  : trial_text(*fault, result, options.deed);
+                                                  : trial_text(*fault, result, options.injection);
     if (print(text) != 0) return cli::exit_code(cli::Exit::failed);
     return code_of(result.verdict);
 }

@@ -40,10 +40,10 @@ void EventLines::begun(std::string_view command, std::uint64_t seed) {
     write("begun", {{"command", command}, {"seed", seed}});
 }
 
-void EventLines::on_applied(std::span<const chaos::Fault> faults, chaos::Deed deed) {
-    write_step(
-        "applied",
-        {{"faults", fault_texts(faults)}, {"targets", targets_of(faults)}, {"control", deed == chaos::Deed::nothing}});
+void EventLines::on_applied(std::span<const chaos::Fault> faults, chaos::Injection injection) {
+    write_step("applied", {{"faults", fault_texts(faults)},
+                           {"targets", targets_of(faults)},
+                           {"control", injection == chaos::Injection::nothing}});
 }
 
 void EventLines::on_noticed(const chaos::Notice& notice) {

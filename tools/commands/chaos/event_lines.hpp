@@ -19,7 +19,7 @@ public:
     EventLines(const cli::Parsed& parsed, ExperimentKind kind) : events_(parsed, kind) {}
 
     void begun(std::string_view command, std::uint64_t seed);
-    void on_applied(std::span<const chaos::Fault> faults, chaos::Deed deed) override;
+    void on_applied(std::span<const chaos::Fault> faults, chaos::Injection injection) override;
     void on_noticed(const chaos::Notice& notice) override;
     void on_reverted() override;
     void on_healed(base::Duration after) override;

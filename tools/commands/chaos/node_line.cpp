@@ -50,7 +50,7 @@ void NodeLine::listen() {
         const auto event = base::parse_json_object("node", **line);
         if (!event) continue;
         const std::string kind = text_in(*event, "event");
-        if (kind == "died" || kind == "stale") buried_.push_back(text_in(*event, "name"));
+        if (kind == "died" || kind == "stale") declared_dead_.push_back(text_in(*event, "name"));
     }
 }
 
@@ -71,7 +71,7 @@ std::optional<chaos::View> NodeLine::view(base::TimePoint now) {
             const std::string code = text_in(issue, "code");
             if (code != kInjected) view.issues.push_back(code);
         });
-    view.buried = buried_;
+    view.declared_dead = declared_dead_;
     viewed_ = now;
     return view_ = std::move(view);
 }

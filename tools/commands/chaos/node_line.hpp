@@ -50,7 +50,7 @@ private:
     std::string data_dir_;
     std::optional<host::ControlClient> asking_;
     std::optional<host::ControlClient> listening_;
-    std::vector<std::string> buried_;
+    std::vector<std::string> declared_dead_;
     std::optional<chaos::View> view_;  // Absent: something has changed.
     base::TimePoint viewed_;
     std::vector<host::ControlClient> idle_;

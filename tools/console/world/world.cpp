@@ -212,7 +212,7 @@ NodeState World::state_of(const Id& id, const std::string& mesh, const Info& inf
     std::sort(accusers.begin(), accusers.end());
     accusers.erase(std::unique(accusers.begin(), accusers.end()), accusers.end());
     if (held && (others_hold == 0 || others_hold * 2 < others) && info.removal == Removal::died) {
-        accusers = info.buried_by;  // It may hang, or be cut off.
+        accusers = info.declared_dead_by;  // It may hang, or be cut off.
         return NodeState::suspected;
     }
     if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;
@@ -231,7 +231,7 @@ void World::refresh(const Id& id, const Moment& at) {
     NodeRow row = *known;
     row.suspected_by.clear();
     row.state = state_of(id, row.digest.mesh, info, row.suspected_by);
-    if (row.state == NodeState::dead) row.suspected_by = info.buried_by;
+    if (row.state == NodeState::dead) row.suspected_by = info.declared_dead_by;
     row.process = info.process;
     row.supervised = info.supervised;
     row.ended = info.ended;

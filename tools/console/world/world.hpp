@@ -163,7 +163,7 @@ private:
         bool supervised = false;
         std::string ended;  // How its process ended.
         bool end_was_asked = false;
-        std::vector<Id> buried_by;              // Its accusers when it was declared dead.
+        std::vector<Id> declared_dead_by;       // Its accusers when it was declared dead.
         std::uint64_t life = 0;                 // started_unix_ms of the last incarnation whose start was reported.
         std::optional<base::TimePoint> missed;  // When a viewer reported it as gone.
         std::deque<LoadPoint> loads;

@@ -77,7 +77,7 @@ void World::apply(const MeshEvent& event, View& view, const Moment& at) {
         info.removal = event.kind == Kind::died   ? Removal::died
                        : event.kind == Kind::left ? Removal::left
                                                   : Removal::other;
-        if (event.kind == Kind::died) info.buried_by = event.who;
+        if (event.kind == Kind::died) info.declared_dead_by = event.who;
         info.missed = at.now;
         split_dirty_.emplace(view.mesh, at.now);
     } else if (event.kind == Kind::joined) {

@@ -118,7 +118,7 @@ private:
     [[nodiscard]] Decision examine_peered(const wire::Peering& peering, const Applicant& applicant,
                                           base::WallTime wall);
     [[nodiscard]] bool counts(const wire::SignedRecord& record) const;
-    void put_out_voided(const std::optional<base::EndpointId>& node, Effects& out);
+    void expel_voided(const std::optional<base::EndpointId>& node, Effects& out);
     void review_own(Effects& out);
     [[nodiscard]] Decision deny(const Applicant& applicant, Denial denial);
     [[nodiscard]] bool keeps_own(const Policy& policy) const;

@@ -27,7 +27,7 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
     auto added = records_.add(std::move(*record), learned, wall);
     if (!added || !*added) return added;
     out.emplace_back(RecordTaken{{envelope.begin(), envelope.end()}});
-    put_out_voided(removed, out);
+    expel_voided(removed, out);
     if (!removed) {
         records_.keep_if([this](const wire::SignedRecord& kept) { return counts(kept); });
         judge_again(wall, out);
@@ -37,7 +37,7 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
 }
 
 // Ends the grants whose tickets a record voids. Checks only `node` if given, otherwise all holders.
-void Gatekeeper::put_out_voided(const std::optional<base::EndpointId>& node, Effects& out) {
+void Gatekeeper::expel_voided(const std::optional<base::EndpointId>& node, Effects& out) {
     auto holders = holders_.remove_if([&](const Holder& holder, const HolderEntry& entry) {
         if (node && holder.id != *node) return false;
         const auto ticket = wire::read_ticket(entry.ticket);

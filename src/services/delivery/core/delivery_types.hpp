@@ -290,7 +290,7 @@ struct InboxConfig {
     std::size_t sender_large_bytes_max = std::size_t{34} << 20U;
     std::size_t senders_max = 4096;  // Peer incarnations tracked.
     std::size_t services_max = 256;
-    std::size_t lives_max = 16;  // Incarnations per peer, so that one restarting peer cannot fill the table.
+    std::size_t incarnations_max = 16;  // Incarnations per peer, so that one restarting peer cannot fill the table.
     // How long a lane's last message is remembered after its deadline. Equals a session's idle timeout.
     base::Duration lane_retention = std::chrono::seconds(30);
     // How long the state of a sender with no session and no ids is kept. Covers the longest deadline plus a session's

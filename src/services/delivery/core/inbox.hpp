@@ -169,7 +169,7 @@ private:
     using Due = std::tuple<base::TimePoint, std::uint64_t, MessageSequence>;
 
     [[nodiscard]] Sender* find_sender(const EndpointId& peer, Incarnation incarnation);
-    // Null when senders_max or lives_max is reached.
+    // Null when senders_max or incarnations_max is reached.
     [[nodiscard]] Sender* make_sender(const EndpointId& peer, Incarnation incarnation, base::TimePoint now);
     [[nodiscard]] Served* service_for(std::string_view name);
     [[nodiscard]] Served* service_of(ServiceId id);

@@ -71,12 +71,12 @@ void Announcer::set_facts(const OwnFacts& facts, base::TimePoint now) {
     reconsider(now);
 }
 
-bool Announcer::is_fellow(const base::EndpointId& id) const {
+bool Announcer::is_sibling(const base::EndpointId& id) const {
     return std::any_of(current_.gateways.begin(), current_.gateways.end(),
                        [&](const auto& gateway) { return gateway.id == id; });
 }
 
-bool Announcer::on_fellow(const wire::Summary& summary, base::TimePoint now) {
+bool Announcer::on_sibling(const wire::Summary& summary, base::TimePoint now) {
     if (!on_duty() || !same_but_counts(summary, current_)) return false;
     if (is_greeting(summary, now)) count_greeting(now);
     settle(now);

@@ -1,21 +1,21 @@
 #pragma once
 
-// Decides when a gateway on duty broadcasts the summary of its mesh. The gateways of one mesh (*fellows*) take turns
+// Decides when a gateway on duty broadcasts the summary of its mesh. The gateways of one mesh (*siblings*) take turns
 // without any coordination.
 //
-//  1. A gateway that hears a fellow send what it would send itself counts that as sent, as in Trickle (RFC 6206).
+//  1. A gateway that hears a sibling send what it would send itself counts that as sent, as in Trickle (RFC 6206).
 //     Member counts are ignored in this comparison, because the directories of a large mesh rarely agree on them. Only
-//     fellows on duty count, so a stranger cannot silence a mesh.
-//  2. A gateway waits one `turn` for each fellow before it in the order of duty, so usually only the first sends.
+//     siblings on duty count, so a stranger cannot silence a mesh.
+//  2. A gateway waits one `turn` for each sibling before it in the order of duty, so usually only the first sends.
 //  3. A change is sent change_interval after this node's last summary at the earliest. A change of counts alone waits
 //     for the next refresh, because in a large mesh counts change all the time. If a type's count has moved by more
 //     than count_change, it is sent count_interval after anybody's last summary.
 //  4. If this gateway's own last summary names other gateways than it would now, it sends a new one itself, because a
-//     fellow's summary does not replace it.
+//     sibling's summary does not replace it.
 //  5. When a newcomer joins the backbone, the summary is broadcast again at a random time within introduction_spread,
-//     unless a fellow sends one first. introduction_interval and introductions_burst limit these greetings for the
+//     unless a sibling sends one first. introduction_interval and introductions_burst limit these greetings for the
 //     whole mesh.
-//  6. An unchanged summary is repeated after 0.9 to 1.0 times `refresh` since any fellow sent it.
+//  6. An unchanged summary is repeated after 0.9 to 1.0 times `refresh` since any sibling sent it.
 
 #include <cstddef>
 #include <optional>
@@ -35,7 +35,7 @@ public:
 
     void set_facts(const OwnFacts& facts, base::TimePoint now);
     // Handles a summary of this mesh from another gateway on duty. Returns true if it matches our own.
-    bool on_fellow(const wire::Summary& summary, base::TimePoint now);
+    bool on_sibling(const wire::Summary& summary, base::TimePoint now);
     void want_introduction(base::TimePoint now);
     // Raises the next sequence number above `heard`. Returns false if that would risk an overflow.
     bool jump_above(wire::Sequence heard, base::TimePoint now);
@@ -46,7 +46,7 @@ public:
     wire::SignedSummary speak(Occasion occasion, const base::TraceContext& context, base::TimePoint now);
 
     [[nodiscard]] bool on_duty() const { return rank_.has_value(); }
-    [[nodiscard]] bool is_fellow(const base::EndpointId& id) const;
+    [[nodiscard]] bool is_sibling(const base::EndpointId& id) const;
     [[nodiscard]] const wire::Summary& current() const { return current_; }
     [[nodiscard]] wire::Sequence sequence() const { return wire::Sequence{next_sequence_ - 1}; }
 
@@ -70,7 +70,7 @@ private:
     std::uint64_t next_sequence_;
     wire::Summary current_;                 // Normalized, without sequence and context.
     std::optional<std::size_t> rank_;       // Position in the duty order; absent when off duty.
-    std::optional<wire::Summary> settled_;  // Our summary when we or a fellow last announced it.
+    std::optional<wire::Summary> settled_;  // Our summary when we or a sibling last announced it.
     std::optional<wire::Summary> said_;     // The last summary this node sent.
     base::TimePoint settled_at_;
     base::TimePoint said_at_;

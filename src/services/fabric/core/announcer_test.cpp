@@ -40,7 +40,7 @@ TEST(Announcer, WhoIsNotOnDutyIsSilent) {
     EXPECT_TRUE(gateway.out.empty());
     EXPECT_FALSE(gateway.backbone.on_duty());
     EXPECT_FALSE(gateway.backbone.next_deadline());
-    EXPECT_EQ(gateway.backbone.fellows(), addrs({2, 3}));
+    EXPECT_EQ(gateway.backbone.siblings(), addrs({2, 3}));
     gateway.hear(9, summary("mesh2", 1, {9}), at(1s));
     EXPECT_EQ(pick<MeshAppeared>(gateway.out).size(), 1U) << "it still listens";
     gateway.run_until(at(100s));
@@ -61,7 +61,7 @@ TEST(Announcer, GoingOffDutyLeavesAndComingBackSpeaksAgain) {
     EXPECT_EQ(occasions(gateway), std::vector{Occasion::first});
 }
 
-TEST(Announcer, FellowsThatChangeAreToldToTheSwarm) {
+TEST(Announcer, SiblingsThatChangeAreToldToTheSwarm) {
     Gateway gateway(1);
     gateway.own({1}, at(0s));
     gateway.own({1}, at(5s), 2);
@@ -142,12 +142,12 @@ TEST(Announcer, UnchangedWordsAreSaidAgainBeforeAMinuteHasPassed) {
     }
 }
 
-TEST(Announcer, OneWhoHearsAFellowSayTheSameIsSilent) {
+TEST(Announcer, OneWhoHearsASiblingSayTheSameIsSilent) {
     Gateway second(2);
     second.own({1, 2}, at(0s));
     EXPECT_TRUE(second.spoken().empty()) << "it waits for its turn";
     second.hear(1, summary("mesh1", 1, {1, 2}), at(100ms));
-    EXPECT_EQ(second.backbone.counters().fellows_heard, 1U);
+    EXPECT_EQ(second.backbone.counters().siblings_heard, 1U);
     second.run_until(at(50s));
     EXPECT_TRUE(second.spoken().empty());
     for (int minute = 1; minute <= 5; ++minute) {
@@ -156,11 +156,11 @@ TEST(Announcer, OneWhoHearsAFellowSayTheSameIsSilent) {
         EXPECT_TRUE(second.spoken().empty()) << minute;
     }
     second.run_until(at(360s + 1s));
-    EXPECT_EQ(second.spoken().size(), 1U) << "the fellow fell silent";
-    EXPECT_GE(second.spoken_at[0] - at(250s), 55s) << "it lets the fellow go first";
+    EXPECT_EQ(second.spoken().size(), 1U) << "the sibling fell silent";
+    EXPECT_GE(second.spoken_at[0] - at(250s), 55s) << "it lets the sibling go first";
 }
 
-TEST(Announcer, ASilentFellowIsFollowedAfterItsTurn) {
+TEST(Announcer, ASilentSiblingIsFollowedAfterItsTurn) {
     Gateway third(3);
     third.own({1, 2, 3}, at(0s));
     third.run_until(at(50s));
@@ -174,7 +174,7 @@ TEST(Announcer, StrangersAndOtherWordsDoNotSilence) {
     wire::Summary other = summary("mesh1", 1, {1, 2});
     other.members = {{"registry", 1}};
     second.hear(1, other, at(200ms));
-    EXPECT_EQ(second.backbone.counters().fellows_heard, 0U);
+    EXPECT_EQ(second.backbone.counters().siblings_heard, 0U);
     second.run_until(at(10s));
     EXPECT_EQ(second.spoken_at, std::vector{at(1s)});
 }
@@ -185,12 +185,12 @@ TEST(Announcer, OtherCountsAreTheSameWords) {
     wire::Summary other = summary("mesh1", 1, {1, 2});
     other.members = {{"broker", 101}};
     second.hear(1, other, at(200ms));
-    EXPECT_EQ(second.backbone.counters().fellows_heard, 1U);
+    EXPECT_EQ(second.backbone.counters().siblings_heard, 1U);
     second.run_until(at(50s));
     EXPECT_TRUE(second.spoken().empty());
 }
 
-// Newcomers come all the time, and two fellows greet them.
+// Newcomers come all the time, and two siblings greet them.
 TEST(Announcer, GreetingsAreLimitedForTheMeshNotForEachGateway) {
     Gateway first(1);
     Gateway second(2);
@@ -229,7 +229,7 @@ TEST(Announcer, OwnOldWordsAreCorrectedByTheirAuthor) {
     ASSERT_EQ(second.spoken().size(), 1U);
     second.own({1, 2, 3}, at(10s));
     second.hear(1, summary("mesh1", 9, {1, 2, 3}), at(10s + 100ms));
-    EXPECT_EQ(second.backbone.counters().fellows_heard, 1U);
+    EXPECT_EQ(second.backbone.counters().siblings_heard, 1U);
     second.run_until(at(20s));
     EXPECT_EQ(second.spoken_at, std::vector{at(11s + 100ms)});
 
@@ -285,7 +285,7 @@ TEST(Announcer, WhoIsNotGreetedSpeaksAsIfInAnotherLife) {
         EXPECT_LT(summary.sequence.value, first[0].sequence.value + kSummariesMissedMax);
 }
 
-TEST(Announcer, AGreetingIsSparedWhenAFellowSpoke) {
+TEST(Announcer, AGreetingIsSparedWhenASiblingSpoke) {
     Gateway second(2);
     second.own({1, 2}, at(0s));
     second.hear(1, summary("mesh1", 1, {1, 2}), at(0s));

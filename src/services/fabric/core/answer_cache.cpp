@@ -41,7 +41,7 @@ void AnswerCache::put(const std::string& name, const Outcome& outcome, base::Tim
     if (outcome.verdict == LookupStatus::refused || outcome.verdict == LookupStatus::busy ||
         outcome.verdict == LookupStatus::deadline)
         return;
-    if (is_without_word(outcome.verdict) && can_revive(name, now)) return;
+    if (is_inconclusive(outcome.verdict) && can_revive(name, now)) return;
     const bool positive = outcome.verdict == LookupStatus::found;
     Outcome kept = outcome;
     kept.steps.clear();

@@ -42,11 +42,11 @@ void Backbone::set_own(const OwnFacts& facts, base::TimePoint now, Effects& out)
         seeds_wait_ = config_.seed_retry_min;
         seeds_at_ = now + seeds_wait_;
     }
-    const auto others = fellows();
+    const auto others = siblings();
     std::vector<base::EndpointId> ids;
     ids.reserve(others.size());
-    for (const auto& fellow : others)
-        ids.push_back(fellow.id);
+    for (const auto& sibling : others)
+        ids.push_back(sibling.id);
     std::sort(ids.begin(), ids.end());
     if (!was_on_duty || ids != joined_with_) out.emplace_back(JoinBackbone{swarm_, bootstrap()});
     joined_with_ = std::move(ids);
@@ -107,7 +107,7 @@ void Backbone::on_summary(const base::EndpointId& from, base::ByteView envelope,
 }
 
 void Backbone::on_neighbor_up(const base::EndpointId& peer, base::TimePoint now, Effects& out) {
-    if (!announcer_.is_fellow(peer) && !table_.names(peer)) announcer_.want_introduction(now);
+    if (!announcer_.is_sibling(peer) && !table_.names(peer)) announcer_.want_introduction(now);
     if (!std::exchange(has_met_, true)) greeted_by_ = now + config_.introduction_interval + config_.change_interval;
     emit_due(now, out);
 }
@@ -138,7 +138,7 @@ void Backbone::retry_seeds(base::TimePoint now, Effects& out) {
     if (!seeds_at_ || *seeds_at_ > now) return;
     std::vector<wire::EndpointAddr> missing;
     for (const auto& seed : seeds()) {
-        const bool is_there = seed.id == self_ || announcer_.is_fellow(seed.id) || table_.names(seed.id);
+        const bool is_there = seed.id == self_ || announcer_.is_sibling(seed.id) || table_.names(seed.id);
         if (!is_there && missing.size() < kBootstrapMax) missing.push_back(seed);
     }
     seeds_wait_ = missing.empty() ? config_.seed_retry_max : std::min(2 * seeds_wait_, config_.seed_retry_max);
@@ -151,7 +151,7 @@ std::optional<base::TimePoint> Backbone::next_deadline() const {
                           base::earliest(announcer_.next_deadline(), table_.next_deadline()));
 }
 
-std::vector<wire::EndpointAddr> Backbone::fellows() const {
+std::vector<wire::EndpointAddr> Backbone::siblings() const {
     std::vector<wire::EndpointAddr> others = announcer_.current().gateways;
     std::erase_if(others, [&](const auto& gateway) { return gateway.id == self_; });
     return others;
@@ -176,7 +176,7 @@ std::vector<wire::EndpointAddr> Backbone::bootstrap() const {
         peers.push_back(peer);
     };
     std::ranges::for_each(seeds(), add);
-    const auto others = fellows();
+    const auto others = siblings();
     std::for_each(others.begin(), others.end(), add);
     for (const auto& [name, mesh] : table_.meshes()) {
         if (peers.size() >= kBootstrapMax) break;
@@ -281,7 +281,7 @@ void Backbone::accept(const wire::SignedSummary& heard, base::TimePoint now, Eff
     const Placed placed = table_.put(heard, now);
     for (const auto& [gone, cause] : placed.gone)
         tell_gone(gone, cause, out);
-    if (mesh == config_.mesh) return accept_fellow(heard, now, out);
+    if (mesh == config_.mesh) return accept_sibling(heard, now, out);
     if (placed.kind == Placed::Kind::appeared) {
         ++counters_.appeared;
         out.emplace_back(MeshAppeared{mesh});
@@ -292,13 +292,13 @@ void Backbone::accept(const wire::SignedSummary& heard, base::TimePoint now, Eff
     emit_due(now, out);
 }
 
-void Backbone::accept_fellow(const wire::SignedSummary& heard, base::TimePoint now, Effects& out) {
-    if (!announcer_.is_fellow(heard.signer)) {
+void Backbone::accept_sibling(const wire::SignedSummary& heard, base::TimePoint now, Effects& out) {
+    if (!announcer_.is_sibling(heard.signer)) {
         std::vector<wire::EndpointAddr> others = heard.summary.gateways;
-        std::erase_if(others, [&](const auto& gateway) { return announcer_.is_fellow(gateway.id); });
+        std::erase_if(others, [&](const auto& gateway) { return announcer_.is_sibling(gateway.id); });
         out.emplace_back(OwnMeshElsewhere{std::move(others)});
-    } else if (announcer_.on_fellow(heard.summary, now)) {
-        ++counters_.fellows_heard;
+    } else if (announcer_.on_sibling(heard.summary, now)) {
+        ++counters_.siblings_heard;
     }
     emit_due(now, out);
 }

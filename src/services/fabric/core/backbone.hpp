@@ -1,7 +1,7 @@
 #pragma once
 
 // The *backbone* is a gossip swarm on which gateways broadcast signed summaries of their meshes. This class sends the
-// summary of the own mesh while this node is on duty, and collects those of the other meshes in the fabric. A *fellow*
+// summary of the own mesh while this node is on duty, and collects those of the other meshes in the fabric. A *sibling*
 // is another gateway of the own mesh.
 //
 // Rules
@@ -22,7 +22,7 @@
 //     summary. So a gateway that has heard of no mesh when the greetings are over sends one, as a new incarnation.
 //  7. Summaries of the own mesh are processed too. They suppress our own, and one from an unknown gateway shows that
 //     the mesh is partitioned (OwnMeshElsewhere).
-//  8. A seed that is neither a fellow nor named in a summary is tried for ever. Otherwise the swarm could stay
+//  8. A seed that is neither a sibling nor named in a summary is tried for ever. Otherwise the swarm could stay
 //     partitioned, since every gateway has neighbours in its own part.
 //  9. A summary is passed on only if its signature and its ticket hold, and it contradicts no pin. One that only
 //     contradicts what was heard first is passed on, because a gateway further on may know better.
@@ -65,11 +65,11 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     [[nodiscard]] bool on_duty() const override { return announcer_.on_duty(); }
-    [[nodiscard]] std::vector<wire::EndpointAddr> fellows() const override;
+    [[nodiscard]] std::vector<wire::EndpointAddr> siblings() const override;
     std::vector<Side> route(std::string_view mesh, base::TimePoint now) override;
     [[nodiscard]] Authorities authorities(std::string_view mesh) const override;
 
-    // Returns up to kBootstrapMax peers for joining the swarm: seeds, fellows and other known gateways.
+    // Returns up to kBootstrapMax peers for joining the swarm: seeds, siblings and other known gateways.
     [[nodiscard]] std::vector<wire::EndpointAddr> bootstrap() const;
     // Other meshes, sorted by name.
     [[nodiscard]] std::vector<MeshRow> snapshot(base::TimePoint now) const;
@@ -93,7 +93,7 @@ private:
     [[nodiscard]] bool may_name_its_authority(const wire::SignedSummary& heard) const;
     void accept_own(const base::EndpointId& from, const wire::Summary& summary, base::TimePoint now, Effects& out);
     void accept(const wire::SignedSummary& heard, base::TimePoint now, Effects& out);
-    void accept_fellow(const wire::SignedSummary& heard, base::TimePoint now, Effects& out);
+    void accept_sibling(const wire::SignedSummary& heard, base::TimePoint now, Effects& out);
     void ask_for_greetings(base::TimePoint now);
     void tell_gone(const std::string& mesh, GoneCause cause, Effects& out);
 
@@ -105,7 +105,7 @@ private:
     base::SwarmId swarm_;
     base::VerificationMemo memo_{16};            // Saves on_summary() from repeating the signature check of validate().
     base::Bytes said_;                           // This node's last envelope.
-    std::vector<base::EndpointId> joined_with_;  // The fellows of the last JoinBackbone.
+    std::vector<base::EndpointId> joined_with_;  // The siblings of the last JoinBackbone.
     std::optional<base::TimePoint> seeds_at_;    // When to retry the seeds; absent if off duty or there are none.
     base::Duration seeds_wait_{};
     bool has_met_ = false;  // Had a neighbour on the swarm.

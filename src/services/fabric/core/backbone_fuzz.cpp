@@ -29,7 +29,7 @@ constexpr base::Duration kTombstone = 20min;
 struct ReferenceModel {
     struct Signer {
         bool alive = false;
-        bool buried = false;
+        bool declared_dead = false;
         std::string mesh;
         std::uint64_t sequence = 0;
         std::set<std::uint32_t> gateways;
@@ -39,20 +39,20 @@ struct ReferenceModel {
 
     static void add_tombstone(Signer& s, base::TimePoint now) {
         s.alive = false;
-        s.buried = true;
+        s.declared_dead = true;
         s.until = now + kTombstone;
     }
     void pass(base::TimePoint now) {
         for (auto& [n, s] : signers) {
             if (s.alive && s.until <= now) add_tombstone(s, now);
-            if (s.buried && s.until <= now) s = {};
+            if (s.declared_dead && s.until <= now) s = {};
         }
     }
     void hear(std::uint32_t n, const std::string& mesh, std::uint64_t sequence, const std::set<std::uint32_t>& gateways,
               base::TimePoint now) {
         Signer& s = signers[n];
         if (!gateways.contains(n)) return;
-        if ((s.alive || s.buried) && sequence <= s.sequence) return;
+        if ((s.alive || s.declared_dead) && sequence <= s.sequence) return;
         s = {true, false, mesh, sequence, gateways, now + kStale};
         for (auto& [m, other] : signers)
             if (m != n && other.alive && other.mesh == mesh && other.gateways.contains(n) && !gateways.contains(m))
@@ -199,9 +199,10 @@ private:
             check_sides(name, mesh);
         }
         GRAPEVINE_ASSERT(held == alive, "and nobody else");
-        const auto buried = std::count_if(model_.signers.begin(), model_.signers.end(),
-                                          [](const auto& entry) { return entry.second.buried; });
-        GRAPEVINE_ASSERT(backbone_.table().tombstones() == static_cast<std::size_t>(buried), "the same tombstones");
+        const auto declared_dead = std::count_if(model_.signers.begin(), model_.signers.end(),
+                                                 [](const auto& entry) { return entry.second.declared_dead; });
+        GRAPEVINE_ASSERT(backbone_.table().tombstones() == static_cast<std::size_t>(declared_dead),
+                         "the same tombstones");
     }
 
     // Each gateway that is named is of one side.

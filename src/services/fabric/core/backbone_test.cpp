@@ -345,7 +345,7 @@ TEST(Backbone, ItsOwnMeshIsClosedOrOpenAsItIs) {
     EXPECT_EQ(gateway.refused(Refusal::other_authority), 1U);
 }
 
-TEST(Backbone, BootstrapNamesSeedsFellowsAndGatewaysHeardOf) {
+TEST(Backbone, BootstrapNamesSeedsSiblingsAndGatewaysHeardOf) {
     BackboneConfig c = config();
     c.seeds = addrs({50, 1, 2});
     Gateway gateway(1, c);

@@ -234,7 +234,7 @@ TEST(Fabric, ALiarIsOutvotedByTheNextGateway) {
 }
 
 // A liar in the own mesh cannot make up members of another one that it cannot sign for.
-TEST(Fabric, ALyingFellowIsRefusedToo) {
+TEST(Fabric, ALyingSiblingIsRefusedToo) {
     World world({.meshes = 2});
     warm(world);
     world.make_liar(on_duty_first(world, 0, 3), [](wire::Resolved& answer) {

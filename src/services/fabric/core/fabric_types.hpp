@@ -149,7 +149,7 @@ struct Remind {
     base::Bytes envelope;
     friend bool operator==(const Remind&, const Remind&) = default;
 };
-// Subscribe to the swarm through these peers. Emitted again with all peers when the fellows change, and periodically
+// Subscribe to the swarm through these peers. Emitted again with all peers when the siblings change, and periodically
 // with any seeds that no summary lists.
 struct JoinBackbone {
     base::SwarmId swarm;
@@ -212,7 +212,7 @@ struct Counters {
     std::array<std::uint64_t, 5> said{};  // By Occasion.
     std::uint64_t accepted = 0;
     std::uint64_t sequence_jumps = 0;
-    std::uint64_t fellows_heard = 0;  // Summaries from fellows that matched our own.
+    std::uint64_t siblings_heard = 0;  // Summaries from siblings that matched our own.
     std::uint64_t appeared = 0;
     std::uint64_t gone_stale = 0;
     std::uint64_t gone_displaced = 0;

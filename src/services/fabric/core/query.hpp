@@ -55,7 +55,7 @@ enum class LookupStatus : std::uint8_t {
 };
 std::string_view name(LookupStatus verdict);
 // Whether the lookup was inconclusive, so that the node may still exist.
-[[nodiscard]] constexpr bool is_without_word(LookupStatus verdict) {
+[[nodiscard]] constexpr bool is_inconclusive(LookupStatus verdict) {
     return verdict != LookupStatus::found && verdict != LookupStatus::no_such_node &&
            verdict != LookupStatus::ambiguous;
 }
@@ -130,12 +130,12 @@ struct ResolverConfig {
     base::Duration stale_patience = std::chrono::milliseconds(1800);
 
     // A gateway of the target mesh answers from memory, so we ask a second one after the time of a handshake with one
-    // lost packet (1 s, RFC 9002, section 6.2.2) plus a round trip. A fellow needs longer, because it forwards the
+    // lost packet (1 s, RFC 9002, section 6.2.2) plus a round trip. A sibling needs longer, because it forwards the
     // query. Late answers are accepted until `patience` has passed.
     base::Duration per_try = std::chrono::milliseconds(1500);
-    base::Duration per_try_by_fellow = std::chrono::milliseconds(3500);
+    base::Duration per_try_by_sibling = std::chrono::milliseconds(3500);
     base::Duration patience = std::chrono::milliseconds(3000);
-    base::Duration patience_by_fellow = std::chrono::milliseconds(5000);
+    base::Duration patience_by_sibling = std::chrono::milliseconds(5000);
     base::Duration serving_deadline = std::chrono::milliseconds(3200);
     // How long the other side of a split mesh is waited for once one has answered.
     base::Duration gathering = std::chrono::milliseconds(250);

@@ -150,7 +150,7 @@ void Resolver::tell(const Waiter& waiter, LookupStatus verdict, std::string text
 void Resolver::tell_best(const Waiter& waiter, const std::string& name, const Outcome& outcome, base::TimePoint now,
                          ResolverEffects& out) {
     const auto* local = std::get_if<LocalAsker>(&waiter.who);
-    if (local != nullptr && !local->wants_new && is_without_word(outcome.verdict)) {
+    if (local != nullptr && !local->wants_new && is_inconclusive(outcome.verdict)) {
         if (const auto known = cache_.revive(name, now)) {
             ++counters_.stale;
             return tell(waiter, *known, out);

@@ -1,14 +1,14 @@
 #pragma once
 
 // Resolves "mesh.type" and "mesh.type.digits" to digests, for this node and for peers. It answers from the own
-// directory, from a cache, or by asking gateways. A *fellow* is a gateway on duty (duty.hpp) of the own mesh.
+// directory, from a cache, or by asking gateways. A *sibling* is a gateway on duty (duty.hpp) of the own mesh.
 //
 // Rules
 //  1. A name in the own mesh is answered from the directory at once. A bare id is not resolved here.
 //  2. A name in another mesh is answered from the cache. Otherwise a node on duty asks that mesh's gateways, and any
-//     other node asks a fellow.
-//  3. A query to a fellow has a hop limit of two, and one to the target mesh a limit of one. So a query passes at most
-//     two gateways, and cannot loop. A peer's query never waits for one that we sent to a fellow, because two fellows
+//     other node asks a sibling.
+//  3. A query to a sibling has a hop limit of two, and one to the target mesh a limit of one. So a query passes at most
+//     two gateways, and cannot loop. A peer's query never waits for one that we sent to a sibling, because two siblings
 //     could deadlock.
 //  4. Only a node on duty resolves the names of other meshes for peers.
 //  5. If the target mesh is partitioned, up to sides_max sides are asked at once. In each, up to tries_per_side
@@ -136,7 +136,7 @@ private:
     Lru<base::EndpointId, base::TimePoint> doubted_;  // Gateways to ask last, and until when.
     Lru<base::EndpointId, base::TokenBucket> askers_;
     base::TokenBucket all_askers_;
-    std::optional<base::TimePoint> had_fellows_;  // When a lookup last had a fellow available.
+    std::optional<base::TimePoint> had_siblings_;  // When a lookup last had a sibling available.
     ResolverCounters counters_;
 };
 

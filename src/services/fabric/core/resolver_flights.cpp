@@ -9,17 +9,17 @@ namespace grapevine::fabric {
 
 Resolver::Plan Resolver::plan_for(const Waiter& waiter, std::string_view mesh, base::TimePoint now) {
     Plan plan;
-    // A node that is off duty receives no summaries, so it prefers to ask a fellow.
+    // A node that is off duty receives no summaries, so it prefers to ask a sibling.
     const bool local = !std::holds_alternative<PeerAsker>(waiter.who);
-    auto fellows = routes_.fellows();
-    if (!fellows.empty()) had_fellows_ = now;
-    auto sides = routes_.on_duty() || fellows.empty() ? routes_.route(mesh, now) : std::vector<Side>{};
+    auto siblings = routes_.siblings();
+    if (!siblings.empty()) had_siblings_ = now;
+    auto sides = routes_.on_duty() || siblings.empty() ? routes_.route(mesh, now) : std::vector<Side>{};
     if (sides.size() > config_.sides_max) sides.resize(config_.sides_max);
     for (Side& side : sides)
         plan.walks.push_back(walk_over(std::move(side.gateways), now));
     plan.hops = 1;
     if (plan.walks.empty() && local) {
-        plan.walks.push_back(walk_over(std::move(fellows), now));
+        plan.walks.push_back(walk_over(std::move(siblings), now));
         plan.hops = kHopsMax;
     }
     std::erase_if(plan.walks, [](const Walk& walk) { return walk.left.empty(); });
@@ -83,8 +83,8 @@ void Resolver::join(Waiter waiter, std::string_view name, const wire::NameParts&
 
 // Returns the outcome for a query that has no gateway to ask.
 Outcome Resolver::without_gateways(base::TimePoint now) const {
-    const bool nobody = !routes_.on_duty() && routes_.fellows().empty();
-    if (nobody && had_fellows_ && now - *had_fellows_ < config_.stale)
+    const bool nobody = !routes_.on_duty() && routes_.siblings().empty();
+    if (nobody && had_siblings_ && now - *had_siblings_ < config_.stale)
         return {LookupStatus::unreachable, {}, "this mesh currently has no gateway", Origin::nowhere, {}};
     return {LookupStatus::unknown_mesh,
             {},
@@ -120,9 +120,9 @@ void Resolver::ask_next(const FlightKey& key, Flight& flight, Walk& walk, base::
     wire::EndpointAddr gateway = std::move(walk.left.back());
     walk.left.pop_back();
     const TryId id{++last_try_};
-    const bool fellow = key.hops == kHopsMax;
-    walk.open.push_back({id, gateway.id, now + (fellow ? config_.per_try_by_fellow : config_.per_try),
-                         now + (fellow ? config_.patience_by_fellow : config_.patience)});
+    const bool sibling = key.hops == kHopsMax;
+    walk.open.push_back({id, gateway.id, now + (sibling ? config_.per_try_by_sibling : config_.per_try),
+                         now + (sibling ? config_.patience_by_sibling : config_.patience)});
     tries_.emplace(id, key);
     flight.begin_step(gateway.id, key.hops, now);
     ++counters_.sent;

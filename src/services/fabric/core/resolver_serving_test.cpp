@@ -36,13 +36,13 @@ TEST(Resolver, PeersAreServed) {
     EXPECT_EQ(pick<Answer>(node.out)[0].resolved.code, ResolveCode::found) << "its own mesh it knows";
 }
 
-TEST(Resolver, AServedQueryNeverWaitsForAFellow) {
+TEST(Resolver, AServedQueryNeverWaitsForASibling) {
     OnDuty node;
     node.routes.own = addrs({2});
     node.ask(1, "mesh3.broker", at(0s));
     EXPECT_EQ(node.only_sent().to.id, id(2));
     node.serve(2, 1, "mesh3.broker", 2, at(0s));
-    ASSERT_EQ(pick<Answer>(node.out).size(), 1U) << "or two fellows would wait for each other";
+    ASSERT_EQ(pick<Answer>(node.out).size(), 1U) << "or two siblings would wait for each other";
     EXPECT_EQ(pick<Answer>(node.out)[0].resolved.code, ResolveCode::unknown_mesh);
 }
 

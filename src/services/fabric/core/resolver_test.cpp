@@ -62,7 +62,7 @@ TEST(Resolver, AGatewayAsksAGatewayOfTheTarget) {
     EXPECT_FALSE(node.resolver.next_deadline());
 }
 
-TEST(Resolver, AMemberAsksAFellow) {
+TEST(Resolver, AMemberAsksASibling) {
     Asker node;
     node.routes.duty = false;
     node.routes.own = addrs({2, 3});
@@ -84,7 +84,7 @@ TEST(Resolver, WithoutAnyGatewayOtherMeshesAreUnknown) {
     EXPECT_EQ(node.only_outcome().text, "this mesh has no gateway");
 }
 
-TEST(Resolver, OnDutyFellowsAreAskedForAnUnknownMesh) {
+TEST(Resolver, OnDutySiblingsAreAskedForAnUnknownMesh) {
     OnDuty node;
     node.ask(1, "mesh3.broker", at(0s));
     EXPECT_EQ(node.only_outcome().verdict, LookupStatus::unknown_mesh);

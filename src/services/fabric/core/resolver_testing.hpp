@@ -31,7 +31,7 @@ struct FakeRoutes : Routes {
     std::map<std::string, EndpointId, std::less<>> closed_by;
     std::vector<std::string> used;
     [[nodiscard]] bool on_duty() const override { return duty; }
-    [[nodiscard]] std::vector<wire::EndpointAddr> fellows() const override { return own; }
+    [[nodiscard]] std::vector<wire::EndpointAddr> siblings() const override { return own; }
     std::vector<Side> route(std::string_view mesh, TimePoint now) override;
     [[nodiscard]] Authorities authorities(std::string_view mesh) const override;
 };

@@ -212,7 +212,7 @@ std::optional<std::string> MeshWatches::on_list_frame(Watch& watch, const wire::
     const auto* said = std::get_if<wire::WatchMesh>(&frame);
     if (said == nullptr) {
         const bool of_members =
-            std::holds_alternative<wire::WatchTold>(frame) || std::holds_alternative<wire::WatchGone>(frame);
+            std::holds_alternative<wire::WatchEntry>(frame) || std::holds_alternative<wire::WatchGone>(frame);
         return of_members ? std::optional<std::string>("sent members when asked for meshes") : std::nullopt;
     }
     const bool appears = said->change == wire::WatchMeshChange::appeared;

@@ -85,7 +85,7 @@ private:
             case 0: return say(wire::WatchBegin{1, "mesh2", 1000U * next()});
             case 1: {
                 const std::uint8_t who = next();
-                return say(wire::WatchTold{next() * 100U, signed_message(who, next())});
+                return say(wire::WatchEntry{next() * 100U, signed_message(who, next())});
             }
             case 2: return say(wire::WatchWhole{});
             case 3: return say(wire::WatchGone{key_of(next() % kSigners).id(), wire::WatchGoneCause::died});

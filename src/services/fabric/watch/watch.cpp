@@ -110,8 +110,8 @@ void Watch::seek_gateways(const WatchKey& watch) {
     }
     if (lookups_.backbone().on_duty()) return watches_.on_backbone(kernel_.now(), watches_want_);
     std::vector<base::EndpointId> gateways;
-    for (const auto& fellow : lookups_.backbone().fellows())
-        gateways.push_back(fellow.id);
+    for (const auto& sibling : lookups_.backbone().siblings())
+        gateways.push_back(sibling.id);
     watches_.on_gateways(watch, std::move(gateways), "its own mesh has no gateway", kernel_.now(), watches_want_);
 }
 

@@ -54,7 +54,7 @@ void append(base::Bytes& chunk, const wire::WatchFrame& frame) {
 constexpr std::size_t kWordOverhead = 64;
 
 std::size_t cost_of(const wire::WatchFrame& frame) {
-    const auto* told = std::get_if<wire::WatchTold>(&frame);
+    const auto* told = std::get_if<wire::WatchEntry>(&frame);
     return kWordOverhead + (told != nullptr ? told->signed_message.size() : 0);
 }
 
@@ -136,7 +136,7 @@ void WatchServer::accepted(const base::EndpointId& about, base::ByteView envelop
         if (watcher.subject != wire::WatchSubject::directory || watcher.dropped) continue;
         const bool told = watcher.stage == Stage::whole || (watcher.told && about <= *watcher.told);
         if (!told) continue;
-        add_word(watcher, {now, wire::WatchTold{0, base::Bytes(envelope.begin(), envelope.end())}});
+        add_word(watcher, {now, wire::WatchEntry{0, base::Bytes(envelope.begin(), envelope.end())}});
     }
 }
 
@@ -198,7 +198,7 @@ void WatchServer::fill(Watcher& watcher, base::TimePoint now, base::Bytes& chunk
         Update word = std::move(watcher.words.front());
         watcher.words.pop_front();
         watcher.words_bytes -= cost_of(word.frame);
-        if (auto* told = std::get_if<wire::WatchTold>(&word.frame)) {
+        if (auto* told = std::get_if<wire::WatchEntry>(&word.frame)) {
             told->age_ms = age_ms(now - word.heard);
             ++counters_.signed_messages;
         }
@@ -214,7 +214,7 @@ void WatchServer::tell_directory(Watcher& watcher, base::TimePoint now, base::By
         const directory::Entry& entry = it->second;
         const bool own = entry.source == directory::Source::self;
         const base::Duration age = own ? base::Duration{} : now - entry.heard_at;
-        append(chunk, wire::WatchTold{age_ms(age), entry.envelope()});
+        append(chunk, wire::WatchEntry{age_ms(age), entry.envelope()});
         ++counters_.signed_messages;
         watcher.told = it->first;
     }

@@ -81,7 +81,7 @@ std::optional<std::string> WatchedDirectory::on_frame(const wire::WatchFrame& fr
     return std::visit(
         Overloaded{
             [&](const wire::WatchBegin& e) { return on(e); },
-            [&](const wire::WatchTold& e) { return on(e, now, out); },
+            [&](const wire::WatchEntry& e) { return on(e, now, out); },
             [&](const wire::WatchWhole&) -> Fault {
                 become_whole(now, out);
                 return std::nullopt;
@@ -112,7 +112,7 @@ WatchedDirectory::Fault WatchedDirectory::on(const wire::WatchBegin& begin) {
     return std::nullopt;
 }
 
-WatchedDirectory::Fault WatchedDirectory::on(const wire::WatchTold& told, base::TimePoint now, Changes& out) {
+WatchedDirectory::Fault WatchedDirectory::on(const wire::WatchEntry& told, base::TimePoint now, Changes& out) {
     const base::Duration age = std::chrono::milliseconds(told.age_ms);
     ++counters_.told;
     counters_.bytes += told.signed_message.size();

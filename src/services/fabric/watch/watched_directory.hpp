@@ -80,7 +80,7 @@ private:
     using Fault = std::optional<std::string>;
 
     Fault on(const wire::WatchBegin& begin);
-    Fault on(const wire::WatchTold& told, base::TimePoint now, Changes& out);
+    Fault on(const wire::WatchEntry& told, base::TimePoint now, Changes& out);
     void on(const wire::WatchGone& gone, base::TimePoint now, Changes& out);
     void retry_unadmitted(base::TimePoint now, Changes& out);
     void become_whole(base::TimePoint now, Changes& out);
@@ -99,9 +99,9 @@ private:
     std::optional<base::EndpointId> gateway_;
     bool begun_ = false;
     bool whole_ = false;
-    std::set<base::EndpointId> listed_;                       // The entries of an incomplete snapshot.
-    std::map<base::EndpointId, wire::WatchTold> unadmitted_;  // At most kWatchedEntriesMax.
-    base::EndpointId retried_;                                // The last unadmitted entry that was rechecked.
+    std::set<base::EndpointId> listed_;                        // The entries of an incomplete snapshot.
+    std::map<base::EndpointId, wire::WatchEntry> unadmitted_;  // At most kWatchedEntriesMax.
+    base::EndpointId retried_;                                 // The last unadmitted entry that was rechecked.
     base::TimePoint retried_at_;
     base::TokenBucket rate_;
     base::TimePoint heard_at_;

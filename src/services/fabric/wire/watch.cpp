@@ -42,7 +42,7 @@ void write(Writer& out, const WatchBegin& begin) {
     out.text(begin.mesh);
     out.varint(begin.staleness_ms);
 }
-void write(Writer& out, const WatchTold& told) {
+void write(Writer& out, const WatchEntry& told) {
     out.varint(told.age_ms);
     out.bytes(told.signed_message);
 }
@@ -72,8 +72,8 @@ WatchBegin read_begin(Reader& in) {
     return begin;
 }
 
-WatchTold read_told(Reader& in) {
-    WatchTold told;
+WatchEntry read_told(Reader& in) {
+    WatchEntry told;
     told.age_ms = in.u32("age");
     const base::ByteView signed_message = in.bytes("signed message", kSignedMessageMax);
     told.signed_message.assign(signed_message.begin(), signed_message.end());

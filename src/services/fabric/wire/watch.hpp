@@ -45,10 +45,10 @@ struct WatchBegin {
     friend bool operator==(const WatchBegin&, const WatchBegin&) = default;
 };
 // Tag 0x51.
-struct WatchTold {
+struct WatchEntry {
     std::uint32_t age_ms = 0;
     base::Bytes signed_message;  // Unexamined, at most kSignedMessageMax.
-    friend bool operator==(const WatchTold&, const WatchTold&) = default;
+    friend bool operator==(const WatchEntry&, const WatchEntry&) = default;
 };
 // Tag 0x52: the end of the initial snapshot.
 struct WatchWhole {
@@ -77,7 +77,7 @@ struct WatchMesh {
     friend bool operator==(const WatchMesh&, const WatchMesh&) = default;
 };
 
-using WatchFrame = std::variant<WatchBegin, WatchTold, WatchWhole, WatchGone, WatchBeat, WatchMesh>;
+using WatchFrame = std::variant<WatchBegin, WatchEntry, WatchWhole, WatchGone, WatchBeat, WatchMesh>;
 
 // The caller must respect the limits above and pass valid names.
 base::Bytes encode(const WatchFrame& frame);

@@ -20,7 +20,7 @@ void check_frame(const wire::WatchFrame& frame) {
     reader.feed(wire::encode(frame));
     const auto again = reader.next();
     require(again && *again && **again == frame && reader.at_boundary());
-    if (const auto* told = std::get_if<wire::WatchTold>(&frame))
+    if (const auto* told = std::get_if<wire::WatchEntry>(&frame))
         require(told->signed_message.size() <= wire::kSignedMessageMax);
 }
 

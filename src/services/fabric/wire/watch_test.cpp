@@ -23,7 +23,7 @@ std::vector<Vector> vectors() {
     const std::string id(64, '7');
     return {
         {"begin", WatchBegin{1, "mesh2", 30000}, "50 0a 01 05 6d65736832 b0ea01"},
-        {"told", WatchTold{300, hex("aabbcc")}, "51 06 ac02 03 aabbcc"},
+        {"told", WatchEntry{300, hex("aabbcc")}, "51 06 ac02 03 aabbcc"},
         {"whole", WatchWhole{}, "52 00"},
         {"gone", WatchGone{filled<EndpointId>(0x77), WatchGoneCause::died}, "53 21 " + id + " 01"},
         {"beat", WatchBeat{}, "54 00"},
@@ -90,7 +90,7 @@ TEST(Watch, AFrameOverItsLimitIsRefusedBeforeItsBodyComes) {
     told.feed(hex("51 8112"));  // 2305
     ASSERT_FALSE(told.next());
     WatchFrameReader largest;
-    largest.feed(encode(WatchTold{4'294'967'295, base::Bytes(kSignedMessageMax, 1)}));
+    largest.feed(encode(WatchEntry{4'294'967'295, base::Bytes(kSignedMessageMax, 1)}));
     EXPECT_TRUE(largest.next());
     WatchFrameReader beat;
     beat.feed(hex("54 8102"));

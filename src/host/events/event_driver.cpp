@@ -1,4 +1,4 @@
-#include "host/events/event_desk.hpp"
+#include "host/events/event_driver.hpp"
 
 #include <utility>
 
@@ -10,26 +10,26 @@
 
 namespace grapevine::host {
 
-EventDesk::EventDesk(Host& host, LoopShare& share, std::filesystem::path root)
+EventDriver::EventDriver(Host& host, LoopShare& share, std::filesystem::path root)
     : host_(host), share_(share), root_(std::move(root)) {}
 
-void EventDesk::wait_for_disk() {
+void EventDriver::wait_for_disk() {
     if (has_submitted_) share_.disk(host_.runtime()).wait();
 }
 
-services::Topics& EventDesk::service() const {
+services::Topics& EventDriver::service() const {
     return host_.stack().services()->topics;
 }
 
-const topics::Engine& EventDesk::engine() const {
+const topics::Engine& EventDriver::engine() const {
     return service().engine();
 }
 
-void EventDesk::execute_now(const topics::DiskOp& op) {
+void EventDriver::execute_now(const topics::DiskOp& op) {
     service().on_disk(execute(root_, op), host_.now());
 }
 
-void EventDesk::submit(topics::DiskOp op) {
+void EventDriver::submit(topics::DiskOp op) {
     has_submitted_ = true;
     share_.disk(host_.runtime()).submit(root_, std::move(op), [self = std::weak_ptr(self_)](topics::DiskResult result) {
         const auto desk = self.lock();
@@ -39,7 +39,7 @@ void EventDesk::submit(topics::DiskOp op) {
     });
 }
 
-void EventDesk::on_report(topics::Report& report) {
+void EventDriver::on_report(topics::Report& report) {
     std::visit(
         base::Overloaded{
             [&](topics::DiskOp& op) { submit(std::move(op)); },
@@ -64,9 +64,9 @@ void EventDesk::on_report(topics::Report& report) {
         report);
 }
 
-base::Result<wire::Position> EventDesk::publish(std::string_view topic, const wire::EventHeaders& headers,
-                                                base::ByteView payload, std::uint32_t copies, Stored stored,
-                                                std::uint64_t client) {
+base::Result<wire::Position> EventDriver::publish(std::string_view topic, const wire::EventHeaders& headers,
+                                                  base::ByteView payload, std::uint32_t copies, Stored stored,
+                                                  std::uint64_t client) {
     const auto ack = stored ? std::optional(topics::AckRequest{++last_token_, copies, client}) : std::nullopt;
     auto position = service().publish(topic, headers, payload, ack, host_.now());
     if (position && ack) stored_.emplace(ack->token, std::move(stored));
@@ -74,27 +74,27 @@ base::Result<wire::Position> EventDesk::publish(std::string_view topic, const wi
     return position;
 }
 
-void EventDesk::withdraw(std::uint64_t client) {
+void EventDriver::withdraw(std::uint64_t client) {
     service().withdraw(client, host_.now());
     host_.touch();
 }
 
-base::Result<topics::SubscriptionId> EventDesk::subscribe(wire::Cursor cursor, wire::ReaderRole role,
-                                                          std::function<void()> readable) {
+base::Result<topics::SubscriptionId> EventDriver::subscribe(wire::Cursor cursor, wire::ReaderRole role,
+                                                            std::function<void()> readable) {
     auto id = service().subscribe(std::move(cursor), role, host_.now());
     if (id) readable_[*id] = std::move(readable);
     host_.touch();
     return id;
 }
 
-void EventDesk::unsubscribe(topics::SubscriptionId id) {
+void EventDriver::unsubscribe(topics::SubscriptionId id) {
     readable_.erase(id);
     service().unsubscribe(id, host_.now());
     host_.touch();
 }
 
 // Taking an item frees room, so schedule a turn to read more.
-std::optional<topics::Item> EventDesk::next(topics::SubscriptionId id) {
+std::optional<topics::Item> EventDriver::next(topics::SubscriptionId id) {
     host_.touch();
     return service().next(id);
 }

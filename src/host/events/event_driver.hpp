@@ -24,14 +24,14 @@ namespace grapevine::host {
 class Host;
 namespace topics = services::topics;
 
-class EventDesk {
+class EventDriver {
 public:
     using Stored = std::function<void(const base::Status&)>;
 
     // `host` and `share` outlive this. `root` is the folder of the logs; empty: they are in memory.
-    EventDesk(Host& host, LoopShare& share, std::filesystem::path root);
-    EventDesk(const EventDesk&) = delete;
-    EventDesk& operator=(const EventDesk&) = delete;
+    EventDriver(Host& host, LoopShare& share, std::filesystem::path root);
+    EventDriver(const EventDriver&) = delete;
+    EventDriver& operator=(const EventDriver&) = delete;
 
     // Runs `op` synchronously. Used at startup, so that the logs are open when the start returns.
     void execute_now(const topics::DiskOp& op);
@@ -65,7 +65,7 @@ private:
     std::vector<std::function<void()>> awaiting_room_;
     std::map<topics::SubscriptionId, std::function<void()>> readable_;
     // Owned here and, weakly, by operations under way, which may outlive this.
-    std::shared_ptr<EventDesk*> self_ = std::make_shared<EventDesk*>(this);
+    std::shared_ptr<EventDriver*> self_ = std::make_shared<EventDriver*>(this);
 };
 
 }  // namespace grapevine::host
