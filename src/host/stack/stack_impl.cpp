@@ -401,7 +401,8 @@ void Stack::Impl::report_heard() {
         if (const auto at = links_.last_heard(peer)) node_.heard(peer, *at, now_);
 }
 
-// When a duplicate-key silence begins, only the connection closes are sent. The node's reactions to them are discarded.
+// A node that yields to another with the same key goes silent (duplicate_key_silence.hpp). It sends the packets that
+// close its connections, and after that none.
 void Stack::Impl::flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink) {
     pump(now);
     if (silence_.begins(node_.duplicate_key(), now)) {

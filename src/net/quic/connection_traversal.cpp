@@ -9,8 +9,9 @@
 namespace grapevine::quic {
 namespace {
 
-// A PING, which the server treats as a client migration, plus padding to locate it in its packet. It is small because
-// it goes to peer-supplied addresses, which may belong to a third party.
+// A *knock* is a packet with a PING that is sent to another address of the server, which then takes it for a client
+// migration. The zeros are padding, so that Translation (extensions.hpp) finds them in the packet. A knock is
+// small, because the peer supplies the addresses, and they may belong to a third party.
 constexpr std::array<std::uint8_t, 8> kKnock{1};
 // A server may send a new address only three times the bytes received from it (RFC 9000 section 8), and needs 1200
 // bytes to validate it. Without this padding, returning to a relay takes 12 s.

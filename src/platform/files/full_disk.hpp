@@ -14,7 +14,7 @@ namespace grapevine::io {
 
 class FullDisk {
 public:
-    // Several may live at a time; the last one that ends puts the limit back.
+    // Makes the disk seem full. Several objects may exist at a time, and writes work again when the last is destroyed.
     static base::Result<FullDisk> begin();
     FullDisk(FullDisk&& other) noexcept : lives_(std::exchange(other.lives_, false)) {}
     FullDisk& operator=(FullDisk&& other) noexcept {
