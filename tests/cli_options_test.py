@@ -69,7 +69,7 @@ BAD = [  # words, exit code, how the line begins after "grapevine: "
     (["debug", "ping", "a", "--count", "0"], 2, "--count: '0' is not a number"),
     (["status", "--timeout", "x"], 2, "--timeout: 'x' is not a time"),
     (["lab", "sim"], 2, "SCENARIO: is required; see grapevine lab sim --list"),
-    (["lab", "sim", "a", "--seed", "x"], 2, "--seed: seeds 'x': want a number"),
+    (["lab", "sim", "a", "--seed", "x"], 2, "--seed: seeds 'x': must be a number"),
     (["lab", "sim", "kill-eahc", "--scenarios", SCENARIOS], 4, f"SCENARIO: no 'kill-eahc' in {SCENARIOS}; did you mean kill-each?"),
     (["lab", "sim", "nothing-like-it", "--scenarios", SCENARIOS], 4, f"SCENARIO: no 'nothing-like-it' in {SCENARIOS}; see"),
     (["lab", "sim", "chaos", "--primitive", "kil-node"], 2,

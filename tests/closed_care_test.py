@@ -106,7 +106,7 @@ def what_does_not_hold_is_not_given(home):
         code, text, err = mesh(home, "admit", "--authority", closed.file, "--id", node.event("ready")["id"], "--for", "1d")
         assert code == 0, err
         code, _, err = give(home, text.strip())
-        assert code == 2 and "its mesh is open; --close" in err, (code, err)
+        assert code == 2 and "its mesh is open; add --close" in err, (code, err)
         assert give(home, text.strip(), "--close")[0] == 0
         assert node.end(signal.SIGTERM) == 0
     # It stays closed, although its settings do not say so.

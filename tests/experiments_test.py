@@ -104,7 +104,7 @@ def what_cannot_be_done_is_refused_in_one_line(home):
     with Lab(home, "--allow-faults") as lab:
         for wish, part in ((dict(kind="chaos-run", fault="kill-nod"), "did you mean kill-node?"),
                            (dict(kind="chaos-run", fault="slow-link delay=9h"), "delay"),
-                           (dict(kind="chaos-run", fault="kill-node --control"), "is no node"),
+                           (dict(kind="chaos-run", fault="kill-node --control"), "is not a node"),
                            (dict(kind="chaos-soak", for_ms=5), "for_ms"),
                            (dict(kind="reboot"), "kind")):
             message = lab.begin(400, **wish)["error"]["message"]

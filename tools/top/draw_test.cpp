@@ -183,8 +183,8 @@ mesh1.compute.0369d0  dead
 id            0000000300000000b0a337886c6635b7f131ecaea5c1af1c1d1de5b59982840e
 mesh          mesh1, type compute
 state         dead since 22:13:30 (2 min), accused by mesh1.gateway.012345
-process       not on this machine, or nobody says
-digest        sequence 1, 2 min ago, by gossip, in the words of mesh1.gateway.0~
+process       not on this machine, or unknown
+digest        sequence 1, 2 min ago, by gossip, reported by mesh1.gateway.012345
 started       21:13:20 (62 min)
 cpu           300/1000m
 memory        12/64M

@@ -104,7 +104,7 @@ TEST(RateLimits, TheDefaultsLetAnybodySayHelloAndNobodyFlood) {
         EXPECT_GE(kFrameLimits[i].per_second, 1U);
         EXPECT_EQ(taken(limits, 1, frames, 0s, 1'000'000), kFrameLimits[i].burst) << name(frames);
     }
-    EXPECT_EQ(name(FrameClass::count_), "unknown");
+    EXPECT_EQ(name(static_cast<FrameClass>(200)), "unknown");
 }
 
 // However peers come and go, none gets more than its burst and rate, or a share of the crowd's.

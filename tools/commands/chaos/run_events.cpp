@@ -54,10 +54,8 @@ bool RunEvents::tell(std::string_view event, const boost::json::object& members)
 void RunEvents::report(const boost::json::object& event) {
     read_answers();
     if (!supervisor_) return;
-    const boost::json::object request{{"op", ExperimentEventRequest::kOp},
-                                      {"kind", name(kind_)},
-                                      {"command", cli::json_text(command_)},
-                                      {"event", event}};
+    const boost::json::object request{
+        {"op", "experiment-event"}, {"kind", name(kind_)}, {"command", cli::json_text(command_)}, {"event", event}};
     if (supervisor_->send(boost::json::serialize(request), kReportSendMax))
         ++unanswered_;
     else

@@ -72,7 +72,7 @@ TEST(Gatekeeper, EachDenialHasItsCause) {
     EXPECT_EQ(gate.counters().granted, 0U);
     for (std::size_t i = 0; i < kCauses; ++i)
         EXPECT_NE(name(static_cast<Cause>(i)), "unknown");
-    EXPECT_EQ(name(Cause::count_), "unknown");
+    EXPECT_EQ(name(static_cast<Cause>(200)), "unknown");
 }
 
 TEST(Gatekeeper, MessagesAreForTheOwnLog) {

@@ -15,7 +15,7 @@ void expect_names(std::size_t count) {
         names.insert(name(static_cast<Enum>(i)));
     EXPECT_EQ(names.size(), count);
     EXPECT_FALSE(names.contains("unknown"));
-    EXPECT_EQ(name(static_cast<Enum>(count)), "unknown");
+    EXPECT_EQ(name(static_cast<Enum>(count + 1)), "unknown");
 }
 
 TEST(DeliveryTypes, EveryWordIsItsOwn) {

@@ -399,7 +399,7 @@ TEST(Backbone, EveryRefusalOccasionAndCauseHasAName) {
          {Occasion::first, Occasion::change, Occasion::introduction, Occasion::refresh, Occasion::correction})
         EXPECT_NE(name(occasion), "unknown");
     EXPECT_EQ(name(GoneCause::moved), "moved");
-    EXPECT_EQ(name(Refusal::count_), "unknown");
+    EXPECT_EQ(name(static_cast<Refusal>(200)), "unknown");
 }
 
 TEST(Backbone, MeshesBeyondTheBootstrapAreStillRouted) {

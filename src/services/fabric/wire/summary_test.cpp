@@ -196,7 +196,7 @@ TEST(Summary, SigningMakesItFitTheRules) {
     EXPECT_EQ(open_summary(signed_summary.envelope)->summary, fit);
 
     summary.authority = filled<EndpointId>(3);
-    EXPECT_TRUE(sign(key_of(1), summary).summary.members.empty()) << "a closed mesh tells none";
+    EXPECT_TRUE(sign(key_of(1), summary).summary.members.empty()) << "must be empty for a closed mesh";
 }
 
 TEST(Summary, AnyChangedBitIsRefused) {
@@ -300,7 +300,7 @@ TEST(Summary, ErrorsNameTheThingAndTheRule) {
     EXPECT_EQ(error_of(changed(typical(), "ac02 00 00", "ac02 00 01 aa")),
               "summary: ticket: only a closed mesh has one");
     EXPECT_EQ(error_of(changed(typical(), "ac02 00 00", concat({"ac02 01", kId2a, "00"}))),
-              "summary: members: a closed mesh tells none");
+              "summary: members: must be empty for a closed mesh");
 }
 
 TEST(SummaryDeathTest, SigningABadNameIsOurOwnBug) {
