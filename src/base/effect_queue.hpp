@@ -34,8 +34,6 @@ public:
         push(std::move(room.wanted), note);
         room.wanted = std::exchange(room.spare, {});
     }
-    // Posts every kind, in the order of `Kinds`.
-    void post_all(const Note& note = {}) { (post<Kinds>(note), ...); }
     template <typename Kind>
     void push(Kind&& step, const Note& note) {
         steps_.emplace_back(std::forward<Kind>(step), note);

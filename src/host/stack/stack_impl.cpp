@@ -71,7 +71,12 @@ std::string describe(const quic::CloseReason& reason) {
 }  // namespace
 
 Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger)
-    : config_(config),
+    : wants_{decltype(wants_.node)([this](auto& e) { carry_out(e); }),
+             decltype(wants_.links)([this](auto& e) { carry_out(e); }),
+             decltype(wants_.sessions)([this](auto& e) { carry_out(e); }),
+             decltype(wants_.paths)([this](auto& e) { carry_out(e); }),
+             decltype(wants_.guesses)([this](auto& e) { carry_out(e); })},
+      config_(config),
       ledger_(ledger),
       rng_(rng),
       incarnation_{rng.next()},
@@ -92,6 +97,11 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
           endpoint_, ledger, [this](const base::EndpointId& peer) { return paths_to(peer); },
           [this](const base::EndpointId& peer) { return node_.is_neighbor(peer); }),
       delivery_spans_(config.recorder, node_.tracer(), [this](const auto& peer) { return delivers_to(peer); }) {
+    wants_.links.join(node_.work());
+    wants_.sessions.join(node_.work());
+    wants_.paths.join(node_.work());
+    wants_.guesses.join(node_.work());
+    wants_.node.join(node_.work());
     if (!config.mesh) return;
     sessions_.emplace(
         endpoint_, ledger, mesh_spans_,
@@ -107,16 +117,6 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
     streams_.emplace(node_.context(), endpoint_, *sessions_, wants_.sessions);
     services_ = std::make_unique<Services>(node_, *streams_, delivery_spans_, incarnation_, config.topics,
                                            [this](Event event) { emit(std::move(event)); });
-}
-
-void Stack::Impl::run() {
-    work_.post_all();
-    for (std::size_t done = 0; !work_.empty() && done < kStepsAtOnce; ++done) {
-        work_.run_first([this](auto& effects, std::monostate) {
-            carry_out(effects);
-            work_.post_all();
-        });
-    }
 }
 
 void Stack::Impl::send(node::SendMessage& message) {
@@ -178,7 +178,6 @@ void Stack::Impl::report(node::Event& event) {
 }
 
 void Stack::Impl::carry_out(transport::LinkEffects& effects) {
-    if (effects.size() > work_.kKeptMax) wants_.node.reserve(2 * effects.size());  // Most are reported and forwarded.
     for (auto& effect : effects)
         std::visit(Overloaded{
                        [&](transport::GossipReceived& e) {
@@ -263,7 +262,6 @@ void Stack::Impl::pump(base::TimePoint now) {
     limit_held_bytes();
     while (auto event = endpoint_.poll_event()) {
         on_event(*event);
-        run();
         limit_held_bytes();
     }
     take_discovered();
@@ -278,21 +276,17 @@ void Stack::Impl::pump(base::TimePoint now) {
 
 // The effects of a connection's opening or closing are traced within its span.
 void Stack::Impl::on_event(quic::Event& event) {
-    if (on_discovery_event(event)) return;
+    if (on_discovery_event(event)) return run();
     if (const auto* connected = std::get_if<quic::Connected>(&event))
-        return within(connection_spans_.connected(*connected, cause_of(connected->alpn, connected->peer), now_), [&] {
-            on_connected(*connected);
-            run();
-        });
+        return within(connection_spans_.connected(*connected, cause_of(connected->alpn, connected->peer), now_),
+                      [&] { drive(now_, [&] { on_connected(*connected); }); });
     if (const auto* closed = std::get_if<quic::Closed>(&event))
         return within(
             connection_spans_.closed(
                 *closed, [&](std::string_view alpn, const base::EndpointId& peer) { return cause_of(alpn, peer); },
                 now_),
-            [&] {
-                on_closed(*closed);
-                run();
-            });
+            [&] { drive(now_, [&] { on_closed(*closed); }); });
+    const node::Kernel::Input input(node_, now_);
     if (on_path_event(event) || (streams_ && streams_->on_event(event, now_))) return;
     const quic::ConnectionRef connection = std::visit([](const auto& e) { return e.connection; }, event);
     if (links_.owns(connection)) {
@@ -446,7 +440,6 @@ std::optional<base::TimePoint> Stack::Impl::next_deadline() const {
     deadline = base::earliest(deadline, links_.next_deadline());
     if (sessions_) deadline = base::earliest(deadline, sessions_->next_deadline());
     deadline = base::earliest(deadline, leak_limits_.next_deadline());
-    if (!work_.empty()) deadline = base::earliest(deadline, std::optional(now_ + node::kWorkPause));
     return base::earliest(deadline, leave_deadline());
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
-// The internals of Stack. All parts of the transport put their effects into one FIFO queue, so nothing calls back into
-// its caller.
+// The internals of Stack. The parts of the transport put their effects into the node's queue (kernel/node/work.hpp), so
+// nothing calls back into its caller. The queue runs when the outermost Kernel::Input ends, or in run().
 
 #include <deque>
 #include <map>
@@ -10,7 +10,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/effect_queue.hpp"
 #include "host/stack/duplicate_key_silence.hpp"
 #include "host/stack/peer_history.hpp"
 #include "host/stack/services.hpp"
@@ -40,8 +39,6 @@ inline constexpr base::Duration kLeaveTotalMax = std::chrono::milliseconds(1400)
 inline constexpr base::Duration kIntroduceAfter = std::chrono::milliseconds(150);
 inline constexpr base::Duration kLookAgainAfter = std::chrono::milliseconds(750);
 inline constexpr std::size_t kAppConnectionsMax = 4096;
-// The most steps per turn. The rest follow after kWorkPause, so that the loop is not starved.
-inline constexpr std::size_t kStepsAtOnce = 16384;
 
 class Stack::Impl {
 public:
@@ -51,20 +48,10 @@ public:
     template <typename Input>
     auto drive(base::TimePoint now, Input input) {
         now_ = now;
-        const auto on_node = [&] {
-            const node::Kernel::Input whole(node_, now);
-            return input();
-        };
-        if constexpr (std::is_void_v<decltype(input())>) {
-            on_node();
-            run();
-        } else {
-            auto result = on_node();
-            run();
-            return result;
-        }
+        const node::Kernel::Input whole(node_, now);
+        return input();
     }
-    void run();
+    void run() { node_.run_pending(now_); }
     void pump(base::TimePoint now);  // Handles QUIC events until none are left.
     void report_heard();
     void on_deadline(base::TimePoint now);
@@ -111,20 +98,15 @@ public:
     void check_leaks(base::TimePoint now);
     [[nodiscard]] telemetry::Allowances allowances() const;
 
-    // The queued steps, and the effects collected since the last step.
-    using Work = base::EffectQueue<std::monostate, transport::LinkEffects, transport::SessionEffects,
-                                   paths::PathEffects, paths::GuessEffects, node::Effects>;
-    Work work_;
+    // The effects of the node and of the transport's parts, which become steps of the node's queue.
     struct Wants {
-        node::Effects& node;
-        transport::LinkEffects& links;
-        transport::SessionEffects& sessions;
-        paths::PathEffects& paths;
-        paths::GuessEffects& guesses;
+        node::Outputs<node::Effects> node;
+        node::Outputs<transport::LinkEffects> links;
+        node::Outputs<transport::SessionEffects> sessions;
+        node::Outputs<paths::PathEffects> paths;
+        node::Outputs<paths::GuessEffects> guesses;
     };
-    Wants wants_{work_.wanted<node::Effects>(), work_.wanted<transport::LinkEffects>(),
-                 work_.wanted<transport::SessionEffects>(), work_.wanted<paths::PathEffects>(),
-                 work_.wanted<paths::GuessEffects>()};
+    Wants wants_;
     Config config_;
     telemetry::Ledger& ledger_;
     base::Rng& rng_;

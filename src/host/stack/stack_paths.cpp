@@ -280,6 +280,8 @@ base::Duration Stack::Impl::introduce_after(const base::EndpointId& peer) const 
 }
 
 void Stack::Impl::help_unanswered() {
+    if (unanswered_.empty()) return;
+    const node::Kernel::Input input(node_, now_);  // The steps that follow may change `unanswered_`.
     for (auto it = unanswered_.begin(); it != unanswered_.end();) {
         auto& [peer, dial] = *it;
         if (!dial.timeout.expires(node_.health().at(now_))) {

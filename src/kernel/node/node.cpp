@@ -81,6 +81,12 @@ void Node::run(Bound bound) {
     work_at_ = work_.empty() ? std::nullopt : std::optional(now_ + kWorkPause);
 }
 
+void Node::run_pending(base::TimePoint now) {
+    if (inputs_ > 0) return;
+    work_.post(tracer_.cause());
+    if (!work_.empty()) const Input input(*this, now);
+}
+
 void Node::on_new_address(base::TimePoint now) {
     if (left_) return;
     const Input input(*this, now);

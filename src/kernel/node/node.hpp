@@ -89,6 +89,10 @@ public:
     [[nodiscard]] Overlay& overlay() { return *this; }
     void add(Service& service) { mesh_->services.push_back(&service); }
 
+    // The queue, for the transport's own Outputs. run_pending() carries out what they have collected between inputs.
+    [[nodiscard]] Work& work() { return work_; }
+    void run_pending(base::TimePoint now);
+
     void start(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     void on_deadline(base::TimePoint now);
     // If the next input comes much later than this deadline, the node considers itself overloaded.

@@ -112,7 +112,10 @@ private:
 template <typename Wanted>
 class Outputs final : private Lane {
 public:
-    Outputs(Work& work, std::function<void(Wanted&)> carry_out) : carry_out_(std::move(carry_out)) { work.add(*this); }
+    Outputs(Work& work, std::function<void(Wanted&)> carry_out) : Outputs(std::move(carry_out)) { join(work); }
+    // For an owner whose Work does not exist yet. It must call join().
+    explicit Outputs(std::function<void(Wanted&)> carry_out) : carry_out_(std::move(carry_out)) {}
+    void join(Work& work) { work.add(*this); }
     Outputs(const Outputs&) = delete;
     Outputs& operator=(const Outputs&) = delete;
     ~Outputs() = default;

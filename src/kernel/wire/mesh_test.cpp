@@ -201,7 +201,7 @@ TEST(Mesh, EveryCutOfAPayloadIsAnError) {
 TEST(Mesh, AHelloMayEndWhereLaterFieldsBegin) {
     const base::Bytes payload = hex("01 05 6d65736831 06 62726f6b6572 ac02 01 aa  00 00 01 00 02 00");
     const std::map<std::size_t, Hello> whole{
-                {18, Hello{1, "mesh1", "broker", 300, hex("aa")}},
+        {18, Hello{1, "mesh1", "broker", 300, hex("aa")}},
         {19, Hello{1, "mesh1", "broker", 300, hex("aa")}},
         {20, Hello{1, "mesh1", "broker", 300, hex("aa")}},
         {24, Hello{1, "mesh1", "broker", 300, hex("aa"), {}, {}, Release{{0, 2, 0}}}},
