@@ -16,6 +16,9 @@ target_compile_options(grapevine_flags INTERFACE
     -ffunction-sections -fdata-sections)
 target_link_options(grapevine_flags INTERFACE -Wl,--as-needed -Wl,--gc-sections -Wl,-z,relro -Wl,-z,now)
 
+# Line tables are most of a program's size. Debuggers and profilers read them compressed, and packages are stripped.
+target_link_options(grapevine_flags INTERFACE $<$<CONFIG:Release>:-Wl,--compress-debug-sections=zlib>)
+
 # The formatter's indentation shows to which `if` an `else` belongs, also inside the macros of GoogleTest.
 target_compile_options(grapevine_flags INTERFACE -Wno-dangling-else)
 if(GRAPEVINE_WERROR)
