@@ -236,7 +236,8 @@ grapevine_error* grapevine_close(grapevine_node node, grapevine_handle handle);
 /* ---- Messages. 4,096 of them, or 32 MiB, may be under way; then GRAPEVINE_AGAIN. */
 
 /* Sends up to 16 MiB to a node ("mesh1.broker.239dc9"), to any of a type ("mesh1.broker"), to a service
- * ("mesh1.db/pg") or to an id. DONE has `flags` and `peer`. GRAPEVINE_OK means that a handler has acknowledged it. */
+ * ("mesh1.db/pg") or to an id. The outcome is a GRAPEVINE_DONE with this `tag`, and with `flags` and `peer`. Its code is
+ * GRAPEVINE_OK if a handler has acknowledged the message. */
 grapevine_error* grapevine_send(grapevine_node node, uint64_t tag, const char* name, const void* data, size_t size,
                                 const grapevine_send_options* options);
 

@@ -60,7 +60,7 @@ def a_key_with_the_same_digits_gets_no_message(home):
 
             cli.wait_until(lambda: tombstones("sender") == 0, 30, "the sender's directory has forgotten the honest node")
             code, _, err = send("sender")
-            assert code != 0 and "fits several nodes" in err, (code, err)
+            assert code != 0 and "matches several nodes" in err, (code, err)
 
 
 if __name__ == "__main__":

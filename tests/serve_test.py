@@ -155,7 +155,7 @@ def wrong_usage_is_explained(home):
         got, out, err = cli.run(home, "serve", "--mesh", "mesh1", "--type", "worker", *words)
         assert (got, out) == (code, "") and text in err and err.count("\n") == 1, (words, got, out, err)
     code, out, _ = cli.run(home, "serve", "--help")
-    assert code == 0 and "Exit codes: 0 left as asked" in out and "--exec CMD" in out, out
+    assert code == 0 and "Exit codes: 0 stopped on request" in out and "--exec CMD" in out, out
 
 
 if __name__ == "__main__":

@@ -250,7 +250,7 @@ def what_is_wrong_is_refused_by_name(home):
                 ('{"op":"spawn","mesh":"-x","type":"broker"}', "invalid", "-x"),
                 ('{"op":"spawn","mesh":"mesh1","type":"broker","data_dir":"/tmp/x"}', "invalid", "data_dir"),
                 ('{"op":"spawn","mesh":"mesh1","type":"broker","env":{"LD_PRELOAD":"x"}}', "invalid", "env"),
-                ('{"op":"stop","node":"mesh1.broker"}', "invalid", "fits several"),
+                ('{"op":"stop","node":"mesh1.broker"}', "invalid", "matches several"),
                 ('{"op":"stop","node":"mesh1.registry"}', "not_found", "mesh1.registry"),
                 ('{"op":"stop","node":"/etc/passwd"}', "not_found", "/etc/passwd"),
                 ('{"op":"resume","node":"mesh1.gateway"}', "failed", "is not wedged"),

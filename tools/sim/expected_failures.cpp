@@ -10,7 +10,7 @@ namespace {
 
 constexpr ExpectedFailure kExpectedFailures[] = {
     {"an-issuer-whose-clock-was-ahead-is-shut-out", ": wrong_clock ahead",
-     "of calm, node .* does not know node|ended (refused|no_such_node) in the calm"},
+     "of calm, node .* does not know node|ended (refused|no_such_node) after the faults"},
     {"a-clock-that-was-ahead-forgets-a-removal", ": wrong_clock ahead", "which was removed"},
     {"a-ticket-counts-as-expired-after-the-clock-is-right", ": wrong_clock ahead", "still reports ticket_expired"},
     {"an-expired-ticket-is-called-a-lie", ": wrong_clock |: away ", "a liar: not_admitted"},
@@ -27,7 +27,7 @@ constexpr ExpectedFailure kExpectedFailures[] = {
     {"a-damaged-file-of-trust-keeps-a-node-from-starting", ": damage_state trust ", "does not start: own ticket"},
     {"a-refusal-by-a-wrong-clock-stays-in-health", ": wrong_clock ahead", "still reports not_admitted"},
     {"a-removal-on-a-full-disk-is-forgotten-in-a-crash", ": remove .* no space left", "which was removed"},
-    {"a-peering-is-refused-after-a-restore", ": restore ", "to mesh[23].* ended refused in the calm"},
+    {"a-peering-is-refused-after-a-restore", ": restore ", "to mesh[23].* ended refused after the faults"},
     {"a-cloned-node-stays-outside-after-a-revocation", ": revoke serial", "225 s of calm, node .* does not know node"},
 };
 

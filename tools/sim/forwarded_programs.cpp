@@ -175,7 +175,7 @@ void Workload::check_forwarding() {
             const std::size_t before = programs(node).completed();
             programs(node).connect_client(stack(server).node().own_name(), 2 * kSocketBuffer);
             if (!run_until([&] { return programs(node).completed() > before; }, std::chrono::minutes(1)))
-                judge_.find("in the calm, " + to_text(life(node)) + " gets no echo from the backend of " +
+                judge_.find("after the faults, " + to_text(life(node)) + " gets no echo from the backend of " +
                             to_text(life(server)));
             break;
         }

@@ -223,16 +223,16 @@ void Workload::check_events() {
         members_[node].reader ? resume_reading(node) : begin_reading(node, {});
         const std::uint32_t copies = has(Feature::keepers) && !members_[node].is_fixed && !members_[node].lies ? 1 : 0;
         if (const auto position = publish(node, 2000, copies); !position)
-            return judge_.find(to_text(life(node)) + " cannot publish in the calm: " + position.error().message);
+            return judge_.find(to_text(life(node)) + " cannot publish after the faults: " + position.error().message);
         world_.turn(node);
     }
     for (const std::size_t node : readers) {
         const auto& open = app(node).unacknowledged;
         if (!run_until([&] { return open.lower_bound(first_token) == open.end(); }, kEventMax))
-            return judge_.find(to_text(life(node)) + ": an event is not acknowledged in the calm");
+            return judge_.find(to_text(life(node)) + ": an event is not acknowledged after the faults");
     }
     check_retries();
-    await_readers(readers, "in the calm");
+    await_readers(readers, "after the faults");
     if (judge_.findings().empty()) check_nothing_deleted();
 }
 

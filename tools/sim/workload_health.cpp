@@ -104,7 +104,7 @@ void Workload::check_health() {
     if (!besiegers_.empty() || run_until([&] { return false_issue().empty(); }, 15min)) return;
     const std::string issue = false_issue();
     check_service();  // If members refuse each other, that is the cause, and is found first.
-    judge_.find("in the calm, " + issue);
+    judge_.find("after the faults, " + issue);
 }
 
 }  // namespace grapevine::sim

@@ -171,7 +171,7 @@ void WorkloadJudge::expect_acknowledged(const NodeRun& from, std::uint64_t seque
     if (!sent.end) return find(describe(key, sent) + " has no outcome");
     if (sent.end->ending != delivery::Ending::acknowledged)
         find(describe(key, sent) + " ended " + std::string(delivery::name(sent.end->ending)) +
-             " in the calm, written " + std::to_string(sent.end->attempts) + " times" +
+             " after the faults, written " + std::to_string(sent.end->attempts) + " times" +
              (sent.end->peer ? ", last to " + sent.end->peer->short_hex() : std::string()) + ": " +
              base::to_text(sent.end->payload));
 }

@@ -45,7 +45,7 @@ void Workload::finish_joins() {
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_member(node) || world_.installed(node).application.empty()) continue;
         if (const auto admitted = admit(node, first_of(members_[node].mesh)); !admitted)
-            judge_.find("in the calm, no token can be made: " + admitted.error().message);
+            judge_.find("after the faults, no token can be made: " + admitted.error().message);
     }
 }
 

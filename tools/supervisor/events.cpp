@@ -35,7 +35,8 @@ struct Known {
 // Follows the supervisor and one ready node per mesh, switching nodes when that one is no longer ready.
 class Events {
 public:
-    static constexpr std::size_t kKnownMax = 2048;  // Nodes; those that ended are remembered for their names.
+    // The most nodes remembered. Those that have ended are kept, so that events can still name them.
+    static constexpr std::size_t kKnownMax = 2048;
 
     explicit Events(EventsForm form) : form_(form) {}
 

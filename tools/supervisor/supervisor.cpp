@@ -69,7 +69,7 @@ base::Result<const Child*> find_child(const std::vector<const Child*>& children,
         return base::fail(base::ErrorCode::not_found, gone(**last, now));
     }
     if (chosen.size() > 1)
-        return base::invalid("'" + base::printable(name) + "' fits several nodes: " + names_of(chosen));
+        return base::invalid("'" + base::printable(name) + "' matches several nodes: " + names_of(chosen));
     return chosen.front();
 }
 

@@ -328,7 +328,7 @@ cli::CommandLine cli::node_command_line(const NodePreset& preset, std::string na
         "it needs no option.";
     line.closing =
         "Order of precedence: flags, the environment [in brackets], the file, the defaults.\n\n"
-        "Exit codes: 0 left as asked, 1 failed, 2 usage; with a token also " +
+        "Exit codes: 0 stopped on request, 1 failed, 2 usage; with a token also " +
         std::string(kTokenCodes);
     line.flags = node_flags(preset.type);
     return line;

@@ -124,25 +124,26 @@ Command init_command() {
                 "choose a host that the others can reach. Unless --keep or --no-keep says otherwise, it keeps the "
                 "events of all nodes." +
                 std::string(kKeptDetails),
-            .codes = "0 left as asked, 1 failed or the data directory has a node, 2 usage, 5 denied",
+            .codes = "0 stopped on request, 1 failed or the data directory has a node, 2 usage, 5 denied",
             .flags = joined_flags(std::move(flags), node_flags_without({"--mesh", "--authority", "--token",
                                                                         "--join-timeout", "--ephemeral", "--seed"})),
             .run = run_init};
 }
 
 Command join_command() {
-    return {.name = "join",
-            .arguments = {"[TOKEN|FILE]", 0, 1},
-            .summary = "join a closed mesh with a token, and run the node",
-            .details =
-                "The token is from `grapevine invite`: its text, a file with it, '-' for stdin, or MESH_TOKEN. It "
-                "determines the mesh and the type. "
-                "The same command again starts the same node." +
-                std::string(kKeptDetails),
-            .codes = "0 left as asked, 1 failed or the data directory has another node, 2 usage, 4 no such file, " +
-                     std::string(cli::kTokenCodes),
-            .flags = node_flags_without({"--mesh", "--type", "--authority", "--token"}),
-            .run = run_join_command};
+    return {
+        .name = "join",
+        .arguments = {"[TOKEN|FILE]", 0, 1},
+        .summary = "join a closed mesh with a token, and run the node",
+        .details =
+            "The token is from `grapevine invite`: its text, a file with it, '-' for stdin, or MESH_TOKEN. It "
+            "determines the mesh and the type. "
+            "The same command again starts the same node." +
+            std::string(kKeptDetails),
+        .codes = "0 stopped on request, 1 failed or the data directory has another node, 2 usage, 4 no such file, " +
+                 std::string(cli::kTokenCodes),
+        .flags = node_flags_without({"--mesh", "--type", "--authority", "--token"}),
+        .run = run_join_command};
 }
 
 }  // namespace grapevine::apps

@@ -24,7 +24,7 @@ using boost::json::object;
 constexpr Ending kVerdicts[] = {
     {"unknown_mesh", "no such mesh is known", cli::Exit::not_found},
     {"no_such_node", "no such node", cli::Exit::not_found},
-    {"ambiguous", "fits several nodes", cli::Exit::usage},
+    {"ambiguous", "matches several nodes", cli::Exit::usage},
     {"refused", "refused", cli::Exit::denied},
     {"busy", "too many lookups are in progress", cli::Exit::not_ready},
     {"unreachable", "no gateway of that mesh answered", cli::Exit::not_ready},

@@ -143,7 +143,8 @@ Command serve_command() {
             "$GRAPEVINE_FROM is the sender's id, $GRAPEVINE_NAME the name as addressed, $GRAPEVINE_KIND send or "
             "request. --record and --count log each message before it is answered; used alone, they imply --echo.",
         .closing =
-            "Exit codes: 0 left as asked, 1 failed, 2 usage, 4 and 5 the file of --record or --count cannot be opened",
+            "Exit codes: 0 stopped on request, 1 failed, 2 usage, 4 and 5 the file of --record or --count cannot be "
+            "opened",
         .flags = joined_flags(
             {{"--echo", cli::Arity::none, "", "answer a request with its own payload, acknowledge the rest"},
              {"--exec", cli::Arity::one, "CMD", "answer each message by running this command in /bin/sh"},

@@ -224,7 +224,7 @@ Command relay_command() {
              {"--client-rate", cli::Arity::one, "SIZE", "bytes that one client may send in a second (default: any)"},
              {"--total-rate", cli::Arity::one, "SIZE", "bytes that all may send in a second (default: any)"},
              {"--queue-memory", cli::Arity::one, "SIZE", "total buffer space for clients that read slowly", "64MiB"},
-             {"--json", cli::Arity::none, "", "the ready line as one JSON object"}},
+             {"--json", cli::Arity::none, "", "report the start as a JSON object"}},
         .run = run_relay};
 }
 

@@ -21,7 +21,7 @@ using boost::json::object;
 constexpr Ending kEndings[] = {
     {"unknown_mesh", "no such mesh is known", cli::Exit::not_found},
     {"no_such_node", "no such node", cli::Exit::not_found},
-    {"ambiguous", "fits several nodes", cli::Exit::usage},
+    {"ambiguous", "matches several nodes", cli::Exit::usage},
     {"unreachable", "cannot be reached", cli::Exit::not_ready},
     {"refused", "refused: nobody there handles it, or this node is not admitted", cli::Exit::denied},
     {"handler_failed", "its handler failed", cli::Exit::failed},

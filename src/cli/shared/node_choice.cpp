@@ -46,7 +46,7 @@ std::set<std::string> meshes_of(const Records& nodes) {
 base::Error say_which(const Records& fitting, const NodeSelector& selector) {
     const std::string who = selector.node.empty()
                                 ? std::to_string(fitting.size()) + " nodes run here"
-                                : "'" + base::printable(selector.node) + "' fits several running nodes";
+                                : "'" + base::printable(selector.node) + "' matches several running nodes";
     const bool mesh_is_enough = selector.of == NodeSelector::Of::any_node;
     const host::NodeRecord& first = fitting.front();
     return {base::ErrorCode::invalid,

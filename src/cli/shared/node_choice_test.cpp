@@ -43,7 +43,7 @@ TEST(NodeChoice, OfSeveralTheErrorSaysWhatToType) {
               "5 nodes run here: say which one, as in `grapevine status --node mesh1.broker.aaaaaa`; there are "
               "mesh1.broker.aaaaaa, mesh1.broker.bbbbbb, mesh2.broker.dddddd, mesh2.gateway.eeeeee and 1 more");
     EXPECT_EQ(chosen({"debug cache", "mesh2.gateway"}),
-              "'mesh2.gateway' fits several running nodes: say which one, as in `grapevine debug cache --node "
+              "'mesh2.gateway' matches several running nodes: say which one, as in `grapevine debug cache --node "
               "mesh2.gateway.eeeeee`; there are mesh2.gateway.eeeeee, mesh2.gateway.ffffff");
     EXPECT_EQ(choose_node(kRunning, {"status", ""}).error().code, base::ErrorCode::invalid);
 }
@@ -52,9 +52,10 @@ TEST(NodeChoice, TwoWithOneKeyAreKnownByTheirDirectories) {
     std::vector<host::NodeRecord> twins{kRunning[0], kRunning[0]};
     twins[0].data_dir = "/one";
     twins[1].data_dir = "/two";
-    EXPECT_EQ(chosen({"mesh trust", "mesh1.broker", Of::one_node, {}, "--to"}, twins),
-              "'mesh1.broker' fits several running nodes: say which one, as in `grapevine mesh trust --to /one`; there "
-              "are /one, /two");
+    EXPECT_EQ(
+        chosen({"mesh trust", "mesh1.broker", Of::one_node, {}, "--to"}, twins),
+        "'mesh1.broker' matches several running nodes: say which one, as in `grapevine mesh trust --to /one`; there "
+        "are /one, /two");
     EXPECT_EQ(choose_node(twins, {"status", "/two"})->data_dir, "/two");
 }
 

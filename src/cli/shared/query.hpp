@@ -76,7 +76,7 @@ base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed);
 // The nodes that a NAME on the command line may refer to.
 enum class Target : std::uint8_t {
     node,   // One: home.db.239dc9, or its id.
-    nodes,  // That, or any of a type: home.db.
+    nodes,  // One node, or any node of a type: home.db.
     any,    // Any printable word: a message's destination, a mesh, or an id prefix.
 };
 // Errors: invalid for what is no such name.

@@ -201,7 +201,7 @@ Command gossip_command() {
                 "too slow) and neighbor_missed (the number of messages that it lost). Input is paused while the swarm "
                 "has no neighbour, or earlier messages are backed up. It keeps running after the "
                 "end of input, until SIGTERM or SIGINT.",
-            .codes = "0 left as asked, 1 failed, 2 usage",
+            .codes = "0 stopped on request, 1 failed, 2 usage",
             .flags = joined_flags(
                 {{"--topic", cli::Arity::one, "HEX64", "the id of the swarm, which iroh calls a topic; required"},
                  {"--join", cli::Arity::many, "TICKET", "a member to join through"}},

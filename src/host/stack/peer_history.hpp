@@ -134,7 +134,7 @@ public:
     void found_elsewhere(const base::EndpointId& peer, std::string name) {
         history_of_peer(peer).name_elsewhere = std::move(name);
     }
-    // Records a neighbour's report that the peer's dial to this node gets no answer.
+    // Records that `peer` dials this node and gets no answer. A neighbour has reported that.
     void on_peer_dial_unanswered(const base::EndpointId& peer, base::TimePoint now);
     void on_unreachable(const base::SocketAddr& remote, quic::Unreachable what);
 

@@ -23,7 +23,7 @@ std::string words_for(delivery::Ending ending) {
                    "their health";
         case no_such_node:
             return "no such node is known: it does not run, or a firewall or a broken network cuts it off";
-        case ambiguous: return "the name fits several nodes";
+        case ambiguous: return "the name matches several nodes";
         case refused:
             return "the receiver has no handler, or does not admit this node: to reach another mesh that is closed, "
                    "this node and the gateways of its mesh need visitors' tickets";

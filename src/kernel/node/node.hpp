@@ -212,7 +212,7 @@ public:
     // The directory (node_views.cpp). Without a mesh it is empty.
     [[nodiscard]] std::string own_name() const;
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;  // Short hex for strangers.
-    // A name (`mesh1.broker.239dc9`), or 64 hex characters. Errors: not_found, or invalid when it fits several nodes.
+    // A name (`mesh1.broker.239dc9`), or 64 hex characters. Errors: not_found, or invalid if it matches several nodes.
     [[nodiscard]] base::Result<base::EndpointId> resolve(std::string_view name) const;
     [[nodiscard]] std::vector<DirectoryRow> directory(base::TimePoint now) const;
     [[nodiscard]] std::size_t members_of_type(std::string_view type) const;

@@ -28,7 +28,7 @@ base::Result<base::EndpointId> Node::resolve(std::string_view name) const {
                                   "node " + quoted + ": not in the directory of mesh " + directory.config().mesh);
             },
             [&](const directory::AmbiguousName& e) -> base::Result<base::EndpointId> {
-                return base::invalid("node " + quoted + ": fits several: " +
+                return base::invalid("node " + quoted + ": matches several nodes: " +
                                      base::joined(e.fits, ", ", [this](const auto& id) { return name_of(id); }));
             },
             [](const base::EndpointId& id) -> base::Result<base::EndpointId> { return id; },

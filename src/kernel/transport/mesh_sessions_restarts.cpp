@@ -86,8 +86,8 @@ void MeshSessions::check_on(quic::ConnectionRef connection, base::TimePoint now,
     if (session_to(peer, now, quic::TrafficClass::data, error, out) != nullptr) endpoint_.ping(by_peer_.at(peer));
 }
 
-// Pings the sessions with isolated streams. If one is with the old incarnation, the peer resets it, or check_on()
-// detects that.
+// A session with long-lived (isolated) streams may still lead to the peer's old process. A ping finds that out: the new
+// process answers with a reset, or the silence makes check_on() run.
 void MeshSessions::on_restarted(const base::EndpointId& peer) {
     for (const auto& [connection, session] : sessions_)
         if (session.peer == peer && has_isolated_streams(connection)) endpoint_.ping(connection);

@@ -93,7 +93,7 @@ public:
     void release(const base::EndpointId& peer);
     // The session reported by on_session_up(), if it is still up.
     [[nodiscard]] std::optional<quic::ConnectionRef> session_to(const base::EndpointId& peer) const;
-    // Closes a session whose peer has broken this rule.
+    // Closes a session because its peer violated the protocol. `rule` says how.
     void disconnect(quic::ConnectionRef connection, std::string_view rule);
 
     // Errors: the session is gone, or the peer allows no more than `reserve` further streams at present.

@@ -65,7 +65,8 @@ inline constexpr base::Duration kNoAckAtClose =
 inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));  // Some five probe timeouts.
 // Well below our advertised max_ack_delay of 25 ms, because timers can fire late.
 inline constexpr base::Duration kAckWait = base::Duration(std::chrono::milliseconds(10));
-// Less than a full packet. The minimum congestion window is two packets, so a delayed ACK never blocks the peer.
+// An ACK is delayed only while less than this was received. The minimum congestion window is two packets, so the delay
+// never blocks the peer.
 inline constexpr std::size_t kAckWaitBytesMax = 1200;
 // A datagram with an Initial packet is at least this long (RFC 9000 section 14.1).
 inline constexpr std::size_t kInitialBytesMin = 1200;

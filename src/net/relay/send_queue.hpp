@@ -14,7 +14,7 @@ namespace grapevine::relay {
 
 class SendQueue {
 public:
-    // A whole frame, valid until keep().
+    // Queues a whole frame without copying it. The caller must keep its bytes alive until it calls keep().
     void add(base::ByteView frame) {
         fresh_.push_back(frame);
         fresh_bytes_ += frame.size();

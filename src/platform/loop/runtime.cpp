@@ -75,7 +75,7 @@ public:
     void on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler);
     base::TimePoint now() const { return in_turn_ ? now_ : read_clock(); }
 
-    LibraryFds library_fds_;  // Outlive the context, which closes them.
+    LibraryFds library_fds_;  // Counts Asio's descriptors in the ledger. Destroyed after `context_` closes them.
     std::optional<LibraryFds> signal_fds_;
     telemetry::Ledger ledger_;
     asio::io_context context_{1};

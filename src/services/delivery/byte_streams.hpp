@@ -49,7 +49,7 @@ struct ByteStreamCounters : StreamFaults {
 
 enum class ByteStreamState : std::uint8_t {
     reading,  // Incoming; its OpenStream frame is incomplete.
-    asked,    // No outcome yet.
+    asked,    // The stream was requested, and is not yet accepted or refused.
     open,
     over,  // Ended for the application, but not yet closed by QUIC.
 };

@@ -30,7 +30,7 @@ std::pair<ForwardEnd, std::string> cause_of_failure(const NodeView& view, const 
             const bool is_gone = view.was_member(finished.name);
             return {ForwardEnd::not_offered, "nobody offers it" + (is_gone ? more : "; see grapevine services")};
         }
-        case ambiguous: return {ForwardEnd::not_offered, "its name fits several nodes"};
+        case ambiguous: return {ForwardEnd::not_offered, "its name matches several nodes"};
         case peer_busy: return {ForwardEnd::exhausted, "one of the two nodes has too many streams"};
         case handler_failed: return {ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + said};
         case refused:

@@ -79,7 +79,8 @@ class Sink {
 public:
     // While this is true nothing is read. Subscription::on_room() resumes reading.
     [[nodiscard]] virtual bool is_full() const = 0;
-    // Reports the copy state, and returns whether to read the log. After false, Subscription::on_room() follows.
+    // Tells a keeper whether its copy of a log is catching up with the publisher. Returns whether to read the log now.
+    // A keeper that returns false must call Subscription::on_room() when it is ready.
     [[nodiscard]] virtual bool follow(const wire::LogId& /*log*/, wire::CopyState /*state*/) { return true; }
     // `batch` was parsed from `bytes`, and `ticket` authorizes it. `before` is the log's cursor before this batch.
     // Returns false if the events are malformed.

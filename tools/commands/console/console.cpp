@@ -269,7 +269,7 @@ Command console_command() {
         {"--jaeger", cli::Arity::one, "URL", "link each trace to this Jaeger instance (default: none)"},
         {"--read-only", cli::Arity::none, "", "nothing can be changed, with or without the token"},
         {"--assets", cli::Arity::one, "DIR", "the pages (default: those that came with the program)"},
-        {"--json", cli::Arity::none, "", "the ready line as one JSON object"}};
+        {"--json", cli::Arity::none, "", "report the start as a JSON object"}};
     return {.name = "console",
             .details =
                 "Shows all your nodes on this machine and their meshes. It starts and stops nodes through the "

@@ -54,7 +54,7 @@ Command collect_command() {
             .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
             .flags = joined_flags(
                 store_flags(kCollectListen, "where to keep it (default: 'collector' in the state directory)"),
-                {{"--json", cli::Arity::none, "", "the ready line as one JSON object"}}),
+                {{"--json", cli::Arity::none, "", "report the start as a JSON object"}}),
             .run = run_collect};
 }
 

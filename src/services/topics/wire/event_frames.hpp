@@ -59,7 +59,8 @@ struct StopRead {
     std::uint64_t read = 0;
     friend bool operator==(const StopRead&, const StopRead&) = default;
 };
-// Asks to list all changes now. ListEnd repeats the number.
+// A reader asks the holder of logs to list, without delay, each log that has changed since it was last listed. The
+// ListEnd of that list carries the same `survey`.
 struct Survey {
     std::uint64_t survey = 0;
     friend bool operator==(const Survey&, const Survey&) = default;
