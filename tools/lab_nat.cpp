@@ -1,5 +1,4 @@
-// `grapevine lab nat`: hands over to the Python program of the lab, which the tests use too
-// (docs/reference/nat-lab.md).
+// `grapevine lab nat`: executes the lab's Python program, which the tests use too (docs/reference/nat-lab.md).
 
 #include <chrono>
 #include <cstdlib>

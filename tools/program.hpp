@@ -16,7 +16,7 @@ Command stop_command();
 Command kill_command();
 Command restart_command();
 Command wedge_command();
-Command resume_command();  // These five in stop.cpp.
+Command resume_command();  // This and the four above are in stop.cpp.
 Command logs_command();
 Command events_command();
 Command collect_command();
@@ -31,9 +31,9 @@ Command lab_nat_command();
 Command chaos_ls_command();
 Command chaos_run_command();
 Command chaos_soak_command();
-Command chaos_replay_command();  // These four in chaos/chaos.cpp.
+Command chaos_replay_command();  // This and the three above are in chaos/chaos.cpp.
 Command test_ls_command();
-Command test_run_command();  // These two in battery/test.cpp.
+Command test_run_command();  // This and the one above are in battery/test.cpp.
 Command sim_command();
 
 // Returns all_commands(), with the options and handlers of the commands above filled in.

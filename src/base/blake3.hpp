@@ -18,7 +18,7 @@ Blake3Hash blake3_keyed(const Blake3Hash& key, ByteView input);
 // `context` is a hard-coded, globally unique string (section 2.3, key derivation).
 Blake3Hash blake3_derive_key(std::string_view context, ByteView key_material);
 
-// Extended output: fills `out`, of any length, for the three modes; the first 32 bytes equal the functions above.
+// Extendable-output variants of the functions above. They fill all of `out`; its first 32 bytes are the usual hash.
 void blake3_xof(ByteView input, std::span<std::uint8_t> out);
 void blake3_keyed_xof(const Blake3Hash& key, ByteView input, std::span<std::uint8_t> out);
 void blake3_derive_key_xof(std::string_view context, ByteView key_material, std::span<std::uint8_t> out);

@@ -24,7 +24,7 @@ class BoundedQueue {
 public:
     explicit BoundedQueue(std::size_t limit) : limit_(limit) {}
 
-    // `no` when full: the item is not taken.
+    // Returns `no`, and drops the item, if the queue is full.
     [[nodiscard]] Admitted push(T item) {
         if (items_.size() >= limit_) return Admitted::no;
         items_.push_back(std::move(item));
@@ -93,7 +93,7 @@ public:
         return items_[rng.index(items_.size())];
     }
 
-    // A random member for which `accept` holds.
+    // Returns a random member for which `accept` returns true.
     template <typename Accept>
     [[nodiscard]] std::optional<T> pick_if(Rng& rng, Accept accept) const {
         std::vector<T> accepted;
@@ -120,7 +120,7 @@ class BoundedMap {
 public:
     explicit BoundedMap(std::size_t limit) : limit_(limit) {}
 
-    // The value at `key`, made if absent; null when that would break the limit.
+    // Returns the value for `key`, inserting one if needed. Returns null if the key is new and the map is full.
     [[nodiscard]] Value* find_or_insert(const Key& key) {
         const auto it = entries_.find(key);
         if (it != entries_.end()) return &it->second;

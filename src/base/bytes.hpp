@@ -34,7 +34,7 @@ inline std::string to_text(ByteView bytes) {
     return std::string(as_text(bytes));
 }
 
-// The number in at most eight bytes, the most significant first. Zero if there are none.
+// Decodes up to eight bytes as a big-endian number. Returns zero for empty input.
 inline std::uint64_t big_endian(ByteView bytes) {
     std::uint64_t value = 0;
     for (const std::uint8_t byte : bytes)

@@ -32,7 +32,7 @@ std::optional<std::int64_t> whole_number(std::string_view digits) {
     return plain && error == std::errc{} ? std::optional(value) : std::nullopt;
 }
 
-// The digits behind the point, as thousandths.
+// Parses the digits after the decimal point as a number of thousandths.
 std::optional<std::int64_t> thousandths(std::string_view digits) {
     if (digits.size() > kDecimalsMax) return std::nullopt;
     auto value = whole_number(digits);

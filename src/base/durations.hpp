@@ -17,10 +17,10 @@ namespace grapevine::base {
 struct DurationRange {
     Duration least;
     Duration most;
-    Duration bare = std::chrono::seconds(1);  // The unit of a number that has none.
+    Duration bare = std::chrono::seconds(1);  // The unit assumed for a number written without one.
 };
 
-// Errors: invalid, naming `what`, the text, the form and the range.
+// Fails with `invalid`. The message names `what`, quotes the text, and gives the expected form and range.
 Result<Duration> parse_duration(std::string_view what, std::string_view text, const DurationRange& range);
 
 // Formats a non-negative duration for parse_duration(), in the largest unit that divides it: "90s", "2h", "0s".

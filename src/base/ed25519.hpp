@@ -18,7 +18,7 @@ class SecretKey {
 public:
     // A fresh key from the kernel's randomness.
     static SecretKey generate();
-    // Exactly 32 bytes.
+    // Fails unless `seed` is exactly 32 bytes long.
     static Result<SecretKey> from_seed(ByteView seed);
 
     SecretKey(const SecretKey&) = default;

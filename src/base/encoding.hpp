@@ -32,11 +32,11 @@ Result<Bytes> base64_decode(std::string_view text);
 // Makes `text` safe to quote in a message: escapes control and non-ASCII bytes as \xNN, and cuts it to `limit`
 // characters.
 std::string printable(std::string_view text, std::size_t limit = 80);
-// Without the spaces, tabs and line ends around it.
+// Returns `text` without leading and trailing spaces, tabs and line ends.
 std::string_view trimmed(std::string_view text);
 // Changes ASCII letters only.
 std::string lower_case(std::string_view text);
-// The items with `between` between them, each as `text_of` gives it.
+// Formats each item with `text_of`, and joins the results with the separator `between`.
 template <typename Range, typename TextOf = std::identity>
 std::string joined(const Range& items, std::string_view between = ", ", TextOf text_of = {}) {
     std::string out;

@@ -22,8 +22,8 @@ using SipKey = std::array<std::uint8_t, 16>;
 // Compares secrets in a time that depends only on their lengths. An empty secret equals nothing.
 [[nodiscard]] bool same_secret(ByteView a, ByteView b);
 
-// A message authentication code: the keyed hash of BLAKE3, cut to kMacBytes. It is the end of a `packet`, and covers
-// all bytes before it.
+// A message authentication code (MAC) is a keyed BLAKE3 hash, truncated to kMacBytes. It fills the last bytes of
+// `packet`, and covers all bytes before it.
 inline constexpr std::size_t kMacBytes = 16;
 void write_mac(const Hash256& key, std::span<std::uint8_t> packet);
 [[nodiscard]] bool has_mac(const Hash256& key, ByteView packet);

@@ -39,7 +39,7 @@ struct Id {
     // The first `digits` hex characters, for names and logs.
     [[nodiscard]] std::string short_hex(std::size_t digits = 10) const { return hex().substr(0, digits); }
 
-    // Exactly 32 bytes, else an error that names `Tag::kName`.
+    // Fails unless `view` is exactly 32 bytes long. The error names `Tag::kName`.
     static Result<Id> from_bytes(ByteView view);
     static Result<Id> parse(std::string_view text);
 
@@ -74,7 +74,7 @@ extern template struct Id<MessageTag>;
 // nothing depends on that order (tools/sim/workload_process.hpp). It is 0 in every real process.
 inline std::uint64_t id_hash_salt = 0;
 
-// For unordered look-up only (never iterated): ids are uniformly distributed, so eight bytes are a hash.
+// Ids are uniformly distributed, so eight of their bytes make a good hash. Never iterate over a table that uses it.
 struct IdHash {
     template <typename Tag>
     std::size_t operator()(const Id<Tag>& id) const {

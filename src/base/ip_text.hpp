@@ -11,7 +11,7 @@
 namespace grapevine::base {
 
 std::string ip_text(const SocketAddr& addr);
-// Anything else is an error, also an address with a port or in brackets.
+// Parses a bare IP address. An address with a port or in brackets is an error.
 Result<SocketAddr> parse_ip(std::string_view text);
 
 }  // namespace grapevine::base

@@ -21,10 +21,10 @@ namespace grapevine::base {
 
 inline constexpr std::size_t kJsonDepthMax = 8;
 
-// One JSON object and nothing else. `subject` begins the error message.
+// Parses `text`, which must hold exactly one JSON object. Error messages begin with `subject`.
 Result<boost::json::object> parse_json_object(std::string_view subject, std::string_view text);
 
-// The member as a string or as a number that fits; nothing if it is absent or something else.
+// These return the named member, or nothing if it is missing, has another type, or is out of range.
 std::optional<std::string> string_member(const boost::json::object& object, std::string_view name);
 std::optional<std::uint64_t> unsigned_member(const boost::json::object& object, std::string_view name);
 
@@ -37,7 +37,7 @@ bool has_number(const boost::json::object& object, std::string_view name);
 bool flag_in(const boost::json::object& object, std::string_view name);
 const boost::json::object* object_in(const boost::json::object& object, std::string_view name);
 const boost::json::array& array_in(const boost::json::object& object, std::string_view name);
-// The items of an array that are strings, or objects.
+// These return the strings, or the objects, in the named array. Items of other types are skipped.
 std::vector<std::string> texts_in(const boost::json::object& object, std::string_view name);
 std::vector<const boost::json::object*> objects_in(const boost::json::object& object, std::string_view name);
 

@@ -9,7 +9,7 @@
 
 namespace grapevine::base {
 
-// The number, from 1, of the first line of more than `bytes_max` bytes.
+// Returns the 1-based number of the first line that is longer than `bytes_max` bytes.
 [[nodiscard]] inline std::optional<std::size_t> first_longer_line(std::string_view text, std::size_t bytes_max) {
     for (std::size_t number = 1; !text.empty(); ++number) {
         const std::size_t end = std::min(text.find('\n'), text.size());

@@ -13,7 +13,7 @@ struct Overloaded : Handlers... {
     using Handlers::operator()...;
 };
 
-// Whether a variant can hold a T itself.
+// Whether T is one of the variant's alternatives.
 template <typename T, typename Variant>
 inline constexpr bool kIsAlternative = false;
 template <typename T, typename... Alternatives>

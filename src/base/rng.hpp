@@ -33,7 +33,7 @@ public:
     // True with probability p in [0, 1].
     bool chance(double p) { return unit() < p; }
 
-    // base varied by up to ± fraction (0 to 1) of itself.
+    // Returns `base`, randomly varied by up to ± `fraction` (0 to 1) of its value.
     Duration jitter(Duration base, double fraction);
 
     void fill(std::span<std::uint8_t> out);

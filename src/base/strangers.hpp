@@ -22,7 +22,8 @@ namespace grapevine::base {
 
 namespace strangers {
 
-// Incoming connections are unproven until the peer is a neighbour, has greeted, or was given to the application.
+// Limits on unproven incoming connections. A connection is unproven until its peer becomes a neighbour, its hello is
+// accepted, or it is handed to the application.
 inline constexpr std::size_t kConnectionsMax = 256;
 inline constexpr Duration kProofWithin = std::chrono::seconds(10);
 inline constexpr std::uint64_t kWindowBytes = 32U * 1024U;  // Unread bytes that an unproven connection may send.
@@ -33,9 +34,11 @@ inline constexpr RateLimit kDeposits{25 * kDeposit, 2 * kConnectionsMax* kDeposi
 // A shared limit for handshakes from addresses that may be spoofed. Completed handshakes do not count.
 inline constexpr RateLimit kUnvalidatedHandshakes{200, kConnectionsMax};
 
-// Limits dial packets to a host that a peer named and that has never answered. Answered ones do not count.
+// Rate limit on dial packets to a host that we know of only from a peer and that has never answered. Packets that are
+// answered do not count.
 inline constexpr RateLimit kDialPackets{2, 24};
-inline constexpr std::size_t kUnverifiedPackets = 2;  // Per dial and network, for addresses that a third party named.
+// Packets that one dial may send to one network's unverified addresses.
+inline constexpr std::size_t kUnverifiedPackets = 2;
 
 // Limits on a host's requests to join a gossip swarm, and on the random walks that neighbours forward.
 inline constexpr RateLimit kJoins{5, 1024};
@@ -43,12 +46,12 @@ inline constexpr RateLimit kWalks{100, 2048};
 // A shared limit for broadcast messages from peers that are not neighbours.
 inline constexpr RateLimit kStrayBroadcasts{200, 1000};
 
-// Limits the memory for partial frames, and for unread answers and gossip, across all peers. It excludes the
-// application's stream data, and its replies, which the inbox limits. Gossip counts at half its size, so that five slow
-// neighbours on a swarm at full speed stay below the limit.
+// Limits the memory, across all peers, for partial frames and for answers and gossip that peers have not read. The
+// application's stream data and replies are excluded; the inbox limits replies. Gossip counts at half its size, so that
+// five slow neighbours on a swarm at full speed stay below the limit.
 inline constexpr std::size_t kHeldBytesMax = 16U * 1024U * 1024U;
-// Limits the total out-of-order data of the connections that each hold more than kGapBytesUsual of it. It exceeds one
-// connection's window. For this limit and kHeldBytesMax, FairShare chooses what to drop.
+// Limits the total of buffered out-of-order data, counting only connections that hold more than kGapBytesUsual. The
+// limit exceeds one connection's window. At this limit or at kHeldBytesMax, FairShare chooses what to drop.
 inline constexpr std::size_t kGapBytesMax = 24U * 1024U * 1024U;
 inline constexpr std::size_t kGapBytesUsual = 128U * 1024U;
 
@@ -57,17 +60,17 @@ inline constexpr std::size_t kSourcesMax = 4096;     // The most hosts, and netw
 
 }  // namespace strangers
 
-// The address with all bits after its prefix, and its port, set to zero.
+// These return the address of the host or network: the port and all bits after the prefix are set to zero.
 [[nodiscard]] SocketAddr host_of(const SocketAddr& address);
 [[nodiscard]] SocketAddr network_of(const SocketAddr& address);
 
-// A token bucket for each host and each network. It holds only those that are not full, at most kSourcesMax of each
-// kind. All further ones share one bucket.
+// A token bucket for each host and each network. Full buckets are not stored. Beyond kSourcesMax hosts or networks, all
+// further ones share one bucket.
 class SourceBudget {
 public:
     explicit SourceBudget(const RateLimit& of_host);
 
-    // Neither the host nor its network has used up its budget.
+    // True if neither the source's host nor its network has used up its budget.
     [[nodiscard]] bool allows(const SocketAddr& source, TimePoint now) const;
     // Takes one token if allows() is true.
     bool take(const SocketAddr& source, TimePoint now);

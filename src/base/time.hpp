@@ -8,7 +8,7 @@
 
 namespace grapevine::base {
 
-// A clock without now(): the tag of the monotonic time line that platform/ or the simulator supplies.
+// The clock type of TimePoint. It has no now(), because platform/ or the simulator supplies the time.
 struct MonotonicClock {
     using duration = std::chrono::nanoseconds;
     using rep = duration::rep;

@@ -12,7 +12,7 @@
 
 namespace grapevine::base {
 
-// The present time, with the multiplier that holds at this time. A plain TimePoint converts to it with multiplier 1.
+// The current time, with the local health multiplier. A plain TimePoint converts to it with multiplier 1.
 struct Now : TimePoint {
     Now(TimePoint time = {}, int factor = 1) : TimePoint(time), multiplier(factor) {}  // NOLINT(*-explicit-*)
 
@@ -29,9 +29,9 @@ public:
     Timeout() = default;
     Timeout(TimePoint start, Duration period) : round_began_(start), due_(start + period), period_(period) {}
 
-    // The end of the present round. Call expires() then.
+    // When the current round ends. The owner must call expires() at that time.
     [[nodiscard]] TimePoint due() const { return due_; }
-    // If this returns false, due() is later than `now`.
+    // Returns true if the timeout has expired. Otherwise due() is later than `now` after the call.
     [[nodiscard]] bool expires(Now now) {
         if (now < due_) return false;
         if (++rounds_ >= now.multiplier) return true;
@@ -39,7 +39,7 @@ public:
         due_ = now + period_;
         return false;
     }
-    // Makes the rounds at most `period` long. The present one counts from its beginning, or from `from`.
+    // Shortens the rounds to at most `period`. The current round is measured from its start, or from `from` if given.
     void shorten(Duration period) { shorten(period, round_began_); }
     void shorten(Duration period, TimePoint from) {
         period_ = std::min(period_, period);

@@ -37,7 +37,7 @@ public:
     }
     // Gives back tokens that were taken. The rate must not be zero.
     void refund(const RateLimit& limit, std::uint32_t tokens) { full_at_ -= interval_of(limit) * tokens; }
-    // True when a fresh bucket would be no different: this one can be forgotten.
+    // True if the bucket is full. It then equals a new bucket, so its owner may discard it.
     [[nodiscard]] bool full(TimePoint now) const { return full_at_ <= now; }
     // Used to choose which bucket to evict.
     [[nodiscard]] bool is_fuller_than(const TokenBucket& other) const { return full_at_ < other.full_at_; }

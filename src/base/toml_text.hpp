@@ -12,7 +12,7 @@
 
 namespace grapevine::base {
 
-// Each dot can nest a table, and the parser recurses once for each level.
+// Limits the dots in a TOML text. Each dot can nest a table, and the parser recurses once for each level.
 inline constexpr std::ptrdiff_t kTomlDotsMax = 8192;
 
 // Throws std::length_error beyond kTomlDotsMax, which callers catch with the errors of the parser.

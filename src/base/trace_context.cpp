@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kTraceparentChars = 55;
 
-// The recommendation allows lower case only.
+// W3C Trace Context allows only lower-case hex digits.
 bool is_lower_hex(std::string_view text) {
     return std::all_of(text.begin(), text.end(),
                        [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });

@@ -45,7 +45,7 @@ struct TraceContext {
     [[nodiscard]] bool is_valid() const { return trace.is_valid() && span.is_valid(); }
     // "00-<trace>-<span>-01", section 3.2 of the recommendation.
     [[nodiscard]] std::string traceparent() const;
-    // Any version but ff is read as version 00 is (section 3.2.2.1: a later one may be longer).
+    // Parses every version except ff like version 00. Later versions may have extra fields (section 3.2.2.1).
     static Result<TraceContext> parse(std::string_view traceparent);
     friend bool operator==(const TraceContext&, const TraceContext&) = default;
 };

@@ -18,7 +18,7 @@ bool is_continuation(std::uint8_t byte) {
     return (byte & 0xC0U) == 0x80U;
 }
 
-// The number of ASCII bytes that `text` begins with, eight at a time: nearly all that we send is ASCII.
+// Counts the leading ASCII bytes of `text`, eight at a time. A fast path: nearly all that we send is ASCII.
 std::size_t ascii_prefix(std::string_view text) {
     std::size_t at = 0;
     while (text.size() - at >= sizeof(std::uint64_t)) {
@@ -50,7 +50,7 @@ Lead lead_of(std::uint8_t first) {
     return {4};
 }
 
-// The length of the sequence at `at`; 0: not valid.
+// Returns the length of the sequence that starts at `at`, or 0 if it is invalid.
 std::size_t sequence_at(std::string_view text, std::size_t at) {
     const Lead lead = lead_of(byte_at(text, at));
     if (lead.length < 2) return lead.length;

@@ -8,13 +8,13 @@
 
 namespace grapevine::base {
 
-// Without overlong forms, surrogates, or code points beyond U+10FFFF.
+// Rejects overlong forms, surrogates, and code points beyond U+10FFFF.
 [[nodiscard]] bool is_utf8(std::string_view text);
 
-// `text` with every byte that is no part of a valid sequence replaced by U+FFFD.
+// Returns `text` with every byte that is not part of a valid sequence replaced by U+FFFD.
 [[nodiscard]] std::string repaired_utf8(std::string_view text);
 
-// The longest start of the valid `text` of at most `bytes_max` bytes that ends between two code points.
+// Truncates `text` to at most `bytes_max` bytes without splitting a code point. `text` must be valid UTF-8.
 [[nodiscard]] std::string_view cut_utf8(std::string_view text, std::size_t bytes_max);
 
 // A valid UTF-8 view of `text`, repaired if necessary. The view is valid while both `text` and this object live.

@@ -86,7 +86,7 @@ int run_call(const cli::Parsed& parsed) {
     if (!parsed.has("--timeout") && std::holds_alternative<services::Operation::Waiting>(operation.run))
         node->timeout = kDeadlineMax + kAnswerSlack;
     auto line = node->socket.ask(boost::json::serialize(request), node->timeout);
-    while (line && line->starts_with(R"({"event":)"))  // Progress.
+    while (line && line->starts_with(R"({"event":)"))  // Skip progress lines.
         line = node->socket.next_line(node->timeout);
     auto reply = read_reply(line);
     if (!reply) return fail_query(refused_by(node->socket, reply.error(), node->timeout));

@@ -31,10 +31,10 @@ struct Command {
     std::string codes{};    // Its exit codes.
     std::string closing{};  // Final help paragraphs that describe the exit codes; replaces `codes`.
     std::vector<cli::Flag> flags{};
-    std::function<int(const cli::Parsed& parsed)> run{};  // Empty: grapevine-tools runs it.
+    std::function<int(const cli::Parsed& parsed)> run{};  // If empty, the command is run by grapevine-tools.
 };
 
-// A command's own flags, and a table of those that it shares with others.
+// Concatenates a command's own flags and the flags that it shares with other commands.
 std::vector<cli::Flag> joined_flags(std::vector<cli::Flag> own, const std::vector<cli::Flag>& shared);
 inline constexpr cli::Flag kJsonFlag{"--json", cli::Arity::none, "", "one JSON object"};
 
@@ -62,7 +62,7 @@ Command purge_command();
 Command expose_command();
 Command forward_command();
 Command services_command();
-Command connections_command();  // These four in forward.cpp.
+Command connections_command();  // This and the three above are in forward.cpp.
 Command dial_command();
 int run_why_service(const cli::Parsed& parsed);  // In dial.cpp.
 Command resolve_command();
@@ -80,16 +80,16 @@ Command key_new_command();
 Command key_show_command();
 Command ticket_show_command();
 Command mesh_create_command();
-Command mesh_admit_command();  // These two in mesh_sign.cpp.
+Command mesh_admit_command();  // This and the one above are in mesh_sign.cpp.
 Command mesh_delegate_command();
 Command mesh_revoke_command();
 Command mesh_give_command();
 Command mesh_trust_command();
-Command mesh_distrust_command();  // These three in mesh_give.cpp.
+Command mesh_distrust_command();  // This and the two above are in mesh_give.cpp.
 Command mesh_show_command();
 Command call_command();
 Command config_command();
-Command completion_command(std::vector<Command> (*commands)());  // Completes what `commands` gives.
+Command completion_command(std::vector<Command> (*commands)());  // Completes the commands that `commands` returns.
 
 // The commands of both programs, in the order of the help.
 std::vector<Command> all_commands();

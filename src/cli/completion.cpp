@@ -67,7 +67,7 @@ std::string bash_values(const Command& command) {
     return out.empty() ? out : "        case \"$previous\" in\n" + out + "        esac\n";
 }
 
-// A command's own words: choices of its argument, or file names.
+// Returns the completions for a command's argument: its choices, or file names.
 std::string argument_words(const Command& command) {
     return command.arguments.text.find('|') == std::string_view::npos
                ? std::string{}

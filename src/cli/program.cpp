@@ -211,7 +211,7 @@ bool is_for_tools(const std::vector<Command>& commands, const std::string& word)
     });
 }
 
-// Returns only if it fails. argv[0] stays, so that `ps` shows what the user typed.
+// Replaces this process with program `name`; returns only on failure. Keeps argv[0], so `ps` shows what the user typed.
 int hand_over(const std::string& name, char** argv) {
     const auto tools = find_program(kToolsProgram);
     if (!tools) return cli::fail_with({tools.error().code, name + ": " + tools.error().message});

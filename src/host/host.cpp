@@ -24,7 +24,7 @@ void end_step(telemetry::Steps* steps, telemetry::OpenSpan step) {
     if (steps != nullptr) steps->end(std::move(step));
 }
 
-// Relays learned from peers may be on loopback only if this node is bound to loopback alone.
+// Relays learned from peers may have loopback addresses only if this node is bound to loopback alone.
 RelayTrust::Loopback relays_on_loopback(const std::vector<base::SocketAddr>& sockets) {
     const bool all =
         std::all_of(sockets.begin(), sockets.end(), [](const base::SocketAddr& addr) { return addr.is_loopback(); });
@@ -79,7 +79,7 @@ Host::Host(io::Runtime& runtime, const HostConfig& config, HostListener& listene
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
         budget.memory_budget_kib = config.stack.mesh->memory_budget_kib;
         load_ = budget;
-        // Slightly shorter than the interval, or an idle node would skip every other sample.
+        // Sample slightly more often than the interval; otherwise an idle node would skip every other sample.
         load_interval_ = std::max(config.stack.mesh->gossip_interval, config.stack.mesh->probe_interval) * 9 / 10;
     }
 }

@@ -54,7 +54,7 @@ class ForwardPort;
 
 struct HostConfig {
     stack::Config stack;
-    // Where to listen, at most kSocketsMax. Empty: 0.0.0.0:0, and [::]:0 where the machine has IPv6.
+    // Addresses to listen on, at most kSocketsMax. If empty: 0.0.0.0:0, and [::]:0 if the machine has IPv6.
     std::vector<base::SocketAddr> bind;
     // The addresses of this node's previous incarnation. If `bind` specifies no port and the old one is free, it is
     // reused, so that tickets stay valid.

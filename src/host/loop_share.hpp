@@ -31,7 +31,7 @@ public:
 
 private:
     directory::SignedMessagePool signed_messages_;
-    base::VerificationMemo verified_{256};  // Summaries reach all nodes at about the same time.
+    base::VerificationMemo verified_{256};  // Small, because summaries reach all nodes at about the same time.
     std::unique_ptr<DiskWorker> disk_;
     io::LoadSampler sampler_;
     io::ProcessLoad load_;

@@ -31,7 +31,7 @@ public:
     // All in Unix nanoseconds; t1 and t4 on our clock, t2 and t3 on the peer's. `now` is monotonic.
     void on_round_trip(const base::EndpointId& peer, std::uint64_t t1, std::uint64_t t2, std::uint64_t t3,
                        std::uint64_t t4, base::TimePoint now);
-    // `rtt` of the transport, if the message came straight from that peer.
+    // Records a one-way message. Pass the transport's `rtt` only if the message came directly from that peer.
     void on_message(const base::EndpointId& peer, std::uint64_t sent, std::uint64_t received,
                     std::optional<base::Duration> rtt, base::TimePoint now);
     void forget(const base::EndpointId& peer);

@@ -21,7 +21,7 @@
 #define GRAPEVINE_COUNTER_VISIT(r, visit, name) visit(BOOST_PP_STRINGIZE(name), name);
 #define GRAPEVINE_COUNTER_ADD(r, more, name) name += more.name;
 
-// Declares at most 64 counters, for_each(visit), which calls visit(name, value), and add(), which adds another set.
+// Declares up to 64 counters and two methods: for_each(visit) calls visit(name, value), and add() adds another set.
 #define GRAPEVINE_COUNTERS(...)                                         \
     GRAPEVINE_FOR_EACH(GRAPEVINE_COUNTER_DECLARE, _, __VA_ARGS__)       \
     void for_each(auto visit) const {                                   \

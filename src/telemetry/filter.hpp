@@ -17,7 +17,7 @@
 
 namespace grapevine::telemetry {
 
-// `off` is a limit only: nothing is recorded at it.
+// `off` is used only in filters; no record has that level.
 enum class Level : std::uint8_t { off, error, warn, info, debug, trace };
 std::string_view name(Level level);
 std::optional<Level> parse_level(std::string_view text);

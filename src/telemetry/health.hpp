@@ -50,7 +50,7 @@ struct HealthNews {
     enum class Kind : std::uint8_t { began, lasts, ended };
     Kind kind = Kind::began;
     HealthIssue issue;
-    base::Duration lasted{};  // Until now, or until its end was reported.
+    base::Duration lasted{};  // How long the issue has lasted, or lasted until its reported end.
     friend bool operator==(const HealthNews&, const HealthNews&) = default;
 };
 

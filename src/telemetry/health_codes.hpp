@@ -17,7 +17,7 @@ inline constexpr HealthCode kNoRelay{"no_relay"};
 inline constexpr HealthCode kNotReachable{"not_reachable"};
 inline constexpr HealthCode kCannotSend{"cannot_send"};
 inline constexpr HealthCode kDuplicateKey{"duplicate_key", Severity::critical};
-inline constexpr HealthCode kInvariantBroken{"invariant_broken"};  // Subject: the kind of the ledger.
+inline constexpr HealthCode kInvariantBroken{"invariant_broken"};  // Subject: the ledger Kind.
 inline constexpr HealthCode kPeerBehind{"peer_behind"};            // Subject: the neighbour's id, '/', and the swarm's.
 inline constexpr HealthCode kNetworkFile{"network_file"};
 inline constexpr HealthCode kStrangers{"strangers"};

@@ -61,7 +61,7 @@ using LimitChange = std::variant<LimitExceeded, LimitKept>;
 
 // One line for people: "stream: 40 alive, at most 12 allowed (each has an owner)".
 std::string describe(const LimitExceeded& broken);
-// The span mesh.ledger.invariant_broken, from when the breach was first seen to now.
+// Records the span mesh.ledger.invariant_broken, from when the breach was first seen until now.
 void record(Recorder& recorder, const LimitExceeded& broken);
 
 class LeakLimits {
@@ -71,9 +71,9 @@ public:
     static constexpr base::Duration kLookAgain = std::chrono::seconds(25);
 
     [[nodiscard]] bool due(base::TimePoint now) const { return !checked_ || now >= due_; }
-    // Appends what changed.
+    // Compares the census with the allowances, and appends a report for each breach that began or ended.
     void check(const Census& census, const Allowances& allowances, base::TimePoint now, std::vector<LimitChange>& out);
-    // Nothing before the first check.
+    // Returns nothing before the first check().
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
 
     // Whether a breach has been seen but not yet reported.
@@ -84,7 +84,7 @@ public:
 
 private:
     struct State {
-        std::optional<base::TimePoint> since;  // The breach was first seen.
+        std::optional<base::TimePoint> since;  // When the breach was first seen.
         std::optional<base::TimePoint> told;
     };
     void judge(Kind kind, const Count& count, const Allowance& allowed, base::TimePoint now,

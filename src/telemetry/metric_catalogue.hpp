@@ -26,15 +26,15 @@ struct MetricSource {
 // A metric, and the counters that are its points.
 struct MetricRow {
     MetricSpec spec;
-    std::string_view label;   // The key of the label in which the points differ. Empty: none.
+    std::string_view label;   // The label that distinguishes the points; empty if none.
     MetricSource sources[8];  // An empty entry ends the list.
     double unit = 0;          // The factor that scales the counters; 0: they are exported as integers.
 };
 
 // Counters that are points of the metric mesh.drops.
 struct DropRow {
-    MetricSource source;           // The value is its cause.
-    std::string_view layer = {};   // Without it, the counter's first word.
+    MetricSource source;           // `source.value` is the cause of the drop.
+    std::string_view layer = {};   // Defaults to the counter's first word.
     std::string_view signal = {};  // For the exporter's drops: the OTLP signal.
 };
 
@@ -74,12 +74,13 @@ inline constexpr MetricSpec kRamBudget{"mesh.node.ram_budget_gb", "GBy", "The no
 
 }  // namespace metrics
 
-// One metric for each spec that occurs, its points in the order of the counters. A counter that the table does not know
-// is not exported: see unmapped(). The tables of `services` come before the built-in one, and outlive the result.
+// Groups the counters into metrics, with points in the order of the counters. A counter that no table knows is not
+// exported: see unmapped(). The tables in `services` take precedence over the built-in one, and must outlive the
+// result.
 std::vector<Metric> metrics_of(std::span<const NamedCounter> counters,
                                std::span<const MetricTable* const> services = {});
 
-// Adds a point to the metric of this spec, which is made if need be.
+// Adds a point to the metric with this spec, creating the metric if needed.
 void add_point(std::vector<Metric>& metrics, const MetricSpec& spec, Point point);
 
 }  // namespace grapevine::telemetry

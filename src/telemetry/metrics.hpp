@@ -42,7 +42,7 @@ class Histogram {
 public:
     static constexpr std::size_t kBucketsMax = 20;
 
-    // `bounds` ascend and have static storage.
+    // `bounds` must be ascending and have static storage.
     explicit Histogram(std::span<const double> bounds) : bounds_(bounds) {}
     void record(double value, const base::TraceContext& context = {}, std::uint64_t unix_ns = 0);
 

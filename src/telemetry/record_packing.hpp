@@ -8,7 +8,7 @@
 
 namespace grapevine::telemetry {
 
-// `Record` is Span or LogRecord. Appends.
+// Appends the packed form of a Span or a LogRecord.
 template <typename Record>
 void pack(const Record& record, base::Bytes& out);
 

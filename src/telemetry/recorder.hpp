@@ -88,7 +88,7 @@ public:
     OpenSpan& operator=(OpenSpan&&) noexcept;
     ~OpenSpan();
 
-    // True while there is something to fill in; set() on an empty one does nothing.
+    // True if the span is being recorded. Otherwise set() does nothing.
     explicit operator bool() const { return span_ != nullptr; }
     OpenSpan& set(std::string_view key, std::string_view value);
     OpenSpan& set(std::string_view key, const char* value) { return set(key, std::string_view(value)); }
@@ -115,7 +115,7 @@ private:
 
 class Recorder {
 public:
-    // `clock` outlives the recorder. `rng` makes ids only, so that tracing never changes what a node does.
+    // `clock` must outlive the recorder. `rng` is used only for ids, so that tracing never changes what a node does.
     Recorder(RecorderConfig config, base::Rng rng, const Clock& clock);
 
     [[nodiscard]] bool wants(const SpanSpec& spec) const {
@@ -123,13 +123,13 @@ public:
     }
     [[nodiscard]] bool wants(Target target, Level level) const { return limits().wants(target, level); }
 
-    // A root.
+    // Begins a root span.
     [[nodiscard]] OpenSpan begin(const SpanSpec& spec) { return wants(spec) ? make_root(spec, 0) : OpenSpan(); }
     // Begins a root span in the past, for work that started before the recorder existed.
     [[nodiscard]] OpenSpan begin_at(const SpanSpec& spec, std::uint64_t start_unix_ns) {
         return wants(spec) ? make_root(spec, start_unix_ns) : OpenSpan();
     }
-    // A child of a span of this process; a root if `parent` was filtered out. `start_unix_ns` 0: now.
+    // Begins a child of a local span, or a root if `parent` was filtered out. A `start_unix_ns` of 0 means now.
     [[nodiscard]] OpenSpan begin(const SpanSpec& spec, const OpenSpan& parent, std::uint64_t start_unix_ns = 0) {
         return wants(spec) ? make_child(spec, parent, start_unix_ns) : OpenSpan();
     }

@@ -22,7 +22,7 @@ public:
         at_ = end_unix_ns;
         recorder_.end_at(std::move(step), at_);
     }
-    // Where the last one ended.
+    // The time at which the last step ended.
     [[nodiscard]] std::uint64_t at() const { return at_; }
 
 private:

@@ -46,7 +46,7 @@ enum class TestFaults : std::uint8_t {
 struct TestSpec {
     std::string_view name;
     std::string_view summary;
-    std::string_view takes;  // "10 s"
+    std::string_view takes;  // How long the test takes, such as "10 s".
     TestFaults faults = TestFaults::none;
     Finding (*run)(Ground& ground) = nullptr;
 };

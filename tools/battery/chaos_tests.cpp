@@ -56,7 +56,7 @@ private:
     std::vector<std::string> names_;
 };
 
-// Prefers a non-gateway, because gateways do extra work when they join.
+// Chooses the node that temporary nodes are modelled on. Avoids gateways, which do extra work when they join.
 const Place& model_of(const Ground& ground) {
     const auto& places = ground.places();
     const auto usual =

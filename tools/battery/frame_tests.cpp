@@ -14,7 +14,7 @@ namespace grapevine::apps {
 namespace {
 
 constexpr std::uint8_t kUnknownTag = 0x42;
-constexpr std::size_t kLargeMax = 1U << 20U;  // Bytes of a message that does not fit a frame.
+constexpr std::size_t kLargeMax = 1U << 20U;  // Largest size of a test message that exceeds one frame.
 
 base::TraceContext some_trace(base::Rng& rng) {
     base::TraceContext context;
@@ -73,7 +73,7 @@ base::Status check_frames(Ground& ground, const Place& place) {
     return check_outcome(place, (*visitor)->deliver_large(message_to(place, wire::MessageKind::send, large)), {});
 }
 
-// The node reads a part of a frame and then the end of the stream.
+// Sends part of a frame and ends the stream. Checks that the node does not answer it.
 base::Status check_cut(Visitor& visitor, const Place& place, base::ByteView part) {
     const auto stream = visitor.open(part, node::Last::yes);
     if (!stream) return tl::unexpected(stream.error());

@@ -82,7 +82,7 @@ base::Status Ground::at_one(const Operation& operation) {
     return end_well(rng_.index(places_.size()), operation);
 }
 
-// `up --closed` keeps the authorities of its meshes there.
+// Returns the mesh's authority file, which `up --closed` keeps in the run directory.
 std::filesystem::path Ground::authority_of(const std::string& mesh) const {
     return std::filesystem::path(run_dir_) / (mesh + ".authority");
 }

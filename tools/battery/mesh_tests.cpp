@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 using boost::json::object;
 
 constexpr std::uint64_t kFreshMs = 30'000;  // Older entries are dropped (MESH_STALENESS_MS).
-constexpr base::Duration kFormMax = 30s;    // For a mesh whose nodes have just started.
+constexpr base::Duration kFormMax = 30s;    // Time allowed for a mesh to form after its nodes start.
 constexpr base::Duration kRequestMax = 5s;
 constexpr std::size_t kRequestBytesMax = 16U << 10U;
 constexpr const char* kNowhere = "no-such-mesh.broker";

@@ -23,7 +23,7 @@ constexpr std::size_t kFloodVisitors = 4;
 constexpr base::Duration kFlood = 10s;
 constexpr std::size_t kFloodBytes = 1024;        // Echoed per round.
 constexpr base::Duration kHeldUp = 5s;           // A stream without an answer for this long counts as blocked.
-constexpr std::size_t kUnreadBytes = 8U << 20U;  // More than the buffers and windows on the way hold together.
+constexpr std::size_t kUnreadBytes = 8U << 20U;  // More than all buffers and windows along the path can hold.
 
 base::Status check_stream(Ground& ground, const Place& place, std::size_t& bytes) {
     const auto visitor = ground.visit(place);

@@ -1,4 +1,4 @@
-// `grapevine test`: the tests of the battery on the nodes of a running grapevine up.
+// `grapevine test`: runs the battery of tests against the nodes of a running `grapevine up`.
 
 #include <algorithm>
 #include <string>
@@ -28,7 +28,7 @@ using boost::json::object;
 
 constexpr const char* kTestCodes =
     "0 passed, 1 not, 2 usage, 3 nothing was tested (skipped), 4 no grapevine up, 5 denied";
-constexpr std::size_t kTestsMax = 100;  // On a command line.
+constexpr std::size_t kTestsMax = 100;  // Test names per command line.
 
 enum class Format : std::uint8_t { text, json, events };
 

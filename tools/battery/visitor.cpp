@@ -18,7 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* kOwnMesh = "battery";  // No such mesh exists, so this client is a visitor everywhere.
-constexpr std::uint32_t kTimeLeftMs = 5000;  // Of a message.
+constexpr std::uint32_t kTimeLeftMs = 5000;  // The deadline given to each message.
 
 base::TimePoint visitor_clock() {
     return base::TimePoint(

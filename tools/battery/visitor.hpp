@@ -47,7 +47,7 @@ public:
     Visitor(const Visitor&) = delete;
     Visitor& operator=(const Visitor&) = delete;
 
-    // An exchange of the mesh service: one frame, and the one that answers it.
+    // Sends one frame of the mesh service, and returns the answering frame.
     base::Result<wire::MeshFrame> ask(const wire::MeshFrame& frame);
     // Pings the node to check that the session is alive.
     base::Status check();
@@ -68,9 +68,9 @@ public:
     base::Result<quic::StreamRef> open(base::ByteView bytes, node::Last last);
     void write(quic::StreamRef stream, base::ByteView bytes, node::Last last);
     [[nodiscard]] Heard& heard(quic::StreamRef stream) { return streams_[stream].heard; }
-    // Written, and not taken by the stream yet.
+    // Returns the number of bytes that were written but that the stream has not accepted yet.
     [[nodiscard]] std::size_t unsent(quic::StreamRef stream) const;
-    // From now on the node gets no more credit on this stream: nobody reads it.
+    // Stops reading the stream, so that the node gets no more flow-control credit on it.
     void stop_reading(quic::StreamRef stream) { streams_[stream].is_read = false; }
     void forget(quic::StreamRef stream) { streams_.erase(stream); }
 
@@ -114,7 +114,7 @@ private:
     bool is_connected_ = false;
     std::optional<base::Error> lost_;
     std::map<quic::StreamRef, Stream> streams_;
-    std::optional<quic::StreamRef> deliveries_;  // The one stream of all messages.
+    std::optional<quic::StreamRef> deliveries_;  // The single stream that carries all messages.
     wire::DeliveryFrameReader outcomes_;
     std::uint64_t sequence_ = 0;
 };

@@ -26,7 +26,7 @@ namespace grapevine::chaos {
 // The ground truth about one node. Its name stays the same as long as its key does.
 struct Node {
     std::string name, mesh, type;
-    bool is_running = false;  // And not stopped.
+    bool is_running = false;  // False unless it is ready; a paused process does not count.
     bool accepts_faults = true;
     std::uint64_t process = 0;  // Changes with each start, in clusters that restart nodes automatically.
     friend bool operator==(const Node&, const Node&) = default;
@@ -36,7 +36,7 @@ struct Node {
 struct Member {
     std::string name;
     std::uint64_t started = 0;           // Tells one incarnation of the member from the next.
-    std::vector<std::string> addresses;  // With relays, as URLs.
+    std::vector<std::string> addresses;  // Includes relays, as URLs.
     bool is_suspected = false;
 };
 
@@ -47,7 +47,7 @@ struct Neighbor {
 
 // A node's reported view of the cluster.
 struct View {
-    std::vector<Member> members;  // Of its own mesh, with itself.
+    std::vector<Member> members;  // The members of its own mesh, including itself.
     std::vector<Neighbor> neighbors;
     std::vector<std::string> issues;         // Codes, as docs/reference/health.md has them.
     std::vector<std::string> declared_dead;  // Members declared dead since startup, one entry per death.
@@ -63,7 +63,7 @@ using Pair = std::pair<std::string, std::string>;  // Sender and receiver.
 
 struct Usage {
     std::uint64_t memory_bytes = 0;
-    base::Duration cpu{};  // Since its start.
+    base::Duration cpu{};  // CPU time since the node started.
     std::uint64_t descriptors = 0;
 };
 

@@ -9,15 +9,15 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A lost packet is retransmitted after at least 25 ms, the acknowledgement delay that QUIC adds to every probe timeout.
-// A busy machine delays answers too, but fewer than one in six.
+// A delay this long suggests a retransmission, which takes at least the 25 ms that QUIC adds to every probe timeout. A
+// busy machine delays answers too, but fewer than one in six.
 constexpr base::Duration kRepeated = 20ms;
-constexpr std::uint32_t kRecentContacts = 0xff'ffff;  // 24 bits.
+constexpr std::uint32_t kRecentContacts = 0xff'ffff;  // Bit mask for the last 24 contacts.
 constexpr int kRecentLate = 4;
 // Thresholds for treating a symptom as recurring or constant.
 constexpr std::size_t kLateMin = 3;
 constexpr std::size_t kInARow = 3;
-// A smaller clock offset is within the measurement error.
+// The smallest clock offset that counts. Anything less is within the measurement error.
 constexpr base::Duration kClockMin = 100ms;
 
 bool contains(const std::vector<std::string>& names, std::string_view name) {
@@ -196,7 +196,7 @@ bool may_lose(const Fault& fault, const std::string& observer, const std::string
     switch (spec(fault.primitive).evidence) {
         case Evidence::gone:
         case Evidence::restarted:
-        case Evidence::moved:  // Neighbours behind routers drop what comes from its new address.
+        case Evidence::moved:  // Neighbours behind NATs drop packets from the new address.
             // Nodes on the same side of a partition must not lose each other.
             return spec(fault.primitive).observers == Observers::sides ? subject_hit != observer_hit
                                                                        : subject_hit || observer_hit;

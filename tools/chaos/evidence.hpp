@@ -55,13 +55,13 @@ private:
 
     Check check_;
     std::optional<Member> member_before_;
-    std::string address_before_;  // Of the neighbour.
+    std::string address_before_;  // The subject's address before the fault, if it was a neighbour.
     std::set<std::string> issues_before_;
     base::Duration longest_before_{};
     base::Duration clock_before_{};
-    std::size_t failed_ = 0;    // Contacts in a row.
-    std::size_t slow_ = 0;      // In a row.
-    std::size_t late_ = 0;      // Altogether.
+    std::size_t failed_ = 0;    // Consecutive failed contacts.
+    std::size_t slow_ = 0;      // Consecutive slow contacts.
+    std::size_t late_ = 0;      // Late contacts in total.
     std::uint32_t recent_ = 0;  // A bit for each of the last contacts: whether it was late.
     bool noticed_ = false;
 };

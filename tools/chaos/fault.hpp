@@ -21,7 +21,7 @@ inline constexpr std::size_t kFaultBytesMax = 20'000;
 
 struct Fault {
     Primitive primitive = Primitive::count_;
-    std::vector<std::string> targets;  // Names of nodes or URLs of relays, each once. Empty: to be chosen.
+    std::vector<std::string> targets;  // Distinct node names or relay URLs. Empty if they are yet to be chosen.
     std::array<std::int64_t, kParameters> values{};  // In the unit of the ParameterSpec; 0 if unused.
 
     [[nodiscard]] std::int64_t value(Parameter parameter) const { return values[static_cast<std::size_t>(parameter)]; }

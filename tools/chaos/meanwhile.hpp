@@ -22,13 +22,13 @@
 namespace grapevine::chaos {
 
 struct Meanwhile {
-    Verdict verdict = Verdict::skipped;  // Else passed, or not_healed.
+    Verdict verdict = Verdict::skipped;  // skipped, passed or not_healed.
     std::string why;                     // Empty if passed.
     std::vector<Fault> faults;           // The faults that were active.
     std::optional<base::Duration> healed_after;
 };
 
-// At most kAtOnceMax faults.
+// Runs `work` while `faults` random faults are active, at most kAtOnceMax.
 [[nodiscard]] Meanwhile run_under_faults(Cluster& cluster, std::uint64_t seed, std::size_t faults,
                                          const std::function<void()>& work);
 

@@ -31,7 +31,7 @@ struct PlanOptions {
     std::vector<Primitive> primitives;  // Empty: all.
     std::vector<std::string> spared;    // Nodes that are never targets.
     base::Duration pause_min = std::chrono::seconds(1), pause_max = std::chrono::seconds(5);
-    std::size_t at_once = 1;  // Faults of one step, at most; up to kAtOnceMax.
+    std::size_t at_once = 1;  // The most faults per step; up to kAtOnceMax.
 };
 
 class Plan {
@@ -47,7 +47,7 @@ private:
 
     PlanOptions options_;
     base::Rng rng_;
-    std::vector<Node> nodes_;  // Those that run and accept faults, by name.
+    std::vector<Node> nodes_;  // The running nodes that accept faults, sorted by name.
     std::vector<std::string> relays_;
 };
 

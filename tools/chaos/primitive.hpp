@@ -42,12 +42,12 @@ enum class Primitive : std::uint8_t {
 inline constexpr std::size_t kPrimitives = static_cast<std::size_t>(Primitive::count_);
 
 enum class Parameter : std::uint8_t {
-    count,   // How many targets are chosen where none is named.
+    count,   // How many targets to choose if none is named.
     delay,   // Added to each packet, in each direction.
-    loss,    // Of the packets, in each direction.
+    loss,    // The share of packets lost, in each direction.
     up,      // How long a flapping link is up.
     down,    // How long a flapping link is down.
-    offset,  // Of a clock; positive: ahead.
+    offset,  // Clock offset; positive means ahead.
     count_,
 };
 inline constexpr std::size_t kParameters = static_cast<std::size_t>(Parameter::count_);
@@ -65,9 +65,9 @@ enum class TargetKind : std::uint8_t { node, relay };
 // The change that an observer must detect.
 enum class Evidence : std::uint8_t {
     gone,         // The target is not in the observer's directory.
-    restarted,    // The target is there with another start time.
+    restarted,    // The target is listed with a new start time.
     unreachable,  // The target does not answer the observer.
-    slower,       // Answers take longer, by the delay both ways.
+    slower,       // Answers take longer, by the delay in each direction.
     unsteady,     // Some answers are late or missing.
     clock,        // The target's clock is off by at least half of the offset.
     moved,        // The target's packets come from another address.
@@ -94,7 +94,7 @@ struct PrimitiveSpec {
     std::string_view name;
     std::string_view summary;
     TargetKind target = TargetKind::node;
-    std::size_t targets = 1;                    // 0: as many as Parameter::count says. Several are always of one mesh.
+    std::size_t targets = 1;                    // 0: given by Parameter::count. All targets are in one mesh.
     std::array<ParameterSpec, 2> parameters{};  // Unused ones at the end have Parameter::count_.
     Observers observers = Observers::others;
     Evidence evidence = Evidence::gone;

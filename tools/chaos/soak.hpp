@@ -16,7 +16,7 @@ namespace grapevine::chaos {
 inline constexpr std::size_t kStepsMax = 100'000;
 
 struct StepResult {
-    base::Duration at{};  // When its faults were applied, since the beginning.
+    base::Duration at{};  // When its faults were applied, relative to the start of the soak.
     Step step;
     TrialResult result;
 };
@@ -49,12 +49,12 @@ struct SoakOptions {
     std::function<bool()> is_cancelled{};  // Asked between two steps.
 };
 
-// Runs until a step ends after `length` has passed.
+// Runs steps until `length` has passed. The last step is completed.
 [[nodiscard]] SoakReport run_soak(Cluster& cluster, const PlanOptions& plan, base::Duration length,
                                   const SoakOptions& options = {});
 
-// Repeats the steps of `earlier`; a negative control stays one. If the nodes differ, e.g. after restarting a demo, they
-// are matched by mesh and type, in name order.
+// Repeats the steps of `earlier`. If that was a negative control, so is the replay. If the nodes differ, e.g. after
+// restarting a demo, they are matched by mesh and type, in name order.
 [[nodiscard]] SoakReport replay(Cluster& cluster, const SoakReport& earlier, SoakOptions options = {});
 
 }  // namespace grapevine::chaos

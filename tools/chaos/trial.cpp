@@ -16,7 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kCalmMax = 60s;  // Time allowed to become consistent before a trial.
-constexpr std::size_t kNamesMax = 5;      // In one sentence.
+constexpr std::size_t kNamesMax = 5;      // Observers named in one message.
 constexpr std::string_view kCancelled = "was interrupted";
 
 std::vector<std::string> running(const std::vector<Node>& nodes) {

@@ -43,10 +43,10 @@ struct TrialResult {
     Verdict verdict = Verdict::skipped;
     std::string why;  // The reason for the verdict; empty if passed.
     std::vector<Notice> notices;
-    std::optional<base::Duration> healed_after;  // Since everything was reverted.
+    std::optional<base::Duration> healed_after;  // Measured from when all faults were reverted.
     std::vector<std::string> running_before, running_after;
 
-    // The time until the last observer noticed.
+    // Returns the time until the last observer noticed, or nullopt if any did not.
     [[nodiscard]] std::optional<base::Duration> noticed_after() const;
 };
 
@@ -56,7 +56,7 @@ public:
     virtual ~TrialObserver() = default;
     // All faults are now active, except with Injection::nothing, which injects none.
     virtual void on_applied(std::span<const Fault> /*faults*/, Injection /*injection*/) {}
-    // `notice.after` is present.
+    // `notice.after` is always set.
     virtual void on_noticed(const Notice& /*notice*/) {}
     virtual void on_reverted() {}
     virtual void on_healed(base::Duration /*after*/) {}

@@ -17,7 +17,7 @@ namespace {
 
 namespace json = boost::json;
 
-// The member at fault is the first that the error quotes (supervisor_request.hpp).
+// Builds a 400 response. The offending member is the first name that `message` quotes (supervisor_request.hpp).
 httpd::HttpResponse refuse(const std::string& message) {
     const std::size_t begin = message.find('\'') + 1;
     return httpd::http_error(400, message, begin == 0 ? "" : message.substr(begin, message.find('\'', begin) - begin));
@@ -56,7 +56,7 @@ httpd::HttpResponse Actions::pass_on(const httpd::HttpRequest& request, const st
                                      const std::string& node) {
     auto detail = base::parse_json_object("body", request.body.empty() ? "{}" : request.body);
     if (!detail) return httpd::http_error(400, detail.error().message);
-    // The path alone chooses the operation and its node.
+    // Only the URL path may choose the operation and its node, so reject a body that could override them.
     for (const auto& member : *detail)
         if (!node.empty() || member.key() == "op")
             return refuse("request: unknown member '" + base::printable(member.key()) + "'");
@@ -81,7 +81,7 @@ httpd::HttpResponse Actions::pass_on(const httpd::HttpRequest& request, const st
     return out;
 }
 
-// "ID/ACTION".
+// Handles /api/nodes/ID/ACTION.
 httpd::HttpResponse Actions::act(const httpd::HttpRequest& request) {
     const std::size_t slash = request.rest.find('/');
     const auto id = base::EndpointId::parse(request.rest.substr(0, slash));

@@ -26,7 +26,8 @@
 namespace grapevine::console {
 namespace {
 
-constexpr Version kVersionsAMillisecond = 1000;  // Exceeds the number of changes per millisecond.
+// Versions start at the wall time in ms times this, which exceeds the number of changes per millisecond.
+constexpr Version kVersionsAMillisecond = 1000;
 
 // One of the console's own counters. If it has a cause, it is one sample of a metric family.
 struct NamedCounter {
@@ -262,7 +263,7 @@ private:
         changed();
     }
 
-    // One timer for whatever is due first.
+    // Sets a single timer for the earliest deadline.
     void arm() {
         auto due = base::earliest(world_.next_deadline(), live_.next_deadline());
         due = base::earliest(due, alerts_.next_deadline());

@@ -30,9 +30,9 @@ struct ConsoleConfig {
     httpd::Access access = httpd::Access::full;
     std::string token;
     std::string fabric = "default";
-    std::string jaeger;                      // Base URL of a Jaeger with the same traces, for links there; empty: none.
+    std::string jaeger;                      // Base URL of a Jaeger with the same traces, for links; may be empty.
     std::string certificate_file, key_file;  // For TLS, which is required unless listening on loopback.
-    std::vector<std::string> hosts;          // Names that a request's Host may have.
+    std::vector<std::string> hosts;          // Names allowed in a request's Host header.
     httpd::StaticFiles pages = httpd::StaticFiles::absent("the pages are not here");
 };
 
@@ -50,8 +50,8 @@ public:
     Console(const Console&) = delete;
     Console& operator=(const Console&) = delete;
 
-    // Follows the local nodes. `meshes` gets their set of meshes whenever it changes. Fails if the registry cannot be
-    // watched.
+    // start_feed() starts following the local nodes, and fails if the registry cannot be watched. It calls `meshes`
+    // whenever the set of their meshes changes.
     using MeshesHere = std::function<void(const std::set<std::string>& meshes)>;
     virtual base::Status start_feed(MeshesHere meshes) = 0;
     // Attaches the console's own node until lose_own(). `watcher` then watches the meshes without local nodes, which

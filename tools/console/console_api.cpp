@@ -12,7 +12,7 @@ namespace json = boost::json;
 
 // 2^53, beyond which JSON's numbers are not exact.
 constexpr std::uint64_t kNumberMax = 1ULL << 53U;
-// A node answers within 8 s: the lookup in another mesh, and the ping.
+// A node answers within 8 s, including a lookup in another mesh and the ping itself.
 constexpr base::Duration kPingDeadline = std::chrono::seconds(10);
 
 std::string request_about(std::string_view op, const std::string& name) {
@@ -146,7 +146,7 @@ httpd::HttpResponse ConsoleApi::messages(const httpd::HttpRequest& request) {
     return limit ? httpd::json_response(messages_json(parts_.world, *limit)) : httpd::error_response(limit.error());
 }
 
-// "ID" or "ID/log".
+// Handles the paths "ID" and "ID/log".
 httpd::HttpResponse ConsoleApi::node(const httpd::HttpRequest& request) {
     const std::size_t slash = request.rest.find('/');
     const auto id = base::EndpointId::parse(request.rest.substr(0, slash));
@@ -265,7 +265,7 @@ void ConsoleApi::explain_ping(httpd::HttpExchange exchange, const NodeAsker::Que
         parts_.reply(exchange, httpd::error_response(asked.error()));
 }
 
-// The node asks the holders, so the answer has only what that node may see.
+// The chosen node queries the logs' holders, so the answer contains only what that node may see.
 httpd::HttpResponse ConsoleApi::topics(const httpd::HttpRequest& request) {
     constexpr int kTailMs = 5000;
     const auto id = base::EndpointId::parse(request.parameter("node"));

@@ -23,7 +23,7 @@ class ConsoleApi {
 public:
     static constexpr std::size_t kEventsMax = 1000;
     static constexpr std::size_t kLogLinesMax = 1000;
-    static constexpr std::size_t kLinksMax = 16'384;  // Of one mesh or node; more are counted as left out.
+    static constexpr std::size_t kLinksMax = 16'384;  // Per mesh or node; more are counted as left out.
     // How long a snapshot without the overlay is cached. Browsers continue from its version. This helps after a
     // restart, when all of them ask at once.
     static constexpr base::Duration kSnapshotKept = std::chrono::milliseconds(500);
@@ -77,7 +77,7 @@ private:
     std::optional<Snapshot> snapshot_;
 };
 
-// The schema of the API, as it is built in.
+// Returns the API's schema, which is compiled into the program.
 std::string_view openapi_text();
 
 }  // namespace grapevine::console

@@ -24,7 +24,7 @@ private:
     using Outcome = std::function<void(const boost::json::object* answer, const std::string& error)>;
 
     httpd::HttpResponse change(const httpd::HttpRequest& request);
-    // Passes `asked` on to the node that the request's parameter names.
+    // Forwards `asked` to the node that is named in the request's parameter.
     httpd::HttpResponse ask(const httpd::HttpRequest& request, const boost::json::object& asked, Outcome outcome);
 
     ConsoleApi::Parts parts_;

@@ -18,7 +18,7 @@ public:
 
     virtual ~SupervisorClient() = default;
     [[nodiscard]] virtual bool present() const = 0;
-    // Why nothing can be spawned; empty if it can.
+    // Returns why nodes cannot be spawned, or an empty string if they can.
     [[nodiscard]] virtual std::string why_not() const = 0;
     // Sends a request of docs/reference/supervisor.md.
     virtual void ask(const boost::json::object& request, Done done) = 0;

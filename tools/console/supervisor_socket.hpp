@@ -39,7 +39,7 @@ class SupervisorSocket : public SupervisorClient {
 public:
     static constexpr base::Duration kRetryFirst = std::chrono::milliseconds(250);
     static constexpr base::Duration kRetryMax = std::chrono::seconds(5);
-    // If a directory was given; its supervisor may be starting.
+    // Replaces kRetryMax if a directory was given, because its supervisor may be starting.
     static constexpr base::Duration kRetryMaxGiven = std::chrono::seconds(1);
     static constexpr base::Duration kAnswerWithin = std::chrono::seconds(35);
     static constexpr std::size_t kAsksMax = 32;

@@ -213,7 +213,7 @@ private:
         peer_.ask(link_, altered(bytes), false);
     }
 
-    // One of the first streams that this side opened.
+    // Resets, stops or writes to one of the first streams that this side opened.
     void end_stream() {
         const quic::StreamRef stream{4 * static_cast<std::int64_t>(rng_.below(8))};
         switch (rng_.below(3)) {

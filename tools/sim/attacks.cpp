@@ -32,7 +32,7 @@ std::vector<base::SocketAddr> ports_of_third_party(const Campaign& campaign) {
     return ports;
 }
 
-// Names a newcomer that does not exist.
+// Announces a newcomer that does not exist, with the third party's addresses.
 void name_third_party(HostilePeer& peer, HostileLink& link) {
     const wire::AddrInfo info{{}, ports_of_third_party(peer.campaign)};
     const base::EndpointId nobody = base::SecretKey::from_seed(peer.campaign.random_bytes(32))->id();
@@ -50,7 +50,7 @@ void punch_third_party(HostilePeer& peer, HostileLink& link) {
                                       : wire::encode(wire::Introduce{other, ports}));
 }
 
-// Each of these would make the node dial another one.
+// Sends requests that would each make the node dial another node.
 void ask_for_dials(HostilePeer& peer, HostileLink& link) {
     if (link.is_gossip) return;
     Campaign& campaign = peer.campaign;
@@ -72,7 +72,7 @@ void accuse(HostilePeer& peer, HostileLink& link) {
     peer.say(link, gossip_of(wire::sign(peer.key, lie).envelope));
 }
 
-// A digest with a signature that was valid until one bit of it changed.
+// Sends a signed digest with one bit flipped.
 void forge(HostilePeer& peer, HostileLink& link) {
     base::Bytes envelope = digest_of(peer);
     envelope[envelope.size() - 40] ^= 1U;
@@ -122,7 +122,7 @@ void invent_mesh(HostilePeer& peer, HostileLink& link) {
     speak_for("invented" + std::to_string(peer.campaign.rng.below(100)), peer, link);
 }
 
-// Applies with a random secret, and an invitation that only seems to be the node's.
+// Applies to join with a random secret, and an invitation that only seems to be the node's.
 void guess_token(HostilePeer& peer, HostileLink& link) {
     wire::JoinToken token;
     peer.campaign.rng.fill(token.secret);
@@ -158,8 +158,8 @@ void graft(HostilePeer& peer, HostileLink& link) {
         peer.say(link, wire::BroadcastMessage{wire::Graft{base::MessageId{base::blake3(content)}, {}}});
 }
 
-// STREAM frames (RFC 9000 section 19.8) of one byte each, 8 KiB apart. The first byte of each stream never comes. They
-// stay within its window, or the connection would end before they cost anything.
+// Sends STREAM frames (RFC 9000 section 19.8) of one byte each, 8 KiB apart, but never a stream's first byte. The
+// frames stay within the stream's window, or the connection would end before they cost anything.
 void leave_gaps(HostilePeer& peer, HostileLink& link) {
     base::Bytes frames;
     const auto byte = [](std::int64_t value) { return static_cast<std::uint8_t>(value); };

@@ -260,7 +260,7 @@ void BackboneWorld::on_deadline(std::size_t node) {
     flush(node);
 }
 
-// Uniform up to twice the mean: what matters is the rate.
+// Schedules the next death. The delay is uniform up to twice the mean, since only the rate matters.
 void BackboneWorld::plan_death(std::size_t mesh) {
     const std::size_t others = shape_.nodes > shape_.gateways ? shape_.nodes - shape_.gateways : 0;
     if (others == 0 || shape_.member_life == base::Duration{}) return;

@@ -35,7 +35,7 @@ inline constexpr std::size_t kHeardMax = 4096;
 
 struct FabricShape {
     std::size_t meshes = 10;
-    std::size_t nodes = 10;  // Of a mesh, its gateways included.
+    std::size_t nodes = 10;  // Per mesh, including its gateways.
     std::size_t gateways = 3;
     base::Duration boot_spread = std::chrono::seconds(1);
     base::Duration member_life = std::chrono::hours(1);
@@ -102,7 +102,7 @@ private:
         std::unique_ptr<base::Rng> rng;
         std::unique_ptr<fabric::Backbone> backbone;
         fabric::Effects out;
-        std::vector<base::Bytes> heard;  // By a stranger.
+        std::vector<base::Bytes> heard;  // Messages received, if this is a stranger.
     };
     struct Mesh {
         std::array<std::uint32_t, 3> members{};  // Non-gateway members, by type.
@@ -133,7 +133,7 @@ private:
     std::vector<Gateway> gateways_;
     std::vector<Mesh> meshes_;
     std::vector<wire::EndpointAddr> seeds_;
-    fabric::Counters ended_;  // Of backbones that are gone.
+    fabric::Counters ended_;  // Totals of stopped backbones.
     std::uint64_t delivered_ = 0;
     bool without_gossip_ = false;
     std::uint64_t regime_ = 0;  // A generation number; changing it cancels scheduled restarts.

@@ -14,7 +14,7 @@ namespace {
 constexpr const char* kChaosTypes[] = {"gateway", "broker",  "compute",  "registry", "gateway",
                                        "broker",  "compute", "registry", "broker"};
 constexpr std::size_t kContactBytes = 200;
-constexpr std::size_t kSpansMax = 2048;  // Of a node, between two contacts.
+constexpr std::size_t kSpansMax = 2048;  // Spans kept per node between two contacts.
 
 telemetry::RecorderConfig contact_recording() {
     telemetry::RecorderConfig config;
@@ -61,7 +61,7 @@ ChaosCluster::~ChaosCluster() {
     world_.stop_all();
 }
 
-// The first two nodes of each mesh are gateways, and the seeds of the others and of each other.
+// The first two nodes of each mesh are gateways. They are the seeds of all its nodes, including each other.
 void ChaosCluster::add_nodes(const ChaosClusterConfig& config) {
     const std::size_t per_mesh = (config.nodes + config.meshes - 1) / config.meshes;
     std::vector<std::size_t> gateways;

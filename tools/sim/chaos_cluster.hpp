@@ -80,7 +80,7 @@ private:
     void read_clocks(std::size_t node);
 
     StackWorld world_;
-    Host host_;  // Whether a dead process's host answers; each for half of the seeds.
+    Host host_;  // Whether a dead process's host answers. Half of the seeds get each choice.
     std::vector<Member> members_;
     std::map<std::string, std::size_t> by_name_;
     std::vector<std::pair<std::size_t, delivery::HandleId>> unanswered_;

@@ -20,7 +20,8 @@ private:
     static constexpr base::Duration kHour = std::chrono::seconds(10);
     static constexpr std::int64_t kSkewMaxS = 2 * 3600;
     static constexpr std::size_t kIssuers = 2, kSettledAfter = 3, kMissedMax = 12, kAwayMax = 6, kSleepMax = 6 * 24;
-    static constexpr std::size_t kRemovedTries = 14 * 24;  // Hours; its removal is kept for ten days.
+    // Hours for which a removed node keeps trying. Its removal is kept for ten days.
+    static constexpr std::size_t kRemovedTries = 14 * 24;
 
     struct Member {
         std::size_t good_hours = 0;  // Hours with an issuer available since the node woke.
@@ -124,7 +125,7 @@ void ClosedYear::replace(std::size_t node, std::size_t issuer) {
     issuers_stay_until_ = std::max(issuers_stay_until_, hour_ + 2);
 }
 
-// Per day and hundred nodes, ten restart, three sleep and one is replaced. Issuers go offline about every third day.
+// Daily, of 100 nodes, ten restart, three sleep and one is replaced. Issuers go offline about every third day.
 void ClosedYear::disturb() {
     const double hourly = static_cast<double>(std::max<std::size_t>(config_.nodes, 100)) / 2400;
     const auto any_member = [&] {

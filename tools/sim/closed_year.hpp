@@ -24,7 +24,7 @@ struct ClosedYearConfig {
     std::uint64_t seed = 1;
     std::size_t nodes = 100;
     std::size_t days = 365;
-    bool has_grace = true;  // Without a grace period, the run must find a sleeping node locked out.
+    bool has_grace = true;  // If false, the run is expected to find a sleeping node locked out.
     std::function<void(std::size_t days)> on_day{};  // Called after each day with the number of days passed.
 };
 

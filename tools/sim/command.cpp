@@ -35,7 +35,7 @@ int exit_code(const base::Error& error) {
     return error.code == base::ErrorCode::failed ? kExitFailed : kExitUsage;
 }
 
-// The runs of each of iroh_gossip_scenarios(), in that order.
+// The runs of each scenario, in the order of iroh_gossip_scenarios().
 using GossipRuns = std::vector<std::vector<SeedFigures>>;
 
 bool run_gossip(const Scenario& scenario, std::uint64_t seed, Output output, GossipRuns& runs, std::ostream& out) {

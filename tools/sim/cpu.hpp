@@ -26,7 +26,7 @@ struct CoreShare {
 
 class Core {
 public:
-    // A period begins at `start`.
+    // The first period begins at `start`.
     Core(CoreShare share, base::TimePoint start) : share_(share), start_(start), busy_until_(start) {}
 
     // The first moment from `now` on at which work can begin.

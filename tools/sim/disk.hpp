@@ -15,16 +15,16 @@
 
 namespace grapevine::sim {
 
-using EventId = std::pair<base::EndpointId, wire::Position>;  // With its publisher.
+using EventId = std::pair<base::EndpointId, wire::Position>;  // A publisher and a position in its log.
 
 class Disk final : public stack::MemoryFiles {
 public:
     base::Status write(stack::FileName file, std::string_view content, stack::Survives survives) override;
     services::topics::DiskResult execute(const services::topics::DiskOp& op);
 
-    // Small files that were not synced may be cut short.
+    // Simulates a power cut: small files that were not synced may be truncated.
     void lose_power(base::Rng& rng);
-    // Flips a bit of a random file, cuts it short or removes it. Returns what it did; empty if there is no such file.
+    // Flips a bit of a random small file, truncates it or removes it. Returns what it did; empty if there is no file.
     std::string damage_small_file(base::Rng& rng);
     std::string damage_event_file(base::Rng& rng);
     // Deletes the folder of the logs.
@@ -32,7 +32,7 @@ public:
 
     void add_event_file(const std::string& path, base::Bytes content) { logs_.files[path] = std::move(content); }
 
-    // The events that are intact here, found without the node's own index.
+    // Returns the events that are intact on this disk, without relying on the node's own index.
     [[nodiscard]] std::set<EventId> events() const;
 
     bool is_full = false;

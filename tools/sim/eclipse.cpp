@@ -12,9 +12,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t kBroadcasts = 20;
-constexpr base::Duration kBeforeEclipse = 40s;  // Above membership::Config::walk_end_after.
+constexpr base::Duration kBeforeEclipse = 40s;  // Time before the attack; exceeds membership::Config::walk_end_after.
 
-// The number of a node is in its id, so that no table is needed.
+// Encodes the node's number in its id, so that no table is needed.
 base::EndpointId id_of(std::size_t node, base::Rng& rng) {
     base::EndpointId id;
     rng.fill(id.bytes);

@@ -17,10 +17,10 @@ namespace grapevine::sim {
 
 struct EclipseOptions {
     std::size_t honest = 100;                                     // At least 2.
-    base::Duration arrive_every = std::chrono::milliseconds(10);  // Of honest nodes, before the attack.
+    base::Duration arrive_every = std::chrono::milliseconds(10);  // Between honest nodes' arrivals.
     std::size_t hostile = 0;
-    std::size_t networks = 1;                              // Over which the hostile keys are spread. At least 1.
-    base::Duration join_every = std::chrono::seconds(10);  // Of each hostile key.
+    std::size_t networks = 1;                              // The hostile keys are spread over these. At least 1.
+    base::Duration join_every = std::chrono::seconds(10);  // Join interval of each hostile key.
     std::vector<base::Duration> looks;                     // Sampling times since the attack began, ascending.
     std::uint64_t seed = 1;
 };

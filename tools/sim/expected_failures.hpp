@@ -12,7 +12,7 @@
 namespace grapevine::sim {
 
 struct ExpectedFailure {
-    std::string_view name;       // Of its case.
+    std::string_view name;       // The name of the case that reproduces it.
     std::string_view operation;  // A regular expression that a line of WorkloadReport::done must contain.
     std::string_view finding;    // A regular expression for the first finding.
 };

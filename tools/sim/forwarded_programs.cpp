@@ -138,7 +138,7 @@ std::unique_ptr<forward::Pending> ForwardedPrograms::connect(const wire::StreamA
     });
 }
 
-// The workload drops the tasks of a process that has ended, so `this` is valid in those that it runs.
+// Capturing `this` is safe, because the workload drops the tasks of a process that has ended.
 std::unique_ptr<forward::Pending> ForwardedPrograms::after(base::Duration delay, std::function<void()> work) {
     auto task = std::make_unique<Task>(*this);
     workload_.later(delay, node_, [this, number = task->number, work = std::move(work)] {
@@ -147,7 +147,7 @@ std::unique_ptr<forward::Pending> ForwardedPrograms::after(base::Duration delay,
     return task;
 }
 
-// The node has a turn after each task.
+// Schedules an empty task, because the node gets a turn after each task.
 void ForwardedPrograms::touch() {
     if (!std::exchange(is_touched_, true)) workload_.later({}, node_, [this] { is_touched_ = false; });
 }
@@ -166,7 +166,7 @@ ForwardedPrograms& Workload::programs(std::size_t node) {
     return *own;
 }
 
-// One allowed caller of each backend gets its echo.
+// Checks that one allowed caller of each backend gets its echo.
 void Workload::check_forwarding() {
     for (std::size_t server = 0; server < size(); ++server)
         for (std::size_t node = 0; node < size() && members_[server].allowed; ++node) {

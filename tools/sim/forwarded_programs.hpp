@@ -20,11 +20,11 @@ public:
     ForwardedPrograms(Workload& workload, std::size_t node);
 
     [[nodiscard]] forward::Forwarder& forwarder() { return forwarder_; }
-    // Exposes the backend to these callers, in place of the earlier ones.
+    // Exposes the backend to these callers, replacing the earlier list.
     void expose(const std::vector<std::string>& allowed);
     // Connects a client to the backend of the node named `target`, and sends `bytes` bytes.
     void connect_client(const std::string& target, std::size_t bytes);
-    // How many clients have received their whole echo, and its end.
+    // The number of clients that have received their whole echo, followed by EOF.
     [[nodiscard]] std::size_t completed() const { return completed_; }
 
 private:

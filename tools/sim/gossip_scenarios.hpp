@@ -49,7 +49,7 @@ struct GossipScenario {
     node::SwarmConfig swarm;
 };
 
-// The eight scenarios of the original, in its order.
+// Returns iroh-gossip's eight scenarios, in their original order.
 std::vector<GossipScenario> iroh_gossip_scenarios();
 // The seeds of the recorded baseline: 128 of them for up to 100 nodes, 32 for more.
 std::vector<std::uint64_t> baseline_seeds(std::size_t nodes);

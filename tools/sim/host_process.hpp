@@ -22,11 +22,11 @@
 
 namespace grapevine::sim {
 
-// Changes take effect at the next start.
+// A machine's configuration. Changes take effect at the next start.
 struct Installation {
     std::optional<Disk> disk;
-    stack::AdmissionSettings admission;                   // Mesh and type are those of the NodeSpec.
-    base::Bytes application;                              // Made from a token; shown while there is no ticket.
+    stack::AdmissionSettings admission;  // Mesh and type are those of the NodeSpec.
+    base::Bytes application;             // A request to join, made from a token. Presented until the node has a ticket.
     std::vector<wire::EndpointAddr> seeds, fabric_seeds;  // Besides NodeSpec::seeds.
     std::optional<std::vector<wire::RelayUrl>> relays;    // Absent: all standalone relays.
     bool serves_relay = false;
@@ -36,7 +36,7 @@ struct Installation {
 };
 
 struct RelayConnection {
-    std::optional<std::size_t> host;  // Of the relay, while it is connected.
+    std::optional<std::size_t> host;  // The relay's host, while connected.
     std::uint64_t number = 0;         // The relay sends to the newest connection of a key.
     std::size_t path_version = 0;     // Changes if the relay or a router on the way restarts.
     base::TimePoint used_at, answered_at, admitted_at;
@@ -65,10 +65,10 @@ struct HostProcess {
     std::map<wire::RelayUrl, RelayConnection> relays;
     std::vector<wire::RelayUrl> reached_at;
     base::TimePoint refresh_at;
-    std::uint64_t bytes_relayed = 0;  // For others.
+    std::uint64_t bytes_relayed = 0;  // Bytes relayed for other nodes.
 
     std::deque<services::topics::DiskOp> disk_queue;
-    std::deque<stack::Event> early_events;  // From before the event logs were open.
+    std::deque<stack::Event> early_events;  // Events that occurred before the event logs were open.
     bool has_left = false;
 };
 

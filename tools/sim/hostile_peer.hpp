@@ -32,12 +32,12 @@ struct HostileLink {
     bool is_connected = false;
     std::map<base::SwarmId, quic::StreamRef> swarms{};
     std::optional<quic::StreamRef> deliveries{};
-    std::uint64_t messages = 0;  // That were delivered.
+    std::uint64_t messages = 0;  // Messages delivered.
 };
 
 enum class Speaks : std::uint8_t { gossip, mesh, both };
 enum class Aims : std::uint8_t { first_node, any_node };
-enum class Reads : std::uint8_t { all, gossip, retries_only, no_streams };  // gossip: it also keeps what it hears.
+enum class Reads : std::uint8_t { all, gossip, retries_only, no_streams };  // `gossip` also keeps what it hears.
 // Whether honest nodes keep their guarantees during the attack, or only after it (docs/security.md).
 enum class Endured : std::uint8_t { afterwards, meanwhile };
 struct Attack {
@@ -46,24 +46,24 @@ struct Attack {
     Aims aims;
     Reads reads;
     Endured endured;
-    void (*begin)(HostilePeer&, HostileLink&);  // When a dial has succeeded.
+    void (*begin)(HostilePeer&, HostileLink&);  // Called when a dial has succeeded.
     void (*act)(HostilePeer&, HostileLink&);
 };
 std::span<const Attack> attacks();
 // Returns null for an unknown name.
 const Attack* find_attack(std::string_view name);
 
-// What all keys of one attack share.
+// State shared by all keys of one attack.
 struct Campaign {
     const Attack* attack = nullptr;
     std::string mesh;
-    std::vector<wire::EndpointAddr> nodes;  // Of that mesh, each with an IP address. At least one.
+    std::vector<wire::EndpointAddr> nodes;  // The mesh's nodes, each with an IP address. At least one.
     base::SocketAddr third_party;           // The victim of reflected traffic: this port and the next seven.
     base::Duration unix_time_at_zero{};     // Unix time at monotonic time zero.
-    // For members of a closed mesh. Empty: the keys have no tickets.
+    // Issues tickets, for members of a closed mesh. If empty, the keys have no tickets.
     std::function<base::Bytes(const base::EndpointId&)> ticket_of{};
     base::Rng rng{1};
-    std::deque<base::Bytes> overheard{};  // Contents of gossip: the oldest kOverheardMax / 2, and the newest.
+    std::deque<base::Bytes> overheard{};  // Gossip contents heard: the oldest kOverheardMax / 2, and the newest.
 
     base::Bytes random_bytes(std::size_t count);
 };
@@ -84,7 +84,7 @@ public:
     // dialling.
     HostileLink* link_to(const wire::EndpointAddr& node, bool is_gossip, base::TimePoint now);
     void say(HostileLink& link, const base::SwarmId& swarm, base::ByteView body);
-    void say(HostileLink& link, const wire::SwarmMessage& message);  // On the swarm of the mesh.
+    void say(HostileLink& link, const wire::SwarmMessage& message);  // Uses the mesh's swarm.
     // On a new stream of a session.
     std::optional<quic::StreamRef> ask(const HostileLink& link, base::ByteView bytes, bool fin = true);
     void deliver(HostileLink& link, base::ByteView frame);

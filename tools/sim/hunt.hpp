@@ -31,7 +31,7 @@ inline constexpr base::Duration kTotalsEvery = std::chrono::seconds(10);
 
 struct HuntTotals {
     std::uint64_t seeds = 0, operations = 0, faults = 0;
-    std::uint64_t failed = 0;   // Of the seeds.
+    std::uint64_t failed = 0;   // Failed seeds.
     std::uint64_t node_ms = 0;  // Virtual time multiplied by the number of nodes.
     std::uint64_t next_seed = 1;
     void add(const HuntTotals& more);

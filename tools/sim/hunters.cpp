@@ -161,7 +161,7 @@ void Hunters::read(Hunter& hunter, const std::function<void(const Catch&)>& take
 bool Hunters::wait(const std::function<void(const Catch&)>& take) {
     std::vector<pollfd> open;
     for (const Hunter& hunter : hunters_)
-        open.push_back({hunter.pipe, POLLIN, 0});  // A negative one is skipped.
+        open.push_back({hunter.pipe, POLLIN, 0});  // poll() skips a negative descriptor.
     (void)::poll(open.data(), open.size(), 1000);
     for (std::size_t i = 0; i < open.size(); ++i)
         if (open[i].revents != 0) read(hunters_[i], take);

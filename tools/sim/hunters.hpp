@@ -22,7 +22,7 @@ struct Catch {
 
 class Hunters {
 public:
-    // `end`: no seed is begun after it.
+    // No seed is started after `end`.
     // style: allow clock, because a hunt has a real time
     Hunters(const HuntCommand& command, std::uint64_t first_seed, std::chrono::steady_clock::time_point end);
     ~Hunters();  // Kills workers that are still running.

@@ -11,19 +11,19 @@
 
 namespace grapevine::sim {
 
-enum class MemberNetwork : std::uint8_t { open, home, symmetric, no_udp, mixed };  // mixed: the others in turn.
+enum class MemberNetwork : std::uint8_t { open, home, symmetric, no_udp, mixed };  // `mixed` cycles through the others.
 inline constexpr std::array<std::string_view, 5> kMemberNetworkNames{"public", "home", "symmetric", "no-udp", "mixed"};
 
-// Sent and received, without the headers of IP, UDP and relays.
+// A node's traffic in both directions, without IP, UDP and relay headers.
 struct NodeCost {
     double bytes_per_second = 0;
     double handshakes_per_minute = 0;
-    double wakes_per_second = 0;  // Timers and datagrams, which stand for CPU time.
+    double wakes_per_second = 0;  // Timers and datagrams; a proxy for CPU time.
 };
 
 struct IdleReport {
     NodeCost hub;                // Includes relayed traffic.
-    NodeCost member;             // The mean of those that run.
+    NodeCost member;             // The mean over the running members.
     std::uint64_t searches = 0;  // Path challenges of all nodes.
     std::uint64_t digests = 0;   // Broadcast by all nodes.
 };

@@ -26,11 +26,11 @@ class LargeMesh {
 public:
     LargeMesh(std::size_t nodes, std::uint64_t seed);
 
-    // Before boot(): all nodes run on one core.
+    // Makes all nodes run on one core. Call before boot().
     void share_core(CoreShare share) { core_ = world_.add_core(share); }
 
-    // Each of these returns how long it took until every running node knew exactly the running nodes of its side.
-    // Absent: longer than `limit`.
+    // Each of these returns how long it took until every running node knew exactly the running nodes on its side of any
+    // partition, or nullopt if that took longer than `limit`.
     std::optional<base::Duration> boot(base::Duration limit);  // Counted from the last start.
     // Kills random nodes. Their hosts stop answering.
     std::optional<base::Duration> kill(std::size_t count, base::Duration limit);
@@ -43,7 +43,7 @@ public:
     std::optional<base::Duration> fill_topics(std::size_t topics_each, std::size_t subscribers, base::Duration limit);
 
     IdleCost idle(base::Duration time);
-    // How often a node has removed a member that was running and on its side.
+    // How often a node removed a member that was running and not partitioned from it.
     [[nodiscard]] std::uint64_t false_removals() const { return false_removals_; }
     // The sum of a counter over the running nodes.
     [[nodiscard]] std::uint64_t total(std::string_view figure) const;

@@ -1,4 +1,4 @@
-// Exchanges of MessageWorld: each a conversation of frames between two processes, in order and without loss.
+// MessageWorld's exchanges. Each is an ordered, lossless conversation of frames between two processes.
 
 #include <utility>
 
@@ -14,7 +14,7 @@ void MessageWorld::begin_exchange(std::size_t from, node::BeginExchange& begin) 
     process.exchanges[exchange] = {*to, begin.exchange, 0, 1, begin.last == node::Last::yes, false};
     process.by_id[begin.exchange] = exchange;
     schedule(now() + kExchangeTimeout, {from, *to, 0, ExchangeTimeout{exchange}});
-    // The handshake of the mesh service and its hello come first.
+    // Delay the first frame by the time for the mesh service's handshake and hello.
     const base::Duration handshake = network().latency(from, *to) * 4;
     post_reliably(from, *to, {0, ExchangeTurn{exchange, std::move(begin.frame), 0, begin.last}}, now(), 0, handshake);
 }

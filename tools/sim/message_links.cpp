@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kOverheadBytes = 34;  // A short header, a frame header and the tag of one QUIC packet.
 constexpr std::size_t kHandshakeBytes = 1200;
-constexpr std::size_t kPacketBytes = 1200;  // What one packet carries of a longer message.
+constexpr std::size_t kPacketBytes = 1200;  // The part of a long message that one packet carries.
 constexpr base::Duration kRetransmissionMax = std::chrono::seconds(5);
 constexpr base::Duration kDrainMax = std::chrono::seconds(5);
 constexpr std::uint32_t kProbeAttemptsMax = 6;
@@ -40,7 +40,7 @@ MessageWorld::Link* MessageWorld::find_link(std::size_t node, std::size_t peer, 
     return found != nullptr && found->id == link ? found : nullptr;
 }
 
-// A probe timeout (RFC 9002 section 6.2.1), doubling.
+// Returns the probe timeout (RFC 9002 section 6.2.1), which doubles with each attempt.
 base::Duration MessageWorld::retransmission(std::size_t a, std::size_t b, std::uint32_t attempt) const {
     const base::Duration first = network().latency(a, b) * 3 + std::chrono::milliseconds(25);
     return std::min<base::Duration>(first * (1U << std::min(attempt, 10U)), kRetransmissionMax);

@@ -94,7 +94,7 @@ void MessageWorld::execute(std::size_t index, node::Effect& effect) {
                     },
                     event);
             },
-            [](auto&) {},  // Deliveries are for worlds of whole stacks.
+            [](auto&) {},  // Delivery effects matter only in StackWorld.
         },
         effect);
 }

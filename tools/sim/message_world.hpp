@@ -53,7 +53,7 @@ private:
         base::TimePoint made;
         base::TimePoint heard;
         std::deque<GossipMessage> waiting;
-        std::uint64_t next_out = 0;  // Sequence numbers of this direction.
+        std::uint64_t next_out = 0;  // The sequence number of the next message to send.
         std::uint64_t next_in = 0;
         std::map<std::uint64_t, GossipMessage> early;  // Received out of order.
         std::optional<std::uint64_t> closes_at;        // The peer closes after this message.
@@ -77,7 +77,7 @@ private:
         std::uint64_t next_theirs = 1;
     };
 
-    // Runs `input(node, effects)` on the node and carries out what it asks for.
+    // Runs `input(node, effects)` on the node, and carries out the resulting effects.
     template <typename Input>
     void drive(std::size_t index, Input input) {
         input(*processes_[index].node);

@@ -33,7 +33,7 @@ namespace grapevine::sim {
 
 inline constexpr std::size_t kRelaysMax = relay::kRelaysKept;
 
-// closed: it is gone, and its clients see at once that their connections ended. silent: it drops everything.
+// closed: the relay is down, and its clients see their connections end at once. silent: it drops everything.
 enum class RelayState : std::uint8_t { working, closed, silent };
 // When a router starts again, its provider may give it another address.
 enum class RouterAddress : std::uint8_t { same, other };
@@ -47,7 +47,7 @@ public:
 
     // Returns the new NAT's number. `carrier` is its upstream NAT, if any.
     std::size_t add_nat(const paths::NatBehavior& behavior, std::optional<std::size_t> carrier = std::nullopt);
-    // The machines behind it have addresses in the /24 of `inner`, and keep their last byte outside.
+    // Adds a one-to-one NAT. Machines behind it are in the /24 of `inner`, and keep their last address byte outside.
     std::size_t add_one_to_one(const base::SocketAddr& inner);
     // Call before the machine's process sends anything.
     void put_behind(std::size_t node, std::size_t nat);
@@ -61,12 +61,12 @@ public:
 
     void limit_udp(std::size_t node, std::size_t bytes_max) { udp_max_[node] = bytes_max; }
     void set_site(std::size_t node, std::size_t site) { sites_[node] = site; }
-    // Whether the firewalls of both let such a datagram through.
+    // Whether both nodes' firewalls let a datagram of this size through.
     [[nodiscard]] bool passes(std::size_t from, std::size_t to, std::size_t bytes) const;
 
     // The public address that a user would give to others.
     [[nodiscard]] base::SocketAddr outer_addr(std::size_t node, base::SocketAddr own) const;
-    // The machine that accepts a TCP connection of this node to the address.
+    // Returns the machine that would accept a TCP connection from `node` to `to`, if any.
     [[nodiscard]] std::optional<std::size_t> connects(std::size_t node, const base::SocketAddr& to) const;
     // A counter that changes whenever a router between the two nodes restarts and drops their TCP connections.
     [[nodiscard]] std::size_t restarts_between(std::size_t node, std::size_t other) const;
@@ -100,9 +100,9 @@ private:
     struct Box {
         paths::Nat nat;
         std::optional<std::size_t> carrier;
-        std::optional<std::size_t> first;                                                  // Of the machines behind it.
-        std::optional<base::SocketAddr> one_to_one{};                                      // The inner network.
-        std::map<std::pair<base::SocketAddr, base::SocketAddr>, base::TimePoint> flows{};  // Of IPv6: inner, outer.
+        std::optional<std::size_t> first;              // The first machine behind it.
+        std::optional<base::SocketAddr> one_to_one{};  // The inner network.
+        std::map<std::pair<base::SocketAddr, base::SocketAddr>, base::TimePoint> flows{};  // IPv6 flows: inner, outer.
         std::size_t restarts = 0;
     };
     struct Relay {

@@ -35,7 +35,7 @@ namespace grapevine::sim {
 inline constexpr base::Duration kSlowQueueMax = std::chrono::seconds(2);
 
 inline constexpr int kThinQueueBytes = 65536;
-// Relays that no node serves are hosts with numbers from here on.
+// Standalone relays have host numbers from this one up.
 inline constexpr std::size_t kFirstRelay = std::size_t{1} << 31U;
 
 struct NetworkConfig {
@@ -68,32 +68,32 @@ struct LinkFault {
 
 struct NetworkCounters {
     std::uint64_t packets = 0, bytes = 0, copies = 0;
-    std::uint64_t relayed = 0;  // Of the packets.
+    std::uint64_t relayed = 0;  // Packets that were relayed.
     std::uint64_t lost_partition = 0, lost_blocked = 0, lost_mtu = 0, lost_random = 0, lost_slow_queue = 0;
     friend bool operator==(const NetworkCounters&, const NetworkCounters&) = default;
 };
 
 class Network {
 public:
-    // Latencies come from `seed`, all else from the generator derived from it.
+    // Latencies are computed from `seed`. All other randomness comes from a generator seeded from it.
     Network(const NetworkConfig& config, std::uint64_t seed);
 
     Fate send(std::size_t from, std::size_t to, std::size_t bytes, base::TimePoint now);
     // `relay` is the number of a host.
     Fate send_relayed(std::size_t from, std::size_t relay, std::size_t to, std::size_t bytes, base::TimePoint now);
 
-    // The constant latency of a pair, slowness included.
+    // Returns the fixed latency between two nodes, including any delay from slow().
     [[nodiscard]] base::Duration latency(std::size_t a, std::size_t b) const;
     // False while a partition or a block keeps all packets from `from` to `to`.
     [[nodiscard]] bool is_open(std::size_t from, std::size_t to) const;
 
-    // Nodes that are in no group share one. Replaces an earlier partition.
+    // Nodes that are in no group form one more group. Replaces any earlier partition.
     void partition(const std::vector<std::vector<std::size_t>>& groups);
     void unite() { groups_.clear(); }
     void heal();  // Removes partitions, blocks and link faults.
     void block(std::size_t from, std::size_t to) { blocked_.insert({from, to}); }
     void unblock(std::size_t from, std::size_t to) { blocked_.erase({from, to}); }
-    // rate_bytes 0: no limit. A delay and rate of zero end the slowness.
+    // Slows a node down. `rate_bytes` 0 means no rate limit. A delay and rate of zero restore normal speed.
     void slow(std::size_t node, base::Duration delay, std::uint64_t rate_bytes);
     void set_thin_uplink(std::size_t node, base::Duration byte_time) { thin_[node].byte_time = byte_time; }
     // The node has no network at all, until plug_in() or heal().
@@ -134,7 +134,7 @@ private:
     bool link_loses(std::size_t from, std::size_t to);
     [[nodiscard]] const Slow* slowness(std::size_t node) const;
     base::Duration delay(std::size_t from, std::size_t to);
-    // The wait in the queue of a slow receiver; absent when the queue is full.
+    // Returns how long a packet waits in a slow receiver's queue, or nullopt if the queue is full.
     std::optional<base::Duration> queue_wait(std::size_t to, std::size_t bytes, base::TimePoint arrival);
 
     NetworkConfig config_;

@@ -33,7 +33,7 @@ struct RoundResult {
 
 class Observer {
 public:
-    // With Timing::none nobody reports what it knows, and nothing is timed.
+    // With Timing::none, the nodes' directories are not tracked, and nothing is timed.
     enum class Timing : std::uint8_t { none, directories };
     Observer(World& world, Timing timing);
 

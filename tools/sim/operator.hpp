@@ -33,7 +33,7 @@ public:
     std::size_t init(const std::string& mesh, const std::string& type, const wire::IssuerCertificate& limits);
     wire::JoinToken invite(std::size_t issuer, const admission::InvitationTerms& terms);
     void delegate(std::size_t node, const wire::IssuerCertificate& limits);
-    // Makes a machine that will apply with the token; join() also starts it.
+    // Creates a machine that will ask to join with the token. join() also starts it.
     std::size_t add(const wire::JoinToken& token);
     std::size_t join(const wire::JoinToken& token);
     void crash(std::size_t node) { world_.crash(node, Host::silent); }

@@ -19,7 +19,7 @@ namespace grapevine::sim {
 
 // A connection between two processes in MessageWorld: unique in the run, never reused.
 using LinkId = std::uint64_t;
-// A directory exchange in MessageWorld, likewise.
+// A directory exchange in MessageWorld; also unique in the run.
 using ExchangeId = std::uint64_t;
 
 // Packets of MessageWorld.
@@ -28,7 +28,7 @@ struct DialAccepted {};
 struct GossipMessage {
     base::SwarmId swarm;
     wire::SwarmMessage message;
-    std::uint64_t sequence = 0;  // In its direction of the link.
+    std::uint64_t sequence = 0;  // Counted per direction of the link.
 };
 struct ProbeMessage {};
 struct ProbeAnswer {};
@@ -39,7 +39,7 @@ struct ResetMessage {};
 struct ExchangeTurn {
     ExchangeId exchange = 0;
     std::optional<wire::MeshFrame> frame;  // Absent: no more frames follow.
-    std::uint32_t number = 0;              // In its direction.
+    std::uint32_t number = 0;              // Counted per direction.
     node::Last last = node::Last::no;
 };
 struct ExchangeAborted {
@@ -101,7 +101,7 @@ struct NobodyThere {
 // A task that StackWorld schedules for a process.
 using HostTask = std::function<void()>;
 struct OwnEvent {
-    std::size_t node = 0;  // Whose event it is.
+    std::size_t node = 0;  // The node that receives the event.
     std::size_t peer = 0;
     std::uint32_t incarnation = 0;  // Events for an earlier incarnation of the node are ignored.
     std::variant<DialRetry, ProbeRetry, MessageRetry, IdleCheck, ExchangeTimeout, LinkFailed, NobodyThere, HostTask>

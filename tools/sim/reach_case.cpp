@@ -41,7 +41,7 @@ std::vector<ValuePair> pairs_of(const ReachCase& reach) {
     return pairs;
 }
 
-// Takes the seed that adds the most pairs, until none adds any.
+// Greedy set cover: repeatedly takes the seed that adds the most pairs, until none adds any.
 void cover(const std::vector<std::uint64_t>& pool, std::set<ValuePair>& covered, std::vector<std::uint64_t>& chosen) {
     std::vector<std::vector<ValuePair>> left;
     for (const std::uint64_t seed : pool)
@@ -80,7 +80,7 @@ private:
     }
     static bool carries_quic(const SiteSpec& site) { return !site.blocks_udp && site.mtu != Mtu::narrow; }
 
-    // Whether TCP gets there. `knows_v4`: the caller has the public IPv4 address of a node behind a NAT.
+    // Whether `from` can connect to `to` over TCP. `knows_v4`: `from` knows the public IPv4 address of `to`.
     [[nodiscard]] bool connects(Role from, Role to, bool knows_v4) const {
         const SiteSpec near = spec(from), far = spec(to);
         const bool by_v4 = near.has_v4() && far.has_v4() && (far.router == Router::none || knows_v4);
@@ -100,8 +100,8 @@ private:
         return is_open && carries_quic(near) && carries_quic(far);
     }
 
-    // A node behind a NAT learns its public IPv4 address only from a peer outside with which it speaks UDP over IPv4.
-    // Two that have both versions may never do so.
+    // A node behind a NAT learns its public IPv4 address only from an outside peer with which it speaks UDP over IPv4.
+    // Two dual-stack nodes may use only IPv6, so they do not count.
     [[nodiscard]] bool is_seen_by(Role role, Role peer) const {
         const SiteSpec near = spec(role), far = spec(peer);
         return !are_together(role, peer) && near.has_v4() && far.has_v4() && !(near.has_v6() && far.has_v6()) &&

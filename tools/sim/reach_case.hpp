@@ -22,23 +22,23 @@ enum class Router : std::uint8_t { none, home, symmetric, one_to_one, no_udp, tw
 enum class IpVersions : std::uint8_t { v4, v6, both };
 enum class Access : std::uint8_t { open, closed };  // In a closed case, each node may visit the other mesh.
 enum class Meshes : std::uint8_t { one, two };
-enum class GatewayPlace : std::uint8_t { internet, cloud, inside };  // Of b's gateway. inside: in b's site.
+enum class GatewayPlace : std::uint8_t { internet, cloud, inside };  // Where b's gateway is. inside: in b's site.
 // gateway: b's gateway serves the relay. first_gateway: a's does. apart: a standalone relay, configured on the
 // gateways, and also on the workers unless their ticket names it.
 enum class RelayPlace : std::uint8_t { none, gateway, first_gateway, apart };
-// ticket: as the seed prints it at startup. address: the seed's id and public address. advertised: the ticket of a seed
-// that was configured with its public address.
+// How a seed is given. ticket: as the seed prints it at startup. address: the seed's id and public address. advertised:
+// the ticket of a seed that was configured with its public address.
 enum class SeedForm : std::uint8_t { ticket, address, advertised };
 enum class Mtu : std::uint8_t { ethernet, tunnel, narrow };  // Site a's largest UDP payload: 1,472, 1,232, 1,152.
-enum class Uplink : std::uint8_t { fast, thin, far };        // Of a's site. thin: 64 kbit/s, 64 KB queue. far: 200 ms.
+enum class Uplink : std::uint8_t { fast, thin, far };  // Site a's uplink. thin: 64 kbit/s, 64 KB queue. far: 200 ms.
 enum class Midway : std::uint8_t {
     none,
     b_forgets,     // The router of b loses its mappings.
     a_renumbered,  // The router of a gets a new address.
     b_blocks_udp,
-    mtu_shrinks,  // To Mtu::tunnel.
+    mtu_shrinks,  // The MTU drops to Mtu::tunnel.
     mtu_narrows,
-    relay_away,  // For 30 s; the node that serves it is restarted.
+    relay_away,  // The relay is down for 30 s; a node that serves it is restarted.
 };
 
 struct ReachCase {
@@ -76,10 +76,10 @@ struct SiteSpec {
     [[nodiscard]] bool has_v6() const { return ip != IpVersions::v4; }
     [[nodiscard]] bool lets_in() const { return router == Router::none || router == Router::one_to_one; }
 };
-// Sites are numbered as the role of their first node.
+// A site is identified by the role of its first node.
 Role site_of(const ReachCase& reach, Role role);
 SiteSpec spec_of(const ReachCase& reach, Role site, Phase phase);
-Role seed_of(const ReachCase& reach, Role role);  // Of the mesh or the fabric; kRoles: it has none.
+Role seed_of(const ReachCase& reach, Role role);  // Its mesh or fabric seed; kRoles if it has none.
 Role relay_server_of(const ReachCase& reach);     // kRoles: no node serves one.
 bool names_relay(const ReachCase& reach, Role role);
 
@@ -88,7 +88,7 @@ struct Expectation {
     bool a_reaches_b = false, b_reaches_a = false;  // True: required. False: allowed but not required.
     std::set<std::string_view> causes;              // The entries of kCauses that apply.
 };
-// Phrases that identify a cause in a node's diagnosis. The first is too general ever to count as wrong.
+// Phrases that identify a cause in a node's diagnosis. "firewall" is so general that it never counts as a wrong one.
 inline constexpr std::array<std::string_view, 3> kCauses{"firewall", "IP version", "1,200 bytes"};
 Expectation expectation_of(const ReachCase& reach, Phase phase);
 

@@ -16,10 +16,10 @@ public:
     using Listener = std::function<void(Role, const stack::Event&)>;  // May call the stack.
     ReachSites(const ReachCase& reach, std::uint64_t seed, Listener listener);
 
-    // Seeds first.
+    // Start the seeds first.
     void start(Role role);
     void leave(Role role) { world_.leave(role); }
-    // The relay goes away or comes back; if a node serves it, so does the node.
+    // Switches the relay off or on. If a node serves the relay, the whole node is switched.
     enum class RelayPower : std::uint8_t { off, on };
     void switch_relay(RelayPower power);
     void change_network();

@@ -19,8 +19,8 @@ constexpr base::Duration kRelayAway = 30s;
 constexpr base::Duration kTick = 100ms;
 constexpr std::size_t kLargeRequestBytes = 60'000, kStreamBytes = 20'000;
 constexpr base::Duration kRestAfter = 60s;
-// Invariant 4: limits on counters at rest. Direct path searches continue and restart with each connection, but a
-// feedback loop between probes would produce thousands.
+// Invariant 4: limits on the counters of an idle node. They allow for direct path searches, which continue and restart
+// with each connection. A feedback loop between probes would produce thousands.
 constexpr std::array<std::pair<std::string_view, std::uint64_t>, 2> kAtRest{
     {{"paths.challenges_sent", 600}, {"directory.emitted_urgent", 4}}};
 constexpr std::array<std::string_view, kRoles> kRoleNames{"a", "b", "a's gateway", "b's gateway"};
@@ -30,10 +30,10 @@ struct Assignment {
     enum Step : std::uint8_t { small_request, large_request, stream, done };
     Step step = small_request;
     std::optional<delivery::MessageSequence> open;
-    std::optional<delivery::Ending> failure;  // The last one.
+    std::optional<delivery::Ending> failure;  // The last failure.
     base::TimePoint again_at;
-    std::optional<base::TimePoint> answered_at;  // The small request.
-    std::size_t streamed = 0;                    // Bytes that have arrived of the present stream.
+    std::optional<base::TimePoint> answered_at;  // When the small request was answered.
+    std::size_t streamed = 0;                    // Bytes received on the current stream.
 };
 
 class ReachTrial {

@@ -32,7 +32,7 @@ struct ReachReport {
     std::vector<std::string> findings;
     std::vector<std::string> log;          // What happened, and what the nodes said.
     std::size_t through = 0, stopped = 0;  // Directions that worked and that failed, over both phases.
-    // From the change, or from the return of the relay, until a small request was answered both ways.
+    // Time from the network change, or from the relay's return, until a small request was answered both ways.
     std::optional<base::Duration> recovered_after;
     bool is_direct = false;  // At the end, the workers reach each other without a relay.
 };

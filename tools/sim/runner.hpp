@@ -30,7 +30,7 @@ Times summarize(std::vector<base::Duration> times);
 
 struct RunFigures {
     std::uint64_t seed = 0;
-    std::size_t nodes = 0;  // Made in the run.
+    std::size_t nodes = 0;  // Nodes created during the run.
     base::Duration simulated{};
     std::uint64_t events = 0;
     std::uint64_t trace_hash = 0;
@@ -47,7 +47,7 @@ struct RunFigures {
     double rmr_mean = 0.0;
     // Per node that ran throughout the measured window, and per second of it.
     double wakes_per_second = 0.0;    // Turns of its event loop: timers and arrivals.
-    double timers_per_second = 0.0;   // Of these, timers.
+    double timers_per_second = 0.0;   // The wake-ups caused by timers.
     double packets_per_second = 0.0;  // Sent.
     double bytes_per_second = 0.0;    // Sent.
     NetworkCounters network;

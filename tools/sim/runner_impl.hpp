@@ -27,7 +27,7 @@ private:
         NodeCounters counters;
     };
 
-    // An application waits for the outcome of a request.
+    // A request whose outcome an application is waiting for.
     struct Asked {
         std::size_t to = 0;
         std::uint32_t from_start = 0, to_start = 0;  // A restart of either node loses the request.

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t kRequestBytes = 200;
 constexpr std::size_t kEventBytes = 5000;
-constexpr std::size_t kTrafficNotesMax = 5;  // Of each kind.
+constexpr std::size_t kTrafficNotesMax = 5;  // Limit per kind of note.
 
 }  // namespace
 

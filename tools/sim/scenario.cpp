@@ -210,7 +210,7 @@ void read_steps(const toml::array& steps, std::string_view source, base::Status&
     }
 }
 
-// In the order of the words that name them.
+// In the same order as their names in read_nat_kind().
 constexpr std::array kNatKinds{paths::kFullCone, paths::kAddressRestricted, paths::kPortRestricted, paths::kSymmetric,
                                paths::kSymmetricCounted};
 

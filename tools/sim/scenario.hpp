@@ -21,7 +21,8 @@
 
 namespace grapevine::sim {
 
-inline constexpr std::size_t kScenarioLineBytesMax = 16 * 1024;  // The parser recurses over the parts of a key.
+// Limits the parser's recursion over the parts of a key.
+inline constexpr std::size_t kScenarioLineBytesMax = 16 * 1024;
 inline constexpr std::size_t kScenarioNodesMax = 10'000;
 inline constexpr std::size_t kScenarioStepsMax = 1'000;
 inline constexpr std::size_t kStepTimesMax = 100'000;
@@ -111,7 +112,7 @@ struct UdpStep {  // A firewall drops all UDP of these nodes for a while.
     Targets targets;
     base::Duration duration{};
 };
-struct RequestStep {  // Each running node asks another one of its mesh, at random.
+struct RequestStep {  // Each running node sends a request to a random other node of its mesh.
     base::Duration within = std::chrono::seconds(5);
 };
 struct PublishStep {  // A random node publishes. Arrival after `within` counts as unheard.
@@ -138,7 +139,7 @@ struct Expectations {
     std::optional<base::Duration> reconciled_within;  // From a heal until all directories are correct.
     std::optional<std::uint64_t> missed_max;
     std::optional<std::uint64_t> unheard_max;         // Nodes that did not hear an event.
-    std::optional<std::uint64_t> unacknowledged_max;  // Requests.
+    std::optional<std::uint64_t> unacknowledged_max;  // Unacknowledged requests.
     std::uint64_t false_deaths_max = 0;
     std::optional<double> wakeups_per_second_max;  // Per node, over the measured window.
     std::optional<double> bytes_per_second_max;
@@ -152,7 +153,7 @@ struct NatGroup {
     paths::NatBehavior behavior;
     std::vector<std::size_t> nodes;
     std::size_t together = 1;                   // Nodes per NAT.
-    std::optional<paths::NatBehavior> carrier;  // All NATs of the group are behind one of this kind.
+    std::optional<paths::NatBehavior> carrier;  // A carrier-grade NAT upstream of all the group's NATs.
 };
 
 struct Scenario {
@@ -175,12 +176,12 @@ struct Scenario {
     std::size_t relays = 0;
     std::vector<Step> steps;
     Expectations expect;
-    std::optional<telemetry::RecorderConfig> recording;  // Absent: nobody records spans. Not in files.
+    std::optional<telemetry::RecorderConfig> recording;  // Absent: no spans are recorded. Scenario files cannot set it.
     // For Mode::gossip: the labels of the scenarios to run. Empty means all.
     std::vector<std::string> gossip_labels;
 };
 
-// `source` is what errors name, usually the file.
+// `source` is the name to use in errors, usually the file's.
 base::Result<Scenario> parse_scenario(std::string_view text, std::string_view source);
 // "250ms", "10s", "5m", "1h", "1.5s".
 base::Result<base::Duration> parse_duration(std::string_view text);

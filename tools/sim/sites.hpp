@@ -24,7 +24,7 @@ inline base::SecretKey key_of(std::size_t node, base::Rng& rng) {
     return *base::SecretKey::from_seed(seed);
 }
 
-// Each in a network of its own.
+// Returns a public address for the node, in a network of its own.
 inline base::SocketAddr public_addr(std::size_t node) {
     return base::SocketAddr::v4(82, static_cast<std::uint8_t>(node >> 8U), static_cast<std::uint8_t>(node), 1, 4433);
 }

@@ -47,7 +47,7 @@ public:
     [[nodiscard]] std::vector<node::NamedCounter> named_counters(std::size_t node) const override;
     // Includes the node's first configured relay, or the relay that it serves.
     [[nodiscard]] wire::EndpointAddr addr(std::size_t node) const override;
-    // NATs and relays are added before nodes start.
+    // Add NATs and relays before starting nodes.
     [[nodiscard]] Middleboxes& middleboxes() { return middleboxes_; }
     void set_relay(std::size_t relay, RelayState state);
     // Direct access to the node's stack.
@@ -135,7 +135,7 @@ private:
         std::unique_ptr<HostilePeer> process;
     };
     std::map<std::size_t, Hostile> hostiles_;
-    std::set<base::SocketAddr> third_parties_;  // Hosts.
+    std::set<base::SocketAddr> third_parties_;  // Addresses without ports.
     std::map<std::size_t, std::uint64_t> reflected_;
     std::vector<Effort> efforts_;
     Effort hardest_;

@@ -1,4 +1,4 @@
-// The connections of a StackWorld's nodes to relays, with the times of host/relay/relay_link.hpp. TCP is not simulated
+// Connections from a StackWorld's nodes to relays, with the timeouts of host/relay/relay_link.hpp. TCP is not simulated
 // packet by packet.
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr base::Duration kRefreshEvery = 1800ms;  // As an host::Host samples its load.
+constexpr base::Duration kRefreshEvery = 1800ms;  // The interval at which a host::Host samples its load.
 constexpr int kGreetingRoundTrips = 4;            // TCP, the upgrade, the proof of the key, a ping.
 constexpr base::Duration kQueuedFor = 3s;
 constexpr base::Duration kRelayIdleFor = 60s;
@@ -21,7 +21,7 @@ constexpr base::Duration kAccessReviewedEvery = 60s;
 
 }  // namespace
 
-// Nodes with even numbers prefer the first.
+// The list is rotated by node number, so that nodes prefer different relays.
 std::vector<wire::RelayUrl> StackWorld::named_relays(std::size_t node) const {
     if (const auto own = installations_.find(node); own != installations_.end() && own->second.relays)
         return *own->second.relays;

@@ -136,7 +136,7 @@ void SwarmNetwork::take(std::size_t index, Lost& lost) {
     if (!node.runs || node.life != lost.life) return;
     if (const auto peer = find(lost.peer)) {
         Link& gone = link(index, *peer);
-        if (gone.open || gone.generation != lost.generation) return;  // There is a newer one.
+        if (gone.open || gone.generation != lost.generation) return;  // A newer link exists.
         gone.believed_to = base::TimePoint::min();
     }
     if (!node.swarm) return;

@@ -45,8 +45,9 @@ struct SwarmNetworkConfig {
     NetworkConfig network;  // Its latencies.
     node::SwarmConfig swarm;
     int handshake_trips = 1;
-    base::Duration death_noticed = std::chrono::seconds(2);  // Between the 1.7 and 2.7 s of net/paths/link_monitor.hpp.
-    base::Duration dial_fails = std::chrono::seconds(10);    // As MessageWorld's kDialTimeout.
+    // Time to notice a death; net/paths/link_monitor.hpp takes 1.7 to 2.7 s.
+    base::Duration death_noticed = std::chrono::seconds(2);
+    base::Duration dial_fails = std::chrono::seconds(10);  // As MessageWorld's kDialTimeout.
 };
 
 // What was sent. Bytes and datagrams count once, at their sender.
@@ -70,7 +71,7 @@ public:
     virtual void on_neighbor_up(std::size_t /*node*/, const base::EndpointId& /*peer*/) {}
     virtual void on_neighbor_down(std::size_t /*node*/, const base::EndpointId& /*peer*/) {}
     virtual void on_message(std::size_t /*node*/, std::size_t /*from*/, const wire::SwarmMessage& /*message*/) {}
-    // The owner's own deadline for this node; after on_deadline it lies in the future.
+    // The owner's own deadline for this node. After on_deadline(), it must be in the future.
     [[nodiscard]] virtual std::optional<base::TimePoint> deadline(std::size_t /*node*/) const { return std::nullopt; }
     virtual void on_deadline(std::size_t /*node*/) {}
 };
@@ -80,7 +81,7 @@ public:
     // The owner outlives the network.
     SwarmNetwork(const SwarmNetworkConfig& config, std::uint64_t seed, SwarmOwner& owner);
 
-    // A node that does not run yet. Nodes are numbered from 0.
+    // Adds a node without starting it. Nodes are numbered from 0.
     std::size_t add(const base::EndpointId& id, wire::PeerData own);
     void start(std::size_t node);
     // Kills the node's process immediately.
@@ -99,7 +100,7 @@ public:
     void at(base::TimePoint when, std::function<void()> action);
     // Schedules `action`. It runs only if the node is still in the same incarnation.
     void at(std::size_t node, base::TimePoint when, std::function<void()> action);
-    // Stops earlier when `is_done` holds.
+    // Runs until `end`, or until `is_done` returns true.
     void run_until(base::TimePoint end, const std::function<bool()>& is_done = {});
     void run_for(base::Duration time) { run_until(now_ + time); }
 

@@ -26,7 +26,7 @@ public:
         : table_(table), source_(source), where_(where), status_(status) {}
 
     std::optional<std::string> text(std::string_view key);
-    // One of `words`, as its index.
+    // Reads a value that must be one of `words`, and returns its index.
     std::optional<std::size_t> word(std::string_view key, const std::vector<std::string_view>& words);
     std::optional<std::uint64_t> integer(std::string_view key, std::uint64_t min, std::uint64_t max);
     std::optional<double> number(std::string_view key, double min, double max);

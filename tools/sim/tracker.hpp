@@ -20,7 +20,7 @@ public:
     };
 
     void add(std::size_t mesh);
-    // The node came up: nobody knows this incarnation of it, and it knows nobody.
+    // The node has started. No node knows this incarnation, and it knows no other node.
     void started(std::size_t node);
     // The node crashed or is leaving.
     void gone(std::size_t node);

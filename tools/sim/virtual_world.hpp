@@ -45,11 +45,11 @@ inline constexpr std::size_t kSocketBufferMax = 2048;  // Packets that wait for 
 inline constexpr std::uint32_t kSpinsMax = 16;
 inline constexpr std::uint64_t kWallClockStart = 1'767'225'600'000;  // Unix milliseconds at virtual time zero.
 
-// How a node is made; the same at each start of it.
+// A node's configuration, which is the same at each start.
 struct NodeSpec {
     std::optional<std::string> mesh;  // Absent: a plain endpoint.
     std::string type = "broker";
-    std::vector<std::size_t> seeds;  // Of the mesh, and of the application's swarm.
+    std::vector<std::size_t> seeds;  // Seeds for both the mesh and the application's swarm.
     std::optional<base::SwarmId> swarm;
     base::Duration clock_skew{};                       // Its wall clock is this far ahead.
     std::optional<base::Duration> staleness;           // Of the mesh; absent: the default.
@@ -83,7 +83,7 @@ public:
     std::size_t add(NodeSpec spec);
     void start(std::size_t node);
     void crash(std::size_t node, Host host);
-    // Graceful: the process says goodbye, then ends by itself within two seconds after its hand-over.
+    // Leaves gracefully: the process says goodbye, and exits within two seconds after its hand-over.
     void leave(std::size_t node);
     void pause(std::size_t node);
     void resume(std::size_t node);
@@ -97,7 +97,7 @@ public:
     bool run_until(base::TimePoint end, const std::function<bool()>& done);
 
     virtual base::Status broadcast(std::size_t node, const base::SwarmId& swarm, base::ByteView content) = 0;
-    // The node's machine gets a new address. With Notice::yes the node is told; otherwise only its NAT has moved.
+    // change_address() gives the machine a new address. With Notice::no the node is not told, as if its NAT had moved.
     enum class Notice : std::uint8_t { no, yes };
     void change_address(std::size_t node, Notice notice);
 
@@ -129,13 +129,13 @@ public:
     // Sets the node's wall clock `skew` ahead of the true time, without notifying the node.
     void set_clock(std::size_t node, base::Duration skew);
 
-    // The true time, and what a node's clock says.
+    // These return the true time, and the time on a node's clock.
     [[nodiscard]] base::WallTime wall() const;
     [[nodiscard]] base::WallTime wall(std::size_t node) const;
     // To simulate months, skip() jumps wall time forward and set_pace() runs it at a multiple of virtual time.
     void skip(std::chrono::milliseconds time) { skipped_ += time; }
     void set_pace(int pace) { pace_ = pace; }
-    // Every process started from now on records spans, on its own wall clock; null config: none does.
+    // Makes processes started from now on record spans, on their own wall clocks. nullopt turns recording off.
     void record(std::optional<telemetry::RecorderConfig> config) { recording_ = config; }
     // A machine's recorder, which survives restarts; null if it does not record.
     [[nodiscard]] telemetry::Recorder* recorder(std::size_t node) { return machines_[node].recorder.get(); }
@@ -196,7 +196,7 @@ protected:
     // Like the above, with a precomputed fate.
     bool transmit(Packet packet, std::size_t bytes, const Fate& fate);
     void schedule(base::TimePoint at, OwnEvent event);
-    // To be called after every input to a node: arms its one timer.
+    // Arms the node's single timer. Call after every input to the node.
     void rearm(std::size_t node);
     void report(std::size_t node, Report report);
     void fault(std::string line);
@@ -206,7 +206,7 @@ protected:
     Machine& machine(std::size_t node) { return machines_[node]; }
     [[nodiscard]] const Machine& machine(std::size_t node) const { return machines_[node]; }
     [[nodiscard]] std::optional<std::size_t> at_address(const base::SocketAddr& addr) const;
-    [[nodiscard]] std::optional<std::size_t> at_ip(base::SocketAddr addr) const;  // Whatever the port.
+    [[nodiscard]] std::optional<std::size_t> at_ip(base::SocketAddr addr) const;  // Ignores the port.
     [[nodiscard]] std::vector<wire::EndpointAddr> seed_addrs(std::size_t node) const;
     [[nodiscard]] std::optional<node::MeshConfig> mesh_config(std::size_t node);
 
@@ -238,7 +238,7 @@ private:
     Network network_;
     base::Rng rng_;
     directory::SignedMessagePool signed_messages_;
-    base::VerificationMemo verified_;  // All nodes live in this process.
+    base::VerificationMemo verified_;  // Shared by all simulated nodes.
     base::TimePoint now_{};
     std::chrono::milliseconds skipped_{};
     int pace_ = 1;

@@ -16,9 +16,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kFirstOperation = 1500ms;
-constexpr std::uint64_t kTicketLifeS = 365 * 86'400;  // Of those signed by hand.
-constexpr std::size_t kEarlyReaders = 4;              // Most real subscribers start long before any fault.
-constexpr std::size_t kMobileNodes = 14;              // So that most are not neighbours.
+constexpr std::uint64_t kTicketLifeS = 365 * 86'400;  // Lifetime of tickets signed by hand.
+constexpr std::size_t kEarlyReaders = 4;              // Readers that start early, as most real subscribers do.
+constexpr std::size_t kMobileNodes = 14;              // Large enough that most nodes are not neighbours.
 
 // Derives the network's quality from the seed.
 NetworkConfig network_of(std::uint64_t seed) {
@@ -190,7 +190,8 @@ std::vector<WorkloadStep> plan_workload(const WorkloadOptions& options) {
     std::vector<WorkloadStep> steps;
     base::Duration at = kFirstOperation;
     const std::size_t nodes = seats_of(options).size();
-    std::optional<std::size_t> worn;  // A fault of one host shows only if that host is used, so it gets many steps.
+    // The host that gets many of the steps, since a host's fault shows only if it is used.
+    std::optional<std::size_t> worn;
     for (std::size_t number = 1; number <= options.operations; ++number) {
         at += rng.between(1ms, rng.chance(0.1) ? 10 * pace : pace);
         std::uint64_t ticket = rng.below(all);

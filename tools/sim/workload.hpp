@@ -58,12 +58,12 @@ struct WorkloadOptions {
     std::size_t operations = kWorkloadOperations;
     std::vector<std::size_t> only{};                   // The numbers of the steps to run; empty: all.
     std::vector<std::size_t> absent{};                 // Nodes that never start; some of spare_nodes().
-    std::optional<std::vector<WorkloadStep>> steps{};  // Instead of those that the seed gives.
-    std::optional<Features> features{};                // Likewise.
+    std::optional<std::vector<WorkloadStep>> steps{};  // Overrides the steps derived from the seed.
+    std::optional<Features> features{};                // Overrides the features derived from the seed.
     friend bool operator==(const WorkloadOptions&, const WorkloadOptions&) = default;
 };
 
-// What a run with these options does.
+// Returns the steps that a run with these options performs.
 std::vector<WorkloadStep> plan_workload(const WorkloadOptions& options);
 // All nodes except the first of each mesh, which is its seed.
 std::vector<std::size_t> spare_nodes(const WorkloadOptions& options);
@@ -72,7 +72,7 @@ Features features_of(const WorkloadOptions& options);
 struct WorkloadReport {
     std::size_t operations = 0;  // Operations performed; some steps find no suitable node.
     std::size_t faults = 0;      // How many of these were faults.
-    std::size_t nodes = 0;       // That were there.
+    std::size_t nodes = 0;       // Nodes that took part.
     std::uint64_t trace_hash = 0;
     base::Duration simulated{};
     base::Duration healed{};  // From the end of the faults until directories and overlays were correct.

@@ -88,7 +88,7 @@ std::string operation::attack(Workload& w, std::size_t node, base::Rng& rng) {
     Assault how;
     how.attack = &attacks()[rng.index(attacks().size())];
     how.keys = 1 + rng.index(8);
-    // An attack that never reads causes hundreds of packets per step.
+    // Act less often if the attack never reads, because each step then causes hundreds of packets.
     how.acts_per_second = 1 + rng.index(how.attack->reads == Reads::no_streams ? 3 : 40);
     how.has_tickets = w.member(node).mesh == "mesh2" && rng.chance(0.7);
     if (how.attack->endured == Endured::afterwards || rng.chance(0.8)) how.length = rng.between(1s, 15s);

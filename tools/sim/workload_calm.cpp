@@ -15,15 +15,16 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr base::Duration kServiceMax = 15s;  // For a request in a healed mesh.
-// A gateway's old address stays cached for 30 s (services/fabric/core/query.hpp); dialling takes further time.
+constexpr base::Duration kServiceMax = 15s;  // Deadline of a request in a healed mesh.
+// Time allowed for a watch to work. A gateway's old address stays cached for 30 s (services/fabric/core/query.hpp), and
+// dialling takes further time.
 constexpr base::Duration kWatchMax = 45s;
-// An impostor gateway that was heard first holds the mesh's name until its summary goes stale and a refresh follows.
+// Longer after an impostor gateway, which holds the mesh's name until its summary goes stale and a refresh follows.
 constexpr base::Duration kWatchAfterLiesMax = 5min;
 constexpr base::Duration kSilence = 8s;           // Long enough to end a session.
 constexpr base::Duration kLostMax = 40s;          // Deadline of a message that must outlast that silence.
 constexpr base::Duration kPromisesMax = 62s;      // Covers the longest deadline of any operation.
-constexpr base::Duration kConversationsMax = 9s;  // Of the application's own connections.
+constexpr base::Duration kConversationsMax = 9s;  // Time for the application's own connections to end.
 
 std::string text_of(const std::set<std::size_t>& nodes) {
     std::string text;

@@ -22,9 +22,9 @@ struct WorkloadCase {
 [[nodiscard]] WorkloadCase make_case(const WorkloadOptions& options, std::string finding);
 // TOML, which parse_case() reads.
 [[nodiscard]] std::string to_text(const WorkloadCase& what);
-// `source` is for errors: invalid, naming line, key and rule.
+// Errors have the code `invalid`, and name `source`, the line, the key and the rule.
 base::Result<WorkloadCase> parse_case(std::string_view text, std::string_view source);
-// Also fails if the file is missing or unreadable.
+// Like parse_case(), but also fails if the file is missing or unreadable.
 base::Result<WorkloadCase> load_case(const std::string& file);
 
 }  // namespace grapevine::sim

@@ -16,12 +16,12 @@ inline constexpr std::string_view kWorkloadName = "workload";
 
 struct WorkloadCommand {
     SeedRange seeds;
-    WorkloadOptions options;  // Of a case (workload_case.hpp), or without the seed.
+    WorkloadOptions options;  // From a case (workload_case.hpp); otherwise the seed comes from `seeds`.
     Output output = Output::text;
     std::optional<std::string> trace;  // A file for the event log of the first seed, which then runs in this process.
 };
 
-// "3,19,44"; "0" is none of them.
+// Parses a list such as "3,19,44". Numbers start at 1, so "0" selects nothing.
 base::Result<std::vector<std::size_t>> parse_numbers(std::string_view text);
 
 // Returns 0 if all workloads passed, and otherwise 1.

@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 using delivery::MessageKind;
 
-// Mostly small; now and then one that does not fit a frame.
+// Returns a size that is usually small, but sometimes too large for one frame.
 std::size_t random_size(base::Rng& rng) {
     const std::uint64_t roll = rng.below(100);
     if (roll < 2) return 200'000 + rng.index(200'000);

@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 namespace topics = services::topics;
 
 constexpr base::Duration kEventMax =
-    15s + topics::kAnswerPatience + topics::kShunFor + topics::kAuditEvery;  // For a false keeper.
+    15s + topics::kAnswerPatience + topics::kShunFor + topics::kAuditEvery;  // Allows for a lying keeper.
 
 // Every third event has an id.
 wire::EventHeaders headers_of(std::uint64_t content) {
@@ -143,7 +143,7 @@ void Workload::await_readers(const std::vector<std::size_t>& nodes, const std::s
     }
 }
 
-// Runs are too short for any event to expire.
+// Checks that no acknowledged event was deleted. Runs are too short for any event to expire.
 void Workload::check_nothing_deleted() {
     std::set<EventId> held;
     for (std::size_t node = 0; node < size(); ++node)

@@ -48,7 +48,7 @@ void Workload::resume(std::size_t node) {
     world_.resume(node);
 }
 
-// The deadline is the one documented in stack.hpp.
+// The judge holds the node to the deadline that stack.hpp documents.
 void Workload::leave(std::size_t node) {
     judge_.begin(Promise::goodbye, life(node), 0, now() + services::topics::kHandOverMax + 1500ms, "leaves");
     world_.leave(node);
@@ -161,7 +161,7 @@ std::vector<std::size_t> choose_targets(Workload& w, const chaos::Fault& fault, 
 // Applies a random tools/chaos fault for a while, occasionally long enough for a silent node to be dropped.
 std::string hurt(Workload& w, std::size_t node, base::Rng& rng) {
     chaos::Fault fault = chaos::usual(static_cast<chaos::Primitive>(rng.index(chaos::kPrimitives)));
-    // Nodes behind NATs cannot find a seed that moved while they were apart, nor can it reach them (docs/limits.md).
+    // Skip seeds: if one moves while disconnected, it and nodes behind NATs cannot find each other (docs/limits.md).
     if (fault.primitive == chaos::Primitive::nat_shift && w.member(node).is_fixed) return "";
     choose_values(fault, rng);
     const base::Duration length = rng.chance(0.1) ? rng.between(8s, 40s) : rng.between(200ms, 8s);

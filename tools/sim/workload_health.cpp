@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kLastinglyWrong = 25s;
-constexpr base::Duration kComesToRest = 70s;  // Longer than any message waits.
+constexpr base::Duration kComesToRest = 70s;  // Time to become idle; longer than any message waits.
 // Mean limits per node and minute: the idle level of a mesh that still retries a dead seed (idle_mesh_test.cpp).
 constexpr std::uint64_t kRestHandshakesMax = 15;
 constexpr std::uint64_t kRestBytesMax = 240'000;
@@ -30,7 +30,7 @@ void Workload::watch_health() {
         Member& own = members_[node];
         Disk& disk = owner_.disk(node);
         if (!disk.is_full) disk.writes_refused = 0;
-        // The first node of a mesh may never have met another.
+        // Exempt the first node of a mesh, which may never have met another.
         const bool is_cut_off = world_.network().is_unplugged(node) && !own.is_fixed;
         if (!is_running(node) || !(is_cut_off || disk.writes_refused > 0) || !health_of(node).empty())
             own.seemed_well_at = now();
@@ -91,7 +91,7 @@ bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) {
     return members_[node].lies || (issue.subject.starts_with("copies ") && !has_other_keeper(node));
 }
 
-// Some issues are shown for minutes after their cause, so that somebody sees them.
+// Waits for obsolete issues to clear. Some are shown for minutes after their cause, so that somebody sees them.
 void Workload::check_health() {
     const auto false_issue = [&]() -> std::string {
         for (std::size_t node = 0; node < size(); ++node)
@@ -103,7 +103,7 @@ void Workload::check_health() {
     };
     if (!besiegers_.empty() || run_until([&] { return false_issue().empty(); }, 15min)) return;
     const std::string issue = false_issue();
-    check_service();  // If members refuse each other, that is the cause, and is found first.
+    check_service();  // If members refuse each other, that is the root cause, so report it first.
     judge_.find("after the faults, " + issue);
 }
 

@@ -47,14 +47,15 @@ struct App {
     std::map<stack::ByteStreamRef, Pipe> streams;
     std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, Pipe> flows;
     std::map<quic::ConnectionRef, base::EndpointId> connections;
-    std::map<base::SwarmId, std::set<std::uint64_t>> swarms;  // With the messages received on each.
+    std::map<base::SwarmId, std::set<std::uint64_t>> swarms;  // The messages received on each swarm.
     std::optional<services::topics::SubscriptionId> subscription;
     std::map<std::uint64_t, EventId> unacknowledged;  // By token.
     std::vector<delivery::MessageSequence> messages;
     std::set<std::string> services;
     std::unique_ptr<ForwardedPrograms> programs;  // Made on first use.
-    std::set<stack::ByteStreamRef> forwarded;     // The forwarder does not wait for the end of a stream that it resets.
-    std::uint64_t handed = 0;                     // Messages that its handlers were given.
+    // The forwarder's streams. It does not wait for the end of one that it resets.
+    std::set<stack::ByteStreamRef> forwarded;
+    std::uint64_t handed = 0;  // Messages that its handlers were given.
 };
 
 // A subscriber that stores its cursor with its results, and so outlives its node's process.
@@ -63,7 +64,7 @@ struct EventReader {
     std::optional<base::TimePoint> since{};  // Absent: it reads from the start.
     std::set<EventId> got{};
     std::map<base::EndpointId, wire::Position> last{};    // By publisher.
-    std::map<base::EndpointId, std::string_view> gaps{};  // The reason of the last one, by publisher.
+    std::map<base::EndpointId, std::string_view> gaps{};  // The reason for the last gap, by publisher.
     std::string refusal{};                                // The error of the last attempt to subscribe.
 };
 
@@ -85,7 +86,7 @@ struct Member {
     std::uint64_t serial = 0;  // Orders its tickets.
     Standing standing = Standing::member;
     bool has_token_mesh = false;
-    bool is_issuer = false;  // It is never retired: it may be the only one to know of a removal.
+    bool is_issuer = false;  // An issuer is never retired: it may be the only one to know of a removal.
     bool is_keeper = false;
     bool lies = false;           // Serves forged copies of other nodes' logs.
     bool has_lost_data = false;  // Its disk was damaged or restored.
@@ -144,7 +145,7 @@ public:
     void start(std::size_t node);
     void crash(std::size_t node, Host host);
     void leave(std::size_t node);
-    // `targets`: as WorldFaults has them.
+    // For `targets`, see WorldFaults::apply().
     void hurt(const chaos::Fault& fault, std::vector<std::size_t> targets, base::Duration length);
     // Attacks the mesh of `node`. Returns false if this attack and an active one would both last until the end.
     bool assault(std::size_t node, const Assault& how, base::Rng& rng);
@@ -156,7 +157,7 @@ public:
     void restart(std::size_t node, const std::function<void()>& while_off);
     void pass_days(std::chrono::days days);
     std::uint64_t new_serial() { return ++serials_; }
-    // Signed by the authority of the closed mesh.
+    // Returns a ticket signed by the closed mesh's authority.
     [[nodiscard]] base::Bytes ticket_of(const base::EndpointId& id, std::uint64_t serial, wire::AdmissionUse use) const;
     [[nodiscard]] base::Bytes revocation(std::size_t node, std::uint64_t serial) const;
     [[nodiscard]] const base::EndpointId& authority() const { return authority_.id(); }
@@ -164,7 +165,7 @@ public:
     // A random destination name, which may not exist.
     std::string random_name(std::size_t asker, base::Rng& rng);
     base::SwarmId random_swarm(base::Rng& rng) const;
-    // A number that no other content has.
+    // Returns a unique number that identifies new content.
     std::uint64_t new_content() { return ++contents_ << 20U; }
     base::Result<wire::Position> publish(std::size_t node, std::size_t size, std::uint32_t copies);
     // Subscribes to all of the workload's topics, replacing any previous reader.
@@ -262,7 +263,7 @@ private:
     WorkloadHooks hooks_;
     Features features_;
     base::Rng rng_;
-    std::deque<Campaign> campaigns_;  // Their peers live in the world.
+    std::deque<Campaign> campaigns_;  // Must outlive world_, which holds their peers.
     StackWorld world_;
     Operator owner_{world_};
     WorkloadJudge judge_;

@@ -1,5 +1,5 @@
-// A malicious member that runs the ordinary program as a keeper, on forged files of other nodes' logs. Whatever its
-// ticket grants, readers must get every event that an honest disk holds, and no other.
+// A malicious member that runs the ordinary program as a keeper, but with forged files for other nodes' logs. Whatever
+// its ticket grants, readers must get every event that an honest disk holds, and no other.
 
 #include "services/topics/wire/event_files.hpp"
 #include "tools/sim/workload_impl.hpp"
@@ -12,7 +12,7 @@ namespace {
 constexpr std::uint64_t kFarEpoch = std::uint64_t{0xf} << 59U;
 constexpr int kInventedLogs = 50;
 
-// A segment whose name claims `claimed` events. It has one batch, signed by `key`.
+// Writes a segment whose name claims `claimed` events. It has one batch, signed by `key`.
 void forge(Disk& disk, const base::SecretKey& key, const wire::LogId& log, wire::Position first,
            std::uint64_t claimed) {
     wire::BatchBuilder builder;

@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 
 constexpr base::Duration kPingDeadline = 5s;  // As stack.hpp says.
 
-// With a clock that is years ahead, a new ticket is rightly refused as expired.
+// Excludes nodes whose clock is far ahead, because they rightly refuse a new ticket as expired.
 bool takes_tickets_by_hand(Workload& w, std::size_t node) {
     return w.member(node).mesh == "mesh2" && !w.has(Feature::tokens) &&
            w.world().spec(node).clock_skew < std::chrono::days(100);

@@ -33,7 +33,7 @@ std::span<const Operation> operations();
 // Returns null for an unknown name.
 const Operation* find_operation(std::string_view name);
 
-// Public members that are read-only or called by the world itself, and what exercises them.
+// Lists public members that no operation covers (read-only, or called by the world), and what exercises them instead.
 struct Covered {
     std::string_view members;
     std::string_view by;

@@ -67,8 +67,8 @@ std::string to_lines(const WorkloadReport& report) {
     return out.str();
 }
 
-// Leaves the allocator with free blocks of all small sizes in a random order. What lies between them stays until the
-// process ends.
+// Fragments the heap, leaving free blocks of all small sizes in a random order. The blocks between them stay allocated
+// until the process ends.
 void jumble_memory() {
     base::id_hash_salt = 0x9e3779b97f4a7c15ULL;
     constexpr std::size_t kBlocks = 40'000;

@@ -115,7 +115,7 @@ void WorldFaults::end(const Applied& applied) {
     }
 }
 
-// First the network, then the processes: as when somebody repairs a cluster.
+// Reverts network faults first, then process faults, as an operator would.
 void WorldFaults::revert_all() {
     std::vector<Applied> all;
     for (auto& [number, applied] : std::exchange(applied_, {}))

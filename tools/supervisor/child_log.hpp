@@ -13,7 +13,7 @@ namespace grapevine::apps {
 
 class ChildLog {
 public:
-    static constexpr std::uint64_t kBytesMax = 1024 * 1024;  // Of each of the two files.
+    static constexpr std::uint64_t kBytesMax = 1024 * 1024;  // Size limit of the current and of the rotated file.
     static constexpr const char* kOlder = ".1";              // The suffix of the rotated file.
 
     ChildLog() = default;

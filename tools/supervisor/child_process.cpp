@@ -104,7 +104,7 @@ void ChildProcess::on_exit() {
     note("ended, " + io::describe_wait_status(status));
     const auto line = first_line();
     const Handlers handlers = std::exchange(handlers_, {});
-    // From here on this object may be gone.
+    // The handlers may destroy this object, so do not use it below.
     if (line) handlers.on_first_line(*line);
     handlers.on_exit(status);
 }

@@ -40,7 +40,7 @@ public:
         std::function<void(std::string_view text)> on_output{};
     };
 
-    // `runtime` outlives the child. Errors: no such program, the log cannot be opened, no process to be had.
+    // `runtime` must outlive the child. Fails if the program is missing, the log cannot be opened, or fork fails.
     static base::Result<std::unique_ptr<ChildProcess>> start(io::Runtime& runtime,
                                                              const std::vector<std::string>& command,
                                                              const std::filesystem::path& log, Handlers handlers);

@@ -30,7 +30,7 @@
 namespace grapevine::apps {
 
 enum class OnDeath : std::uint8_t { leave_dead, respawn };
-// A closed mesh has an authority of its own, <root>/<mesh>.authority, and each of its nodes a ticket.
+// A closed mesh has its own authority, <root>/<mesh>.authority, and each of its nodes has a ticket.
 enum class Admission : std::uint8_t { open, closed };
 
 struct ClusterSpec {
@@ -40,7 +40,7 @@ struct ClusterSpec {
     std::filesystem::path programs;
     OnDeath on_death = OnDeath::leave_dead;
     Admission admission = Admission::open;
-    bool allow_faults = false;  // As the setting of a node.
+    bool allow_faults = false;  // Passed on as the nodes' setting.
     std::string keep{};         // A pattern of events that the gateways keep.
     bool has_relays = false;    // Gateways serve relays, and the other nodes of their meshes use them.
 
@@ -68,8 +68,8 @@ struct ClusterRow {
 class Cluster {
 public:
     static constexpr std::size_t kMeshesMax = 16;
-    static constexpr std::size_t kSeedsMax = 3;    // Tickets a node gets of its mesh, and of the fabric.
-    static constexpr std::size_t kVisitsMax = 16;  // Other meshes that a gateway of a closed one may visit.
+    static constexpr std::size_t kSeedsMax = 3;    // Seeds per node, for its mesh and again for the fabric.
+    static constexpr std::size_t kVisitsMax = 16;  // Other meshes that a closed mesh's gateway may visit.
     // The delay doubles each time the previous incarnation ran for less than kRespawnMax.
     static constexpr base::Duration kRespawnDelay = std::chrono::seconds(1);
     static constexpr base::Duration kRespawnMax = std::chrono::minutes(1);
@@ -95,7 +95,7 @@ public:
     ~Cluster();
 
     base::Status boot();
-    // One more node, started by start_waiting(). Error: exhausted.
+    // Adds a node, which start_waiting() will start. Error: exhausted.
     base::Result<ChildId> add(const std::string& mesh, const std::string& type, const Budgets& budgets);
     // Starts every waiting node that has nothing to wait for.
     void start_waiting();
@@ -107,7 +107,7 @@ public:
     [[nodiscard]] const Supervisor& nodes() const { return *supervisor_; }
 
     [[nodiscard]] bool converged() const { return converged_at_.has_value(); }
-    // From the last change of processes to the moment all agreed.
+    // The time from the last change of processes until all directories agreed.
     [[nodiscard]] base::Duration converged_after() const;
     [[nodiscard]] std::size_t ready() const;
     // False if a node has ended unexpectedly before it was ever ready.
@@ -116,12 +116,12 @@ public:
     [[nodiscard]] std::size_t planned() const;
     [[nodiscard]] std::size_t meshes() const;
     [[nodiscard]] const ClusterSpec& spec() const { return spec_; }
-    // The first node of a type in a mesh that is ready.
+    // Returns the first ready node of this type in the mesh.
     [[nodiscard]] const Child* find_ready(const std::string& mesh, const std::string& type) const;
 
-    // Rates since the last mark(); the row's PSS only with io::Detail::with_pss.
+    // Returns rows with the rates since the last mark(). PSS is measured only with io::Detail::with_pss.
     std::vector<ClusterRow> sample(io::Detail detail);
-    // Rates count from here on.
+    // Starts a new interval for the rates of sample().
     void mark();
 
 private:

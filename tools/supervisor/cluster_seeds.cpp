@@ -1,4 +1,4 @@
-// How a node of a cluster is added and finds its mesh: its directory, its seeds, its ticket.
+// Prepares a cluster's node to join its mesh: its data directory, its seeds and its admission ticket.
 
 #include <set>
 #include <utility>
@@ -128,7 +128,7 @@ base::Status Cluster::admit(const Child& child) {
     return {};
 }
 
-// Issues a gateway visitor tickets for the other meshes that currently exist.
+// Issues visitor tickets to a gateway, for the other meshes that currently exist.
 base::Status Cluster::admit_visits(const Child& child, std::vector<std::filesystem::path>& tickets) {
     std::set<std::string> meshes;
     for (const Child* other : supervisor_->children())

@@ -12,7 +12,7 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr const char* kMetricInterval = "10000";  // Milliseconds: often enough to look at.
+constexpr const char* kMetricInterval = "10000";  // In milliseconds; short enough for a live view.
 
 }  // namespace
 
@@ -112,7 +112,7 @@ void ConsoleChild::on_exit(int wait_status) {
     decide();
 }
 
-// Another console, most likely, has the usual port.
+// Called when the usual port is taken, most likely by another console.
 void ConsoleChild::try_any_port() {
     choice_ = Choice::made;
     listen_ = kAnyPort;

@@ -37,14 +37,14 @@ public:
 
     // Credentials for closed meshes.
     struct Entry {
-        std::string authority;  // Of its own mesh.
+        std::string authority;  // The authority of the console's own mesh.
         std::vector<std::filesystem::path> tickets;
     };
 
     struct Config {
         std::filesystem::path programs;     // The directory of the grapevine command.
-        std::filesystem::path directory;    // Of the store.
-        std::filesystem::path run_dir;      // Of the supervisor that it asks; empty: there is none.
+        std::filesystem::path directory;    // The store's directory.
+        std::filesystem::path run_dir;      // The directory of the supervisor to query; may be empty.
         std::string mesh;                   // The mesh that the console joins; empty for none.
         Entry entry;                        // Empty: its mesh is open.
         std::optional<std::string> listen;  // An address and port.
@@ -68,10 +68,10 @@ public:
 
     // Calls `decided` once, asynchronously, when the console is ready or has failed to start.
     void start(std::function<void()> decided);
-    // SIGTERM, and SIGKILL after ChildProcess::kStopGrace; `done` follows when it has been waited for.
+    // Sends SIGTERM, and SIGKILL after ChildProcess::kStopGrace. Calls `done` once the process has been reaped.
     void stop(std::function<void()> done);
 
-    // Both empty until it was ready once.
+    // url() and link() are empty until the console has first become ready.
     [[nodiscard]] const std::string& url() const { return url_; }
     [[nodiscard]] const std::string& link() const { return link_; }
     [[nodiscard]] bool running() const { return state_ == State::ready; }
@@ -105,7 +105,7 @@ private:
     std::function<void()> done_;
 };
 
-// Whether the user's environment already says where telemetry goes, or that there is none.
+// Whether the user's environment already chooses where telemetry goes, or turns it off.
 bool environment_decides_export();
 // Makes children started from now on export telemetry to `url`.
 void export_to(const std::string& url);

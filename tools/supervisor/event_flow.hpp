@@ -40,7 +40,7 @@ private:
     };
 
     void tick();
-    // Connects if need be, writes, and passes each line that has come to take().
+    // Connects if necessary, writes pending output, and passes each received line to take().
     void exchange(End& end, const std::string& request);
     void take(End& end, const std::string& line);
 
@@ -48,7 +48,7 @@ private:
     EventsShown shown_;
     End publisher_, subscriber_;
     std::uint64_t rate_, ticks_ = 0, made_ = 0;
-    std::uint64_t stored_before_ = 0;  // On earlier connections.
+    std::uint64_t stored_before_ = 0;  // Events stored over earlier connections.
     std::string cursor_;
     std::uint64_t received_at_cursor_ = 0;
     io::Task timer_;

@@ -21,7 +21,7 @@ namespace {
 using boost::json::object;
 
 constexpr std::size_t kEventNameMax = 32;
-constexpr std::size_t kLogKept = 4096;  // Bytes.
+constexpr std::size_t kLogKept = 4096;  // Bytes of the child's stderr that are kept.
 
 // Maps the common exit codes to error codes.
 base::ErrorCode error_code_of(int wait_status) {

@@ -56,14 +56,14 @@ class Experiments {
 public:
     static constexpr std::size_t kRunsMax = 50;
     static constexpr std::size_t kEventsMax = 4000;
-    static constexpr std::size_t kLineMax = 64 * 1024;  // Of one event: 64 targets, named twice.
+    static constexpr std::size_t kLineMax = 64 * 1024;  // Size limit of an event; fits 64 targets, each named twice.
     static constexpr base::Duration kBeginWithin = std::chrono::seconds(30);
     static constexpr base::Duration kStopGrace = std::chrono::seconds(20);
 
     struct Config {
         std::filesystem::path programs;  // The directory of the grapevine command.
         std::filesystem::path run_dir;
-        bool allow_faults = false;  // Of the nodes.
+        bool allow_faults = false;  // Whether the nodes allow faults.
     };
     struct Effects {
         std::function<void(host::ClientId, const std::string& line)> answer;
@@ -78,7 +78,7 @@ public:
     base::Status start(host::ClientId client, const ExperimentRequest& wanted);
     base::Status stop(host::ClientId client);
     void list(host::ClientId client);
-    // The caller answers.
+    // Does not answer the client; the caller must.
     base::Status report(host::ClientId client, const ExperimentEventRequest& told);
     void on_gone(host::ClientId client);
 
@@ -104,7 +104,7 @@ private:
     Config config_;
     Effects effects_;
     TestCatalogue tests_;
-    std::deque<ExperimentRun> runs_;  // Oldest first; the last one is that of process_ or reporter_.
+    std::deque<ExperimentRun> runs_;  // Oldest first. The last one belongs to process_ or reporter_.
     std::uint64_t last_id_ = 0;
     std::unique_ptr<ChildProcess> process_;
     std::optional<LineSplitter> lines_;

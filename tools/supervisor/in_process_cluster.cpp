@@ -25,7 +25,8 @@ constexpr std::size_t kGatewaysOfMesh = 2;
 constexpr std::array<const char*, 3> kOtherTypes{"broker", "compute", "registry"};
 constexpr int kProbesOfStaleness = 9;
 constexpr std::size_t kMeshesAtOnce = 4;
-constexpr std::size_t kJoinsOfSeed = 4;  // These and the node's own seed fill its active view.
+// Nodes that join through one seed. With its own seed, they fill its active view.
+constexpr std::size_t kJoinsOfSeed = 4;
 constexpr auto kBootStep = std::chrono::milliseconds(2);
 constexpr auto kBootLagMax = std::chrono::milliseconds(1200);
 constexpr auto kBootPause = std::chrono::milliseconds(500);
@@ -38,9 +39,9 @@ class InProcessCluster::Worker {
 public:
     struct Place {
         std::size_t mesh = 0;
-        std::size_t rank = 0;  // In its mesh.
+        std::size_t rank = 0;  // Its index in its mesh.
     };
-    using Places = std::deque<Place>;  // Of one mesh.
+    using Places = std::deque<Place>;  // The places of one mesh.
 
     Worker(InProcessCluster& cluster, std::size_t number, std::vector<Places> places)
         : cluster_(cluster), number_(number), waiting_(std::move(places)), rng_(number), thread_([this] { run(); }) {}
@@ -92,7 +93,7 @@ private:
         return true;
     }
 
-    // Absent: its seeds are not there yet.
+    // Returns nullopt if the node's seeds are not ready yet.
     std::optional<NodeOptions> options_for(const Place& place) {
         NodeOptions options;
         options.mesh = Cluster::mesh_name(place.mesh);
@@ -124,7 +125,7 @@ private:
         members_.push_back({place, std::move(*node)});
     }
 
-    // Counting is cheap. Only a directory that has too many members is searched for guests.
+    // Whether the node lists its whole mesh. Counting is cheap, so only an oversized directory is searched for guests.
     bool knows_all(const Member& member, std::set<base::EndpointId>& guests_seen) {
         const node::Node& core = member.core();
         const auto own_members = [&] {

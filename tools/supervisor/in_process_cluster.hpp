@@ -37,7 +37,7 @@ public:
     static constexpr std::size_t kReachableMeshes = 16;
     static constexpr std::size_t kJoiningMax = 256;
 
-    // Begins the boot. Data directories: <root>/<mesh>/gateway-1.
+    // Starts booting the nodes. Data directories are named like <root>/<mesh>/gateway-1.
     InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops);
     // Ends all nodes, and waits for their threads.
     ~InProcessCluster();
@@ -54,7 +54,7 @@ private:
     const std::filesystem::path root_;
     const std::chrono::seconds probe_interval_;
     mutable std::mutex mutex_;                       // Guards the four members below.
-    std::vector<std::vector<std::string>> tickets_;  // By mesh: of nodes that have joined.
+    std::vector<std::vector<std::string>> tickets_;  // Tickets of the nodes that have joined, by mesh.
     std::vector<std::string> gateways_;              // The first of each mesh.
     std::set<std::string> ids_;                      // Of all nodes.
     std::vector<InProcessStatus> statuses_;          // By worker.

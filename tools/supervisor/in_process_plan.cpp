@@ -10,12 +10,14 @@ namespace grapevine::apps {
 
 namespace {
 
-constexpr std::size_t kProbingNodesOfLoop = 500;  // Probing once a second, they take about a fifth of a core.
-constexpr std::size_t kRareProbesOfLoop = 350;    // More nodes do not fit into the caches, so that each costs more.
+constexpr std::size_t kProbingNodesOfLoop = 500;  // Nodes per loop that probe once a second; about a fifth of a core.
+// Beyond that, nodes per loop for each second of the probe interval. It is lower because cache misses make each node
+// cost more.
+constexpr std::size_t kRareProbesOfLoop = 350;
 constexpr std::size_t kProbeSecondsMax = 15;
 constexpr std::uint64_t kBytesOfNode = 550 * 1024;
 constexpr std::uint64_t kBytesOfEntry = 1500;      // Per directory entry, including its cached gossip.
-constexpr std::uint64_t kDescriptorsBeside = 200;  // Of loops, control sockets and the console. A node has one.
+constexpr std::uint64_t kDescriptorsBeside = 200;  // For loops, control sockets and the console. Each node adds one.
 
 // The number after the first `key` in the file, or at its start if `key` is empty.
 std::optional<std::uint64_t> number_after(const std::string& path, std::string_view key) {

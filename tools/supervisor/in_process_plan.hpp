@@ -14,7 +14,7 @@ namespace grapevine::apps {
 struct InProcessPlan {
     static constexpr std::size_t kNodesMax = 1'000'000;
     static constexpr std::size_t kMeshesMax = 256;
-    // Each node holds its mesh's directory, so a mesh's memory and time are quadratic in its size.
+    // Larger runs default to several meshes, because a mesh's memory and time are quadratic in its size.
     static constexpr std::size_t kOneMeshUpTo = 1000;
     static constexpr std::size_t kMeshSizeBeyond = 100;
 
@@ -27,7 +27,7 @@ struct InProcessPlan {
     // More than the usual second if probes would keep the loops busy. Slower failure detection is harmless, since the
     // nodes of one process die together.
     [[nodiscard]] std::chrono::seconds probe_interval(std::size_t loops) const;
-    // At the peak, which is at the end of the boot. An estimate from measurements (docs/benchmarks.md).
+    // Estimates the peak memory use, at the end of the boot, from measurements (docs/benchmarks.md).
     [[nodiscard]] std::uint64_t memory_bytes() const;
 };
 
@@ -35,10 +35,10 @@ struct MachineRoom {
     std::uint64_t descriptors = 0;
     std::optional<std::uint64_t> memory_bytes{};  // Absent: the kernel does not say.
 };
-// The limit of descriptors of this process; the memory that is available to it, within its control group.
+// Returns this process's descriptor limit, and the memory available to it within its cgroup.
 MachineRoom machine_room();
 
-// The error says how many nodes fit, and how to have more.
+// Fails if the plan does not fit. The error says how many nodes would fit, and how to raise that.
 base::Status check_room(const InProcessPlan& plan, const MachineRoom& room);
 
 }  // namespace grapevine::apps

@@ -17,11 +17,11 @@ namespace grapevine::apps {
 
 class RunDir {
 public:
-    // `given` empty: a fresh directory.
+    // If `given` is empty, creates a temporary directory.
     static base::Result<RunDir> open(const std::filesystem::path& given);
     RunDir(RunDir&& other) noexcept : lock_(std::move(other.lock_)), fresh_(std::exchange(other.fresh_, false)) {}
     RunDir& operator=(RunDir&&) = delete;
-    // Removes a fresh directory and all that is in it.
+    // Removes a temporary directory and its contents.
     ~RunDir();
 
     [[nodiscard]] const std::filesystem::path& path() const { return lock_->path(); }

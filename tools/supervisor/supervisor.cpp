@@ -84,7 +84,7 @@ Supervisor::Supervisor(io::Runtime& runtime, std::filesystem::path programs, Lis
       listener_(std::move(listener)),
       signals_(runtime, [this] { look_for_stopped(); }) {}
 
-// All are killed before the first is waited for.
+// Kills all children before waiting for any.
 Supervisor::~Supervisor() {
     for (auto& [id, entry] : entries_)
         if (entry->process) entry->process->signal(io::Signal::kill);
@@ -301,7 +301,7 @@ base::Status Supervisor::resume(ChildId id) {
     return {};
 }
 
-// Detects external stops and continues. Those by wedge() and resume() are already recorded.
+// Detects children that were stopped or continued from outside. wedge() and resume() record their own changes.
 void Supervisor::look_for_stopped() {
     std::vector<std::pair<ChildId, bool>> changed;
     for (const auto& [id, entry] : entries_) {

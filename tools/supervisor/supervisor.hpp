@@ -44,12 +44,12 @@ struct NodeSpec {
     std::filesystem::path data_dir;
     std::string authority{};                       // The public id of a closed mesh's authority.
     std::vector<std::filesystem::path> tickets{};  // The node's member ticket and its visitor tickets.
-    bool allow_faults = false;                     // As the setting of a node.
+    bool allow_faults = false;                     // Passed on as the node's setting.
     bool serves_relay = false;
-    std::string keep{};  // A pattern of events.
+    std::string keep{};  // The pattern of events that the node keeps.
 };
 
-// Tickets through which a node joins its mesh, and a gateway the fabric. Ports, and so tickets, change on restart.
+// The tickets through which a node joins its mesh, and a gateway joins the fabric. They change on restart, as ports do.
 struct Seeds {
     std::vector<std::string> mesh;
     std::vector<std::string> fabric;
@@ -71,10 +71,10 @@ struct Child {
     base::TimePoint started;  // When that process started.
     base::TimePoint ended;    // Valid once it has ended.
     std::uint32_t restarts = 0;
-    std::string name;  // These three from the ready line; kept after the end.
+    std::string name;  // This and the next two come from the ready line, and are kept after the end.
     std::string endpoint_id;
     std::string ticket;
-    int wait_status = 0;  // waitpid's, once ended.
+    int wait_status = 0;  // From waitpid(), once it has ended.
     std::string trouble;  // Why it ended without a process; replaces wait_status.
 
     [[nodiscard]] bool alive() const { return state != ChildState::ended; }
@@ -137,10 +137,10 @@ public:
     // Return the errors of wedge() and resume() without acting.
     [[nodiscard]] static base::Status can_wedge(const Child& child);
     [[nodiscard]] static base::Status can_resume(const Child& child);
-    // Stops all; `done` follows when the last has been waited for.
+    // Stops all children, and calls `done` once the last has been reaped.
     void stop_all(std::function<void()> done);
 
-    // What children write to their logs, as it comes.
+    // `listener` gets the children's log output as it arrives.
     void on_log(LogListener listener) { log_listener_ = std::move(listener); }
 
     [[nodiscard]] const Child* find(ChildId id) const;

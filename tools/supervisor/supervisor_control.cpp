@@ -68,7 +68,7 @@ void SupervisorControl::enter_registry() {
     if (!added) runtime_.log().write(io::LogLevel::warn, "supervisor.registry", "%s", added.error().message.c_str());
 }
 
-// The directory may have been removed with all temporary files of the user.
+// Registers again if necessary, because the registry may have been removed along with the user's temporary files.
 void SupervisorControl::stay_in_registry() {
     const auto registry = host::SupervisorRegistry::open();
     if (registry && registry_) static_cast<void>(registry->keep(record_));
@@ -202,7 +202,7 @@ base::Status SupervisorControl::carry_out(host::ClientId client, const ActionReq
     if (wanted.lasts == Lasts::while_connected) server_->begin_lease(client);
     for (const Child* child : *children) {
         const ChildId id = child->id;
-        // A waiting child is already in the target incarnation.
+        // A restart leads to the next incarnation, unless the child is already waiting for it.
         const bool is_next_incarnation = wanted.action == Action::restart && child->state != ChildState::waiting;
         job.nodes.push_back({id, child->restarts + (is_next_incarnation ? 1U : 0U)});
         if (wanted.lasts == Lasts::while_connected) leases_.add(client, *child, wanted.action);

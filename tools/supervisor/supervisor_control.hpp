@@ -30,7 +30,7 @@ namespace grapevine::apps {
 
 class SupervisorControl : public host::LineHandler {
 public:
-    // `runtime` and `cluster` outlive this; its root is the run directory. Error: the socket cannot be made.
+    // `runtime` and `cluster` must outlive this. The cluster's root is the run directory. Fails if it cannot listen.
     static base::Result<std::unique_ptr<SupervisorControl>> start(io::Runtime& runtime, Cluster& cluster);
     ~SupervisorControl() override;
 

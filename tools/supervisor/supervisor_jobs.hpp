@@ -43,7 +43,7 @@ public:
     SupervisorJobs(const SupervisorJobs&) = delete;
     SupervisorJobs& operator=(const SupervisorJobs&) = delete;
 
-    // Answers at once if all is settled already.
+    // Answers at once if the job is already complete.
     void add(host::ClientId client, Job job);
     void forget(host::ClientId client) { jobs_.erase(client); }
     // Call when a child's state changes.

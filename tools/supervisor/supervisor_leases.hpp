@@ -19,7 +19,7 @@ public:
     // `nodes` outlives this.
     explicit SupervisorLeases(Supervisor& nodes) : nodes_(nodes) {}
 
-    // The child has just been killed or wedged (`action`) for the client.
+    // Records that the child has just been killed or wedged (`action`) on behalf of the client.
     void add(host::ClientId client, const Child& child, Action action);
     // Releases the client's leases. Returns the nodes that come back, with the incarnations to wait for.
     std::vector<JobNode> end(host::ClientId client);

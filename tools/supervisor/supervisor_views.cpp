@@ -14,7 +14,7 @@ namespace {
 using boost::json::array;
 using boost::json::object;
 
-constexpr std::size_t kLastWords = 10;  // Lines.
+constexpr std::size_t kLastWords = 10;  // Log lines shown.
 
 boost::json::value wish_value(Intent intent) {
     return intent == Intent::none ? boost::json::value(nullptr) : boost::json::value(name(intent));

@@ -41,7 +41,7 @@ std::string why_never(const Child& child) {
     return last == words.rend() ? "" : ": " + base::printable(*last, 400);
 }
 
-// Runs a cluster for the time asked, showing it, and ends with all its processes.
+// Runs and displays a cluster for the requested time, then ends all its processes.
 class Up {
 public:
     Up(io::Runtime& runtime, const UpOptions& options)
@@ -169,7 +169,7 @@ private:
         stop(cli::exit_code(cli::Exit::failed));
     }
 
-    // Rates count from the first convergence on, so that booting is no part of an idle node's cost.
+    // Rates are measured from the first convergence, so that booting does not count towards an idle node's cost.
     void on_converged() {
         if (!std::exchange(ever_converged_, true)) cluster_.mark();
         start_load();
@@ -201,7 +201,7 @@ private:
         if (states_->broken()) stop(cli::exit_code(cli::Exit::failed));
     }
 
-    // While booting a line on a live terminal; afterwards the table, each time with the rates of the last second.
+    // On a live terminal, draws a progress line while booting, and afterwards the table with the last second's rates.
     void tick() {
         const Terminal terminal = inspect_terminal(io::kStdout);
         if (stopping_ || !terminal.live) return;
@@ -259,7 +259,7 @@ private:
     bool stopping_ = false;
     bool boot_failed_ = false;
     int exit_code_ = 0;
-    std::optional<Output> states_;  // With --json; where --for is given, for its end.
+    std::optional<Output> states_;  // The --json output. With --for, it is opened only at the end.
     bool outdated_ = false;
     std::optional<ConsoleChild> console_;
     std::optional<LoadFollower> load_;

@@ -85,7 +85,7 @@ private:
         runtime_.at(runtime_.now() + (is_whole() ? kLookWhileWhole : kLookWhileBroken), {}, [this] { look(); });
     }
 
-    // Returns true once, a while after each convergence. The convergence's own line shows the cost of booting.
+    // Returns true once, a while after each convergence, when the rates no longer include the cost of booting.
     bool has_settled() {
         if (runtime_.now() < settled_at_) return false;
         settled_at_ = base::TimePoint::max();

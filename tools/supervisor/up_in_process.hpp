@@ -6,7 +6,7 @@
 
 namespace grapevine::apps {
 
-// `options.in_process`, and the programs and root of the cluster, are set. Returns the exit code.
+// Requires `options.in_process`, and the cluster's `programs` and `root`, to be set. Returns the exit code.
 int run_in_process(const UpOptions& options);
 
 }  // namespace grapevine::apps

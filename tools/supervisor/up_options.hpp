@@ -19,20 +19,20 @@ namespace grapevine::apps {
 
 struct UpOptions {
     ClusterSpec cluster;
-    std::optional<InProcessPlan> in_process;  // Then only the programs and the root of `cluster` count.
+    std::optional<InProcessPlan> in_process;  // If set, only `programs` and `root` of `cluster` are used.
     std::filesystem::path data_dir;
     std::optional<base::Duration> duration;
     bool json = false;
     bool console = true;
     bool collect = true;                             // The nodes' telemetry goes to the console.
-    std::optional<base::SocketAddr> console_listen;  // Empty: ConsoleChild's choice.
-    std::vector<std::string> console_more;           // Words for the console's command line: its alert hooks.
+    std::optional<base::SocketAddr> console_listen;  // If absent, ConsoleChild chooses.
+    std::vector<std::string> console_more;           // Extra arguments for the console: its alert hooks.
     std::uint64_t events = 0;                        // Events per second; 0: none.
     std::uint64_t produce = 0;                       // Messages a second; 0: none.
 };
 
 std::vector<cli::Flag> up_flags();
-// Errors: invalid. Programs and root of the cluster are left to the caller.
+// Errors: invalid. The caller must set the cluster's `programs` and `root`.
 base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed);
 
 }  // namespace grapevine::apps

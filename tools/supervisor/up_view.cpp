@@ -218,7 +218,8 @@ std::vector<std::string> cluster_lines(const Terminal& terminal, const Cluster& 
     const std::size_t beside = kLinesBesideRows + summaries.size() + (console.url.empty() ? 0 : 1) + (load ? 1 : 0) +
                                (events != nullptr ? 1 : 0);
     const std::size_t fits = terminal.rows > beside ? terminal.rows - beside : 1;
-    const std::size_t room = rows.size() == fits + 1 ? rows.size() : fits;  // A note would take the place of the row.
+    // Show a single extra row rather than a note that it was omitted.
+    const std::size_t room = rows.size() == fits + 1 ? rows.size() : fits;
     std::vector<bool> well;
     for (const ClusterRow& row : rows)
         well.push_back(is_well(row, summaries.at(row.mesh).running));

@@ -30,7 +30,7 @@ struct LoadShown {
     std::string name;
     std::uint64_t rate = 0;
     LoadView view;
-    std::string trouble;  // Why it does not run.
+    std::string trouble;  // Why the load is not running.
 };
 
 std::string progress_line(const Cluster& cluster, base::Duration elapsed);
@@ -44,8 +44,8 @@ std::vector<std::string> cluster_lines(const Terminal& terminal, const Cluster& 
                                        const std::vector<ClusterRow>& rows, const ConsoleView& console,
                                        const std::optional<LoadShown>& load = {}, const EventsShown* events = nullptr);
 
-// {"converged":..,"converged_ms":..,"collector":..,"console":..,"nodes":[...]}, one line. converged_ms is null while
-// not converged, collector the console's URL or null, console its link or null, load an object or null.
+// Returns one line: {"converged":..,"converged_ms":..,"collector":..,"console":..,"nodes":[...]}. converged_ms is null
+// until convergence. collector (the console's URL), console (its link) and load (an object) may be null too.
 std::string cluster_json(const Cluster& cluster, const std::vector<ClusterRow>& rows, const ConsoleView& console,
                          const std::optional<LoadShown>& load = {}, const EventsShown* events = nullptr);
 

@@ -28,7 +28,7 @@ std::string verdict_words(const TopPicture& picture) {
     return "";
 }
 
-// "!! critical", so that one severity differs from another without its colour.
+// Adds a marker, as in "!! critical", so that severities can be told apart without colour.
 std::string marked(console::Severity severity) {
     switch (severity) {
         case console::Severity::critical: return "!! critical";
@@ -54,7 +54,7 @@ void append_some(std::vector<TopLine>& out, std::vector<TopLine> lines, std::siz
         out.push_back(line_of_parts({{"   ... and " + std::to_string(hidden) + " more" + hint, Look::dim}}, columns));
 }
 
-// Above the table: which nodes, and in which order.
+// The line above the table. It says which nodes are shown, and in which order.
 TopLine nodes_line(const TopModel& model, std::size_t columns) {
     if (model.typed()) {
         return line_of_parts(

@@ -45,7 +45,7 @@ std::size_t sequence_length(std::string_view text) {
     for (std::size_t i = 1; i < text.size(); ++i) {
         const auto byte = static_cast<unsigned char>(text[i]);
         if (byte >= 0x40 && byte <= 0x7E) return i + 1;
-        if (byte < 0x20 || byte > 0x7E) return i;  // No sequence after all.
+        if (byte < 0x20 || byte > 0x7E) return i;  // Not an escape sequence after all.
     }
     return 0;
 }

@@ -33,7 +33,7 @@ struct TopPart {
     std::size_t drop = 0;
     enum class Room : std::uint8_t { fixed, flexible } room = Room::fixed;
 };
-// Two spaces apart, at most `columns` wide.
+// Joins the parts, two spaces apart, into a line of at most `columns`.
 TopLine line_of_parts(std::vector<TopPart> parts, std::size_t columns);
 // A full-width line in a single style.
 TopLine bar_of_parts(std::vector<TopPart> parts, std::size_t columns, Look look);
@@ -45,7 +45,7 @@ Look look_of(Trouble trouble);
 Look look_of(Overall overall);
 Look look_of(console::Severity severity);
 
-// "23:14:55"; of another day "11-28 23:14".
+// "23:14:55" for today, and "11-28 23:14" for another day.
 std::string clock_of(std::uint64_t unix_ms, const console::Moment& at);
 // "3 s", "2 min", "5 h", "4 d".
 std::string span_of(std::uint64_t milliseconds);
@@ -55,7 +55,7 @@ std::string since_of(std::uint64_t unix_ms, const console::Moment& at);
 std::string lasting_of(std::uint64_t unix_ms, const console::Moment& at);
 // The age of a node's digest; 0 if it has none.
 std::uint64_t age_ms(const console::Digest& digest, const console::Moment& at);
-// "120/500m", "!612/500m" where the budget is exceeded, "120m" without one.
+// "120/500m", or "!612/500m" if the budget is exceeded, or "120m" if there is no budget.
 std::string cpu_of(const console::Load& load);
 std::string memory_of(const console::Load& load);
 // "-" where it is not known.

@@ -12,7 +12,7 @@ using Kind = TopKey::Kind;
 
 constexpr std::size_t kSorts = 12;
 
-// Negative: a comes first.
+// A negative result means that `a` comes first.
 std::partial_ordering compare(TopSort sort, const TopNode& a, const TopNode& b) {
     const console::Digest& x = a.row.digest;
     const console::Digest& y = b.row.digest;
@@ -217,7 +217,7 @@ void TopModel::type(const TopKey& key) {
                 typed_.reset();
                 break;
             }
-            do {  // A character is several bytes.
+            do {  // Remove all bytes of the last UTF-8 character.
                 const bool inside = (static_cast<unsigned char>(typed_->back()) & 0xC0U) == 0x80U;
                 typed_->pop_back();
                 if (!inside) break;
@@ -245,7 +245,7 @@ void TopModel::set_filter(const std::string& text) {
     }
 }
 
-// All meshes, then each alone, by name.
+// Cycles the view: all meshes, then each single mesh in name order.
 void TopModel::next_mesh() {
     const auto& meshes = picture_.meshes();
     const auto next = only_mesh_.empty() ? meshes.begin() : meshes.upper_bound(only_mesh_);

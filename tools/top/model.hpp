@@ -65,7 +65,7 @@ public:
     [[nodiscard]] bool is_reversed() const { return reversed_; }
     [[nodiscard]] const std::string& only_mesh() const { return only_mesh_; }
     [[nodiscard]] const TopFilter& filter() const { return filter_; }
-    // What is being typed as a filter, and what is wrong with it.
+    // The filter text being typed, and its error, if any.
     [[nodiscard]] const std::optional<std::string>& typed() const { return typed_; }
     [[nodiscard]] const std::string& trouble_of_filter() const { return filter_trouble_; }
     [[nodiscard]] const std::optional<console::Moment>& paused() const { return paused_; }

@@ -67,7 +67,7 @@ std::string messages_words(const TopNode& node) {
            std::to_string(digest.messages_sent) + " (" + rate_of(node.sent_per_s) + "/s)";
 }
 
-// Both ends' reports, seen from `own`.
+// Describes a link from the viewpoint of `own`, using both ends' reports.
 std::string link_words(const base::EndpointId& own, const TopPicture::Link& link, const std::string& other) {
     const bool is_a = link.id.a == own;
     const auto side = [&](console::Ends ends) {

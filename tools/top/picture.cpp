@@ -7,7 +7,8 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr base::Duration kRateKnownFor = std::chrono::seconds(30);  // An unobserved node reports only changes.
+// A rate expires after this, because an unobserved node reports only changes.
+constexpr base::Duration kRateKnownFor = std::chrono::seconds(30);
 
 using console::AlertRow;
 using console::NodeRow;

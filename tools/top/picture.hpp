@@ -28,7 +28,7 @@ struct TopNode {
     base::EndpointId id;
     console::NodeRow row;
     Trouble trouble = Trouble::unknown;
-    std::optional<double> sent_per_s, received_per_s;  // Of its last two digests; nothing before the second.
+    std::optional<double> sent_per_s, received_per_s;  // From its last two digests; absent until there are two.
 };
 
 struct TopAlert {
@@ -60,7 +60,7 @@ public:
     [[nodiscard]] const std::deque<console::TimelineEvent>& events() const { return events_; }
     // Returns the overlay links that end at `id`.
     [[nodiscard]] std::vector<Link> links_of(const base::EndpointId& id) const;
-    // The name of the node with this id in hexadecimal, else the beginning of the id.
+    // Returns the node's name, or the first hex digits of its id if the name is unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;
     [[nodiscard]] const console::Assessment& verdict() const { return verdict_; }
 

@@ -115,7 +115,7 @@ void TopScreen::show(const std::vector<TopLine>& lines) {
     for (std::size_t i = 0; i < lines.size(); ++i) {
         std::string text = line_text(lines[i]);
         if (text == shown_[i]) continue;
-        const bool full = width_of(lines[i]) >= now.columns;  // Erasing would take its last character.
+        const bool full = width_of(lines[i]) >= now.columns;  // Erase-to-end-of-line would delete its last character.
         out += "\x1b[" + std::to_string(i + 1) + ";1H" + text + (full ? "" : "\x1b[K");
         shown_[i] = std::move(text);
     }

@@ -31,7 +31,7 @@ public:
         std::function<void()> gone;   // The terminal was hung up.
     };
 
-    // Errors: stdin and stdout are no terminal, or one that cannot be drawn on.
+    // Fails unless stdin and stdout are a terminal that can be drawn on.
     static base::Result<std::unique_ptr<TopScreen>> open(io::Runtime& runtime, Handlers handlers);
     ~TopScreen();
     TopScreen(const TopScreen&) = delete;
@@ -39,9 +39,9 @@ public:
 
     [[nodiscard]] TopSize size() const;
     void show(const std::vector<TopLine>& lines);
-    // The next frame is written whole.
+    // Forces the next frame to be redrawn completely.
     void forget();
-    // Gives the terminal back, stops the process until somebody continues it, and takes the terminal again.
+    // Restores the terminal and stops the process. Sets the terminal up again when the process is continued.
     void suspend();
     // Sets the terminal up again after an external stop.
     void resume();

@@ -13,8 +13,8 @@ namespace {
 constexpr std::size_t kMark = 2;           // The width of the selection marker.
 constexpr std::size_t kNameMin = 12;       // The minimum width of the name column.
 constexpr std::size_t kNameWanted = 24;    // Optional columns are dropped to give names up to this width.
-constexpr std::size_t kWordMax = 16;       // Of names of meshes and types.
-constexpr std::size_t kWideColumns = 130;  // Two spaces between columns from here on.
+constexpr std::size_t kWordMax = 16;       // Width limit of the mesh and type columns.
+constexpr std::size_t kWideColumns = 130;  // From this width on, columns are two spaces apart.
 
 enum class Cells : std::uint8_t { name, mesh, type, state, process, cpu, memory, peers, received, sent, age };
 
@@ -23,7 +23,7 @@ struct TableColumn {
     const char* title;
     Align align;
     std::size_t width;
-    std::size_t drop;  // The highest goes first; 0 never.
+    std::size_t drop;  // The highest is hidden first; 0 is never hidden.
 };
 
 constexpr std::array kColumns{

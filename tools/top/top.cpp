@@ -27,7 +27,7 @@ namespace grapevine::apps {
 namespace {
 
 constexpr base::Duration kDrawEvery = std::chrono::milliseconds(200);   // Minimum redraw interval on changes.
-constexpr base::Duration kAnswerEvery = std::chrono::milliseconds(40);  // The same after a key press.
+constexpr base::Duration kAnswerEvery = std::chrono::milliseconds(40);  // Minimum redraw interval after a key press.
 constexpr base::Duration kClock = std::chrono::seconds(1);
 constexpr base::Duration kOnceWithin = std::chrono::seconds(3);
 constexpr std::size_t kReportColumnsMin = 40;
@@ -91,7 +91,7 @@ private:
         return {};
     }
 
-    // The words of --filter, as if they were typed.
+    // Applies --filter as if it had been typed.
     void filter() {
         if (typed_.empty()) return;
         model_.on_key({TopKey::Kind::text, "/"}, moment());
@@ -126,7 +126,7 @@ private:
 
     [[nodiscard]] bool is_heard(const base::EndpointId& id) const {
         const console::NodeRow* row = world_.nodes().find(id);
-        return row != nullptr && (row->process == console::ProcessState::wedged ||  // The supervisor tells of it.
+        return row != nullptr && (row->process == console::ProcessState::wedged ||  // The supervisor reports this.
                                   (row->state != console::NodeState::unknown && row->digest.sequence != 0));
     }
 
@@ -186,7 +186,7 @@ private:
         draw_within(kAnswerEvery);
     }
 
-    // At once, unless it was drawn less than `every` ago.
+    // Schedules a redraw as soon as possible, but no sooner than `every` after the last one.
     void draw_within(base::Duration every) {
         const base::TimePoint due = std::max(runtime_.now(), drawn_ + every);
         if (draw_.is_pending() && draw_due_ <= due) return;

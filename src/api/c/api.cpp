@@ -83,7 +83,7 @@ Answer answer_of(std::uint32_t code, std::string_view data) {
             {text.begin(), text.end()}};
 }
 
-// False: there is no such message.
+// Answers a received message. Returns false if there is no such message.
 bool answer(Mailbox& mailbox, Handle message, Answer given) {
     Answerer answerer = mailbox.take_answerer(message);
     if (!answerer) return false;

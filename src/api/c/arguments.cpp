@@ -11,7 +11,7 @@ namespace grapevine::capi {
 
 namespace {
 
-constexpr std::size_t kOptionsBytesMax = 4096;  // A larger size was probably left uninitialised.
+constexpr std::size_t kOptionsBytesMax = 4096;  // A larger struct size was probably left uninitialised.
 
 // The caller's structure may be of an older or a newer release, as with Linux's copy_struct_from_user().
 template <typename Options>

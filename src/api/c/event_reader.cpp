@@ -10,7 +10,8 @@ namespace grapevine::capi {
 
 namespace {
 
-constexpr std::size_t kReadItemsMax = 500;  // With their DONE they fit into one batch.
+// Items per read. Together with the read's DONE item they fit into one batch.
+constexpr std::size_t kReadItemsMax = 500;
 constexpr std::size_t kReadBytesMax = 256U << 10U;
 
 Item item_of(const HolderNote& note) {

@@ -18,7 +18,8 @@ struct Untaken {
     wire::LogId log;
     std::optional<wire::Position> first;
 };
-// Returns `after` minus the `untaken` events and any later ones read since the cursor `before`.
+// Returns the cursor `after`, moved back so that the `untaken` events will be read again, along with the later events
+// of their logs that were read since the cursor `before`.
 [[nodiscard]] wire::Cursor rewind(wire::Cursor after, const wire::Cursor& before, const std::vector<Untaken>& untaken);
 
 struct ReadOptions : SubscribeOptions {
@@ -36,8 +37,8 @@ public:
     [[nodiscard]] std::vector<Item> waiting_for() const;
 
 private:
-    // Successive items of the last read. They are ascending events of one log, a gap, or neither if `publisher` is
-    // empty.
+    // Consecutive items of the last read: either ascending events of one log, or a gap. If `publisher` is empty, the
+    // items are neither events nor a gap.
     struct Run {
         std::string publisher, tenant;
         std::vector<Position> positions;
@@ -46,7 +47,7 @@ private:
 
     void complete_read();
     static void note(std::vector<Run>& runs, const Item& item);
-    // Returns false if the event needs a separate item.
+    // Appends the event to `item`. Returns false if the event needs a separate item.
     [[nodiscard]] static bool pack_into(Item& item, const Event& event);
 
     Reporter& reporter_;

@@ -56,7 +56,7 @@ T value_of(Outcome<T>&& outcome) {
     return holds ? static_cast<std::uint32_t>(flag) : 0U;
 }
 
-// Each has its own limit in the queue (mailbox.cpp), so that none can crowd out another.
+// A class of queued items. Each lane has its own limit (mailbox.cpp), so that none can crowd out another.
 enum class Lane : std::uint8_t { none, messages, events, reads, writes, accepted, changes, log, count_ };
 
 // What an item counts against its lane's limit until it is received.
@@ -78,7 +78,7 @@ struct Item {
     std::int64_t time_ms = 0;
     Headers fields{};
     Charge charge{};
-    Answerer answerer{};  // Of a message.
+    Answerer answerer{};  // Set if the item is an incoming message.
 };
 
 // Free the results with release(). Packing an error succeeds even when out of memory; the others throw bad_alloc.

@@ -19,7 +19,7 @@ struct LaneLimit {
 constexpr std::array<LaneLimit, static_cast<std::size_t>(Lane::count_)> kLaneLimits{
     {{SIZE_MAX}, {4096, 32U << 20U}, {65536, 64U << 20U}, {65536}, {65536}, {16384}, {4096}, {4096}}};
 
-// These apply separately to messages and to all other items. A larger batch would save little.
+// Limits of one batch, applied separately to messages and to all other items. A larger batch would save little.
 constexpr std::size_t kBatchItemsMax = 512;
 constexpr std::size_t kBatchBytesMax = 512U << 10U;
 

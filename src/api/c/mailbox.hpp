@@ -45,22 +45,23 @@ public:
 
     [[nodiscard]] int descriptor() const { return ready_.fd(); }
 
-    // Throws CLOSED, INVALID (another kind of handle), BUSY (a second read or write) or AGAIN, and then does nothing.
+    // Queues a command. Throws CLOSED, INVALID (wrong kind of handle), BUSY (a second read or write) or AGAIN; in that
+    // case nothing is queued.
     void submit(Command command, const Charge& charge = {}, const HandleUse& use = {});
-    // No command is accepted after this one.
+    // Queues a final command. No command is accepted after it.
     void submit_last(Command command);
     // Closes a message and returns its answerer, which is empty if the message was not open.
     [[nodiscard]] Answerer take_answerer(Handle message);
     [[nodiscard]] std::vector<Item> receive();
 
-    // For the node's thread.
+    // Removes and returns the queued commands. Only the node's thread calls this.
     [[nodiscard]] std::vector<Command> take_commands();
     [[nodiscard]] Handle open(HandleKind kind);
     [[nodiscard]] bool has_room(Lane lane);
     void put(std::vector<Item>& items);
-    // `end` has GRAPEVINE_OK if all events were handed over.
+    // Records that the node has stopped. `end` has the code GRAPEVINE_OK if all events were handed over.
     void note_stopped(Failure end = {GRAPEVINE_OK, ""});
-    // Callable from any thread.
+    // Returns the value that was passed to note_stopped(). Callable from any thread.
     [[nodiscard]] Failure end();
 
 private:
@@ -69,7 +70,7 @@ private:
         bool is_read = false, is_written = false;
     };
     struct Message {
-        Item item;  // Only its answerer is left once it is received.
+        Item item;  // Once the application has received the item, only its answerer is kept.
         Clock::time_point deadline;
     };
     struct Load {
@@ -92,7 +93,7 @@ private:
     std::deque<Item> items_;
     std::array<Load, static_cast<std::size_t>(Lane::count_)> loads_{};
     std::unordered_map<Handle, OpenHandle> handles_;
-    std::set<Handle> lost_;               // Watches whose LOST is in the queue; 0 stands for the log.
+    std::set<Handle> lost_;               // Watches that have a LOST item in the queue; 0 stands for the log.
     std::map<Handle, Message> messages_;  // In the order of their arrival.
     Handle last_received_ = 0;            // The last message that the application received.
     Clock::time_point next_expiry_ = Clock::time_point::max();

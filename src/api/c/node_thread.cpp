@@ -19,7 +19,8 @@ namespace {
 // The only global of this interface. It is needed to tell open handles from closed ones.
 class NodeTable {
 public:
-    using Nodes = std::map<grapevine_node, std::shared_ptr<NodeThread>>;  // Owned as find_node() says.
+    // Owned by the table and by calls in progress.
+    using Nodes = std::map<grapevine_node, std::shared_ptr<NodeThread>>;
 
     // Never destroyed: other threads may still call while the process exits.
     static NodeTable& get() {
@@ -125,7 +126,7 @@ grapevine_node start_node(const NodeSettings& settings) {
     return table.nodes.emplace(fresh_handle(), node).first->first;
 }
 
-std::shared_ptr<NodeThread> find_node(grapevine_node node) {  // Owned as the header says.
+std::shared_ptr<NodeThread> find_node(grapevine_node node) {  // Owned by the table and by the caller.
     NodeTable& table = NodeTable::get();
     const std::lock_guard lock(table.mutex);
     const auto found = table.nodes.find(node);

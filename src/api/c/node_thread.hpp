@@ -45,7 +45,7 @@ public:
         return value_of(outcome.get());
     }
 
-    // Only one thread may call these two. stop() waits until the node has left.
+    // Only one thread may call begin_to_stop() and stop(). stop() waits until the node has left its mesh.
     void begin_to_stop();
     void stop();
 
@@ -55,12 +55,12 @@ private:
 
     Loop loop_;
     Mailbox mailbox_;
-    Worker* worker_ = nullptr;  // For the node's thread.
+    Worker* worker_ = nullptr;  // Used only on the node's thread.
     std::thread thread_;
 };
 
-// The nodes of the process, by their handles. find_node() and stop_node() throw CLOSED; stop_node() also throws
-// the failure of the hand-over, after it has done its work.
+// These manage the table of this process's nodes. find_node() and stop_node() throw CLOSED for an unknown handle. If
+// the hand-over of events failed, stop_node() stops the node and then throws that failure.
 [[nodiscard]] grapevine_node start_node(const NodeSettings& settings);
 // Owned by the node table and by each call in progress, since another thread may call stop_node() meanwhile.
 [[nodiscard]] std::shared_ptr<NodeThread> find_node(grapevine_node node);

@@ -24,7 +24,8 @@ private:
     std::vector<Item> gathered_;
 };
 
-// Reports exactly one DONE. If it is destroyed unfinished, as when the node stops, the code is GRAPEVINE_CLOSED.
+// An asynchronous call, which reports exactly one DONE item. If it is destroyed unfinished, as when the node stops, the
+// item's code is GRAPEVINE_CLOSED.
 class Operation {
 public:
     Operation(Reporter& reporter, std::uint64_t tag, const Charge& charge)

@@ -74,7 +74,7 @@ NodeSettings read_settings(const char* const* settings) {
         in_terms_of_keys(cli::Settings::load(flags, log_variable, {}, cli::Settings::Home::none));
     read.options = in_terms_of_keys(loaded.node_options());
     read.options.token = in_terms_of_keys(loaded.token());
-    // The table's default is meant for logs on disk.
+    // The default in the settings table is meant for logs on disk.
     if (!flags.has("--retention-size")) read.options.events.retention_bytes = 0;
     read.configure = [loaded](io::Log& log) { configure_log(log, loaded); };
     return read;

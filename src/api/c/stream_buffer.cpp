@@ -90,7 +90,7 @@ void StreamBuffer::finish() {
     if (!std::exchange(is_finishing_, true) && !write_) static_cast<void>(stream_.finish());
 }
 
-void StreamBuffer::close(std::shared_ptr<void> keep) {  // Owned as the header says.
+void StreamBuffer::close(std::shared_ptr<void> keep) {  // `keep` is owned by the caller and by this stream.
     is_closed_ = true;
     read_.reset();
     if (end_) return;

@@ -14,7 +14,7 @@ namespace grapevine::capi {
 
 class StreamBuffer {
 public:
-    // Owned by its handle and by its listener, of which either may go first.
+    // Owned by the stream's handle and by its listener. Either may be destroyed first.
     using Ptr = std::shared_ptr<StreamBuffer>;
 
     // `opened` is called when the stream is open, if ever.
@@ -25,7 +25,7 @@ public:
     void read(OperationPtr operation);
     void write(OperationPtr operation, std::string data);
     void finish();
-    // The stream is one of the owners of `keep` until it has ended.
+    // Finishes the stream. The stream shares ownership of `keep` with the caller until it has ended.
     void close(std::shared_ptr<void> keep);
     void reset(std::uint32_t code);
 
@@ -43,7 +43,7 @@ private:
     std::size_t written_ = 0;  // Bytes of unwritten_ already written.
     bool peer_has_finished_ = false, is_finishing_ = false, is_closed_ = false;
     std::optional<Failure> end_;
-    std::shared_ptr<void> keep_;  // Owned as close() says.
+    std::shared_ptr<void> keep_;  // Owned here and by the caller of close().
 };
 
 }  // namespace grapevine::capi

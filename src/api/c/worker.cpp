@@ -9,7 +9,7 @@ namespace grapevine::capi {
 
 namespace {
 
-constexpr std::chrono::seconds kLingerMax{2};  // A guess: as long as the goodbye may take.
+constexpr std::chrono::seconds kLingerMax{2};  // Longest wait for unfinished work before leaving. A guess.
 
 Item item_of(const telemetry::LogRecord& record) {
     Item item{.kind = GRAPEVINE_LOG,

@@ -25,7 +25,7 @@ struct Publication {
     PublishOptions options;
     std::vector<std::uint32_t> sizes{};  // Payload sizes, if there are several events.
     std::size_t accepted = 0, accepted_bytes = 0;
-    std::shared_ptr<void> keep{};  // Owned as Worker::linger_ says.
+    std::shared_ptr<void> keep{};  // Owned with Worker::linger_; delays leaving until this is done.
     struct Progress {
         std::size_t awaited = 1;  // Pending callbacks. The last event's is counted from the start.
         Position last{};
@@ -45,7 +45,7 @@ public:
     void leave();
     // Leaves, and then stops the loop.
     void quit();
-    // Destroys the node, after its goodbye or in place of it.
+    // Destroys the node, whether or not it has said goodbye to its peers.
     void abandon(const Status& handed_over = {});
     void close(Handle handle);
 
@@ -75,7 +75,7 @@ private:
     };
 
     void say_goodbye();
-    // False: the log is busy, and the rest of the events has to wait.
+    // Returns false if the log is busy. The remaining events then have to wait.
     [[nodiscard]] bool try_publish(Publication& events);
     [[nodiscard]] std::function<void(const Status&)> on_stored(const Publication& events);
     void publish_waiting();
@@ -88,16 +88,16 @@ private:
     Loop& loop_;
     Reporter reporter_;
     bool is_leaving_ = false, has_said_goodbye_ = false, is_quitting_ = false;
-    // Owned here until the node begins to leave, and by everything it then waits for. Leaving resumes when the last
-    // owner releases it.
+    // Delays leaving until unfinished work is done. Owned here until the node begins to leave, and by each piece of
+    // work that it waits for. Leaving resumes when the last owner releases it.
     std::shared_ptr<void> linger_;
     std::weak_ptr<void> lingering_;
     std::map<Handle, StreamBuffer::Ptr> streams_;
     std::map<Handle, std::unique_ptr<EventReader>> readers_;
-    std::map<Handle, std::function<void()>> closers_;  // Of all other handles.
+    std::map<Handle, std::function<void()>> closers_;  // For each remaining handle, the function that closes it.
     std::map<Handle, Watch> watches_;
     std::set<std::string> served_, listened_;
-    std::multimap<std::uint64_t, MessageId> sent_;  // By tag, until they end.
+    std::multimap<std::uint64_t, MessageId> sent_;  // Messages that have no outcome yet, by tag.
     // Publications waiting for a busy log, queued per tenant so that other tenants are not blocked.
     std::map<std::string, std::deque<Publication>, std::less<>> unpublished_;
     struct {

@@ -32,7 +32,8 @@ struct SeedText {
 base::Result<SeedText> parse_seed(std::string_view text);
 // "<host>:<port>", where the host is a name or an IPv4 address.
 base::Result<io::HostPort> parse_host_port(std::string_view text);
-// NodeOptions::advertise: port 0 stands for the bound port. Errors: no address, or one at which nobody can be reached.
+// Parses an entry of NodeOptions::advertise. In the result, port 0 stands for the bound port. Fails if the text is not
+// an address, or is one at which no node can be reached.
 base::Result<base::SocketAddr> parse_advertised(std::string_view text);
 // Applies the relay options of a node or endpoint. Errors name the URL or the file.
 base::Status set_relays(host::HostConfig& config, const std::vector<std::string>& urls, const std::string& ca_file);

@@ -63,7 +63,7 @@ public:
         return std::move(done);
     }
 
-    // The value that connections refer to; set once, right after construction.
+    // Sets the Endpoint that connections refer to. Called once, right after construction.
     void set_self(Endpoint* self) { self_ = self; }
     void set_tap(std::unique_ptr<EventTap> tap) { tap_ = std::move(tap); }
     EventTap* tap() { return tap_.get(); }

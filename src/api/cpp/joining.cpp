@@ -169,7 +169,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     if (!options) return join_fails(options.error());
     std::optional<DataDirDraft> draft(path);
     const auto data_dir = host::DataDir::open(path);
-    // Another process uses the directory.
+    // Another process uses the directory, so do not roll it back.
     if (!data_dir && data_dir.error().code == base::ErrorCode::busy) draft->keep();
     const auto key = data_dir ? data_dir->load_or_mint_key() : tl::unexpected(data_dir.error());
     if (!key) return join_fails(key.error());
@@ -179,7 +179,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
                       std::move(*options), *key};
     const auto ticket = Applicant().run(*options, token, *key);
     if (ticket || ticket.error().fault == JoinFault::no_answer) draft->keep();
-    draft.reset();  // While the directory is locked.
+    draft.reset();  // Roll back while the directory is still locked.
     if (!ticket) return tl::unexpected(ticket.error());
     if (const auto written = host::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
         return join_fails(written.error());

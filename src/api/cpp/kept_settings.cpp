@@ -39,7 +39,8 @@ std::filesystem::path default_node_dir(const Environment& environment) {
 base::Status Settings::add_kept(const std::filesystem::path& data_dir) {
     const std::filesystem::path path = data_dir / kKeptSettingsFile;
     if (std::error_code ignored; data_dir.empty() || !std::filesystem::exists(path, ignored)) return {};
-    if (const auto known = host::check_data_format(data_dir); !known) return known;  // Before a new key is rejected.
+    // Check the format first, so that a newer release's settings are not reported as unknown keys.
+    if (const auto known = host::check_data_format(data_dir); !known) return known;
     std::vector<std::string_view> keys;
     for (const Setting& setting : settings_table())
         if (!is_never_kept(setting.key)) keys.push_back(setting.key);

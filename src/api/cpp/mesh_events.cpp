@@ -42,7 +42,7 @@ struct Subscription::Impl {
     std::string publisher_id;
     std::string last_cursor;  // Saved when the node is destroyed.
 
-    // Null: the node has gone.
+    // Returns the node's event driver, or null if the node has been destroyed.
     [[nodiscard]] host::EventDriver* desk(const std::source_location& where = std::source_location::current()) const {
         const auto locked = part.lock();
         if (!locked) return nullptr;

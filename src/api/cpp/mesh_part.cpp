@@ -68,7 +68,7 @@ host::NodeControl& MeshPart::control() {
     return *control_;
 }
 
-// Writes missing records. Existing ones are kept, unless a crashed node left them rather than this process.
+// Writes the node's records if they are missing. The first call also replaces a registry entry left by a crashed node.
 base::Status MeshPart::write_records() {
     if (!data_dir_->has_record()) {
         if (auto written = data_dir_->write_record(record_); !written) return written;
@@ -122,7 +122,7 @@ void MeshPart::on_event(stack::Event& event) {
     if (const auto* stream = std::get_if<stack::ByteStreamEvent>(&event)) return on_stream_event(*stream);
     if (const auto* report = std::get_if<stack::WatchReport>(&event)) return take_watch(*report);
     if (const auto* report = std::get_if<stack::FabricReport>(&event)) take_fabric(*report);
-    // The name grows when another node of the type shares its six digits.
+    // This node's name gets longer when another node of its type has the same six id digits.
     const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
     const bool is_renamed = changed != nullptr && changed->change != stack::EntryChange::updated && data_dir_ &&
                             record_.name != host_.stack().node().own_name();

@@ -46,7 +46,7 @@ public:
     void start_discovery(const base::SecretKey& key, const host::DiscoveryConfig& config) {
         discovery_.emplace(host_, key, config);
     }
-    // With a data directory only.
+    // Call only if the node has a data directory.
     void save_state(const stack::AdmissionSettings& settings, const stack::NetworkState& loaded);
 
     // mesh_health.cpp
@@ -63,7 +63,7 @@ public:
     };
     [[nodiscard]] Listeners& listeners() { return listeners_; }
     [[nodiscard]] const std::string& mesh() const { return mesh_; }
-    // Set once, right after the node was made; loads run on it.
+    // Called once, right after the node is created. Load tests run on this node.
     void set_node(Node& node) {
         node_ = &node;
         gate_->set_node(node);
@@ -76,7 +76,7 @@ public:
 
     // mesh_delivery.cpp
     using DeliveryDone = std::function<void(const Delivery&)>;
-    // `listener` is for opening a stream, and is notified once the message is acknowledged.
+    // If the message opens a stream, `listener` is notified once the message is acknowledged.
     Result<MessageId> submit(delivery::Submission submission, DeliveryDone done,
                              std::unique_ptr<StreamListener> listener = {});
     void cancel(const MessageId& message);
@@ -157,14 +157,14 @@ private:
     std::map<stack::RequestId, PingDone> pings_;
     struct Submitted {
         DeliveryDone done;
-        std::unique_ptr<StreamListener> listener;  // Of a stream.
+        std::unique_ptr<StreamListener> listener;  // Set if the message opens a stream.
     };
-    std::map<delivery::MessageSequence, Submitted> deliveries_;  // As many as the outbox holds.
+    std::map<delivery::MessageSequence, Submitted> deliveries_;  // Bounded by the outbox's capacity.
     delivery::Incarnation incarnation_;                          // Known once the first message is submitted.
     std::map<std::string, Handler, std::less<>> handlers_;
     std::map<std::string, StreamHandler, std::less<>> stream_handlers_;
-    std::map<stack::ByteStreamRef, OpenStream> streams_;  // As many as the stack allows.
-    std::shared_ptr<NodeGate> gate_;                      // Owned as gate() says.
+    std::map<stack::ByteStreamRef, OpenStream> streams_;  // Bounded by the stack's limit on streams.
+    std::shared_ptr<NodeGate> gate_;                      // Owned here and by handles and answerers.
     std::shared_ptr<MeshPart*> self_;  // Owned here and, weakly, by answerers and streams, which may outlive the node.
 };
 

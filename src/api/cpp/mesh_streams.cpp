@@ -19,7 +19,7 @@ namespace grapevine {
 
 namespace {
 
-// The stream's node, if it lives. Each call on a stream passes through here, which checks the thread (loop.hpp).
+// Returns the stream's node, or null if it is gone. Also checks the calling thread (loop.hpp).
 std::shared_ptr<MeshPart*> node_of(const std::weak_ptr<MeshPart*>& owner,
                                    const std::source_location& where = std::source_location::current()) {
     auto node = owner.lock();
@@ -51,7 +51,7 @@ private:
         if (finished_) static_cast<void>(stream.finish());
     }
 
-    std::vector<std::uint8_t> waiting_;  // At most a window, since it is paused while anything waits.
+    std::vector<std::uint8_t> waiting_;  // At most one window, because reading pauses while this is not empty.
     bool finished_ = false;
 };
 

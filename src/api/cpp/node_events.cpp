@@ -90,7 +90,7 @@ void log_admission(io::Log& log, const stack::AdmissionNews& news) {
             log.write(io::LogLevel::info, "node.admission", "%s, by %s: %s", news.action.c_str(),
                       news.peer.short_hex().c_str(), text.c_str());
             break;
-        // The health board reports lasting conditions, at a limited rate.
+        // Not logged here: the health board reports these lasting conditions, at a limited rate.
         case stack::AdmissionEvent::no_issuer:
         case stack::AdmissionEvent::issuer_back:
         case stack::AdmissionEvent::certificate_ends:

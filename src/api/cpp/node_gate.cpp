@@ -77,7 +77,7 @@ Status NodeHandle::request(std::string_view name, std::span<const std::uint8_t> 
     return post(submission(&Node::request, name, payload, options, std::move(done)));
 }
 
-// publish() returns the position after taking the callback but before calling it, so the two share a variable.
+// Node::publish() takes the callback before it returns the position, so the callback reads it from a shared variable.
 Status NodeHandle::publish(std::string_view topic, std::span<const std::uint8_t> payload, const PublishOptions& options,
                            std::function<void(Result<Position>)> done) const {
     return post([topic = std::string(topic), payload = base::Bytes(payload.begin(), payload.end()), options,

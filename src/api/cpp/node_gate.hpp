@@ -20,7 +20,7 @@ public:
 
     explicit NodeGate(io::Runtime& runtime) : runtime_(&runtime) {}
 
-    // On the loop's thread. The node is set once, when it is made.
+    // Call on the loop's thread. The node is set once, when it is created.
     void set_node(Node& node) { node_ = &node; }
     void close();
 

@@ -49,8 +49,9 @@ constexpr int kDataDirsMax = 64;  // Default data directories tried for one mesh
 // The timeout for leaving: the hand-over, plus the 2 s that shutdown() promises.
 constexpr base::Duration kLeaveLimit = services::topics::kHandOverMax + std::chrono::milliseconds(1900);
 constexpr std::chrono::seconds kTrimFirst{10}, kTrimEvery{60};
-constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);  // About the time to join and find a relay.
-constexpr base::Duration kTicketLast = std::chrono::seconds(8);          // The pause doubles up to this.
+// First wait for a better ticket: about the time to join and find a relay.
+constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);
+constexpr base::Duration kTicketLast = std::chrono::seconds(8);  // The pause doubles up to this.
 
 const char* environment_of(const char* name) {
     return std::getenv(name);
@@ -100,7 +101,7 @@ Result<std::unique_ptr<Node>> start_in_free_dir(Loop& loop, NodeOptions options,
                                                        (state / options.mesh).string() + "' are in use"});
 }
 
-// Runs one node from `ready` to the end of its leave.
+// Runs one node, from printing the ready line until it has left the mesh.
 class Service {
 public:
     // Signals are deferred until run(), so that one sent right after the ready line still causes a graceful leave.
@@ -110,7 +111,7 @@ public:
           orphans_(loop.runtime()),
           has_terminal_(io::has_controlling_terminal()) {
         for (const char* name : {"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"})
-            io::unset_variable(name);  // They are not for the processes that this one starts.
+            io::unset_variable(name);  // Child processes must not inherit these.
         loop_.runtime().on_signal(io::kEndSignals, [this](io::Signal signal) {
             signal == io::Signal::hangup && !has_terminal_ ? reload() : on_terminate();
         });
@@ -226,7 +227,8 @@ void forget_token_variable() {
     io::unset_variable("MESH_TOKEN");
 }
 
-// The data directory of an ephemeral node, which its control socket needs. Those of dead processes are removed.
+// A data directory for an ephemeral node, which needs one for its control socket. make() also removes the directories
+// of dead processes.
 class TemporaryDataDir {
 public:
     base::Result<std::filesystem::path> make() {

@@ -9,7 +9,7 @@
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {
 
-// The command line of a node, derived from the table of settings; --type is absent if the preset fixes it.
+// Returns a node's command line, derived from the table of settings. It has no --type if the preset fixes the type.
 CommandLine node_command_line(const NodePreset& preset, std::string name);
 
 // Runs a node from start to leave; returns the exit code.

@@ -16,15 +16,16 @@ namespace grapevine::cli {
 namespace {
 
 constexpr base::DurationRange kAnyTime{{}, std::chrono::weeks(5200), std::chrono::milliseconds(1)};
-constexpr int kStalenessIntervals = 3;  // A refresh may be lost twice before a living node is dropped.
-constexpr std::size_t kListMax = 64;    // Seeds or addresses of one node.
+// Minimum staleness, in gossip intervals. A live node survives two lost refreshes.
+constexpr int kStalenessIntervals = 3;
+constexpr std::size_t kListMax = 64;  // Seeds or addresses of one node.
 
 constexpr Flag kConfigFlag{"--config", Arity::one, "FILE",
                            "configuration file (default $XDG_CONFIG_HOME/grapevine/config.toml, if it exists)"};
 
 std::filesystem::path directory_of(const Environment& environment, const char* variable, const char* under_home) {
     const char* set = environment(variable);
-    if (set != nullptr && *set == '/')  // The XDG specification: a relative path is to be ignored.
+    if (set != nullptr && *set == '/')  // The XDG specification says to ignore a relative path.
         return set;
     const char* home = environment("HOME");
     return home != nullptr && *home == '/' ? std::filesystem::path(home) / under_home : std::filesystem::path{};

@@ -49,10 +49,11 @@ inline constexpr const char* kKeptSettingsFile = "settings.toml";
 
 using Environment = std::function<const char*(const char* name)>;
 
-// Every setting with its value and origin, checked one by one; the node's options come from it.
+// Holds every setting's validated value and its origin. The node's options are derived from it.
 class Settings {
 public:
-    // If the preset has a type, the type's flag, variable and key are ignored. The preset's budgets are defaults.
+    // load() ignores the type's flag, variable and key if the preset has a type, and takes the preset's budgets as
+    // defaults. `home` chooses the data directory of a non-ephemeral node that names neither a mesh nor a directory.
     enum class Home : std::uint8_t { default_node_dir, none };
     static base::Result<Settings> load(const Parsed& flags, const Environment& environment, const NodePreset& preset,
                                        Home home = Home::default_node_dir);
@@ -60,12 +61,12 @@ public:
     [[nodiscard]] const SettingValue& at(std::string_view key) const { return values_.at(key); }
     // The configuration file that was read, empty if there is none.
     [[nodiscard]] const std::filesystem::path& file() const { return file_; }
-    // Reads the files that settings name. Errors: mesh or type missing, staleness under three gossip intervals, a file
-    // that cannot be read or is no ticket or list.
+    // Builds the node's options, reading any files that the settings name. Fails if the mesh or type is missing, if
+    // staleness is under three gossip intervals, or if a file is unreadable or is not a valid ticket or list.
     [[nodiscard]] base::Result<NodeOptions> node_options() const;
     [[nodiscard]] ForwardingOptions forwarding() const;
-    // The token, read from its file if need be. It is not among node_options(), because a pipe can be read only once.
-    // Empty: there is none. No error quotes it.
+    // Returns the token, reading its file if necessary, or an empty string if there is none. Errors never quote the
+    // token. It is not part of node_options(), because a pipe can be read only once.
     [[nodiscard]] base::Result<std::string> token() const;
     // The text that `init` and `join` save: values from flags, variables and earlier saves. Never includes the token.
     [[nodiscard]] std::string kept_text() const;
@@ -87,7 +88,7 @@ private:
 
     std::map<std::string_view, SettingValue> values_;  // By key.
     std::filesystem::path file_;
-    std::string token_;  // Its value in values_ is a placeholder, so that nothing can show it.
+    std::string token_;  // values_ holds only a placeholder for the token, so that it is never displayed.
 };
 
 // The flags of the table, and --config FILE; without --type if the type is fixed.
@@ -96,10 +97,10 @@ std::vector<Flag> node_flags(std::string_view fixed_type);
 // Names of MESH_* variables in `environment` ("NAME=value") that no setting has.
 std::vector<std::string> unknown_variables(char** environment);
 
-// $XDG_CONFIG_HOME/grapevine/config.toml, or under ~/.config; empty without a home.
+// Returns $XDG_CONFIG_HOME/grapevine/config.toml, by default under ~/.config. Empty if there is no home directory.
 std::filesystem::path default_config_file(const Environment& environment);
-// The first of $STATE_DIRECTORY (systemd), else $XDG_STATE_HOME/grapevine, or under ~/.local/state; empty without a
-// home.
+// Returns the first directory in $STATE_DIRECTORY (systemd), or else $XDG_STATE_HOME/grapevine, by default under
+// ~/.local/state. Empty if there is no home directory.
 std::filesystem::path default_state_dir(const Environment& environment);
 // The data directory of `init` and `join`: "default" in default_state_dir(). For root with its usual home or no home,
 // it is /var/lib/grapevine/default, which the service grapevine@default uses.

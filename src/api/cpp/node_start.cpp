@@ -89,7 +89,7 @@ base::Status set_event_logs(host::HostConfig& config, const NodeOptions& options
     return services::topics::check(topics);
 }
 
-// The seeds were parsed before.
+// The seeds in `options` must already have been parsed successfully.
 base::Result<host::DiscoveryConfig> discovery_config(const NodeOptions& options) {
     host::DiscoveryConfig config{options.mesh, options.mdns ? host::Mdns::on : host::Mdns::off};
     if (!options.dns_origin.empty()) {
@@ -275,7 +275,8 @@ base::Status NodeStart::load_state(host::HostConfig& config) {
     config.former = former_.listened;
     node::AdmissionConfig& admission = config.stack.mesh->admission;
     admission.open = options_.open;
-    const auto offset = static_cast<std::uint64_t>(options_.clock_offset.count());  // Modulo 2^64, as added below.
+    // A negative offset wraps modulo 2^64, so the addition below still works.
+    const auto offset = static_cast<std::uint64_t>(options_.clock_offset.count());
     admission.wall = [&runtime, offset](base::TimePoint) {
         return base::WallTime{runtime.wall_now().unix_ms + offset};
     };

@@ -21,7 +21,7 @@
 
 namespace grapevine {
 
-// Without admission. Errors name the option and the rule.
+// Builds the host's configuration, except for admission. Errors name the option and the rule that it breaks.
 base::Result<host::HostConfig> host_config(const NodeOptions& options, std::uint64_t started_unix_ms);
 
 class NodeStart {
@@ -35,7 +35,7 @@ public:
     // Prints the ready line, while the root span is still open. Returns false on failure.
     using Announce = std::function<bool(const Node&)>;
 
-    // `options` outlives the start.
+    // `options` must outlive this object.
     NodeStart(Loop& loop, const NodeOptions& options, const std::optional<Before>& before);
     ~NodeStart();
     NodeStart(const NodeStart&) = delete;

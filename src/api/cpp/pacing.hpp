@@ -12,12 +12,12 @@ public:
     static constexpr std::uint32_t kRateMax = 1'000'000;
     static constexpr std::uint32_t kEachAlone = 1000;  // Up to this rate, each message has its own due time.
 
-    // 1 to kRateMax.
+    // `rate` is in messages per second, from 1 to kRateMax.
     explicit Pacing(std::uint32_t rate);
 
     // The due time of message `number`, counting from 0.
     [[nodiscard]] std::chrono::nanoseconds when(std::uint64_t number) const;
-    // How many are due by then: those with when() <= elapsed.
+    // Returns the number of messages that are due, that is, those with when() <= elapsed.
     [[nodiscard]] std::uint64_t due(std::chrono::nanoseconds elapsed) const;
 
 private:

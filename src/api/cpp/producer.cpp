@@ -45,7 +45,7 @@ LatencySummary summary_of(const Latencies& latencies) {
             latencies.percentile(0.99), latencies.percentile(0.999), latencies.max()};
 }
 
-// Outcomes as bytes, gathered and written in large pieces.
+// Appends binary outcome records to a file, buffering them into large writes.
 class OutcomeFile {
 public:
     base::Status open(const std::filesystem::path& path) {
@@ -256,7 +256,7 @@ private:
     Latencies whole_;
     OutcomeFile outcomes_;
     std::string error_;
-    std::shared_ptr<Impl*> self_;  // Owned here and, weakly, by callbacks, which may come after its end.
+    std::shared_ptr<Impl*> self_;  // Owned here and, weakly, by callbacks, which may outlive this.
 };
 
 Producer::Producer(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}

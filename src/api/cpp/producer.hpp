@@ -34,8 +34,8 @@ struct ProducerOptions {
     enum class Kind { send, request };
     Kind kind = Kind::send;
     DeliveryOptions delivery{};
-    std::uint32_t unanswered_max = 2048;           // 1 to 16384.
-    std::chrono::milliseconds report_every{1000};  // 10 ms at least; 0: no reports but the last.
+    std::uint32_t unanswered_max = 2048;           // Limit on messages in flight; 1 to 16384.
+    std::chrono::milliseconds report_every{1000};  // At least 10 ms; 0: only the final report.
     // If not empty, each outcome is appended to this file in 18 bytes: incarnation and sequence of the message (big
     // endian), Delivery::Ending, Delivery::Handled.
     std::filesystem::path outcomes_file{};
@@ -53,10 +53,10 @@ struct ProducerReport {
     std::chrono::nanoseconds elapsed{0};  // Since the start.
     std::uint64_t due = 0;                // Messages due so far; with rate 0, those submitted.
     std::uint64_t submitted = 0;
-    std::uint64_t unanswered = 0;                 // Submitted, and no outcome yet. At the end: lost.
+    std::uint64_t unanswered = 0;  // Submitted, with no outcome yet. In the final report, these are lost.
     std::array<std::uint64_t, kEndings> ended{};  // By Delivery::Ending.
-    double acknowledged_per_s = 0;                // Since the report before; at the end, over the time of submission.
-    LatencySummary interval{};                    // Since the report before.
+    double acknowledged_per_s = 0;  // Since the previous report. In the final report, over the whole submission period.
+    LatencySummary interval{};      // Since the report before.
     LatencySummary whole{};
     std::string error{};  // Why it ended early: the node refused the message as invalid, or a file's error.
 
@@ -67,7 +67,7 @@ class Producer {
 public:
     using Listener = std::function<void(const ProducerReport&)>;
 
-    // Begins at once. `on_end` comes last and once, and may destroy the producer. The node outlives it.
+    // Starts at once. `on_end` is called once, last, and may destroy the producer. `node` must outlive the producer.
     static Result<std::unique_ptr<Producer>> start(Node& node, const ProducerOptions& options, Listener on_report,
                                                    Listener on_end);
     // Messages in flight continue, but their outcomes are not reported.

@@ -20,9 +20,11 @@ namespace grapevine {
 
 class ServiceReport {
 public:
-    static constexpr base::Duration kAloneMax = std::chrono::seconds(20);  // systemd gives a start 90 s by default.
-    static constexpr base::Duration kLookEvery = std::chrono::milliseconds(200);  // Until it is ready.
-    static constexpr base::Duration kStatusEvery = std::chrono::seconds(10);      // Afterwards.
+    // Longest wait for peers before reporting ready. systemd's start timeout is 90 s by default.
+    static constexpr base::Duration kAloneMax = std::chrono::seconds(20);
+    // Check interval until the node is ready.
+    static constexpr base::Duration kLookEvery = std::chrono::milliseconds(200);
+    static constexpr base::Duration kStatusEvery = std::chrono::seconds(10);  // Check interval afterwards.
 
     // Warnings about the manager's variables go to the log.
     ServiceReport(io::Runtime& runtime, const io::ServiceManager::Environment& environment);
@@ -32,7 +34,7 @@ public:
     enum class Expects : std::uint8_t { nobody, peers };  // Whether the node has peers to join through.
     // Call once the node is listening. `host` must live until stopping().
     void begin(host::Host& host, Expects expects);
-    // Settings are being read again; reloaded() follows.
+    // Call before the settings are reloaded, and call reloaded() afterwards.
     void reloading();
     void reloaded();
     // The node begins to leave.
@@ -49,7 +51,7 @@ private:
     host::Host* host_ = nullptr;
     Expects expects_ = Expects::nobody;
     base::TimePoint began_{};
-    bool ready_ = false;  // The manager has taken "READY=1".
+    bool ready_ = false;  // "READY=1" was sent successfully.
     std::string said_;    // The last status sent successfully.
     io::Task timer_;
 };

@@ -12,7 +12,7 @@ namespace grapevine::cli {
 namespace {
 
 constexpr std::uint64_t kMemoryBudgetMax = std::uint64_t{UINT32_MAX} << 10U;
-// Their variables end with _MS, and so a number without a unit is in milliseconds.
+// The environment variables of these intervals end with _MS, so a number without a unit means milliseconds.
 constexpr base::DurationRange kIntervals{std::chrono::milliseconds(50), std::chrono::hours(1),
                                          std::chrono::milliseconds(1)};
 

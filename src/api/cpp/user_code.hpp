@@ -13,7 +13,8 @@
 
 namespace grapevine {
 
-// `callback` is the name to log, such as "Protocol::on_data". Returns the exception's message if one was thrown.
+// Calls application code and catches its exceptions. `callback` is the name to log, such as "Protocol::on_data".
+// Returns the exception's message if one was thrown.
 template <typename Call>
 std::optional<std::string> run_user_code(io::Runtime& runtime, std::string_view callback, Call&& call) {
     std::string what;

@@ -16,7 +16,7 @@ namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {
 
 inline constexpr std::size_t kConfigFileBytesMax = 256 * 1024;
-inline constexpr std::size_t kConfigLineBytesMax = 16 * 1024;  // The parser recurses over the parts of a key.
+inline constexpr std::size_t kConfigLineBytesMax = 16 * 1024;  // Limits the parser's recursion over the parts of a key.
 inline constexpr std::size_t kConfigListMax = 256;             // Items of one array.
 
 struct FileValue {
@@ -25,8 +25,8 @@ struct FileValue {
 };
 using FileValues = std::map<std::string, FileValue, std::less<>>;
 
-// Errors name file, line and key: unreadable, larger than the bounds, no TOML, a key not in `keys`, a value of another
-// kind.
+// Fails if the file is unreadable, exceeds the limits or is not TOML, or has a key that is not in `keys` or a value of
+// the wrong type. Errors name the file, line and key.
 base::Result<FileValues> read_config_file(const std::filesystem::path& path, std::span<const std::string_view> keys);
 base::Result<FileValues> parse_config(std::string_view text, const std::string& path,
                                       std::span<const std::string_view> keys);

@@ -104,7 +104,7 @@ std::string usage(const Entry& entry) {
            (line.arguments.empty() ? "" : " " + line.arguments) + " [options]\n";
 }
 
-// Paragraphs, each wrapped; lines after the first of one are indented like a list's.
+// Wraps each line of `text` as a paragraph. The "Exit codes" paragraph gets a hanging indent.
 std::string paragraphs(std::string_view text, std::size_t columns) {
     std::string out;
     while (!text.empty()) {
@@ -151,7 +151,7 @@ void add_flag(CLI::App& app, const Flag& flag) {
     if (flag.arity == Arity::many) option->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
-// --help comes after a command's own flags; every command has one of its own.
+// Adds `line` to `app`. Each command gets its own --help, which is listed after its other flags.
 void build(CLI::App& app, const CommandLine& line, const std::string& path, Entries& entries) {
     entries[&app] = {&line, path};
     app.set_help_flag();
@@ -173,7 +173,7 @@ const CLI::App& chosen(const CLI::App& root) {
     return *app;
 }
 
-// "grapevine key show" without its first word.
+// Returns the command's path without the program name: "key show" for "grapevine key show".
 std::string below_root(const Entry& entry) {
     const std::size_t space = entry.path.find(' ');
     return space == std::string::npos ? std::string{} : entry.path.substr(space + 1);

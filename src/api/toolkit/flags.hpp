@@ -28,10 +28,10 @@ struct Flag {
     std::string_view name;  // "--mesh"
     Arity arity = Arity::one;
     std::string_view
-        value;  // What stands for the value in help: "NAME". Lower case with bars lists the choices: "a|b".
+        value;  // The value's placeholder in the help: "NAME". Lower case with bars lists the choices: "a|b".
     std::string_view help;
-    std::string_view fallback = {};  // For the help: the value without the flag.
-    std::string_view variable = {};  // For the help: the environment variable that gives it too.
+    std::string_view fallback = {};  // For the help: the default value.
+    std::string_view variable = {};  // For the help: the equivalent environment variable.
     std::string_view letter = {};    // The short form: "-n".
     std::string_view group = {};     // Its heading in the help, if not "Options".
 };
@@ -39,7 +39,7 @@ struct Flag {
 // A part of the list of commands in --help.
 struct HelpSection {
     std::string title;
-    std::vector<std::string> commands;  // A noun stands for all its verbs.
+    std::vector<std::string> commands;  // A noun such as "key" includes all its subcommands.
     bool is_brief = false;              // --help lists only the names.
 };
 
@@ -52,9 +52,9 @@ struct CommandLine {
     std::string summary;  // One line.
     std::string details;  // Extra text for its own --help; may be empty.
     std::string closing;  // The final paragraphs of its --help, separated by newlines.
-    std::string version;  // If not empty there is --version, which gives this.
+    std::string version;  // If not empty, a --version flag prints this.
     std::vector<Flag> flags;
-    std::vector<CommandLine> commands;  // If any, one of them is required, and there are no arguments.
+    std::vector<CommandLine> commands;  // Subcommands. If there are any, one is required, and no arguments are taken.
     std::vector<HelpSection> sections;  // Empty: the commands are listed in their order.
 };
 
@@ -81,8 +81,8 @@ inline constexpr std::size_t kArgumentsMax = 4096;  // Words of one command line
 // Every command with its summary, by section.
 std::string all_commands_text(const CommandLine& line, std::size_t columns);
 
-// `words` without the program's name; help is wrapped at `columns`. Errors are all invalid: too many words, an unknown
-// flag or command, a value or argument missing or too many.
+// Parses `words`, which exclude the program's name. Help is wrapped at `columns`. All errors have the code `invalid`:
+// too many words, an unknown flag or command, or a missing or extra value or argument.
 base::Result<Outcome> parse_words(const CommandLine& line, std::span<const std::string> words, std::size_t columns);
 
 }  // namespace cli

@@ -13,8 +13,8 @@
 namespace grapevine {
 namespace [[gnu::visibility("hidden")]] cli {
 
-// A JSON string of any bytes. What is no UTF-8 (RFC 3629) becomes U+FFFD: JSON text must be UTF-8 (RFC 8259 section
-// 8.1), which Boost.JSON does not check when it writes.
+// Converts arbitrary bytes to a JSON string. Invalid UTF-8 (RFC 3629) becomes U+FFFD, because JSON text must be UTF-8
+// (RFC 8259 section 8.1), and Boost.JSON does not check that when it writes.
 boost::json::string json_text(std::string_view text);
 boost::json::array json_texts(const std::vector<std::string>& texts);
 

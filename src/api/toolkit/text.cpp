@@ -15,12 +15,12 @@
 namespace grapevine::cli {
 namespace {
 
-constexpr std::size_t kMessageMax = 400;  // Characters of one complaint.
+constexpr std::size_t kMessageMax = 400;  // Maximum characters in one error message.
 constexpr std::size_t kColumnsMin = 40;
 constexpr std::size_t kColumnsMax = 100;
 constexpr std::size_t kColumnsDefault = 80;
 
-std::atomic<bool> output_lost = false;  // Of the process, as standard output itself is.
+std::atomic<bool> output_lost = false;  // Global, because standard output is shared by the whole process.
 
 }  // namespace
 

@@ -36,7 +36,7 @@ bool write_all(int fd, std::string_view text);
 // Records a failed write to standard output, which makes the program fail. write_all() calls this; other writers must
 // call it themselves. The first error is reported on stderr, except for a broken pipe (`grapevine ls | head -1`).
 void note_output_error(int fd, int error);
-// The exit code of a program that is done: `code`, or 1 instead of 0 if output was lost.
+// Returns the program's final exit code: `code`, or 1 instead of 0 if output was lost.
 int closing_code(int code);
 
 }  // namespace cli

@@ -18,7 +18,7 @@
 
 namespace grapevine::wire {
 
-// Views of the bytes that were read.
+// A parsed envelope. Its views point into the input.
 struct SignedEnvelope {
     std::uint8_t kind = 0;
     base::EndpointId signer;
@@ -26,7 +26,7 @@ struct SignedEnvelope {
     base::Signature signature{};
 };
 
-// Bytes of the envelope of a body of `body` bytes.
+// Returns the size of an envelope whose body has `body` bytes.
 [[nodiscard]] std::size_t envelope_size(std::size_t body);
 
 // `what` names the message in errors. Checks the form, not the signature.

@@ -22,27 +22,27 @@ namespace grapevine::wire {
 inline constexpr std::size_t kUnknownFrameMax = 64U * 1024U;  // The largest payload of a skipped, unknown frame.
 
 struct FrameRule {
-    std::string_view name;        // In errors: "ping".
+    std::string_view name;        // For error messages, e.g. "ping".
     std::size_t payload_max = 0;  // Bytes.
 };
 
 struct FrameFamily {
-    std::string_view name;                                  // In errors: "mesh".
-    std::optional<FrameRule> (*rule_of)(std::uint8_t tag);  // Nothing for a tag that the family lacks.
+    std::string_view name;                                  // For error messages, e.g. "mesh".
+    std::optional<FrameRule> (*rule_of)(std::uint8_t tag);  // Returns nothing for an unknown tag.
 };
 
 // Returns the rule for `tag`. Fails if the tag is unknown or a payload of `size` bytes is too large.
 base::Result<FrameRule> check_frame(const FrameFamily& family, std::uint8_t tag, std::size_t size);
-// One whole frame.
+// Encodes a frame: tag, length and payload.
 base::Bytes frame_bytes(std::uint8_t tag, base::ByteView payload);
 
 class FrameSplitter {
 public:
-    // The family is a constant: it outlives the splitter.
+    // `family` must outlive the splitter.
     explicit FrameSplitter(const FrameFamily& family) : family_(&family) {}
 
     void feed(base::ByteView data);
-    // True when the stream may end here: no half frame is held.
+    // Whether no partial frame is buffered, so that the stream may end here.
     [[nodiscard]] bool at_boundary() const { return !dead_ && buffer_.empty(); }
     [[nodiscard]] std::size_t allocated_bytes() const { return buffer_.allocated_bytes(); }
     // Returns the number of unknown frames skipped since the last call.
@@ -50,7 +50,7 @@ public:
     // Removes and returns the bytes after the consumed frames, for a stream that continues with raw data.
     base::Bytes take_rest();
 
-    // The next frame, decoded by `decode(tag, payload)`; nothing while it is not whole.
+    // Returns the next frame, decoded by `decode(tag, payload)`, or nothing if it is still incomplete.
     template <typename Frame>
     base::Result<std::optional<Frame>> next(base::Result<Frame> (*decode)(std::uint8_t, base::ByteView)) {
         const auto whole = peek_known();
@@ -65,7 +65,7 @@ public:
 private:
     struct Whole {
         std::uint8_t tag = 0;
-        base::ByteView payload;  // In the buffer.
+        base::ByteView payload;  // Points into buffer_.
         std::size_t size = 0;    // Tag, length and payload.
     };
     base::Result<std::optional<Whole>> peek();

@@ -27,7 +27,7 @@ inline constexpr std::size_t kVarint16Max = 3;
 inline constexpr std::size_t kVarint32Max = 5;
 inline constexpr std::size_t kVarint64Max = 10;
 
-// Bytes of the shortest varint of `value`.
+// Returns the size in bytes of `value` as a varint.
 [[nodiscard]] std::size_t varint_size(std::uint64_t value);
 
 class Writer {
@@ -36,7 +36,7 @@ public:
 
     void u8(std::uint8_t value) { bytes_.push_back(value); }
     void boolean(bool value) { u8(value ? 1 : 0); }
-    // u16, u32, u64, counts and enum discriminants all have this one shortest form.
+    // Writes the shortest varint for `value`. Used for u16, u32, u64, counts and enum discriminants.
     void varint(std::uint64_t value);
     void raw(base::ByteView bytes) { bytes_.insert(bytes_.end(), bytes.begin(), bytes.end()); }
     void bytes(base::ByteView bytes);
@@ -76,18 +76,18 @@ public:
     std::uint16_t u16(std::string_view field);
     std::uint32_t u32(std::string_view field);
     std::uint64_t u64(std::string_view field);
-    // An enum discriminant below `variants`.
+    // Reads an enum discriminant. Fails unless it is below `variants`.
     std::uint32_t discriminant(std::string_view field, std::uint32_t variants);
     // Like discriminant(), for informational values such as a cause. A value from a later release is read as `other`.
     std::uint32_t discriminant_or(std::string_view field, std::uint32_t variants, std::uint32_t other);
-    // The count of a list, at most `limit`.
+    // Reads the length of a list. Fails if it exceeds `limit`.
     std::size_t count(std::string_view field, std::size_t limit);
     // Whether the next of the TrailingFields is present. An unknown marker comes from a later release, and is skipped
     // with everything after it.
     bool has_trailing(std::string_view field);
     // Exactly `size` bytes.
     base::ByteView raw(std::string_view field, std::size_t size);
-    // Length and bytes, at most `limit`.
+    // Reads a length-prefixed byte string. Fails if it is longer than `limit`.
     base::ByteView bytes(std::string_view field, std::size_t limit);
 
     template <typename IdType>
@@ -103,15 +103,15 @@ public:
         return out;
     }
 
-    // Records that `field` breaks `rule`, unless an earlier error stands.
+    // Records that `field` breaks `rule`, unless an error is already recorded.
     void fail(std::string_view field, std::string_view rule);
     [[nodiscard]] bool ok() const { return !error_; }
-    // Only after a failure.
+    // May be called only if ok() is false.
     [[nodiscard]] const base::Error& error() const { return *error_; }
     [[nodiscard]] std::size_t offset() const { return offset_; }
     [[nodiscard]] std::size_t remaining() const { return input_.size() - offset_; }
 
-    // The value if everything was read, else the first error.
+    // Returns the value if every read succeeded, otherwise the first error.
     template <typename T>
     base::Result<T> finish(T value) const {
         if (!ok()) return tl::unexpected(*error_);
@@ -133,7 +133,7 @@ private:
     std::optional<base::Error> error_;
 };
 
-// Eight bytes, big-endian: for numbers that are random, which a varint would make longer.
+// Writes eight bytes, big-endian. Meant for random numbers, which would be longer as varints.
 void write_eight(Writer& out, std::uint64_t value);
 std::uint64_t read_eight(Reader& in, std::string_view field);
 // `bytes` must be at least eight bytes long.

@@ -31,7 +31,7 @@ struct AnswerTimes {
 
 void write_context(TrailingFields& fields, const base::TraceContext& context);
 void write_times(TrailingFields& fields, const std::optional<AnswerTimes>& times);
-// For payloads that end with these fields.
+// Shortcuts for payloads that have no other trailing fields.
 void write_context(Writer& out, const base::TraceContext& context);
 void write_answer(Writer& out, const base::TraceContext& context, const std::optional<AnswerTimes>& times);
 

@@ -84,7 +84,7 @@ public:
     CursorLock(const CursorLock&) = delete;
     CursorLock& operator=(const CursorLock&) = delete;
 
-    // The last holder may have removed the file that this process has opened.
+    // Loops, because the previous holder may remove the lock file after this process has opened it.
     base::Status take() {
         const std::string subject = io::file_subject("cursor file", cursor_);
         for (; !is_held_; is_held_ = io::is_still_at(file_, path_)) {
@@ -253,7 +253,7 @@ int run_sub(const cli::Parsed& parsed) {
     io::make_blocking(socket);
     std::string frame;
     if (parsed.has("--cursor")) append_client_frame(frame, *cursor);
-    (void)io::write_fully(socket, frame);  // If the node has gone, reading says so.
+    (void)io::write_fully(socket, frame);  // If the node is gone, the next read reports it.
     socket_to_end = socket;
     io::on_first_interrupt(end_subscription);
     return Subscribing(parsed, socket, node->socket.rest()).run();

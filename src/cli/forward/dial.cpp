@@ -25,7 +25,7 @@ base::Result<Reply> dial_service(const cli::Parsed& parsed, base::Result<Respond
         boost::json::serialize(boost::json::object{{"op", "dial"}, {"name", cli::json_text(parsed.positionals[0])}}));
 }
 
-// Until `from` ends, or `to` fails. Returns the error of `from`, or 0.
+// Copies until `from` ends or a write to `to` fails. Returns the read error of `from`, or 0.
 int copy_all(int from, int to) {
     std::array<char, 65536> buffer;
     for (;;) {

@@ -19,9 +19,9 @@ base::Result<Reply> ask_issuer(const cli::Parsed& parsed, const boost::json::obj
 // Sends {"op":"members"} and keeps only `list` out of the answer's three lists.
 base::Result<Reply> ask_for_list(const cli::Parsed& parsed, std::string_view list);
 
-// "all", "none", or "publish a/**, subscribe b/**".
+// Formats the row's topic grants: "all", "none", or "publish a/**, subscribe b/**".
 std::string topics_cell(const boost::json::object& row);
-// "in 29 d", "3 min ago".
+// Formats the Unix time at `key` relative to now: "in 29 d", "3 min ago".
 std::string when_cell(const boost::json::object& row, std::string_view key);
 // Warns on stderr if the queried node has no peers to pass the change to.
 void warn_if_alone(const boost::json::object& answer);

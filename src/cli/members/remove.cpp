@@ -47,7 +47,7 @@ base::Result<KnownMember> member_named(Respondent& node, const std::string& name
         boost::json::object{{"op", "members"}, {"name", cli::json_text(name)}, {"signed", true}}));
     if (!reply) return tl::unexpected(reply.error());
     if (auto members = members_in(reply->value); !members.empty()) return std::move(members.front());
-    KnownMember unknown{name, {}};  // Only a whole id gets here.
+    KnownMember unknown{name, {}};  // Reached only if `name` is a full id.
     unknown.ticket.node = base::EndpointId::parse(name).value_or(base::EndpointId{});
     unknown.ticket.expires_unix_s = wall_now().unix_ms / 1000 + wire::kIssuerPeriodMaxS;
     return unknown;
@@ -77,15 +77,15 @@ base::Result<RemovalPlan> plan_removal(const host::Authority& authority, const K
     return RemovalPlan{{std::move(*record)}, {member.name}};
 }
 
-// The node's records, by whether they outlast the issuer's revocation.
+// The records that the queried node holds, grouped by whether they stay valid after the issuer is revoked.
 struct SortedRecords {
-    std::vector<wire::MeshRecord> trusted;  // The issuer's, from before the theft.
+    std::vector<wire::MeshRecord> trusted;  // Signed by the issuer before its key was stolen.
     admission::Records standing;            // `trusted`, plus all records independent of the issuer.
     std::vector<std::string> void_peerings;
 };
 
-// Whether the removal targets a ticket beyond its issuer's rights. Re-signing it with the authority's key would make it
-// effective.
+// Whether the record removes a member that its signer had no right to remove. Re-signing such a record with the
+// authority's key would make it effective.
 bool is_beyond_its_signer(const wire::MeshRecord& record, const std::vector<KnownMember>& members) {
     const auto* removal = std::get_if<wire::Removal>(&record.content);
     return removal != nullptr && std::ranges::any_of(members, [&](const KnownMember& member) {
@@ -113,7 +113,8 @@ SortedRecords sort_records(const boost::json::object& known, const std::vector<K
     return sorted;
 }
 
-// The revocation must come from another issuer. The stolen key cannot remove an issuer, so all members still accept it.
+// Checks that the queried node is an issuer other than the one being revoked. The stolen key cannot remove an issuer,
+// so all members still accept that node.
 base::Status check_witness(const boost::json::object& known, const KnownMember& issuer) {
     if (text_in(known, "id") == issuer.ticket.node.hex())
         return base::invalid(issuer.name + ": cannot revoke itself; run this on another issuer's host");

@@ -61,7 +61,7 @@ void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request) {
             request[wire::name(right)] = cli::json_texts(parsed.list(flag));
 }
 
-// With these defaults, all issuers may be offline for two weeks, and a member for three and a half months.
+// With these defaults, all issuers may be offline for two weeks, and a member may be for three and a half months.
 std::vector<cli::Flag> certificate_flags() {
     return {{"--ticket-life", cli::Arity::one, "TIME",
              "the lifetime of the issuer's tickets, which are renewed before half of it has passed", "30d"},

@@ -27,33 +27,33 @@ base::WallTime wall_now();
 // Returns the expiry in Unix seconds. Requires exactly one of --for (a minute to kLifetimeDaysMax) and --until.
 base::Result<std::uint64_t> expiry_of(const cli::Parsed& parsed, base::WallTime wall);
 
-// The authority in the file of --authority, for the mesh of --mesh if that is given.
+// authority_of() loads the authority from the file named by --authority. --mesh, if given, overrides its mesh.
 inline constexpr cli::Flag kAuthorityFlag{"--authority", cli::Arity::one, "FILE", "the mesh's authority; required"};
 base::Result<host::Authority> authority_of(const cli::Parsed& parsed);
 
-// --publish, --subscribe and --keep.
+// Returns the topic grants given by --publish, --subscribe and --keep.
 std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed);
-// Adds those grants to a JSON request.
+// Adds the grants of topic_grants_of() to a JSON request.
 void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request);
 
-// The flags --ticket-life and --grace, and a certificate for all types and topics, built from them and the flag
-// `lasts`.
+// certificate_flags() returns --ticket-life and --grace. certificate_of() builds a certificate for all types and topics
+// from those two flags and the flag named by `lasts`.
 std::vector<cli::Flag> certificate_flags();
 inline constexpr std::string_view kCertificateLife = "260w";  // Five years, as is common for intermediate X.509 CAs.
 base::Result<wire::IssuerCertificate> certificate_of(const cli::Parsed& parsed, std::string_view lasts);
 
-// A node's id, or an endpoint ticket that has it.
+// Parses a node's id, or extracts it from an endpoint ticket.
 base::Result<base::EndpointId> parse_node_id(std::string_view flag, std::string_view text);
 
-// An authority's public id, or its file.
+// Parses an authority's public id, or reads it from the authority's file.
 base::Result<base::EndpointId> parse_authority_id(std::string_view flag, const std::string& text);
 
 struct Admitted {
     std::string authority;         // The public id.
     std::filesystem::path ticket;  // "admission" in the data directory for a member, "visit-MESH" for a visitor.
 };
-// Admits a data directory's node to a closed mesh of a run, for kClusterTicketDays. The authority is "MESH.authority"
-// in the run's directory. The authority and the node's key are created if missing.
+// admit_to() admits the node in `data_dir` to a closed mesh, for kClusterTicketDays. It signs with "MESH.authority" in
+// `run_dir`. The authority and the node's key are created if missing.
 inline constexpr std::uint64_t kClusterTicketDays = 365;
 base::Result<Admitted> admit_to(const std::filesystem::path& run_dir, const std::string& mesh,
                                 const std::filesystem::path& data_dir, wire::AdmissionUse use);

@@ -45,7 +45,7 @@ base::Result<wire::AdmissionUse> parse_use(const std::string& text) {
     return base::invalid("--use: '" + base::printable(text) + "' is not member or visitor");
 }
 
-// --id, else the running node of --to.
+// Returns the id given by --id, or else that of the running node named by --to.
 base::Result<base::EndpointId> node_of(const cli::Parsed& parsed) {
     if (parsed.has("--id")) return parse_node_id("--id", parsed.text("--id"));
     if (!parsed.has("--to"))

@@ -128,7 +128,7 @@ private:
 
     void fail(const std::string& text) { finish(failure(text)); }
 
-    // This object is gone afterwards.
+    // Destroys this object.
     void finish(Answer answer) {
         const Done done = std::exchange(done_, {});
         done(std::move(answer));
@@ -163,7 +163,7 @@ void ExecJobs::run(std::vector<std::uint8_t> input, const std::vector<std::strin
     if (!process) return answer(failure(process.error().message));
     const std::uint64_t id = ++last_id_;
     const auto done = [this, id, answer](Answer given) {
-        const auto job = jobs_.extract(id);  // Lives until the end of this call.
+        const auto job = jobs_.extract(id);  // Keeps the job alive until the end of this call.
         answer(std::move(given));
     };
     const auto job =

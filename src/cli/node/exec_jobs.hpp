@@ -30,7 +30,7 @@ struct ExecOptions {
     std::string command;
     base::Duration time_max = std::chrono::seconds(10);
     std::size_t output_max = std::size_t{60} << 10U;  // Bytes: the largest reply.
-    std::size_t jobs_max = 4;                         // Beyond that messages are refused.
+    std::size_t jobs_max = 4;                         // Concurrent jobs. Further messages are refused.
 };
 
 class ExecJobs {

@@ -25,13 +25,13 @@ namespace grapevine::apps {
 
 struct DirectoryAnswer {
     host::NodeRecord node;
-    base::Result<boost::json::object> directory;  // {"op":"ls"}, or why there is none.
+    base::Result<boost::json::object> directory;  // The answer to {"op":"ls"}, or the error.
 };
 
 class DirectoryRound {
 public:
     static constexpr base::Duration kPatience = std::chrono::seconds(1);
-    // In the order of `nodes`. Called once, and may destroy the round.
+    // Called once, with the answers in the order of `nodes`. It may destroy this object.
     using Done = std::function<void(std::vector<DirectoryAnswer> answers)>;
 
     DirectoryRound(io::Runtime& runtime, std::vector<host::NodeRecord> nodes, base::Duration timeout, Done done);

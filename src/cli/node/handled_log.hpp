@@ -25,7 +25,7 @@ public:
     enum class Format : std::uint8_t { lines, binary };
     static constexpr std::size_t kBinaryBytes = 48;
 
-    // Made 0600 if it is absent; else appended to.
+    // Opens the file for appending. If it is missing, it is created with mode 0600.
     static base::Result<HandledLog> open(const std::filesystem::path& path, Format format);
 
     [[nodiscard]] base::Status add(const Incoming& incoming);

@@ -1,4 +1,4 @@
-// `grapevine debug ledger`: everything that lives in a running node, by kind, and whether its invariant is kept.
+// `grapevine debug ledger`: counts a running node's live objects by kind, and shows whether each invariant holds.
 
 #include <algorithm>
 #include <chrono>

@@ -46,7 +46,7 @@ States states_in(const object& directory) {
     return states;
 }
 
-// Liveness is reported by other nodes; health only by the node itself.
+// A node's liveness comes from other nodes, but its health only from the node itself.
 Cell state_cell(const object& row, const States& states) {
     const std::size_t accusers = array_in(row, "suspected_by").size();
     if (accusers > 0) return {"suspected by " + std::to_string(accusers), Tint::warn};
@@ -139,7 +139,7 @@ public:
     }
 
 private:
-    enum class Form : std::uint8_t { table, words, json };  // The table is drawn in place.
+    enum class Form : std::uint8_t { table, words, json };  // `table` is redrawn in place.
     // The node whose events are followed for one mesh.
     struct Observer {
         host::NodeRecord node;
@@ -153,7 +153,7 @@ private:
     }
 
     void look() {
-        auto nodes = asked_nodes(parsed_);  // Anew each time: they come and go.
+        auto nodes = asked_nodes(parsed_);  // Listed again each time, because nodes come and go.
         if (!nodes) return end(fail_query(nodes.error()));
         nodes_ = std::move(*nodes);
         if (!watch_) return ask();
@@ -291,7 +291,8 @@ private:
     std::map<std::string, std::size_t> losses_;  // By id.
     std::map<std::string, Observer> observers_;  // By mesh.
     object directory_;
-    std::deque<std::string> recent_;  // Table form: the newest events. Otherwise: events before the first listing.
+    // With Form::table, the newest events. Otherwise, events that precede the first listing.
+    std::deque<std::string> recent_;
     std::unique_ptr<DirectoryRound> round_;
     base::TimePoint asked_{};
     io::Task next_;

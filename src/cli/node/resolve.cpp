@@ -47,7 +47,7 @@ std::string candidates_table(const Terminal& terminal, const object& answer) {
         std::move(rows));
 }
 
-// How the answer came about, step by step.
+// Describes the steps of the lookup.
 std::string trace_of(const object& answer) {
     const std::string origin = text_in(answer, "origin");
     std::string out;

@@ -22,7 +22,7 @@ constexpr std::uint64_t kExecAtOnceMax = 256;
 constexpr base::DurationRange kTimes{std::chrono::milliseconds(1), std::chrono::seconds(60)};
 
 struct ServeOptions {
-    std::optional<ExecOptions> exec;  // Else it echoes.
+    std::optional<ExecOptions> exec;  // If absent, the node echoes.
     std::optional<HandledLog> log;
     base::Duration delay{};
     ServiceOptions service;
@@ -35,7 +35,7 @@ public:
         if (options_.exec) jobs_.emplace(loop.runtime(), *options_.exec);
     }
 
-    // `server` is what the handler owns.
+    // `server` is the reference that the handler owns.
     static void handle(const std::shared_ptr<Server>& server, const Incoming& incoming, const Answerer& answer) {
         if (server->options_.log) {
             if (const auto added = server->options_.log->add(incoming); !added) {

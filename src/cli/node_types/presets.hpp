@@ -19,7 +19,7 @@ struct NodeType {
 };
 
 #ifdef __SANITIZE_ADDRESS__
-inline constexpr std::uint32_t kSmallBudgetKib = 256 * 1024;  // The sanitizer alone takes 140 MiB.
+inline constexpr std::uint32_t kSmallBudgetKib = 256 * 1024;  // Larger, as the sanitizer alone takes 140 MiB.
 #else
 inline constexpr std::uint32_t kSmallBudgetKib = 128 * 1024;
 #endif
@@ -35,7 +35,7 @@ inline Status serve_echo(Node& node) {
     return node.serve_streams("", echo_streams());
 }
 
-// A type that is not in kNodeTypes states no budgets.
+// A type that is not in kNodeTypes gets no budgets.
 inline NodePreset preset_of(std::string_view type) {
     const auto found = std::ranges::find(kNodeTypes, type, &NodeType::name);
     const NodeType known = found == kNodeTypes.end() ? NodeType{} : *found;

@@ -26,7 +26,7 @@ namespace {
 constexpr std::string_view kRelayListen = "0.0.0.0:3340";  // As iroh-relay --dev.
 constexpr std::size_t kListensMax = 8;
 constexpr std::size_t kUrlsMax = 16;
-// How long a client may take to read that the relay restarts.
+// How long the relay waits for its clients to disconnect after it has announced a restart.
 constexpr base::Duration kRestartPatience = std::chrono::seconds(2);
 
 base::Status read_addresses(const cli::Parsed& parsed, host::RelayHostConfig& config) {
@@ -98,7 +98,8 @@ std::string scheme_of(const cli::Parsed& parsed) {
     return parsed.has("--tls-cert") ? "https://" : "http://";
 }
 
-// Nodes that learn of a relay from peers use it only if the relay knows its own URL.
+// Without --url, derives the relay's URLs from its addresses. Nodes that learn of a relay from peers use it only if the
+// relay knows its own URL.
 void name_by_addresses(const cli::Parsed& parsed, host::RelayHost& host) {
     if (parsed.has("--url")) return;
     std::vector<wire::RelayUrl> urls;
@@ -177,7 +178,7 @@ int run_relay(const cli::Parsed& parsed) {
     if (const auto served = serve_discovery(parsed, host, runtime.log()); !served)
         return cli::fail_with(served.error());
     name_by_addresses(parsed, host);
-    // At boot, addresses may come after this start.
+    // At boot, the machine may get its addresses only after the relay has started.
     const io::InterfaceWatch interfaces(runtime, [&] { name_by_addresses(parsed, host); });
     bool ending = false;
     runtime.on_signal(io::kEndSignals, [&](io::Signal signal) {

@@ -17,7 +17,7 @@ inline constexpr std::size_t kTokenBytesMax = 256;
 
 // Errors include the line number. A list without entries is an error, because it would admit everyone.
 base::Result<relay::RelayAccess> parse_relay_access(std::string_view text);
-// The file must be its owner's alone, because tokens are secrets.
+// The file must be accessible only to its owner, because tokens are secrets.
 base::Result<relay::RelayAccess> read_relay_access(const std::filesystem::path& file);
 
 }  // namespace grapevine::apps

@@ -24,10 +24,10 @@ constexpr std::uint64_t kBenchRateMax = 1'000'000;
 constexpr std::uint64_t kBytesMax = 61'440;
 constexpr std::uint64_t kUnansweredMax = 16'384;
 constexpr base::Duration kForMax = std::chrono::hours(30 * 24);
-// Progress arrives once a second. The final report can take as long as the messages' deadline.
+// Timeout for each line. Progress arrives every second, but the final report waits for the messages' deadline.
 constexpr base::Duration kSilenceMax = std::chrono::seconds(10);
 
-// --max is rate 0.
+// Copies the numeric flags into `request`. --max sets the rate to 0.
 base::Status read_numbers(const cli::Parsed& parsed, object& request) {
     struct Number {
         const char* flag;

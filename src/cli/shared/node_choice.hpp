@@ -22,7 +22,7 @@ namespace grapevine::apps {
 struct NodeSelector {
     enum class Of : std::uint8_t { one_node, any_node };
 
-    std::string command;  // For the examples in errors: "status". Empty: they show `flag` alone.
+    std::string command;  // For the examples in errors, such as "status". If empty, they show only `flag`.
     std::string node;     // The value of `flag`; may be empty.
     Of of = Of::one_node;
     std::string about{};  // For any_node: the command's target, or empty for the whole mesh.
@@ -32,10 +32,10 @@ struct NodeSelector {
 // All nodes that match, in their order. Errors: not_found.
 base::Result<std::vector<host::NodeRecord>> nodes_named(std::vector<host::NodeRecord> running, const std::string& name);
 
-// The first match, and the other nodes that match equally well. Errors: not_found; invalid when several fit.
+// Returns the best match, followed by the nodes that match equally well. Errors: not_found; invalid if it is ambiguous.
 base::Result<std::vector<host::NodeRecord>> choose_nodes(std::vector<host::NodeRecord> running,
                                                          const NodeSelector& selector);
-// The first of them.
+// Returns the first result of choose_nodes().
 base::Result<host::NodeRecord> choose_node(std::vector<host::NodeRecord> running, const NodeSelector& selector);
 
 }  // namespace grapevine::apps

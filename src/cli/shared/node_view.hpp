@@ -28,7 +28,7 @@ public:
     // `changed` is called after each answer; it must not destroy the view.
     NodeView(io::Runtime& runtime, std::filesystem::path data_dir, std::function<void()> changed);
 
-    // The ids in its directory, its own included, without those of consoles; nothing before the first answer.
+    // The ids in the node's directory, including its own but excluding consoles. Empty until the first answer.
     [[nodiscard]] const std::optional<IdSet>& directory() const { return directory_; }
     [[nodiscard]] const IdSet& neighbors() const { return neighbors_; }
 

@@ -25,7 +25,7 @@ std::string duration_text(base::Duration duration);
 std::string milliseconds_text(double microseconds);
 // "812 ns", "12.3 us", "4.56 ms", "1.23 s", "3 min".
 std::string nanoseconds_text(std::int64_t nanoseconds);
-// "17:44:01" on the day of `now_s`, else by another format of strftime.
+// Returns "17:44:01" if `unix_s` is on the same day as `now_s`. Otherwise uses the strftime format `other_day`.
 std::string local_time(std::int64_t unix_s, std::int64_t now_s, const char* other_day);
 // "17:44:01.123" today, "11-22 17:44:01" on another day; local time.
 std::string clock_text(std::int64_t unix_us);
@@ -34,7 +34,7 @@ std::string ago_text(std::int64_t unix_us);
 // Short, with k, M, G: "1.25", "12.4k"; a byte unit takes KiB, MiB.
 std::string amount_text(double value, std::string_view unit);
 
-// One character a value, scaled between the smallest and the largest; the newest `columns` values.
+// Draws the newest `columns` values, one character each, scaled between their minimum and maximum.
 std::string sparkline(const Terminal& terminal, const std::vector<double>& values, std::size_t columns);
 
 }  // namespace grapevine::apps

@@ -85,7 +85,7 @@ base::Result<std::vector<host::NodeRecord>> running_nodes() {
     const auto dir = host::registry_dir();
     if (!dir) return tl::unexpected(dir.error());
     std::vector<host::NodeRecord> running = host::NodeRegistry(*dir).list();
-    // The node of `init` or `join` may run as a service, which has another user's registry.
+    // A node created by `init` or `join` may run as a service, and is then in another user's registry.
     const auto home = cli::default_node_dir([](const char* name) { return std::getenv(name); });
     const auto text = io::read_file("state file", home / "node.json", host::kRecordBytesMax, io::Privacy::anyone);
     const auto own = text && !home.empty() ? host::decode_record<host::NodeRecord>(*text) : base::invalid("");
@@ -263,7 +263,7 @@ int show_replies(const cli::Parsed& parsed, base::Duration every, const std::fun
     do {
         const auto reply = ask();
         if (!reply) return fail_query(reply.error());
-        if (watch) io::defer_interrupts();  // The screen's cursor must come back, however this ends.
+        if (watch) io::defer_interrupts();  // The cursor must be restored even if we are interrupted.
         if (drawn)
             screen.draw(lines(reply->value));
         else if (const int shown =

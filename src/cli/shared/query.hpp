@@ -46,7 +46,7 @@ base::Error error_in(const boost::json::object& answer, std::string_view who = "
 struct Respondent {
     host::ControlClient socket;
     base::Duration timeout;  // Of each answer.
-    std::string name = {};   // Of the node, where it was chosen by name.
+    std::string name = {};   // The node's name, if it was chosen by name.
 
     base::Result<Reply> ask(std::string_view request);
 };
@@ -67,7 +67,7 @@ int show_replies(const cli::Parsed& parsed, base::Duration every, const std::fun
 base::Result<Respondent> connect_node(const cli::Parsed& parsed);
 // Like connect_node(), but also accepts the positional argument [NODE].
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
-// This user's nodes, and the one of `init` or `join`.
+// Returns this user's running nodes, plus the node created by `init` or `join` if it is running.
 base::Result<std::vector<host::NodeRecord>> running_nodes();
 // Connects to any node of the only local mesh, preferring one that answers and whose health is not critical.
 base::Result<Respondent> connect_any(const cli::Parsed& parsed);
@@ -79,7 +79,7 @@ enum class Target : std::uint8_t {
     nodes,  // One node, or any node of a type: home.db.
     any,    // Any printable word: a message's destination, a mesh, or an id prefix.
 };
-// Errors: invalid for what is no such name.
+// Fails with `invalid` if `name` is not of a form that `target` allows.
 base::Status check_target(std::string_view name, Target target);
 // Like connect_any(), but picks the node nearest to the command's first argument, NAME.
 base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target target);
@@ -91,7 +91,8 @@ base::Result<std::vector<host::NodeRecord>> asked_nodes(const cli::Parsed& parse
 
 // --up DIR, --timeout.
 std::vector<cli::Flag> supervisor_flags();
-// The supervisor in --up, else the only one of this user. Errors: not_found, or invalid when there are several.
+// Returns the directory given by --up, or else that of this user's only supervisor. Errors: not_found, or invalid if
+// there are several.
 base::Result<std::string> supervisor_dir(const cli::Parsed& parsed);
 base::Result<Respondent> connect_supervisor(const cli::Parsed& parsed);
 // Returns a clearer error if node `name` runs under another supervisor or none; otherwise returns `error`.
@@ -100,7 +101,7 @@ base::Error explain_unsupervised(const base::Error& error, const std::string& na
 // A node of another release rejects unknown requests as invalid. If `status`, its answer to {"op":"status"}, shows a
 // different release, returns an error that says so instead of `error`.
 base::Error refused_by(const boost::json::object& status, base::Error error);
-// The same, after asking the node, if `error` is such a refusal.
+// Like the overload above, but asks the node for its status if `error` may be such a rejection.
 base::Error refused_by(host::ControlClient& client, base::Error error, base::Duration timeout);
 
 // Reads all of stdin. A result longer than `bytes_max` means that the input exceeded the limit.

@@ -34,7 +34,7 @@ class Input {
 public:
     static constexpr std::size_t kReadMax = 64 * 1024;  // Bytes handed over at once.
 
-    // `data` gets what was read; an empty view is the end, after which nothing follows.
+    // `data` is called with each piece of input. An empty view marks the end, and is the last call.
     Input(io::Runtime& runtime, int fd, std::function<void(std::string_view data)> data);
     ~Input();
     Input(const Input&) = delete;
@@ -49,7 +49,7 @@ private:
     void end();
 
     io::Runtime& runtime_;
-    io::Fd own_;  // Of a pipe or a terminal.
+    io::Fd own_;  // A separate descriptor for `fd`, if that is a pipe or a terminal.
     int fd_;
     bool was_blocking_;
     std::function<void(std::string_view)> data_;
@@ -58,14 +58,14 @@ private:
     bool ended_ = false;
 };
 
-// Splits input into lines with a bound. A longer line is skipped whole and reported once.
+// Splits input into lines of limited length. A longer line is skipped entirely and reported once.
 class LineSplitter {
 public:
     explicit LineSplitter(std::size_t line_bytes_max) : line_bytes_max_(line_bytes_max) {}
     // Calls `line` for each whole line, without its newline, and `too_long` for each that was skipped.
     void push(std::string_view data, const std::function<void(std::string_view)>& line,
               const std::function<void()>& too_long);
-    // A last line without a newline.
+    // Call at the end of the input. Handles a last line that has no newline.
     void finish(const std::function<void(std::string_view)>& line, const std::function<void()>& too_long);
 
 private:

@@ -145,7 +145,7 @@ void Screen::put(std::string_view text) {
         patient_->write(text);
 }
 
-// A terminal that became narrower since has wrapped the lines again.
+// Returns the codes that move the cursor back over the drawn lines, which wrap if the terminal has narrowed.
 std::string Screen::back(const Terminal& terminal) {
     std::size_t lines = 0;
     for (const std::size_t width : std::exchange(drawn_, {}))

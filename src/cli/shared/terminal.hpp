@@ -14,7 +14,7 @@
 namespace grapevine::apps {
 
 struct Terminal {
-    bool live = false;   // A terminal that can move its cursor.
+    bool live = false;   // The output is a terminal that can move its cursor.
     bool color = false;  // Live, and NO_COLOR is not set.
     bool utf8 = false;   // Live, and its locale has more than ASCII: lines and bars may be drawn.
     std::size_t columns = 80;
@@ -28,7 +28,7 @@ enum class Tint : std::uint8_t { plain, dim, bold, good, warn, bad };
 // `text` in a colour, if the terminal has them.
 std::string tinted(const Terminal& terminal, Tint tint, std::string_view text);
 
-// `text` in one of the colours of the palette, which differ from those of good, warn and bad.
+// painted() returns `text` in one of kPalette colours, which differ from the tints good, warn and bad.
 inline constexpr std::size_t kPalette = 5;
 std::string painted(const Terminal& terminal, std::size_t colour, std::string_view text);
 
@@ -49,8 +49,8 @@ std::vector<std::string> table_lines(const Terminal& terminal, std::vector<Colum
 std::string lines_text(const std::vector<std::string>& lines);
 std::string table_text(const Terminal& terminal, std::vector<Column> columns, std::vector<std::vector<Cell>> rows);
 
-// Redraws lines in place on a live terminal, cut at its width and height, since a line that wraps could not be erased
-// again; prints them plainly on anything else.
+// On a live terminal, redraws lines in place. They are cut to its width and height, because a wrapped line could not be
+// erased again. On any other output, just prints them.
 class Screen {
 public:
     // Blocking mode, for programs that have nothing else to do.

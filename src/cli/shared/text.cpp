@@ -36,7 +36,7 @@ bool is_invisible(char32_t code) {
            (code >= 0xFFF0 && code <= 0xFFFB) || (code >= 0xE0000 && code <= 0xE0FFF);
 }
 
-// Negative if the character must not be shown.
+// Returns the character's width in columns, or a negative number if it must not be shown.
 int columns_of(char32_t code) {
     if (code < 0x20 || (code >= 0x7F && code < 0xA0) || is_invisible(code)) return -1;
     return code < 0x7F ? 1 : io::character_width(code);
@@ -47,7 +47,7 @@ struct Step {
     std::size_t columns = 0;
 };
 
-// One of our colour codes, or a character.
+// Returns the first unit of `text`: one of our colour codes, or a character.
 Step step_of(std::string_view text) {
     if (text.starts_with("\x1b[")) return {text.substr(0, std::min(text.find('m'), text.size() - 1) + 1), 0};
     const Character character = first_of(text);

@@ -27,7 +27,7 @@ std::string harmless(std::string_view text);
 std::size_t display_width(std::string_view text);
 // Truncates sanitized text to `columns`. Truncated text ends with `mark` and leaves no colour active.
 std::string cut_to(std::string_view text, std::size_t columns, std::string_view mark = "~");
-// Cut or filled with spaces to exactly `columns`.
+// filled_to() truncates the text, or pads it with spaces, to exactly `columns`.
 enum class Align : std::uint8_t { left, right };
 std::string filled_to(std::string_view text, std::size_t columns, Align align = Align::left);
 // Replaces each non-ASCII character of sanitized text with question marks of the same width.

@@ -48,7 +48,7 @@ std::string endpoint_ready_line(const std::string& id, const std::string& ticket
                                 const std::vector<std::string>& addrs);
 std::string endpoint_ready_line(const host::Host& host);
 
-// The sending side of a stream: keeps what the send buffer did not take, in order.
+// The sending side of a stream. Queues the data that does not fit into the stream's send buffer.
 class StreamSender {
 public:
     StreamSender(host::Host& host, quic::ConnectionRef connection, quic::StreamRef stream)
@@ -56,7 +56,7 @@ public:
 
     [[nodiscard]] quic::StreamRef stream() const { return stream_; }
     void push(base::ByteView data) { pending_.insert(pending_.end(), data.begin(), data.end()); }
-    // The stream ends after what was pushed.
+    // Ends the stream once all pushed data has been sent.
     void finish() { finishing_ = true; }
     // Moves pending data to the send buffer and returns the byte count. If the stream is gone, all data counts as sent.
     std::size_t pump();

@@ -24,8 +24,8 @@ constexpr std::size_t kReplayBytesMax = 256 * 1024 * 1024;  // Input that is sen
 constexpr std::uint64_t kStreamsMax = 1000;
 constexpr base::Duration kHoldMax = std::chrono::hours(24);
 
-// A fixed block of bytes sent on a stream of its own, and what comes back on it. Many exchanges of a connection may run
-// at once and share the block.
+// Sends a fixed block of bytes on its own stream, and receives the response. Many exchanges may run at once on one
+// connection and share the block.
 class Exchange {
 public:
     // `data` outlives the exchange.
@@ -63,7 +63,7 @@ void Exchange::pump() {
     const auto written = host_.stack().write(connection_, stream_, data_, true);
     host_.touch();
     if (!written) {
-        sent_ = true;  // The stream is gone; its end is an event.
+        sent_ = true;  // The stream is gone; an event will report its end.
         return;
     }
     sent_ = *written == data_.size();
@@ -152,7 +152,7 @@ private:
         pipe_->start_input(io::kStdin);
     }
 
-    // Gathers all of the input, then begins.
+    // Collects the input, and starts sending once it has ended.
     void on_block(std::string_view data) {
         if (block_.size() + data.size() > kReplayBytesMax) {
             fail("standard input: more than " + std::to_string(kReplayBytesMax) + " bytes, too much to send again");

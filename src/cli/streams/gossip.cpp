@@ -29,8 +29,8 @@ std::string neighbor_line(std::string_view event, std::string_view peer) {
     return cli::json_line({{"event", event}, {"peer", peer}});
 }
 
-// One swarm on one endpoint, joined to standard input and output. Input waits while the swarm has no neighbour, since
-// a message broadcast then reaches nobody.
+// Connects one swarm on one endpoint to standard input and output. Input is held back while the swarm has no neighbour,
+// because a broadcast would reach nobody.
 class Chat : public SwarmListener {
 public:
     Chat(Loop& loop, std::string swarm)
@@ -166,7 +166,7 @@ base::Status check_ticket(std::string_view what, std::string_view ticket) {
     return addr ? base::Status{} : base::Status(base::invalid(std::string(what) + ": " + addr.error().message));
 }
 
-// An error of the public library.
+// Reports an error of the public library, and returns the exit code.
 int fail_public(const Error& error) {
     return cli::fail_with({static_cast<base::ErrorCode>(error.code), error.message});
 }

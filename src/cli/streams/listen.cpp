@@ -53,7 +53,7 @@ private:
 
     host::Host& host_;
     std::map<Key, Route> routes_;
-    std::map<Key, Key> by_back_;  // Our unidirectional stream, to the peer's.
+    std::map<Key, Key> by_back_;  // Maps our unidirectional stream to the peer's stream that it echoes.
 };
 
 void Echo::on_opened(const quic::StreamOpened& event) {

@@ -24,7 +24,7 @@ public:
     void credit();
     // True once the peer's FIN has arrived and all data has been passed to the output.
     [[nodiscard]] bool received_all() const { return in_ended_; }
-    // The peer does not want more: input is not read any further.
+    // Stops reading input. Call when the peer wants no more data.
     void stop_input() { input_.reset(); }
 
 private:

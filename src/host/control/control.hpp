@@ -20,7 +20,7 @@
 
 namespace grapevine::host {
 
-inline constexpr std::size_t kControlLineMax = 96U * 1024U;  // Bytes of a request: the largest message in base64.
+inline constexpr std::size_t kControlLineMax = 96U * 1024U;  // Request size limit; fits the largest message in base64.
 inline constexpr std::size_t kControlAnswerMax = 16U * 1024U * 1024U;  // Bytes of an answer.
 
 class ControlClient {

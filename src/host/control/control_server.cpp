@@ -59,7 +59,7 @@ ControlServer::~ControlServer() {
     while (!clients_.empty())
         forget(clients_.begin()->first);
     if (io::socket_file(path_) == file_)
-        io::remove_file(path_);  // A different file would belong to the directory's new owner.
+        io::remove_file(path_);  // If the file was replaced, it belongs to the directory's new owner.
 }
 
 std::size_t ControlServer::watchers() const {
@@ -117,7 +117,8 @@ void ControlServer::restart_idle(ClientId id, Client& client) {
     if ((client.watching || client.leases) && client.out.empty()) return;
     client.idle_timer.after(runtime_, idle_, std::chrono::milliseconds(500), [this, id] {
         Client* waiting = find(id);
-        if (waiting != nullptr && waiting->asked) return restart_idle(id, *waiting);  // It awaits our answer.
+        // The client is waiting for our answer.
+        if (waiting != nullptr && waiting->asked) return restart_idle(id, *waiting);
         ++counters_.dropped_idle;
         drop(id);
     });

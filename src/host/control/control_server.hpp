@@ -76,8 +76,8 @@ public:
     ControlServer(const ControlServer&) = delete;
     ControlServer& operator=(const ControlServer&) = delete;
 
-    // Listens again if the socket's file was removed or replaced. The caller still holds the directory's lock. Clients
-    // stay connected.
+    // Listens again if the socket's file was removed or replaced. The caller must still hold the directory's lock.
+    // Clients stay connected.
     base::Status stay_reachable();
 
     // Sends one line, given without its newline. An answer above kControlAnswerMax becomes an error. Does nothing if

@@ -38,7 +38,7 @@ void ControlStream::close() {
     handler_ = nullptr;
 }
 
-// Hands over one line at a time, and last, because the handler may destroy the stream.
+// Delivers one line per call, as its last action, because the handler may destroy the stream.
 void ControlStream::read() {
     auto line = client_->try_line();
     if (!line) return finish(tl::unexpected(line.error()));

@@ -16,7 +16,7 @@ namespace grapevine::host {
 
 class ControlStream {
 public:
-    static constexpr base::Duration kSendDeadline = std::chrono::milliseconds(500);  // Of a connect or a send.
+    static constexpr base::Duration kSendDeadline = std::chrono::milliseconds(500);  // Timeout for a connect or a send.
     using Handler = std::function<void(const base::Result<std::string>& line)>;
 
     // `runtime` outlives the stream.
@@ -25,7 +25,7 @@ public:
 
     // Connects to the socket in `dir`, and sends the requests at once. Closes an earlier connection.
     void open(const std::filesystem::path& dir, const std::vector<std::string>& requests, Handler handler);
-    // The same for one request and one answer. If that has not come after `deadline`, the error is busy.
+    // Like open(), for one request and one answer. Fails with `busy` if no answer arrives within `deadline`.
     void ask(const std::filesystem::path& dir, const std::string& request, base::Duration deadline, Handler handler);
     void close();
     // Whether the handler is still to be called.
@@ -41,7 +41,7 @@ private:
     Handler handler_;
     std::optional<ControlClient> client_;
     io::FdWatch watch_;
-    io::Task next_;      // Hands over a buffered line, or the error of connecting.
+    io::Task next_;      // Passes a buffered line, or a connect error, to the handler.
     io::Task deadline_;  // Pending while ask() waits.
 };
 

@@ -18,7 +18,8 @@ inline constexpr base::Duration kFaultDelayMax = std::chrono::seconds(10);
 inline constexpr std::uint32_t kFlapCyclesMax = 10'000;
 inline constexpr base::Duration kFlapPhaseMin = std::chrono::milliseconds(10);
 inline constexpr base::Duration kFlapPhaseMax = std::chrono::minutes(10);
-inline constexpr base::Duration kClockSkewMax = std::chrono::hours(10 * 365 * 24);  // Beyond the end of most tickets.
+// Enough to make most tickets expire.
+inline constexpr base::Duration kClockSkewMax = std::chrono::hours(10 * 365 * 24);
 
 struct FaultRequest {
     FaultSpec spec;    // Empty if `end` is set.

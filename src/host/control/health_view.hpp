@@ -20,7 +20,7 @@ std::string health_line(const Host& host);
 // {"state","text","issues":[...],"refused","seeds":[...]}
 boost::json::object health_object(const Host& host);
 boost::json::object health_result(const Host& host);
-// One line for watchers; nothing for reminders.
+// Returns one line for watchers, or nullopt if the news only says that an issue persists.
 std::optional<std::string> encode_health_news(const telemetry::HealthNews& news, base::WallTime now);
 
 // Logs critical issues as errors and others as warnings. An issue's end has the same level, so a filter shows both.

@@ -41,7 +41,8 @@ public:
     // Name and addresses can change while the node runs.
     void set_record(NodeRecord record) { record_ = std::move(record); }
 
-    // For the application. `arguments` is JSON, or empty. `reply` is called in a later turn, unless this is destroyed.
+    // Runs an operation for the application. `arguments` is JSON, or empty. `reply` is called in a later turn, unless
+    // this object is destroyed first.
     void call(std::string_view operation, std::string_view arguments, services::Reply reply);
     // Sends a line ahead of the answer.
     void say(ClientId client, std::string_view line);
@@ -55,7 +56,7 @@ public:
     void watch(ClientId client) { server_->start_watching(client, R"({"ok":true,"watching":true})"); }
     services::CallResult begin_fault(ClientId client, const FaultSpec& wanted);
     std::size_t end_faults(ClientId client);
-    // Deferred twice, so that the reply comes first.
+    // Stopping is deferred twice, so that the reply is sent first.
     void stop() {
         defer([this] { defer(stop_); });
     }
@@ -81,7 +82,7 @@ private:
     std::unique_ptr<ControlServer> server_;  // Null until listen() succeeds.
     // Absent if fault injection is not allowed.
     std::optional<NodeFaults> faults_;
-    std::map<stack::RequestId, std::pair<std::string, services::Reply>> pings_;  // With the name that was asked for.
+    std::map<stack::RequestId, std::pair<std::string, services::Reply>> pings_;  // With the requested name.
     std::unique_ptr<EventClients> event_clients_;
 };
 

@@ -35,7 +35,7 @@ public:
 
     struct Handlers {
         std::function<void()> opened;
-        std::function<void(const boost::json::object& event)> event;  // Not the answer to `watch`.
+        std::function<void(const boost::json::object& event)> event;  // Not called for the answer to `watch`.
         std::function<void(Query question, std::string_view line)> answer;
         std::function<void(const base::Error& error)> lost;  // Called on each disconnect or failed connect.
     };

@@ -247,7 +247,7 @@ std::optional<std::string> encode_event(Host& host, const stack::Event& event) {
                 std::visit([&](const auto& seen) { fill(out, seen); }, report);
                 return true;
             },
-            [&](const stack::AdmissionNews& news) {  // Events after `decided` are reported as health issues.
+            [&](const stack::AdmissionNews& news) {  // Kinds that follow `decided` in the enum become health issues.
                 fill(out, news, host.stack());
                 return news.event <= stack::AdmissionEvent::decided;
             },

@@ -39,7 +39,7 @@ struct RecordMember {
 using RecordMembers = std::vector<RecordMember>;
 
 inline constexpr std::size_t kRecordBytesMax = 64U * 1024U;
-inline constexpr std::size_t kRecordsMax = 65536;  // The most files that are examined.
+inline constexpr std::size_t kRecordsMax = 65536;  // Limit on the registry files that are examined.
 
 std::string encode_members(const RecordMembers& members);
 // Ignores unknown members. Numbers must not be negative.

@@ -13,7 +13,7 @@ namespace grapevine::host {
 namespace {
 
 constexpr base::Duration kResolveTimeout = std::chrono::seconds(10);
-constexpr base::Duration kStoreDelay = std::chrono::milliseconds(200);  // As PkarrFinder's.
+constexpr base::Duration kStoreDelay = std::chrono::milliseconds(200);  // Same as in PkarrFinder.
 
 // BEP 44: the SHA-1 of the public key, without a salt.
 wire::DhtId target_of(const base::EndpointId& key) {
@@ -61,7 +61,7 @@ void DhtFinder::publish(const std::vector<base::SocketAddr>& /*addrs*/) {
 
 void DhtFinder::put_after(base::Duration delay) {
     timer_.after(runtime_, delay, delay / 8, [this] {
-        put_after(kRetry);  // Postponed if the put succeeds.
+        put_after(kRetry);  // A successful put postpones this retry.
         put();
     });
 }

@@ -25,7 +25,8 @@ public:
     // Concurrent searches. Extra requests are dropped and retried later.
     static constexpr std::size_t kSearchesMax = 4;
     static constexpr base::Duration kRepublish = std::chrono::hours(1);
-    static constexpr base::Duration kRetry = std::chrono::seconds(30);  // While no DHT node stores the item.
+    // Retry interval while no DHT node stores the item.
+    static constexpr base::Duration kRetry = std::chrono::seconds(30);
 
     // `runtime` outlives the finder. `own` supplies the data to publish.
     static base::Result<std::unique_ptr<DhtFinder>> open(io::Runtime& runtime, std::vector<io::HostPort> bootstrap,
@@ -42,7 +43,7 @@ private:
         std::unique_ptr<paths::DhtSearch> core;
         std::unique_ptr<io::Resolver> resolver;  // Resolves the bootstrap node.
         io::Task timer;
-        bool is_own = false;  // Stores this node's item.
+        bool is_own = false;  // This search stores this node's item.
     };
     DhtFinder(io::Runtime& runtime, std::vector<io::HostPort> bootstrap, const base::SecretKey& key,
               std::function<wire::EndpointAddr()> own, Found found);

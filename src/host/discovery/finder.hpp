@@ -21,7 +21,7 @@ public:
     virtual void look_up(const base::EndpointId& id) = 0;
     // Publishes this node's addresses. Called at startup and after each change. Lookup-only mechanisms ignore it.
     virtual void publish(const std::vector<base::SocketAddr>& /*addrs*/) {}
-    // Whether this node has neighbours in its mesh; at the start it has none.
+    // Reports whether this node has neighbours in its mesh. Initially it has none.
     virtual void on_connectivity(paths::Connectivity /*connectivity*/) {}
 };
 

@@ -17,7 +17,7 @@ void NamedSeeds::resolve(const base::EndpointId& id) {
     const auto found = seeds_.find(id);
     if (found == seeds_.end() || runtime_.now() < found->second.next) return;
     Seed& seed = found->second;
-    seed.next = runtime_.now() + kTimeout + kPause;  // Until there is a result.
+    seed.next = runtime_.now() + kTimeout + kPause;  // Overwritten when the result arrives.
     seed.resolver->lookup(seed.name.host, seed.name.port, runtime_.now() + kTimeout,
                           [this, &seed](const auto& result) { on_result(seed, result); });
 }

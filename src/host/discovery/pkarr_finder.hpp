@@ -19,7 +19,7 @@
 
 namespace grapevine::host {
 
-// "https://host:port/path"; without a slash at the end.
+// A parsed URL of the form "https://host:port/path", without a trailing slash.
 struct HttpPlace {
     HttpServer server;
     std::string path;
@@ -53,7 +53,7 @@ private:
     std::function<wire::EndpointAddr()> own_;
     Found found_;
     std::string path_;
-    std::string body_;  // Of the PUT under way.
+    std::string body_;  // The body of the PUT in progress.
     bool is_putting_ = false;
     std::uint64_t last_timestamp_us_ = 0;
     std::string failure_;  // The last failure logged.

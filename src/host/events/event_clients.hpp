@@ -57,7 +57,8 @@ private:
         bool has_ended = false;   // Its input has ended, or is no longer read.
         bool is_over = false;     // It is closed when `out` is written.
 
-        std::uint64_t accepted = 0, answered = 0, stored = 0, told = 0, duplicates = 0;  // Events of a publisher.
+        // Event counts of a publishing client.
+        std::uint64_t accepted = 0, answered = 0, stored = 0, told = 0, duplicates = 0;
         bool awaits_room = false;
         std::optional<base::Error> error{};
 
@@ -83,7 +84,7 @@ private:
     Host& host_;
     Id last_ = 0;
     std::map<Id, Client> clients_;
-    // Owned here and, weakly, by the callbacks of the desk, which may outlive this.
+    // Owned here and, weakly, by the event driver's callbacks, which may outlive this.
     std::shared_ptr<EventClients*> self_ = std::make_shared<EventClients*>(this);
 };
 

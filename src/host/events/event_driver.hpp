@@ -28,7 +28,7 @@ class EventDriver {
 public:
     using Stored = std::function<void(const base::Status&)>;
 
-    // `host` and `share` outlive this. `root` is the folder of the logs; empty: they are in memory.
+    // `host` and `share` must outlive this. `root` is the folder of the logs; if it is empty, logs are kept in memory.
     EventDriver(Host& host, LoopShare& share, std::filesystem::path root);
     EventDriver(const EventDriver&) = delete;
     EventDriver& operator=(const EventDriver&) = delete;

@@ -19,7 +19,7 @@ std::vector<base::SocketAddr> paths_to(const stack::Stack& stack, const base::En
 
 class FaultyNetwork {
 public:
-    // How stale the known addresses of peers may be.
+    // Interval for refreshing the known addresses of peers.
     static constexpr base::Duration kLookEvery = std::chrono::milliseconds(5);
 
     // Surviving datagrams go to `received` (the stack) or `sent` (the sockets). All references outlive this.

@@ -48,7 +48,7 @@ public:
 private:
     struct Entry {
         ActiveFault fault;
-        std::vector<io::FullDisk> disk;  // One, or none.
+        std::vector<io::FullDisk> disk;  // Has one element if this fault fills the disk.
     };
     void undo(const ActiveFault& fault);
     void apply_relay_fault();

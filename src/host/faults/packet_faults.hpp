@@ -47,7 +47,7 @@ enum class Firewall : std::uint8_t { none, stateful };
 
 struct PacketRule {
     std::vector<base::EndpointId> peers{};            // Empty: everybody.
-    FaultDirection direction = FaultDirection::both;  // Of loss and delay.
+    FaultDirection direction = FaultDirection::both;  // Applies to loss and delay.
     double loss = 0;                                  // The share that is lost, 0 to 1.
     base::Duration delay{};
     Firewall firewall = Firewall::none;
@@ -67,7 +67,7 @@ public:
     // RFC 4787 says 2 min; many NATs use less.
     static constexpr base::Duration kFlowLifetime = std::chrono::seconds(30);
     static constexpr std::size_t kFlowsMax = 4096;  // The least recently used flow is evicted.
-    static constexpr std::size_t kAddrsMax = 4096;  // Of named peers; later ones are not learned.
+    static constexpr std::size_t kAddrsMax = 4096;  // Addresses of named peers; later ones are not learned.
     static constexpr std::size_t kWaitingBytesMax = 4U * 1024U * 1024U;
 
     using Id = std::uint64_t;

@@ -31,8 +31,8 @@ struct NodeRecord;
 class DataDir {
 public:
     // Creates the directory with mode 0700 if needed, and locks it. Errors: not a directory, wrong owner, not writable,
-    // disk full, or busy (held by another node, whose pid is given). `kind` is the lock's kind in the ledger; a lock
-    // that is not a node's counts as a plain descriptor.
+    // disk full, or busy (held by another node, whose pid is given). `kind` is how the ledger counts the lock; a lock
+    // that does not belong to a node counts as a plain descriptor.
     static base::Result<DataDir> open(const std::filesystem::path& path,
                                       telemetry::Kind kind = telemetry::Kind::data_dir);
 
@@ -53,7 +53,7 @@ private:
     io::Fd lock_;
 };
 
-// Checks the file "format". A release with an incompatible layout will write 2 or higher there; none has so far.
+// Fails if the file "format" exists and is not 1. A future release with an incompatible layout will write 2 or higher.
 base::Status check_data_format(const std::filesystem::path& path);
 // Returns the pid of the lock's holder (0 if it could not be recorded), or nullopt if unlocked. Does not take the lock.
 std::optional<std::int64_t> data_dir_holder(const std::filesystem::path& path);

@@ -50,7 +50,7 @@ void ClientStream::fail(HttpFailure failure, std::string why) {
     if (proxy_ && is_on_the_way) why = proxy_->text() + ": " + why;
     if (proxy_ && failure == HttpFailure::proxy) why = proxy_->text() + ' ' + why;
     if (proxy_ && failure == HttpFailure::timeout) why += " through " + proxy_->text();
-    const auto failed = listener_.failed;  // It may destroy this stream.
+    const auto failed = listener_.failed;  // Copied, because the callback may destroy this stream.
     failed({failure, std::move(why)});
 }
 
@@ -190,7 +190,7 @@ void ClientStream::shake_hands() {
     if (step.state != io::StreamStep::State::done) return fail(HttpFailure::tls, std::move(step.error));
     timer_.cancel();
     state_ = State::open;
-    const auto opened = listener_.opened;  // It may destroy this stream.
+    const auto opened = listener_.opened;  // Copied, because the callback may destroy this stream.
     opened();
 }
 

@@ -37,7 +37,7 @@ public:
     };
     struct Options {
         io::ResolverOptions resolver = {};
-        AddressFilter refuses = {};                      // Not applied to a proxy.
+        AddressFilter refuses = {};                      // Rejects addresses. Not applied to a proxy.
         std::optional<telemetry::Kind> counted_as = {};  // The ledger kind of the stream's descriptor.
         // TCP connect timeout per address, if shorter than the address's share of the deadline.
         base::Duration connect_within = base::Duration::max();
@@ -62,7 +62,7 @@ public:
     [[nodiscard]] bool is_open() const { return state_ == State::open; }
     // Whether the connection's local address has been removed from this machine. TCP would take minutes to notice.
     [[nodiscard]] bool is_orphaned() const;
-    // The server's address, while it is open; not known behind a proxy.
+    // Returns the server's address while the stream is open, or nullopt if it goes through a proxy.
     [[nodiscard]] std::optional<base::SocketAddr> peer() const {
         return is_open() && !proxy_ ? std::optional(addresses_[next_address_ - 1]) : std::nullopt;
     }

@@ -39,7 +39,7 @@ tl::expected<std::string, std::string> make_head(const HttpServer& server, const
     if (!request.path.starts_with('/') || !is_printable(request.path, '!'))
         return tl::unexpected<std::string>("the path does not begin with / or has a blank or control character");
     if (!is_printable(server.host, '!')) return tl::unexpected<std::string>("the host has a control character");
-    // Without TLS the proxy gets the request itself (RFC 9112, section 3.2.2): most allow tunnels to port 443 only.
+    // Without TLS, send the request to the proxy (RFC 9112, section 3.2.2): most proxies tunnel only to port 443.
     const bool is_for_proxy = proxy && !server.https;
     const std::string target = is_for_proxy ? "http://" + authority(server) + request.path : request.path;
     std::string head = request.method + ' ' + target + " HTTP/1.1\r\nHost: " + authority(server) + "\r\n";

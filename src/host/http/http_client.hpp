@@ -99,12 +99,12 @@ class HttpConnection;
 class HttpClient {
 public:
     static constexpr std::size_t kQueueMax = 16;
-    static constexpr std::size_t kHeadBytesMax = 16 * 1024;  // Of a request.
+    static constexpr std::size_t kHeadBytesMax = 16 * 1024;  // Limit on a request's head.
 
     using Done = std::function<void(HttpResult)>;
 
     HttpClient(io::Runtime& runtime, HttpServer server, io::ResolverOptions options = {}, AddressFilter refuses = {});
-    // Overrides the environment: through this proxy, or directly.
+    // Overrides the environment: use this proxy, or connect directly if it is nullopt.
     void set_proxy(std::optional<Proxy> proxy) { proxy_ = std::move(proxy); }
     // Cancels pending requests.
     ~HttpClient();

@@ -79,7 +79,7 @@ bool HttpConnection::send() {
         if (step.state == io::StreamStep::State::want_write || step.state == io::StreamStep::State::want_read)
             return true;
         if (step.state != io::StreamStep::State::done) {
-            // The server may have answered before it closed; if not, receive() says so.
+            // The server may have answered before it closed. If it did not, receive() reports the error.
             sent_ = total;
             break;
         }

@@ -28,7 +28,7 @@ public:
         base::TimePoint deadline;
         std::size_t answer_bytes_max = 0;
         HttpAnswerParser::Expect expect = HttpAnswerParser::Expect::body;
-        std::optional<Proxy> proxy = std::nullopt;  // If a connection has to be opened.
+        std::optional<Proxy> proxy = std::nullopt;  // Used if a connection has to be opened.
     };
     using Done = std::function<void(HttpResult)>;
 
@@ -40,7 +40,7 @@ public:
 
     // Requires that no exchange is in progress.
     void start(Exchange exchange);
-    // Ends an exchange silently.
+    // Ends the exchange without calling `done`.
     void close();
 
     [[nodiscard]] bool open() const { return stream_.is_open(); }
@@ -65,7 +65,7 @@ private:
     State state_ = State::closed;
     Exchange exchange_;
     std::unique_ptr<HttpAnswerParser> parser_;
-    std::size_t sent_ = 0;  // Of head and body.
+    std::size_t sent_ = 0;  // Bytes sent, counting head and body.
     bool reused_ = false;
     bool stale_ = false;
 };

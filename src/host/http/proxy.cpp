@@ -160,7 +160,7 @@ ConnectAnswer read_connect_answer(const Proxy& proxy, std::string_view input) {
     if (!*head) return {};
     const std::string_view code = (*head)->second;
     const std::string status = " (" + base::printable(code, 3) + ' ' + base::printable((*head)->third, 40) + ')';
-    // Neither TLS nor HTTP lets a server speak first, so whatever follows the head is the proxy's own.
+    // In both TLS and HTTP the client speaks first, so any bytes after the head must come from the proxy itself.
     if (code.starts_with('2') && input.size() == (*head)->bytes) return {open};
     if (code.starts_with('2') || code.starts_with('3') || code == "511")
         return {refused, "answers with a web page, as a captive portal does" + status};

@@ -61,7 +61,7 @@ struct ConnectAnswer {
     State state = State::incomplete;
     std::string why{};  // A phrase to append to Proxy::text().
 };
-// `input` is all that the proxy has sent. After wire::kHttpHeadMax bytes the answer is never incomplete.
+// `input` is everything that the proxy has sent. Once it has wire::kHttpHeadMax bytes, the result is never incomplete.
 ConnectAnswer read_connect_answer(const Proxy& proxy, std::string_view input);
 
 }  // namespace grapevine::host

@@ -41,7 +41,7 @@ public:
     [[nodiscard]] const io::CertificateValidity& validity() const { return validity_; }
     // What is wrong with the certificate; empty if all is well.
     [[nodiscard]] const std::string& problem() const { return problem_; }
-    // Whether clients refuse it because of its dates.
+    // Whether clients refuse the certificate because it has expired or is not valid yet.
     [[nodiscard]] bool is_invalid() const;
 
 private:

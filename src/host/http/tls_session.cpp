@@ -17,7 +17,7 @@ using State = io::StreamStep::State;
 
 namespace {
 
-// The defaults of GnuTLS, without the versions that RFC 8996 deprecated. It takes 8 KB, so all connections share it.
+// GnuTLS's default priorities, minus the versions that RFC 8996 deprecated. Shared, because they take 8 KB.
 gnutls_priority_t shared_priority() {
     static const gnutls_priority_t shared = [] {
         gnutls_priority_t made = nullptr;
@@ -73,7 +73,7 @@ TlsSession::TlsSession(int fd, const TlsIdentity& identity, TlsSide side, base::
                          gnutls_credentials_set(session_, GNUTLS_CRD_CERTIFICATE, identity.get()) == 0 &&
                          gnutls_alpn_set_protocols(session_, &http, 1, 0) == 0;
     GRAPEVINE_ASSERT(is_made, "out of memory");
-    gnutls_handshake_set_timeout(session_, GNUTLS_INDEFINITE_TIMEOUT);  // The owner of the stream has a deadline.
+    gnutls_handshake_set_timeout(session_, GNUTLS_INDEFINITE_TIMEOUT);  // The stream's owner enforces the timeout.
     gnutls_transport_set_ptr(session_, this);
     gnutls_transport_set_pull_function(session_, &Hooks::pull);
     gnutls_transport_set_pull_timeout_function(session_, &Hooks::pull_timeout);
@@ -85,7 +85,7 @@ TlsSession::~TlsSession() {
 }
 
 io::StreamStep TlsSession::handshake() {
-    constexpr int kWarningsMax = 4;  // Alerts that are not fatal, in a row.
+    constexpr int kWarningsMax = 4;  // Limit on consecutive non-fatal alerts.
     int result = 0;
     for (int i = 0; !is_established_ && result != GNUTLS_E_AGAIN; ++i) {
         result = gnutls_handshake(session_);

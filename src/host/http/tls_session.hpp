@@ -38,8 +38,8 @@ public:
     io::StreamStep write(std::string_view data, More more) override;
     void close() override;
 
-    // Reads the socket once, into `sealed`, and decrypts that into `out`, which is at least 2 * kRecordBytes long.
-    // `bytes` may be more than zero in every state.
+    // Reads the socket once, into `sealed`, and decrypts that into `out`, which must hold at least 2 * kRecordBytes.
+    // The result's `bytes` may be nonzero whatever its state.
     io::StreamStep read(std::span<std::uint8_t> sealed, std::span<std::uint8_t> out);
     // Consumes at most kWriteBytes from the front of `pieces`, and nothing while has_unsent() is true.
     io::StreamStep write(std::span<const base::ByteView> pieces);
@@ -66,7 +66,7 @@ private:
     base::Bytes unsent_;      // Encrypted records.
     base::ByteView arrived_;  // Input that GnuTLS has not consumed yet; only during read().
     bool is_reading_batch_ = false;
-    std::size_t taken_ = 0;  // Of the data that a ByteStream's owner has to offer again.
+    std::size_t taken_ = 0;  // Bytes already encrypted, which the ByteStream's owner has to pass to write again.
 };
 
 }  // namespace grapevine::host

@@ -65,7 +65,7 @@ base::Result<Trust> load_trust(const std::string& ca_file) {
                                                                               GNUTLS_X509_FMT_PEM, 0, 0);
     if (added > 0) return trust;
     const std::string what = ca_file.empty() ? "the system's certificate authorities" : "authorities '" + ca_file + "'";
-    // A file that cannot be read may be on a disk that is not mounted yet.
+    // An unreadable file is not `invalid`, because it may be on a disk that is not mounted yet.
     return base::fail(added == GNUTLS_E_FILE_ERROR ? base::ErrorCode::failed : base::ErrorCode::invalid,
                       what + ": " + (added == 0 ? "no certificate in it" : gnutls_strerror(added)));
 }
@@ -157,7 +157,7 @@ private:
     std::string host_;
     std::string ca_file_;
     std::optional<io::CertificateValidity> certificate_;  // The server's.
-    std::string refused_;                                 // Why judge() refused.
+    std::string refused_;                                 // Why judge() rejected the certificate.
 };
 
 base::Status TlsClient::expect(std::string host, std::string ca_file) {

@@ -23,7 +23,7 @@ struct gnutls_certificate_credentials_st;
 namespace grapevine::host {
 
 struct TlsFiles {                            // PEM.
-    std::string ca_file;                     // Empty: the system's.
+    std::string ca_file;                     // If empty, the system's authorities are used.
     std::string certificate_file, key_file;  // Our own certificate's chain and its key; both or none.
     friend auto operator<=>(const TlsFiles&, const TlsFiles&) = default;
 };

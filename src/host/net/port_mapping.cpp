@@ -148,7 +148,7 @@ void PortMapping::carry_out(const paths::MappingChanged&, paths::PortMapperEffec
 void PortMapping::send(const base::SocketAddr& to, base::ByteView datagram) {
     if (!socket_) {
         auto socket = io::UdpSocket::bind(with_port(gateway_->self, 0));
-        if (!socket) return;  // The address is gone. There will be no answer, and the network has changed.
+        if (!socket) return;  // Our address is gone, so the network has changed. The request goes unanswered.
         auto watch = runtime_.watch((*socket)->fd(), [this] { receive(); });
         if (!watch) return;
         socket_ = *std::move(socket);
@@ -216,7 +216,7 @@ void PortMapping::settle() {
     if (const auto& mapping = mapper_.mapping())
         mapped_ = PortMapped{mapping->external, mapping->until, paths::name(mapping->protocol)};
     if (!std::exchange(has_changed_, false)) return;
-    const std::function<void()> changed = changed_;  // It may destroy this object.
+    const std::function<void()> changed = changed_;  // Copied, because the callback may destroy this object.
     changed();
 }
 

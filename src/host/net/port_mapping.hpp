@@ -39,7 +39,7 @@ bool can_be_mapped(const base::SocketAddr& bound);
 
 class PortMapping {
 public:
-    // Matches the time a node takes to leave.
+    // Longest wait for the router to confirm a deletion. Matches the time a node takes to leave.
     static constexpr base::Duration kEndMax = std::chrono::milliseconds(1400);
 
     // Maps a node's IPv4 port. `changed` is called on the loop, at the end of a turn, when the mapping is created,
@@ -52,7 +52,8 @@ public:
     PortMapping& operator=(const PortMapping&) = delete;
 
     [[nodiscard]] const std::optional<PortMapped>& mapped() const { return mapped_; }
-    // As text: "no gateway", "the router speaks none of PCP, NAT-PMP, UPnP", "refused: ..."; empty if it is mapped.
+    // Why there is no mapping: "no gateway", "the router speaks none of PCP, NAT-PMP, UPnP" or "refused: ...". Empty if
+    // the port is mapped.
     [[nodiscard]] std::string_view why_not() const { return mapper_.why_not(); }
     // Requests the mapping again immediately, unless end() was called.
     void network_changed();

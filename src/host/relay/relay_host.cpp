@@ -17,9 +17,9 @@ namespace {
 using State = io::StreamStep::State;
 
 constexpr std::uint64_t kSlotMask = 0xffffffffU;
-constexpr int kAcceptsMax = 64;  // In one turn.
+constexpr int kAcceptsMax = 64;  // Connections accepted per turn.
 constexpr std::size_t kOtherDescriptors =
-    64 + kAcceptsMax;  // Reserve for non-clients, and for evicted clients that close a turn later.
+    64 + kAcceptsMax;  // Descriptors for other uses, and for evicted clients that close a turn later.
 constexpr base::Duration kAcceptPause = std::chrono::milliseconds(500);
 constexpr base::Duration kDeadlineSlack = std::chrono::milliseconds(500);
 
@@ -134,7 +134,7 @@ void RelayHost::advise() {
             "--serve-relay its public address with --advertise");
     if (is_due(about_upgrade_, server_.counters().lost_upgrades))
         warn("a client's request came without its header Upgrade: " + std::string(relay::kPassUpgrade));
-    // An expired certificate has been logged already.
+    // Do not warn about an expired certificate, which has been logged already.
     if (is_due(about_certificate_, certificates_refused_) && !certificate_->is_invalid())
         warn("a client has refused the certificate '" + config_.certificate_file +
              "': it must be for the name in the relay's URL, and from an authority that clients trust");

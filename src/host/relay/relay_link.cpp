@@ -42,7 +42,7 @@ bool RelayTrust::is_named(const wire::RelayUrl& relay) const {
                        [&](const wire::RelayUrl& one) { return wire::canonical_relay_url(one) == canonical; });
 }
 
-// A configured relay is not trusted with a query, fragment or user info that a peer has added to its URL.
+// Rejects the URL of a configured relay if a peer has added a query, fragment or user info to it.
 bool RelayTrust::may_use(const wire::RelayUrl& relay) const {
     if (std::find(named.begin(), named.end(), relay) != named.end()) return true;
     if (is_named(relay)) return relay.text.find_first_of("?#@") == std::string::npos;
@@ -283,7 +283,7 @@ void RelayLink::fail(std::string why, Failure failure, base::Duration silence) {
     // Reset the backoff only after a stable connection: accepting and closing at once is as bad as refusing.
     if (state_ == RelayLinkState::connected && runtime_.now() - since_ >= kStableAfter) backoff_.reset();
     if (!has_worked_ && !trust_.is_named(url_)) failure = Failure::refused;
-    // The time that an attempt has taken counts as waiting.
+    // The time that the failed attempt took counts towards the backoff.
     const base::TimePoint from = state_ == RelayLinkState::connected ? runtime_.now() : attempt_began_;
     disconnect();
     if (is_used()) {

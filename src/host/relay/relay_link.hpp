@@ -34,20 +34,21 @@
 namespace grapevine::host {
 
 struct RelayLinksConfig {
-    relay::RelayClientConfig client;  // Its token is not used, see below.
+    relay::RelayClientConfig client;  // Its token is ignored in favour of `tokens` and `default_token`.
     // Access tokens. Each is sent only to its own relay.
     std::vector<std::pair<wire::RelayUrl, std::string>> tokens;
     std::function<std::string()> default_token;  // For all other relays; called on each connect. May be empty.
     std::string ca_file;                         // PEM; empty: the system's authorities.
     io::ResolverOptions resolver;
-    base::Duration connect_timeout = std::chrono::seconds(10);  // Name, TCP and TLS.
+    base::Duration connect_timeout = std::chrono::seconds(10);  // Covers name lookup, TCP and TLS.
     // TCP retransmits its SYN after 1, 3 and 7 s. Starting over after 3 s reaches a recovered host sooner.
     base::Duration tcp_timeout = std::chrono::seconds(3);
-    base::Duration unreachable_after = std::chrono::seconds(7);  // Longer than a restart of a service takes.
-    base::Duration queued_for = std::chrono::seconds(3);         // Datagram lifetime while disconnected, as in iroh.
-    std::size_t queued_bytes_max = 256U * 1024U;                 // For each relay; the oldest are dropped beyond.
-    base::Duration idle_for = std::chrono::seconds(60);          // Idle timeout of on-demand connections.
-    // Between latency probes, if there are extra candidates.
+    // Silence after which a relay counts as unreachable. Longer than a service takes to restart.
+    base::Duration unreachable_after = std::chrono::seconds(7);
+    base::Duration queued_for = std::chrono::seconds(3);  // Datagram lifetime while disconnected, as in iroh.
+    std::size_t queued_bytes_max = 256U * 1024U;          // For each relay; the oldest are dropped beyond.
+    base::Duration idle_for = std::chrono::seconds(60);   // Idle timeout of on-demand connections.
+    // Interval between latency probes, if there are extra candidates.
     base::Duration measure_interval = std::chrono::minutes(5);
     telemetry::HealthBoard* health = nullptr;  // Outlives the links; gets their issues (relay_health.hpp).
 };
@@ -62,7 +63,7 @@ struct RelayTrust {
     [[nodiscard]] bool is_named(const wire::RelayUrl& relay) const;
     // Whether a connection may be tried.
     [[nodiscard]] bool may_use(const wire::RelayUrl& relay) const;
-    // Whether it may be used, now that the address is known.
+    // Whether the relay may be used at `addr`, to which its name has resolved.
     [[nodiscard]] bool may_use(const wire::RelayUrl& relay, const base::SocketAddr& addr) const;
     // The same check as an AddressFilter, which must not outlive this object.
     [[nodiscard]] AddressFilter filter_for(const wire::RelayUrl& relay) const;
@@ -70,8 +71,8 @@ struct RelayTrust {
 
 GRAPEVINE_NAMED_ENUM(RelayLinkState,
                      idle,        // Not wanted now.
-                     waiting,     // Until the next attempt.
-                     connecting,  // Also: the relay has not accepted us yet, or not answered a ping.
+                     waiting,     // Waiting for the next attempt.
+                     connecting,  // Includes waiting for the relay to accept us, or to answer a ping.
                      connected);
 
 class RelayLink;
@@ -96,7 +97,7 @@ public:
     RelayLink(const RelayLink&) = delete;
     RelayLink& operator=(const RelayLink&) = delete;
 
-    // Whether it stays connected without use.
+    // Whether the link stays connected while it is unused.
     enum class Keep : std::uint8_t { no, yes };
     void keep(Keep keep);
     [[nodiscard]] bool is_kept() const { return keep_; }
@@ -122,7 +123,7 @@ public:
     [[nodiscard]] RelayLinkState state() const { return state_; }
     [[nodiscard]] std::optional<base::SocketAddr> addr() const { return stream_.peer(); }
     [[nodiscard]] base::TimePoint used() const { return used_; }  // Time of the last datagram.
-    // Whether datagrams for this node arrive here: false if a later connection with the same key took them over.
+    // Whether this link receives the node's datagrams. False if a later connection with the same key took them over.
     [[nodiscard]] bool receives() const { return state_ == RelayLinkState::connected && !displaced_; }
     [[nodiscard]] base::TimePoint since() const { return since_; }  // Time of the last state change.
     [[nodiscard]] std::optional<base::Duration> round_trip() const { return round_trip_; }
@@ -193,7 +194,7 @@ private:
     std::optional<base::TimePoint> unreachable_at_;  // Absent while the relay works.
     bool is_overdue_ = false;                        // `unreachable_at_` has passed.
     bool has_worked_ = false;
-    bool bypasses_proxy_ = false;  // In the next attempt.
+    bool bypasses_proxy_ = false;  // The next attempt connects directly.
     std::deque<Queued> queue_;
     std::size_t queued_bytes_ = 0;
     io::Task read_again_;

@@ -201,7 +201,7 @@ void RelayLinks::choose() {
         const bool keep = std::ranges::count(choice.keep, i) > 0 || trust_.is_named(candidate.url);
         if (keep == candidate.kept) continue;
         RelayLink* link = keep ? find_or_make(candidate.url) : find(candidate.url);
-        if (link == nullptr && keep) continue;  // Room is being made.
+        if (link == nullptr && keep) continue;  // Another link must be evicted first.
         candidate.kept = keep;
         if (link != nullptr) link->keep(keep ? RelayLink::Keep::yes : RelayLink::Keep::no);
     }

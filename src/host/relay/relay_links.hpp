@@ -42,7 +42,7 @@
 
 namespace grapevine::host {
 
-// Datagrams back to back, all of `segment_bytes` but the last, which may be shorter. 0: one datagram.
+// Datagrams back to back, each `segment_bytes` long except the last, which may be shorter. 0 means a single datagram.
 struct RelayedBatch {
     const wire::RelayUrl& relay;
     base::EndpointId peer;
@@ -81,7 +81,7 @@ struct RelayLinksCounters {
     relay::RelayClientCounters traffic;  // Totals over all relays, including past ones.
     std::uint64_t dropped_links_full = 0;
     std::uint64_t dropped_refused = 0;
-    std::uint64_t tries_refused = 0;  // Attempts to connect, or to measure.
+    std::uint64_t tries_refused = 0;  // Refused attempts to connect or to measure latency.
     std::uint64_t home_changes = 0;
     std::uint64_t candidates_ignored = 0;  // Beyond kCandidatesMax, or not allowed.
 };
@@ -160,7 +160,7 @@ private:
     std::vector<wire::RelayUrl> reached_at_;
     std::optional<base::TimePoint> measure_next_;
     bool crowded_ = false;          // A link must be evicted.
-    bool network_changed_ = false;  // This and crowded_ are left to update(), because a link may be mid-call.
+    bool network_changed_ = false;  // update() handles this and crowded_ later, because a link may be mid-call.
     io::Task update_task_;
     io::Task flush_task_;
     io::Task timer_;

@@ -33,7 +33,7 @@ public:
     [[nodiscard]] bool begins(const std::optional<directory::DuplicateKey>& duplicate, base::TimePoint now);
     [[nodiscard]] bool holds(base::TimePoint now) const { return until_ && now < *until_; }
 
-    // Whether the other node is presumed to be still running.
+    // Whether to report the duplicate, because the other node is presumed to be still running.
     [[nodiscard]] bool is_told(const directory::DuplicateKey& duplicate, base::TimePoint now) const {
         if (!duplicate.yields) return now - duplicate.heard_at < kForgottenAfter;
         return now - std::max(duplicate.heard_at, until_.value_or(duplicate.heard_at)) < kAloneAfter;

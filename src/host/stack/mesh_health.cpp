@@ -21,7 +21,7 @@ constexpr std::array<std::pair<SeedState, HealthCode>, 3> kSeedCodes{{{SeedState
                                                                       {SeedState::wrong_key, telemetry::kSeedWrongKey},
                                                                       {SeedState::refused, telemetry::kSeedRefused}}};
 
-// The seed may have moved, or may use a relay that it did not have when the ticket was made.
+// Advice for a silent seed. It may have moved, or may use a relay that it did not have when its ticket was made.
 constexpr const char* kNewTicket =
     "; if it runs, a firewall may drop UDP on the way, or its ticket may have changed: 'grapevine status' on its host "
     "prints the current ticket";
@@ -34,7 +34,7 @@ std::string place_of(const SeedRow& seed) {
            (more == 0 ? "" : " and " + std::to_string(more) + " more address" + (more == 1 ? "" : "es"));
 }
 
-// What is wrong with a seed, as the rest of a sentence about it.
+// Describes what is wrong with a seed, as a sentence without its subject.
 std::string trouble_of(const SeedRow& seed) {
     const std::string who = "seed " + seed.id.short_hex();
     switch (seed.state) {

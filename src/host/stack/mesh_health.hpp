@@ -35,7 +35,7 @@ namespace grapevine::stack {
 
 enum class JoinState : std::uint8_t {
     joining,
-    joined,  // It has a neighbour.
+    joined,  // This node has a neighbour.
     first,
     alone,
 };
@@ -45,7 +45,7 @@ void note_trouble(const services::topics::LogTrouble& trouble, telemetry::Health
 
 class MeshHealth {
 public:
-    // An idle node runs one turn per second.
+    // The minimum interval between checks. Just under a second, because an idle node wakes once per second.
     static constexpr base::Duration kLookEvery = std::chrono::milliseconds(900);
     static constexpr base::Duration kAloneGrace = std::chrono::seconds(10);
     static constexpr base::Duration kSeedGrace = std::chrono::seconds(60);

@@ -26,8 +26,8 @@ GRAPEVINE_NAMED_ENUM(
     idle,           // No data has flowed, so no direct path was sought.
     other_program,  // The peer does not take part in the search for a direct path.
     random_ports,   // Both NATs pick a random port for each peer.
-    guessing,       // One NAT does so. Birthday-paradox traversal is running.
-    not_guessed,    // One NAT does so, and birthday-paradox traversal has failed.
+    guessing,       // One NAT picks random ports. Birthday-paradox traversal is running.
+    not_guessed,    // One NAT picks random ports, and birthday-paradox traversal has failed.
     closed,         // None of the peer's candidate addresses answers.
     poor,           // The direct path failed soon after it was taken, and is avoided for a while.
     narrow,         // The direct path drops packets of the size that QUIC needs.
@@ -47,7 +47,7 @@ struct Obstacle {
     ObstacleKind kind = ObstacleKind::none;
     std::vector<std::string> tried;  // Addresses and relays that did not answer, formatted for display.
 };
-// Part of a sentence: the cause, what helps, and what was tried. Empty: there is no obstacle.
+// Returns a clause that gives the cause, the remedy and what was tried. Empty if there is no obstacle.
 std::string text_of(const Obstacle& obstacle);
 
 // Infers from the addresses and the history (may be null) why dials are not answered. Defaults to `silent`.

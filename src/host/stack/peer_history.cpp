@@ -13,7 +13,7 @@ namespace grapevine::stack {
 
 namespace {
 
-constexpr std::size_t kTextMax = 256;  // Bytes of one entry.
+constexpr std::size_t kTextMax = 256;  // The maximum length of an event's text, in bytes.
 constexpr std::size_t kJoinsKeptMax = 128;
 
 std::string purpose_of(std::string_view alpn) {
@@ -172,7 +172,8 @@ void PeerHistory::on(const fabric::Lied& lied, base::TimePoint now) {
          "its answer to a query is invalid: " + std::string(fabric::name(lied.lie)), {}, now);
 }
 
-// A name that is not the peer's own gets a separate history, because it may resolve differently next time.
+// If the message was not addressed to the peer's own name or id, the failure is also recorded under the name used,
+// because that name may resolve to another peer next time.
 void PeerHistory::on(const delivery::Finished& finished, base::TimePoint now) {
     if (finished.ending == delivery::Ending::acknowledged || finished.ending == delivery::Ending::cancelled) return;
     const std::string target = base::printable(finished.name);

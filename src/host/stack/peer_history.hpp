@@ -37,7 +37,7 @@ struct PeerHistoryConfig {
     std::size_t subjects_max = 512;
     std::size_t events_max = 32;
     std::size_t addresses_max = 16;
-    std::size_t dials_max = 1024;  // Dials in progress and open connections that are tracked.
+    std::size_t dials_max = 1024;  // Limit on tracked dials and open connections.
 };
 
 GRAPEVINE_NAMED_ENUM(HistoryKind,
@@ -101,7 +101,7 @@ struct HistoryConnection {
     std::string alpn;
     quic::Origin origin = quic::Origin::outgoing;
     base::TimePoint since;
-    bool up = false;  // Otherwise it is being dialled.
+    bool up = false;  // False while it is being dialled.
 };
 
 struct PeerHistoryCounters {
@@ -134,7 +134,7 @@ public:
     void found_elsewhere(const base::EndpointId& peer, std::string name) {
         history_of_peer(peer).name_elsewhere = std::move(name);
     }
-    // Records that `peer` dials this node and gets no answer. A neighbour has reported that.
+    // Records a neighbour's report that `peer` is dialling this node and gets no answer.
     void on_peer_dial_unanswered(const base::EndpointId& peer, base::TimePoint now);
     void on_unreachable(const base::SocketAddr& remote, quic::Unreachable what);
 
@@ -157,7 +157,7 @@ private:
     template <typename Subject>
     class Shelf {
     public:
-        // Returns true if another history was evicted.
+        // Makes room for `subject` if it is new. Returns true if that evicted another history.
         bool make_room(const Subject& subject, std::size_t subjects_max) {
             if (peer_history_.contains(subject) || peer_history_.size() < subjects_max) return false;
             const auto oldest = by_use_.begin();

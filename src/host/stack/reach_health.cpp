@@ -36,8 +36,8 @@ std::string words_for(delivery::Ending ending) {
     }
 }
 
-// Describes the obstacle to reaching the receiver, or a node that matches the name. Falls back to how the message
-// ended.
+// Returns the likely reason why messages to a name fail: the obstacle to reaching the receiver, or to reaching a node
+// that matches the name. If none is known, says how the last message ended.
 std::string likely_cause(const Stack& stack, const services::FailingName& failing, base::TimePoint now) {
     if (wire::split_service(failing.name).service) {
         if (failing.ending == delivery::Ending::no_such_node) return "no known node offers the service";
@@ -72,9 +72,9 @@ std::string why_unreachable(const Stack& stack, base::TimePoint now) {
         if (direct == nullptr || direct->family == base::IpFamily::v6) return {};
         (paths::is_private(*direct) ? inner : outer).push_back(*direct);
     }
-    if (inner.empty()) return {};  // A public host. A peer may still report the address of a former clone.
+    if (inner.empty()) return {};  // Not behind a NAT. A peer may be reporting a former clone's address.
 
-    // A router that keeps the port may well forward it.
+    // If the outer port equals the inner one, the router may well be forwarding it.
     const auto keeps_port = [&](const auto& addr) {
         return std::ranges::count(inner, addr.port, &base::SocketAddr::port) > 0;
     };

@@ -35,21 +35,21 @@
 
 namespace grapevine::stack {
 
-inline constexpr std::size_t kRelayTokenMax = 4096;  // In characters: half of the limit for a request head.
+inline constexpr std::size_t kRelayTokenMax = 4096;  // In characters. Half of the size limit for HTTP request headers.
 
 class RelayPlan {
 public:
     // The stack outlives this object.
     RelayPlan(Stack& stack, std::vector<wire::RelayUrl> named, base::TimePoint now);
 
-    // This node serves a relay, which listens at `socket`. Returns its link.
+    // Records that this node serves a relay that listens at `socket`. Returns the URL for connecting to it (its link).
     wire::RelayUrl serve(const base::SocketAddr& socket);
     // Sets the served relay's addresses, best first, in the form in which the node announces its own.
     void set_addrs(std::vector<base::SocketAddr> addrs) { addrs_ = std::move(addrs); }
     void on_network_changed() { shortcuts_.clear(); }
     // Applies the rules to what the stack knows now. To be called every few seconds.
     void refresh(base::TimePoint now);
-    // Reports the relay links that are connected and kept, home first.
+    // Tells the plan which relay links are connected and will be kept, home relay first.
     void on_reached_at(const std::vector<wire::RelayUrl>& links, base::TimePoint now);
 
     // The links from which the home and spare relays are chosen, best first.
@@ -77,7 +77,7 @@ private:
     std::vector<wire::RelayUrl> named_;
     std::optional<wire::RelayUrl> own_link_;
     std::vector<base::SocketAddr> addrs_;
-    std::vector<wire::RelayUrl> served_;  // As announced.
+    std::vector<wire::RelayUrl> served_;  // The served relay's URLs, as they are announced.
     std::vector<wire::RelayUrl> served_urls_;
     std::vector<node::KnownRelay> learned_;
     std::map<wire::RelayUrl, wire::RelayUrl> shortcuts_;  // Maps relays in learned_ to their links.

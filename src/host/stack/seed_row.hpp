@@ -20,7 +20,7 @@ GRAPEVINE_NAMED_ENUM(SeedState,
                      live,       // In the same mesh: a neighbour, or a member that the directory knows.
                      silent,     // None of its addresses answers, or none has yet.
                      wrong_key,  // A node with another key answers.
-                     refused);   // It answers, and this node is not in its mesh.
+                     refused);   // The seed answers, but this node is not in the seed's mesh.
 
 struct SeedRow {
     base::EndpointId id;

@@ -75,7 +75,7 @@ void Stack::on_unreachable(const base::SocketAddr& remote, quic::Unreachable wha
     impl_->peer_history_.on_unreachable(remote, what);
     impl_->endpoint_.on_unreachable(remote, now);
     impl_->pump(now);
-    impl_->report_heard();  // Otherwise the last probe's answer would count for the probe that this hint triggers.
+    impl_->report_heard();  // First, or an old answer would count for the probe that is triggered below.
     for (const auto& peer : impl_->links_.peers_at(remote))
         impl_->drive(now, [&] { impl_->node_.on_unreachable(peer, now); });
 }

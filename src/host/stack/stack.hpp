@@ -64,9 +64,9 @@ public:
     // returns null for an unknown address.
     base::SocketAddr relayed_addr(const wire::RelayUrl& relay, const base::EndpointId& peer);
     [[nodiscard]] const paths::RelayedPeer* relayed_peer(const base::SocketAddr& addr) const;
-    // The UDP ports that the caller should keep open besides the listening ones (net/paths/birthday_traversal.hpp).
-    // Send a datagram from the side port that it names as its local port. Drop datagrams that arrive on unlisted side
-    // ports. Failure to open a port is not an error.
+    // The extra UDP ports ("side ports") that the caller should keep open (net/paths/birthday_traversal.hpp). If an
+    // outgoing datagram has a side port as its local port, the caller must send it from there. It must drop datagrams
+    // that arrive on a side port that is no longer listed. Failure to open a port is not an error.
     [[nodiscard]] const std::set<std::uint16_t>& side_ports() const;
     // These carry out AddressLookup's effects for a discovered peer (net/paths/address_lookup.hpp). end_attempt()
     // returns whether the peer answered; if not, nothing more is sent to it.
@@ -91,8 +91,8 @@ public:
     void flush_data(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink);
     [[nodiscard]] std::optional<Event> poll_event();
 
-    // Leaves gracefully: notifies the mesh and every swarm, closes everything, and reports Left. That takes at most 1.5
-    // s, once this node's events have been handed over (services/topics/hand_over.hpp).
+    // Leaves gracefully: notifies the mesh and every swarm, closes everything, and reports Left. After this node's
+    // events have been handed over (services/topics/hand_over.hpp), that takes at most 1.5 s.
     void leave(base::TimePoint now);
 
     // Read-only access to the kernel: names, the directory, addresses.
@@ -100,8 +100,8 @@ public:
     // Delivery, lookups, admission and the others (services.hpp). Null without a mesh.
     [[nodiscard]] Services* services();
     [[nodiscard]] const Services* services() const;
-    // Adds a further service to a mesh node, and returns it. The stack owns it. Its constructor takes a node::Context
-    // and a transport::StreamTable&, then `more`. If the stack has started, Service::on_start() is not called.
+    // Adds a service to a mesh node, and returns it. The stack owns it. S is constructed from a node::Context, a
+    // transport::StreamTable& and `more`. If the stack has already started, Service::on_start() is not called.
     template <typename S, typename... More>
     S& add_service(More&&... more) {
         const auto [context, table] = ports();
@@ -121,7 +121,7 @@ public:
 
     // Whether this node has a neighbour in its mesh. Without one it neither receives nor sends the mesh's gossip.
     [[nodiscard]] bool has_neighbor() const;
-    // Connections so far that were refused or closed because of the limits for strangers (base/strangers.hpp).
+    // The number of connections refused or closed so far because of the limits in base/strangers.hpp.
     [[nodiscard]] std::uint64_t turned_away() const;
     // Returns the status of the mesh's seeds.
     [[nodiscard]] std::vector<SeedRow> seeds(base::TimePoint now) const;
@@ -139,8 +139,8 @@ public:
     base::Status join_swarm(const base::SwarmId& swarm, const std::vector<wire::EndpointAddr>& bootstrap,
                             base::TimePoint now);
     void leave_swarm(const base::SwarmId& swarm, base::TimePoint now);
-    // Errors: unknown swarm, content over 4057 bytes, or the same content seen within 90 s. Fails with `exhausted`
-    // while a neighbour is behind on earlier broadcasts; SwarmRoom then follows.
+    // Fails for an unknown swarm, content over 4057 bytes, or content already seen within 90 s. Also fails, with
+    // `exhausted`, while a neighbour is behind on earlier broadcasts; SwarmRoom is reported when there is room again.
     base::Status broadcast(const base::SwarmId& swarm, base::ByteView content, base::TimePoint now);
 
     // Application connections; semantics as quic::Endpoint's.

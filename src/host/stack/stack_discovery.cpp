@@ -84,8 +84,8 @@ void Stack::Impl::take_discovered() {
     if (!seen) return;
     discovery_.is_answered = true;
     discovery_.udp = UdpState::works;
-    // If the relay reports a new address, earlier reports from peers are outdated. A matching report is not added,
-    // because the relay may be the same node as the peer that made the first one.
+    // If the relay reports a new address, earlier reports from peers are outdated. A known address is not added again,
+    // because the relay may be the very peer that reported it, and would then count twice.
     const auto is_same = [&](const auto& old) { return old.address == *seen; };
     if (!is_seen_by_peer() && std::ranges::none_of(node_.observed().all(), is_same)) {
         node_.forget_observers();

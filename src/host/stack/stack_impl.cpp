@@ -12,7 +12,7 @@ namespace {
 
 using base::Overloaded;
 
-constexpr int kProbesPerIdleTimeout = 30;  // The ratio of the two defaults.
+constexpr int kProbesPerIdleTimeout = 30;  // The default idle timeout divided by the default probe interval.
 
 quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) trust_in,
                          decltype(quic::Config::source_of) source_of) {
@@ -23,7 +23,7 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
     quic.is_relayed = paths::is_relayed;
     if (config.mesh && quic.keep_alive > base::Duration::zero())  // Keep-alives must not fire between probes.
         quic.keep_alive = std::max(quic.keep_alive, config.mesh->probe_interval * 8 / 5);
-    if (config.mesh && config.mesh->probe_interval > node::MeshConfig{}.probe_interval)  // Lets probes be echoes.
+    if (config.mesh && config.mesh->probe_interval > node::MeshConfig{}.probe_interval)  // Keeps probes cheap echoes.
         quic.idle_timeout = std::max(quic.idle_timeout, kProbesPerIdleTimeout * config.mesh->probe_interval);
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
@@ -31,8 +31,8 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
 }
 
 node::LinkEnd link_end(const quic::CloseReason& reason) {
-    // A node that receives nothing closes all its links. That must not count as graceful, or its failure would go
-    // unnoticed.
+    // A node that can no longer receive closes all its links. Such a close must not count as graceful, or the node's
+    // failure would go unnoticed.
     if (reason.was_unacknowledged) return node::LinkEnd::lost;
     switch (reason.cause) {
         case quic::CloseCause::application_local:
@@ -136,7 +136,8 @@ void Stack::Impl::probe_session(const node::ProbeSession& probe) {
     if (sessions_) sessions_->probe(probe.peer, now_, wants_.sessions);
 }
 
-// The session to a dead peer is ended too. The outbox has given up on it, and would wait for ever for it to come up.
+// When a dead peer's link is abandoned, its session is ended too. Otherwise the outbox, which has written that session
+// off, would wait for ever for a new one to come up.
 void Stack::Impl::carry_out(node::Effects& effects) {
     transport::SessionEffects& sessions = wants_.sessions;
     for (auto& effect : effects)
@@ -234,7 +235,7 @@ void Stack::Impl::carry_out(transport::SessionEffects& effects) {
 }
 
 // An outgoing connection migrates to a new local address by itself, but only when it has something to send. An incoming
-// connection on a removed address is dead, and so is a connection to such an address.
+// connection on a removed address is dead, and so is any connection whose remote end is a removed address.
 void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now) {
     now_ = now;
     node_.set_local_addrs(addrs);

@@ -27,7 +27,7 @@
 
 namespace grapevine::stack {
 
-inline constexpr base::Duration kLeaveMin = std::chrono::milliseconds(100);  // For the goodbye to be acknowledged.
+inline constexpr base::Duration kLeaveMin = std::chrono::milliseconds(100);  // Time to get the goodbye acknowledged.
 inline constexpr base::Duration kLeaveMax = std::chrono::milliseconds(1000);
 // When leaving: the time allowed for deliveries in progress before the goodbye, and for the whole leave.
 inline constexpr base::Duration kLeaveHandlersMax = std::chrono::milliseconds(1000);
@@ -59,7 +59,7 @@ public:
     // Records the start of a dial for tracing, the peer history and hole punching.
     void note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                    quic::TrafficClass use, base::TimePoint now);
-    // These attribute the traffic of a peer's gossip link, and tell the paths what the link is used for.
+    // These set the traffic class of a peer's gossip link, and tell peer_paths_ what the link is used for.
     void note_link(const base::EndpointId& peer);
     void note_gossip(const base::EndpointId& peer, const base::SwarmId& swarm, const wire::SwarmMessage& message);
     [[nodiscard]] quic::Traffic traffic() const;
@@ -94,7 +94,7 @@ public:
     void classify_router();
     void probe_both_ports(const node::WasLocated& located);
     void on_address_offer(const base::SocketAddr& from, base::ByteView datagram);
-    // stack_leak_limits.cpp: at most one check in LeakLimits::kCheckEvery, on whatever wake-up there is.
+    // stack_leak_limits.cpp. Checks at most once per LeakLimits::kCheckEvery, and sets no timer of its own.
     void check_leaks(base::TimePoint now);
     [[nodiscard]] telemetry::Allowances allowances() const;
 
@@ -123,7 +123,7 @@ public:
         std::optional<base::TimePoint> asked_at;
         UdpState udp = UdpState::unknown;
         bool is_answered = false;  // The relay has answered on `connection`.
-        std::uint32_t rounds = 0;  // Since the relay connected, or the network changed.
+        std::uint32_t rounds = 0;  // Requests since the relay connected or the network changed.
     };
     Discovery discovery_;
     struct Classification {  // Determines our NAT type with the help of witnesses.
@@ -134,12 +134,12 @@ public:
     Classification classification_;
     std::optional<base::SocketAddr> outer_ip_;  // The last value reported to peer_paths_.
     paths::BirthdayTraversal guessing_;
-    std::vector<paths::SendProbe> probes_;  // Until the next flush.
+    std::vector<paths::SendProbe> probes_;  // Queued until the next flush.
     std::uint64_t probes_dropped_ = 0;      // Dropped because probes_ was full.
     quic::Usage probe_usage_;
     struct Dial {
         base::Timeout timeout;  // On expiry, other nodes are asked for help.
-        base::Duration wait;    // Until they are asked again.
+        base::Duration wait;    // The delay before the next request for help.
         std::size_t introducers_max = 0;
         bool was_helped = false;
     };
@@ -199,7 +199,7 @@ private:
     void probe_session(const node::ProbeSession& probe);
     void emit(Event event);
     void send(node::SendMessage& message);
-    // Handles an input within a span, if there is one, and ends it.
+    // Handles an input within the given span, if there is one, and then ends the span.
     template <typename Input>
     void within(telemetry::OpenSpan span, Input input) {
         if (!span.context().is_valid()) return input();

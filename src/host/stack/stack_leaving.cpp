@@ -17,7 +17,7 @@ void Stack::Impl::leave(base::TimePoint now) {
     if (emptied_at_) say_goodbye(now);
 }
 
-// Records when the last delivery finished, so that the goodbye can wait for its outcome to reach the sender.
+// Records when the last delivery finished, so that the goodbye can be delayed until the sender has the outcome.
 void Stack::Impl::note_in_hand(base::TimePoint now) {
     if (!leaving_since_ || goodbye_at_) return;
     const bool was_handing_over = std::exchange(is_handing_over_, node_.is_handing_over());

@@ -15,9 +15,9 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::size_t kProbesWaitingMax = 4096;
-// Addresses probed with a small datagram per dial.
+// The most addresses per dial that are probed with a small datagram.
 constexpr std::size_t kKnocksMax = 3;
-constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // The dial must still be under way.
+constexpr base::Duration kIntroduceAfterMax = std::chrono::seconds(3);  // Ends well before a dial times out.
 
 }  // namespace
 
@@ -85,7 +85,7 @@ void Stack::Impl::seek_paths(const paths::SeekPaths& seek) {
     guessing_.on_outer_ip(node_.observed().outer_ip());
     const bool is_thorough = seek.effort == paths::SearchEffort::thorough;
     if (is_thorough) guessing_.on_punch(seek.peer, now_);
-    // Without a session, a light search only offers addresses. It is not worth a handshake.
+    // Without a session, a light search stops at offering addresses, because it is not worth a handshake.
     if (!sessions_ || !(is_thorough || sessions_->has_session(seek.peer))) return;
     const bool offers_fresh = seek.is_repeated && endpoint_.id() < seek.peer;
     punch(seek.peer, offers_fresh ? open_fresh_port(seek.peer) : std::nullopt);
@@ -220,8 +220,8 @@ void Stack::Impl::carry(const node::WasLocated& located) {
     if (located.other_port != 0) probe_both_ports(located);
 }
 
-// A busy witness is often reached through a relay, because the relayed handshake finished first. It then has not seen
-// our address, so its main port is probed too.
+// Probes the second port of a witness (a node that reports our address). A busy witness is often reached through a
+// relay and so has not seen our address. In that case its main port is probed too.
 void Stack::Impl::probe_both_ports(const node::WasLocated& located) {
     auto witness = direct_address(located.by);
     for (const base::SocketAddr& addr : node_.candidates(located.by, now_))
@@ -254,8 +254,8 @@ void Stack::Impl::note_gossip(const base::EndpointId& peer, const base::SwarmId&
     if (const auto connection = links_.current(peer)) endpoint_.note_use(*connection, quic::TrafficClass::data);
 }
 
-// A dial that is itself part of a hole punch gets one introducer, and none if the peer is connected. So the dials that
-// follow from one form a chain with an end, and not a tree.
+// A dial that is part of a hole punch gets only one introducer, or none if the peer is connected. That keeps the dials
+// caused by one hole punch to a finite chain instead of a growing tree.
 void Stack::Impl::note_dial(quic::ConnectionRef connection, const base::EndpointId& peer, std::string_view alpn,
                             quic::TrafficClass use, base::TimePoint now) {
     connection_spans_.dialled(connection, peer, alpn);
@@ -304,7 +304,7 @@ void Stack::Impl::help_unanswered() {
 // Extra measures for an unanswered dial. Probes test whether small datagrams get through. Our own relays are tried,
 // since the peer may use one without announcing it. A seed that names no relay may serve one at its own address.
 void Stack::Impl::try_harder(const base::EndpointId& peer) {
-    peer_paths_.on_quiet(peer, now_, wants_.paths);  // Another connection with it may carry small packets only.
+    peer_paths_.on_quiet(peer, now_, wants_.paths);  // An existing path to the peer may be dropping large packets.
     std::vector<base::SocketAddr> known = node_.candidates(peer, now_);
     const bool has_relay = std::ranges::any_of(known, paths::is_relayed);
     std::erase_if(known, [&](const auto& addr) {
@@ -337,7 +337,8 @@ bool Stack::Impl::look_again(const base::EndpointId& peer) {
     });
 }
 
-// Opens our NATs for a peer that is dialling us. Dials back only if that may not suffice, to avoid a second connection.
+// Opens our NATs for a peer that is dialling us. Dials back only if opening them may not suffice, because dialling back
+// creates a second connection.
 void Stack::Impl::let_in(const node::OpenNats& waiting) {
     peer_paths_.open_nats(waiting.addresses, now_, wants_.paths);
     const bool lets_in = node_.observed().mapping() == paths::NatMapping::endpoint_independent;
@@ -404,7 +405,8 @@ std::optional<paths::Route> Stack::Impl::side_route(const base::EndpointId& peer
     return kept && peer_paths_.uses_port(peer, kept->local.port) ? kept : std::nullopt;
 }
 
-// A dial knows only remote addresses. Its packets to a neighbour must use the side port that the NATs let through.
+// A dial chooses no local port. If the neighbour is reached from a side port, the dial's packets must be sent from that
+// port too, because the NATs let only that one through.
 void Stack::Impl::send_packets(const std::function<void(const quic::Transmit&)>& sink) {
     if (guessing_.side_ports().empty()) return endpoint_.flush(now_, sink);
     std::vector<paths::Route> routes;

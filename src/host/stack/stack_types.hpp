@@ -77,7 +77,7 @@ struct Config {
     bool gossip = true;                       // Serve /iroh-gossip/1.
     telemetry::Recorder* recorder = nullptr;  // Outlives the stack; null: nothing is recorded.
     services::topics::Config topics{};        // For a mesh node. Must have passed topics::check().
-    services::SettingValues settings{};       // Of modules that create their service. See check_module_settings().
+    services::SettingValues settings{};       // Settings for modules. See check_module_settings().
 };
 
 struct Left {};  // The graceful leave is complete.

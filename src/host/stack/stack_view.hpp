@@ -16,7 +16,7 @@ services::Caller caller_of(const Stack& stack, const base::EndpointId& peer);
 
 class StackView final : public services::NodeView {
 public:
-    // The references outlive this.
+    // Arguments passed by reference must outlive this object.
     StackView(const Stack& stack, const telemetry::HealthBoard& health, const MeshHealth& mesh_health,
               std::function<base::TimePoint()> clock)
         : stack_(stack), health_(health), mesh_health_(mesh_health), clock_(std::move(clock)) {}

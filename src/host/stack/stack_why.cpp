@@ -13,11 +13,12 @@ namespace grapevine::stack {
 namespace {
 
 constexpr std::size_t kDigitsMin = 4;  // The shortest id prefix that is accepted.
-// More than any round trip.
+// How long to wait before an address counts as unanswered. Longer than any round trip.
 constexpr base::Duration kAnswerMax = std::chrono::seconds(1);
-constexpr base::Duration kQuietMax = std::chrono::seconds(2);  // An idle link is probed more often.
+constexpr base::Duration kQuietMax = std::chrono::seconds(2);  // A live link is never silent for this long.
 constexpr base::Duration kTriedLately = std::chrono::minutes(10);
-// A failed dial counts only after kCutOffAfter, by when the mesh would have detected a dead peer, and until kCutOffFor.
+// A failed dial shows that a member is cut off only if its age is between these two. By kCutOffAfter, the mesh would
+// have detected that the peer is dead.
 constexpr base::Duration kCutOffAfter = std::chrono::seconds(10);
 constexpr base::Duration kCutOffFor = std::chrono::minutes(10);
 
@@ -38,7 +39,7 @@ void add_once(std::vector<base::EndpointId>& ids, const base::EndpointId& id) {
     if (std::find(ids.begin(), ids.end(), id) == ids.end()) ids.push_back(id);
 }
 
-// The address has not answered lately. A dial that has only just begun does not hide the failure of the one before.
+// Whether the address has not answered lately. If a dial has only just begun, the previous dial's result counts.
 bool is_unanswered(const TriedAddress& tried, base::TimePoint now) {
     if (tried.fate == AddressFate::trying && now - tried.at >= kAnswerMax) return true;
     const bool has_just_begun = tried.fate == AddressFate::trying;

@@ -32,7 +32,7 @@ struct UpkeepSample {
 class UpkeepHealth {
 public:
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
-    // Ends a window. check() calls it.
+    // Ends the current measurement window and judges it. Called by check().
     void judge(const UpkeepSample& sample, telemetry::HealthBoard& board, base::TimePoint now);
 
 private:

@@ -150,7 +150,7 @@ json::object address_object(const WhyAddress& row, base::TimePoint now) {
         out["tried_ago_ms"] = base::in_ms(now - row.tried->at);
         out["fate"] = name(row.tried->fate);
     }
-    // The peer may have dialled, or the path was found later.
+    // The path may be newer than our last dial: the peer dialled us, or a search found the path later.
     const bool has_answered = row.tried && row.tried->fate == AddressFate::answered;
     const auto asked = row.path && row.path->is_active ? std::optional(now)
                        : row.path                      ? row.path->asked_at

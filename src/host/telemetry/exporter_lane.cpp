@@ -181,7 +181,7 @@ void ExportLane::back_off(base::Duration at_least) {
     schedule(wait, State::backing_off);
 }
 
-// After a batch, or when there was none.
+// Schedules the next export. Called after a batch, or when there was nothing to send.
 void ExportLane::next() {
     state_ = State::idle;
     if (flushing()) {

@@ -36,7 +36,7 @@ struct ExportBatch {
 };
 
 struct ExportLaneCounters {
-    GRAPEVINE_COUNTERS(batches_sent, bytes_sent,  // Accepted; bytes of bodies, compressed.
+    GRAPEVINE_COUNTERS(batches_sent, bytes_sent,  // Accepted batches, and their compressed body bytes.
                        // Attempts that were answered with an error, were not answered in time, or failed otherwise.
                        failed_status, failed_timeout, failed_transport, retries);
     std::uint64_t items_sent = 0;
@@ -44,7 +44,7 @@ struct ExportLaneCounters {
     std::uint64_t dropped_refused = 0;   // The receiver answered that it does not want them.
     std::uint64_t dropped_rejected = 0;  // Rejected in a partial-success response.
     std::uint64_t dropped_expired = 0;
-    std::uint64_t dropped_stopping = 0;  // Could not be delivered at the end.
+    std::uint64_t dropped_stopping = 0;  // Could not be delivered before shutdown.
     std::uint64_t dropped_superseded = 0;
 };
 
@@ -109,7 +109,7 @@ private:
     Source source_;
     std::vector<std::pair<std::string, std::string>> headers_;
     State state_ = State::idle;
-    bool hurried_ = false;  // The timer was moved because a full batch waits.
+    bool hurried_ = false;  // The timer was advanced because a full batch is waiting.
     io::Task timer_;
     HttpRequestId request_;
     ExportBatch batch_;

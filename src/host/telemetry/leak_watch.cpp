@@ -66,7 +66,7 @@ telemetry::Allowances LeakWatch::allowances() const {
     out.set(Kind::data_dir, nodes);
     out.set(Kind::descriptor, process.inherited_fds + process.connection_room + nodes * kDescriptorsMax);
     out.set(Kind::socket, process.inherited_fds + process.connection_room + nodes * kSocketsMax);
-    // A loop for each node, and a thread for its disk.
+    // Each node may have one thread for its loop and one for its disk.
     out.set(Kind::thread, process.inherited_threads + 2 * std::max<std::uint64_t>(nodes, 1));
     return out;
 }

@@ -39,7 +39,7 @@ inline constexpr std::size_t kOtelHeaderBytesMax = 8 * 1024;  // All headers of 
 inline constexpr std::size_t kOtelQueueMax = 65536;           // Queued records per signal.
 inline constexpr std::size_t kOtelAttributesMax = 1024;       // Resource attributes.
 
-struct SignalTarget {  // Of traces, metrics or logs.
+struct SignalTarget {  // Where one signal (traces, metrics or logs) is sent.
     bool enabled = false;
     bool https = false;
     std::string host;  // Name or address without brackets.

@@ -22,8 +22,8 @@ std::optional<double> parse_otel_ratio(std::string_view text);
 // Comma-separated words, trimmed, in lower case; empty ones are left out.
 std::vector<std::string> parse_otel_list(std::string_view text);
 
-// "key=value,key2=value2", the grammar of W3C baggage without its properties: blanks around keys and values do not
-// count, values are percent-decoded. Errors name the number of the pair and the rule, never its text: it may be a
+// Parses "key=value,key2=value2", which is W3C baggage without properties. Blanks around keys and values are ignored,
+// and values are percent-decoded. Errors give the pair's number and the broken rule, but never its text, which may be a
 // secret.
 base::Result<OtelPairs> parse_otel_pairs(std::string_view text, std::size_t pairs_max);
 

@@ -27,7 +27,8 @@ using base::TimePoint;
 
 inline constexpr std::size_t kSeenIdsMax = 16384;  // About 1.5 MB of memory when full.
 inline constexpr std::size_t kCachedMessagesMax = 4096;
-// Total content bytes. With 1 MiB, at 4 MB/s, announced messages were evicted before peers could request them.
+// Limit on the total bytes of cached content. At 4 MB/s, 1 MiB was too small: announced messages were evicted before
+// peers could request them.
 inline constexpr std::size_t kCachedBytesMax = 4 * 1024 * 1024;
 inline constexpr Duration kEvictionGrid = std::chrono::seconds(5);
 
@@ -39,7 +40,7 @@ struct StoreLimits {
 
 class MessageStore {
 public:
-    // Retentions are positive. No message is kept for longer than its id.
+    // Both retentions must be positive. No message is kept for longer than its id.
     MessageStore(Duration id_retention, Duration message_retention, const StoreLimits& limits,
                  telemetry::Ledger& ledger);
     ~MessageStore() = default;
@@ -49,8 +50,8 @@ public:
     [[nodiscard]] bool seen(const MessageId& id, TimePoint now) const;
     // The message as it is to be forwarded; null when unknown or too old.
     [[nodiscard]] const wire::Gossip* find(const MessageId& id, TimePoint now) const;
-    // Records an id and its message; the id is not `seen`. If the message alone exceeds the limit of bytes, only the id
-    // is kept.
+    // Records an id and its message; the id must not be seen() yet. If the message alone exceeds the byte limit, only
+    // the id is kept.
     void insert(wire::Gossip message, TimePoint now);
     void insert_id(const MessageId& id, TimePoint now) { insert(id, std::nullopt, now); }
 
@@ -77,7 +78,7 @@ private:
         TimePoint at;
         telemetry::LedgerEntry ledger_entry;
     };
-    // How many messages came after this one.
+    // Returns how many messages were inserted after `id`.
     [[nodiscard]] std::optional<std::size_t> newer_than(const MessageId& id) const;
     void insert(const MessageId& id, std::optional<wire::Gossip> message, TimePoint now);
     void make_room(std::size_t bytes);
@@ -88,7 +89,7 @@ private:
     Duration message_retention_;
     StoreLimits limits_;
     telemetry::Ledger& ledger_;
-    // In order of insertion, which is the order of expiry. The cache has the messages of the last of these ids.
+    // In order of insertion, which is also the order of expiry. cache_ holds the messages for the newest of these ids.
     std::deque<Seen> seen_;
     std::deque<Cached> cache_;
     std::unordered_map<MessageId, std::uint64_t, base::IdHash> numbers_;  // Insertion numbers. Never iterated.

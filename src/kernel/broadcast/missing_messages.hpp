@@ -27,7 +27,7 @@ using base::TimePoint;
 
 inline constexpr std::size_t kMissingIdsMax = 4096;
 inline constexpr std::size_t kMissingIdsPerPeerMax = 1024;
-inline constexpr std::size_t kAnnouncersMax = 8;  // Announcers of one id; there are five neighbours by default.
+inline constexpr std::size_t kAnnouncersMax = 8;  // Limit on announcers per id. A node has five neighbours by default.
 
 struct Announcer {
     EndpointId peer;
@@ -46,7 +46,7 @@ public:
     explicit MissingMessages(const MissingLimits& limits) : limits_(limits) {}
 
     enum class Noted { noted, repeated, refused };
-    // The first announcement of an id sets when it is due.
+    // Records an announcement. `due` is when to request the message; only an id's first announcement sets it.
     Noted note(const MessageId& id, const Announcer& announcer, TimePoint due);
     // take() removes an entry and returns its remaining announcers, in order of arrival.
     struct Taken {
@@ -56,8 +56,8 @@ public:
     Taken take(const MessageId& id);
     void forget_peer(const EndpointId& peer);
 
-    // A due id and the announcer to ask now. It is due again at `next_due`. An entry with no announcer left is removed
-    // instead. Call until nothing is returned.
+    // pop_due() returns an id that is due and the announcer to ask for it, and reschedules the id for `next_due`. An
+    // entry with no announcer left is removed instead. Call it until it returns nothing.
     struct Due {
         MessageId id;
         Announcer announcer;

@@ -16,7 +16,8 @@ namespace {
 constexpr std::size_t kGossipFixedBytes = 2 + base::kIdBytes + 1;
 constexpr std::size_t kAnnouncementBytesMax = base::kIdBytes + 3;
 constexpr std::size_t kIHaveFixedBytes = base::kIdBytes + 1 + 3;  // iroh also sets aside room for a swarm id.
-constexpr Duration kCatchUpWithin = 1s;  // The announcements are sent together with the answer to the Join.
+// How long a newcomer expects catch-up announcements. They come with the answer to its Join.
+constexpr Duration kCatchUpWithin = 1s;
 constexpr double kHopWeight = 1.0 / 16.0;
 
 std::size_t varint_bytes(std::size_t value) {
@@ -155,7 +156,8 @@ bool Plumtree::quiet_before(base::Now now) const {
     return !accepted_at_ || now - *accepted_at_ >= now.stretch(config_.optimization_quiet);
 }
 
-// Section 3.8: the best announcer is worth a place in the tree if it is nearer to the author by the threshold.
+// Section 3.8: the announcer nearest to the author replaces the sender in the tree, if it is nearer by at least
+// optimization_threshold hops.
 void Plumtree::optimize(const EndpointId& sender, wire::Round round, const MissingMessages::Taken& taken,
                         Effects& out) {
     const auto nearer = [](const Announcer& a, const Announcer& b) { return a.round < b.round; };
@@ -283,7 +285,7 @@ void Plumtree::on_neighbor_up(const EndpointId& peer, NeighborRole role, base::N
         dispatch_at_ = std::min(*dispatch_at_, now + config_.dispatch_timeout);
 }
 
-// Section 3.7: the failed neighbour goes, and with it what it announced.
+// Section 3.7: forgets the failed neighbour and its announcements.
 void Plumtree::on_neighbor_down(const EndpointId& peer) {
     std::erase_if(links_, [&](const Link& link) { return link.peer == peer; });
     missing_.forget_peer(peer);

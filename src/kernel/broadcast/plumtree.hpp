@@ -54,31 +54,32 @@ namespace grapevine::broadcast {
 using base::EndpointId;
 using namespace std::chrono_literals;
 
-// Announcements waiting for one lazy peer. Full: the oldest goes, and is counted.
+// Limit on announcements queued for one lazy peer. At the limit, the oldest is dropped and counted.
 inline constexpr std::size_t kLazyQueueMax = 1024;
-// The most recent messages announced to a new neighbour. They fill one IHave.
+// Limit on the recent messages announced to a new neighbour. This many fit in one IHave.
 inline constexpr std::size_t kCatchUpMax = 116;
 inline constexpr Duration kDispatchPerMessage = 5ms;  // See Config::dispatch_timeout_max. Our own choice.
 
 struct Config {
-    // iroh uses 80 ms and 40 ms, which on links of 10 to 50 ms requests messages that are still in transit. In iroh's
-    // own scenarios with changing senders, our values halve the redundancy at the same hop counts.
+    // How long to wait for an announced message before requesting it. iroh's timeouts (80 ms and 40 ms) request
+    // messages that are still in transit on links of 10 to 50 ms. In iroh's own scenarios with changing senders, our
+    // values halve the redundancy at the same hop counts.
     Duration graft_timeout_1 = 120ms;
     Duration graft_timeout_2 = 110ms;  // Paper: smaller than the first, about a round trip.
     Duration dispatch_timeout = 5ms;   // iroh: announcements are batched for this long.
     // Our addition. A batch costs a packet on every lazy link, so it is delayed by kDispatchPerMessage for each message
     // seen within id_retention, up to this limit. Tree repair is delayed by the same amount.
     Duration dispatch_timeout_max = 5ms;
-    // The paper (section 4.1) and iroh use 7. With optimization_quiet to prevent flapping, 2 gave the fewest hops in
-    // measurements.
+    // The saving in hops that justifies changing the tree. The paper (section 4.1) and iroh use 7. With
+    // optimization_quiet to prevent flapping, 2 gave the fewest hops in measurements.
     wire::Round optimization_threshold{2};
     Duration optimization_quiet = 100ms;  // Ours: about a round trip, in which a change of the tree takes effect.
-    std::size_t eager_enough = 4;         // Ours: of at most 6 links; fewer saves duplicates but costs hops.
+    std::size_t eager_enough = 4;         // Ours: out of at most 6 links. Fewer means fewer duplicates but more hops.
     Duration catch_up_age = 5s;           // Ours: the maximum age of messages announced to a new neighbour.
     std::size_t newcomer_fetches_max = kCatchUpMax;
     Duration message_retention = 30s;                         // iroh.
     Duration id_retention = 90s;                              // iroh.
-    std::size_t message_bytes_max = wire::kGossipMessageMax;  // A body sent is smaller than this (iroh's rule).
+    std::size_t message_bytes_max = wire::kGossipMessageMax;  // Bodies that we send must be smaller, as in iroh.
     std::size_t lazy_queue_max = kLazyQueueMax;
     StoreLimits store;
     MissingLimits missing;
@@ -95,7 +96,7 @@ struct SendBroadcast {
     wire::BroadcastMessage message;
     friend bool operator==(const SendBroadcast&, const SendBroadcast&) = default;
 };
-// A message for the application, once. `from` is the previous hop, not the author.
+// Delivers a message to the application; emitted once per message. `from` is the previous hop, not the author.
 struct Deliver {
     base::Bytes content;
     MessageId id;
@@ -136,14 +137,14 @@ struct Quality {
 struct Counters {
     GRAPEVINE_COUNTERS(payload_sent, prunes_sent, grafts_sent, optimizations,
                        spoofed,                // The id is not the hash of the content.
-                       strangers,              // Messages from peers that are no neighbours.
+                       strangers,              // Messages from peers that are not neighbours.
                        announcements_refused,  // The missing-message table hit its total or per-peer limit.
                        lazy_queue_dropped);
     std::uint64_t prunes_received = 0;
     std::uint64_t grafts_received = 0;
     std::uint64_t announcements_received = 0;  // Ids in IHave messages.
     std::uint64_t announcements_sent = 0;
-    std::uint64_t grafts_unanswered = 0;  // A graft named what is no longer cached.
+    std::uint64_t grafts_unanswered = 0;  // Grafts for messages that are no longer cached.
     std::uint64_t oversize_forwards = 0;
     std::uint64_t broadcasts_refused = 0;   // Own messages over the size limit.
     std::uint64_t broadcasts_repeated = 0;  // Own messages that the swarm had already.
@@ -164,8 +165,8 @@ public:
     // Refused with ErrorCode::invalid when the content is larger than content_max().
     base::Result<Receipt> broadcast(base::Bytes content, wire::ScopeKind scope, base::Now now, Effects& out);
     void on_message(const EndpointId& from, wire::BroadcastMessage message, base::Now now, Effects& out);
-    // In place of on_message, for a message that nobody needs any more. It is not delivered, forwarded or asked for
-    // again, like one that gossipsub's validators ignore.
+    // Call instead of on_message() for a message that nobody needs any more. It is not delivered, forwarded or
+    // requested again, like a message that a gossipsub validator ignores.
     void ignore(const wire::Gossip& message, TimePoint now);
     void on_neighbor_up(const EndpointId& peer, NeighborRole role, base::Now now, Effects& out);
     void on_neighbor_down(const EndpointId& peer);
@@ -173,10 +174,10 @@ public:
     void on_deadline(base::Now now, Effects& out);
     [[nodiscard]] std::optional<TimePoint> next_deadline() const;
 
-    // Largest content whose frame a sender may send, round 0.
+    // The size of the largest content that fits in a frame at round 0.
     [[nodiscard]] std::size_t content_max() const;
     [[nodiscard]] bool is_neighbor(const EndpointId& peer) const;
-    // Absent for a peer that is no neighbour.
+    // Returns nothing if the peer is not a neighbour.
     [[nodiscard]] std::optional<LinkState> link(const EndpointId& peer) const;
     [[nodiscard]] std::vector<EndpointId> peers(LinkState state) const;
     [[nodiscard]] const Quality& quality() const { return quality_; }
@@ -218,7 +219,7 @@ private:
     std::vector<Link> links_;  // In order of arrival; as many as the active view holds.
     MessageStore store_;
     MissingMessages missing_;
-    std::optional<TimePoint> newcomer_until_;  // Set by the first neighbour.
+    std::optional<TimePoint> newcomer_until_;  // Until then, catch-up announcements are expected.
     std::optional<TimePoint> dispatch_at_;
     std::optional<TimePoint> accepted_at_;  // When the last new swarm message arrived.
     Quality quality_;

@@ -161,7 +161,7 @@ std::optional<base::TimePoint> Directory::next_deadline() const {
     return forwards_.empty() ? next : base::earliest(next, forward_at_);
 }
 
-// Also applies to this node's id: a sequence that we did not use comes from an earlier incarnation.
+// `id` may be this node's own: a sequence number that we did not use comes from an earlier incarnation.
 bool Directory::wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const {
     if (const Entry* entry = table_.find(id)) return sequence > entry->digest().sequence;
     const Tombstone* tombstone = table_.tombstone(id);

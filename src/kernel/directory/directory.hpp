@@ -61,14 +61,14 @@ namespace grapevine::directory {
 
 class Directory {
 public:
-    // Mesh and type are valid names.
+    // The mesh and type in `config` must be valid names.
     Directory(Config config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
     Directory(const Directory&) = delete;
     Directory& operator=(const Directory&) = delete;
 
     // Creates this node's entry and broadcasts its first digest.
     void start(base::TimePoint now, Effects& out);
-    // Says goodbye; afterwards this node only listens.
+    // Announces that this node is leaving. Afterwards the directory only listens.
     void leave(base::TimePoint now, Effects& out);
 
     // Update this node's digest. It is broadcast automatically, at once if due or else at a later deadline.
@@ -86,10 +86,10 @@ public:
     // Removes a member that is no longer admitted. Does nothing for this node's own id.
     void expel(const base::EndpointId& id, base::TimePoint now, Effects& out);
 
-    // Whether somebody, such as a console, follows the mesh through this node.
+    // Sets whether somebody, such as a console, watches the mesh through this node.
     void set_observers(Observers observers, base::TimePoint now);
 
-    // For mirrors: moves the entry's last-heard time back to `heard_at`.
+    // Moves the entry's last-heard time back to `heard_at`. Used when mirroring another mesh's directory.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
     // Removes an entry that another node reports as gone.
     void unlist(const base::EndpointId& id, base::TimePoint now, Effects& out);
@@ -103,27 +103,28 @@ public:
     // `source` is gossip, sync or bootstrap.
     void on_signed_message(const base::EndpointId& from, base::ByteView envelope, Source source, base::TimePoint now,
                            Effects& out);
-    // The link monitor's verdict on a neighbour.
+    // Call when the link monitor finds that a neighbour has gone silent.
     void on_neighbor_silent(const base::EndpointId& peer, wire::AccusationReason reason, base::TimePoint now,
                             Effects& out);
     // Reports a packet from the peer at `at`. Call it whenever the link's failure detector is updated.
     void on_neighbor_heard(const base::EndpointId& peer, base::TimePoint at, Effects& out);
-    // The member itself has answered, on any session. True if it was probed because it is cut off.
+    // Call when a member answers on any session. Returns true if it was being probed because it is cut off.
     bool on_member_answered(const base::EndpointId& id);
 
     void on_deadline(base::Now now, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // For reconcile.hpp. True if a signed message of `id` with this sequence would be news.
+    // Whether a signed message from `id` with this sequence number would be new to us. Used by reconcile.hpp.
     [[nodiscard]] bool wants(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now) const;
-    // Returns evidence for a peer that offers a removed member: its leaving digest, or a confirmed accusation. A member
-    // that is still alive refutes it and rejoins.
+    // Call when a peer offers a member that we have removed. Returns the evidence to send back: the member's leaving
+    // digest, or a confirmed accusation. If the member is still alive, it will refute that and rejoin.
     std::optional<base::Bytes> contest(const base::EndpointId& id, wire::Sequence offered, base::TimePoint now);
     // The members that the last survey found cut off, although they had time to announce new neighbours. Sorted.
     [[nodiscard]] const std::vector<base::EndpointId>& lost() const { return lost_; }
-    // The sequence number with which this node has removed the member on its own evidence.
+    // Returns the sequence number in the member's tombstone, unless the removal was based only on a peer's tombstone or
+    // on lack of room.
     [[nodiscard]] std::optional<wire::Sequence> tombstone(const base::EndpointId& id, base::TimePoint now) const;
-    // A peer's tombstone. It only affects a lost member, and is not passed on, so a false one does little harm.
+    // Handles a peer's tombstone. It affects only a lost() member and is not forwarded, which limits abuse.
     void on_tombstone(const base::EndpointId& id, wire::Sequence sequence, base::TimePoint now, Effects& out);
     // Whether the entry may be sent to peers in a sync. It may not once its member has been cut off for a while.
     [[nodiscard]] bool vouches_for(const Entry& entry, base::TimePoint now) const;
@@ -139,12 +140,12 @@ public:
     [[nodiscard]] const Entry* find(const base::EndpointId& id) const { return table_.find(id); }
     // How long the member has gone without evidence that it is alive. Zero while it is linked.
     [[nodiscard]] base::Duration unheard_for(const Entry& entry, base::TimePoint now) const;
-    [[nodiscard]] std::size_t cut_off() const { return cut_off_; }  // Members, by the last survey.
+    [[nodiscard]] std::size_t cut_off() const { return cut_off_; }  // Cut-off members at the last survey.
     // The number of cut-off members that have had time to announce new neighbours.
     [[nodiscard]] std::size_t unheard() const { return unheard_; }
     // Also works for a removed member while its tombstone or death is remembered. Empty if unknown.
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;
-    // "mesh.type.digits" or an id in full. Only of this mesh.
+    // Resolves "mesh.type.digits" or a full id. Finds only members of this mesh.
     [[nodiscard]] Resolution resolve(std::string_view name) const;
     // Present members of a type, in order of ids.
     [[nodiscard]] std::vector<base::EndpointId> of_type(std::string_view type) const {
@@ -165,7 +166,7 @@ public:
 private:
     struct Forward {
         base::EndpointId signer;
-        std::optional<wire::Sequence> sequence;  // Of a digest; absent for an accusation.
+        std::optional<wire::Sequence> sequence;  // Set for a digest; absent for an accusation.
         base::Bytes envelope;
     };
 
@@ -214,7 +215,7 @@ private:
                 Effects& out);
 
     [[nodiscard]] base::Duration patience() const;            // Time for a member to announce changed neighbours.
-    [[nodiscard]] base::Duration patience_for_gains() const;  // The same, if it only gained neighbours.
+    [[nodiscard]] base::Duration patience_for_gains() const;  // Time to announce added neighbours only.
     enum class Haste : std::uint8_t { none, some };           // `none` if the change cannot have cut off any member.
     void want_survey(base::TimePoint now, Haste haste = Haste::some);
     void remove_stale(base::Now now, Effects& out);
@@ -242,15 +243,16 @@ private:
     std::vector<base::EndpointId> lost_;
     base::TimePoint sync_after_ = base::TimePoint::min();
     std::map<base::EndpointId, base::TimePoint> missed_;  // Members whose newer digest was not admitted, and when.
-    std::optional<base::Timeout> stale_wait_;             // While entries are due to go stale.
-    std::optional<base::TimePoint> unlisted_counts_at_;   // When a neighbour with no entry forces refreshes.
+    std::optional<base::Timeout> stale_wait_;             // Set while stale entries await removal.
+    // If a neighbour still has no entry at this time, we start to refresh our digest.
+    std::optional<base::TimePoint> unlisted_counts_at_;
     Observers observers_ = Observers::none;
     DuplicateKeyWatch duplicates_;
     Orphans orphans_;
     base::BoundedQueue<Forward> forwards_;
     base::TimePoint forward_at_;
     base::TokenBucket contests_;
-    base::TokenBucket echoes_;  // Limits reading older digests with our key.
+    base::TokenBucket echoes_;  // Rate limit on examining older digests that were signed with our key.
     std::deque<Death> deaths_;
     Counters counters_;
 };

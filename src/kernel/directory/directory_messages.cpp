@@ -38,7 +38,7 @@ Change change_of(const wire::Digest& before, const wire::Digest& after) {
     return differs(before, after) ? Change::changed : Change::refreshed;
 }
 
-// The neighbours that a member names may accuse it. If it names none, everybody may.
+// A member may be accused by the neighbours listed in its digest, or by anybody if it lists none.
 bool may_accuse(const base::EndpointId& accuser, const Entry& accused) {
     return accused.digest().neighbors.empty() || accused.names(accuser);
 }
@@ -47,8 +47,8 @@ bool is_accused_enough(const Entry& accused, const base::EndpointId& accuser) {
     return accused.unverified_accusations >= kUnverifiedAccusationsMax && !may_accuse(accuser, accused);
 }
 
-// A digest of another incarnation is never superseded: it must reach its author, which may have a duplicate key or a
-// slow clock.
+// A digest from another incarnation never counts as superseded. It must be forwarded to the key's other user: a node
+// with a duplicate key, or one that restarted with a slow clock.
 bool is_superseded(const wire::HeaderPeek& header, const wire::Digest& known) {
     return header.started_unix_ms == known.started_unix_ms && header.sequence < known.sequence;
 }
@@ -174,7 +174,8 @@ std::optional<Refusal> Directory::screen_digest(base::ByteView envelope, const w
         return std::nullopt;
     }
     if (const Tombstone* tombstone = table_.tombstone(header.signer); tombstone != nullptr && tombstone->until > now) {
-        // The member restarted with a slow clock, and no peer still has its old digest to correct its sequence.
+        // Accept a member that restarted with a slow clock, once no peer still has the old digest that would make it
+        // raise its sequence number.
         const bool is_back =
             header.started_unix_ms != tombstone->started_unix_ms && now >= tombstone->heard_at + config_.staleness;
         if (tombstone->refuses(header.sequence) && !is_back) return Refusal::after_removal;
@@ -265,8 +266,8 @@ void Directory::accept_digest(const SignedMessageRef& pooled, Source source, bas
     const bool is_same_overlay = !added && is_same_to_survey(known->digest(), digest);
     const bool has_lost = !added && !std::ranges::includes(digest.neighbors, known->digest().neighbors);
     Entry& entry = table_.put(pooled, source, now);
-    // A tombstoned digest is no evidence that the member is alive, so it stays cut off until a survey finds it linked.
-    // Otherwise two nodes could keep reviving a dead member for each other.
+    // A digest that we had already removed is no evidence that the member is alive, so the member stays cut off until a
+    // survey finds it linked. Otherwise two nodes could keep reviving a dead member for each other.
     if (is_tombstoned_digest) {
         entry.cut_off_at = now;
         table_.backdate(signed_message.signer, heard_at);
@@ -325,8 +326,9 @@ void Directory::accept_accusation(const base::EndpointId& from, const wire::Sign
     const bool has_grace = now < accused->grace_until;
     if (is_unverified && has_grace) return refuse(from, Refusal::no_standing, out);
     const Accuser accuser{signed_message.signer, claim.reason, claim.phase};
-    // The accuser may have a slightly newer digest than we do, which must not count as a refutation. A larger lead is
-    // ignored: if the accused never received the accusation, none of its digests would refute it.
+    // If the accuser knows a slightly newer digest than we do, use its sequence number, so that this digest does not
+    // count as a refutation when it arrives. Ignore a larger lead: if the accusation never reached the accused, none of
+    // its digests would be new enough to refute it.
     wire::Sequence sequence = accused->digest().sequence;
     if (!is_unverified && claim.sequence.value - sequence.value <= kDigestsUnderWayMax) sequence = claim.sequence;
     const bool has_just_spoken = accused->is_update && now - accused->heard_at < config_.urgent_interval;

@@ -49,7 +49,7 @@ public:
     virtual void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) = 0;
 };
 
-using base::RateLimit;  // Of signed messages.
+using base::RateLimit;  // For limits on signed messages.
 
 struct Config {
     std::string mesh;
@@ -61,12 +61,12 @@ struct Config {
 
     base::Duration gossip_interval = std::chrono::seconds(2);  // MESH_GOSSIP_INTERVAL_MS; at least 200 ms.
     base::Duration staleness = std::chrono::seconds(30);       // MESH_STALENESS_MS.
-    // With by_links, this node refreshes its digest only when necessary; otherwise always.
+    // With by_links, this node refreshes its digest only when necessary. With refresh, it does so periodically.
     wire::Upkeep upkeep = wire::Upkeep::by_links;
     // The interval between probes of random members (probes.hpp). Each costs a handshake, which at this rate adds a
     // tenth to the traffic of probing the neighbours.
     base::Duration probe_interval = std::chrono::seconds(60);
-    // Between two syncs with a neighbour, while the directory is inconsistent. Our own choice.
+    // The interval between syncs with a neighbour while the directory is inconsistent. Our own choice.
     base::Duration sync_period = std::chrono::seconds(2);
     // The refresh interval is 0.9 to 1.0 times staleness / refreshes. Three refreshes plus transit time fit in the
     // staleness window. More would be costly, since each wakes the whole mesh.
@@ -74,28 +74,29 @@ struct Config {
     double load_change = 0.05;  // The load change that triggers a digest, as a fraction of the budget.
     base::Duration urgent_interval = std::chrono::milliseconds(500);  // Least time between refutations.
 
-    // Lifeguard (Dadgar, Phillips, Currey 2018), section IV-B: the timeout falls from max to min with the logarithm of
-    // the number of independent accusers, and is min from `suspicion_accusers` on. 2.5 s leave a wrongly accused node
-    // several round trips over lossy links; our own choice.
+    // How long a suspected member has to refute. The timeout falls from max to min with the logarithm of the number of
+    // independent accusers, and reaches min at `suspicion_accusers` (Lifeguard: Dadgar, Phillips, Currey 2018, section
+    // IV-B). The 2.5 s are our own choice, and leave a wrongly accused node several round trips over lossy links.
     base::Duration suspicion_max = std::chrono::milliseconds(2500);
     base::Duration suspicion_min = std::chrono::seconds(1);
     std::size_t suspicion_accusers = 3;
-    // The timeout if all neighbours that the accused names accuse it, and they are suspicion_accusers or more.
+    // The timeout if every neighbour of the accused accuses it, and there are at least suspicion_accusers of them.
     base::Duration suspicion_unanimous = std::chrono::milliseconds(500);
     std::size_t suspicions_max = 4096;
-    base::Duration grace = std::chrono::seconds(5);  // After a refutation, accusers count half. Our own choice.
+    // Accusers count half for this long after a refutation. Our choice.
+    base::Duration grace = std::chrono::seconds(5);
 
-    // Shared by the nodes of one process, outlives them; null: every signature is verified here.
+    // A signature cache that the nodes of a process share. It must outlive them. If null, every signature is verified.
     base::VerificationMemo* verified = nullptr;
     SignedMessagePool* signed_messages = nullptr;  // Shared like `verified`; null for a private pool.
-    Contexts* contexts = nullptr;                  // Outlives the directory; null: no signed message carries a context.
+    Contexts* contexts = nullptr;                  // Must outlive the directory; null disables trace contexts.
     Admission* admission = nullptr;                // Must outlive the directory; null admits everyone.
     Witness* witness = nullptr;                    // Must outlive the directory; may be null.
 
     std::size_t entries_max = 16384;
     std::size_t tombstones_max = 16384;
     std::size_t deaths_max = 256;     // History kept for display.
-    std::size_t forwards_max = 4096;  // Signed messages learned by sync that wait to be broadcast.
+    std::size_t forwards_max = 4096;  // Limit on signed messages, learned by sync, that wait to be broadcast.
     std::size_t forwards_per_batch = 32;
     base::Duration forward_interval = std::chrono::milliseconds(50);
     RateLimit digests_per_signer{10, 20};
@@ -116,7 +117,7 @@ inline constexpr std::size_t kProofBytesMax = 1280;  // Largest leaving message,
 // the sequence numbers.
 inline constexpr std::uint64_t kSequenceLeadMax = 315'360'000'000;
 
-// How a signed message came, and how an entry is known.
+// How a signed message arrived, and so how its entry became known.
 GRAPEVINE_NAMED_ENUM(Source, self, gossip,
                      sync,        // From a sync peer: new to this part of the mesh, so it is broadcast on.
                      bootstrap);  // From a sync peer while this node was a newcomer: the mesh knows it already.
@@ -129,9 +130,9 @@ enum class Change : std::uint8_t { refreshed, changed, restarted };
 // Why a signed message was refused. The first six mirror wire::SignedMessageFault.
 GRAPEVINE_NAMED_ENUM(
     Refusal, malformed, oversized, unknown_version, unknown_kind, bad_signature, bad_name, other_mesh,
-    duplicate,          // The very signed message that is known already.
+    duplicate,          // Identical to a signed message that is already known.
     not_newer,          // A digest at or below the known sequence.
-    other_incarnation,  // Like not_newer, but a neighbour's own digest, and ours is from another incarnation.
+    other_incarnation,  // Like not_newer, but sent by its author, and we know another incarnation of it.
     after_removal,      // A digest at or below the sequence with which the entry was removed.
     own_echo,           // This node's own message, echoed back.
     self_accusation,    // Somebody accuses itself.
@@ -194,16 +195,16 @@ struct Death {
 // Why a signed message is broadcast.
 GRAPEVINE_NAMED_ENUM(Cause,
                      passed_on,  // Another node's message, or a repetition of our own.
-                     first,      // Of this node itself; see own_digest.hpp.
+                     first,      // This and the next four: our own digest; see own_digest.hpp.
                      change, refresh, urgent, leaving,
-                     accusation,  // Of a neighbour.
+                     accusation,  // This node accuses a neighbour.
                      confirmation);
 
 // Broadcast these bytes to the mesh, exactly as they are.
 struct BroadcastSignedMessage {
     base::Bytes envelope;
     Cause cause = Cause::passed_on;
-    base::TraceContext context{};  // As Contexts gave it.
+    base::TraceContext context{};  // Supplied by Contexts.
     friend bool operator==(const BroadcastSignedMessage&, const BroadcastSignedMessage&) = default;
 };
 struct EntryAdded {
@@ -237,7 +238,7 @@ struct Refuted {
     Refutation by = Refutation::newer_digest;
     friend bool operator==(const Refuted&, const Refuted&) = default;
 };
-// Somebody thinks that this node is dead; it has been, or is about to be, refuted.
+// Somebody has accused this node of being dead. The refutation has been sent, or is about to be.
 struct SelfAccused {
     Accuser accuser;
     friend bool operator==(const SelfAccused&, const SelfAccused&) = default;
@@ -266,13 +267,13 @@ using Effects = std::vector<Effect>;
 
 struct Counters {
     GRAPEVINE_COUNTERS(accepted, emitted_first, emitted_change, emitted_refresh,
-                       emitted_urgent,  // Refutations and jumps.
+                       emitted_urgent,  // Digests sent urgently, as for a refutation or a sequence jump.
                        refutations,     // Accusations against this node that were answered.
                        accusations_made, confirmations_made, died, left, stale, displaced, expelled,
-                       returned,  // Entries that came back from the dead.
+                       returned,  // Members that returned after being declared dead.
                        forwarded,
-                       probes,        // Of members that are cut off, and of random ones.
-                       comparisons);  // With neighbours, while the directory is inconsistent.
+                       probes,        // Probes of cut-off members and of random ones.
+                       comparisons);  // Syncs with neighbours because the directory was inconsistent.
     std::array<std::uint64_t, kRefusals> refused{};
     std::uint64_t sequence_jumps = 0;
     std::uint64_t accusations_dropped = 0;  // suspicions_max reached.

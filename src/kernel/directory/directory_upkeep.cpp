@@ -13,11 +13,11 @@ namespace {
 // How long to keep syncing for a digest that was not admitted. If our clock is ahead for longer, the members are
 // expelled, and their digests arrive again on readmission.
 constexpr base::Duration kMissedFor = std::chrono::minutes(2);
-// A survey's cost grows with the number of members, so the pause does too. The values are our own choice.
+// Bounds the pause before a survey. It grows with the number of members, as a survey's cost does. Our own choice.
 constexpr base::Duration kSurveyPauseMin = std::chrono::milliseconds(250);
 constexpr base::Duration kSurveyPausePerMember = std::chrono::microseconds(500);
 constexpr base::Duration kSurveyPauseMax = std::chrono::seconds(2);
-constexpr base::Duration kGossipTime = std::chrono::seconds(1);  // For a digest to reach everybody.
+constexpr base::Duration kGossipTime = std::chrono::seconds(1);  // Time for a digest to reach everybody.
 
 }  // namespace
 
@@ -89,7 +89,7 @@ void Directory::choose_upkeep(const Survey& found, base::Now now) {
     const auto is_unlisted = [&](const base::EndpointId& id) { return table_.find(id) == nullptr; };
     if (std::ranges::none_of(own_digest_.neighbors(), is_unlisted))
         unlisted_counts_at_.reset();
-    else if (!unlisted_counts_at_)  // Its digest may be on its way.
+    else if (!unlisted_counts_at_)  // Wait, because the neighbour's digest may be on its way.
         unlisted_counts_at_ = now + config_.staleness / 5;
     const bool must_refresh = unlisted_counts_at_ && *unlisted_counts_at_ <= now;
     const auto is_observed = [&](const Survey::Member& member) {

@@ -45,7 +45,7 @@ public:
 private:
     std::optional<DuplicateKey> duplicate_;
     std::uint64_t contests_ = 0;
-    std::uint64_t streak_ = 0;  // Within kWindow.
+    std::uint64_t streak_ = 0;  // Conflicting digests counted within kWindow.
     base::TimePoint streak_since_;
     base::TimePoint counted_at_;
     wire::Sequence last_;  // Of the newest conflicting digest.

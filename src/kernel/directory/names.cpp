@@ -34,7 +34,7 @@ void Names::erase(const std::string& type, const base::EndpointId& id) {
     if (ids->second.empty()) by_type_.erase(ids);
 }
 
-// Ids are ordered, so only an id's two neighbours in that order can share most digits with it.
+// Ids are sorted, so the longest prefix that an id shares with any other is shared with the one before or after it.
 std::string Names::name_of(std::string_view mesh, const std::string& type, const base::EndpointId& id) const {
     std::size_t digits = wire::kNameDigits;
     if (const auto ids = by_type_.find(type); ids != by_type_.end()) {

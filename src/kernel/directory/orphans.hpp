@@ -24,7 +24,7 @@ inline constexpr std::size_t kOrphansMax = 128;
 inline constexpr base::Duration kOrphanHold = std::chrono::seconds(10);  // Twice Plumtree's catch_up_age.
 
 struct Orphan {
-    base::EndpointId missing;  // Whose digest it waits for.
+    base::EndpointId missing;  // The node whose digest the accusation waits for.
     base::EndpointId from;
     base::Bytes envelope;
     Source source = Source::gossip;

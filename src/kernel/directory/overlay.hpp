@@ -30,7 +30,7 @@ struct Survey {
         base::EndpointId id;
         Entry* entry = nullptr;
         bool is_linked = false;
-        // If it is linked only through a member that refreshes its digest, the time that member was last heard.
+        // Set if the only chain of links starts at a member that refreshes its digest: when that member was last heard.
         std::optional<base::TimePoint> vouched_at{};
     };
     std::vector<Member> members;  // All entries, in order of ids. Valid until the table gains or loses one.
@@ -47,8 +47,8 @@ struct MismatchAge {
     base::Duration lasting;
 };
 
-// `neighbors`: those of this node, which has an entry.
-// Takes time in proportion to the number of links.
+// `neighbors` are this node's neighbours. This node must have an entry in `table`. The running time is proportional to
+// the number of links.
 Survey survey_overlay(Table& table, const Suspicions& suspicions, const base::EndpointId& self,
                       std::span<const base::EndpointId> neighbors, MismatchAge age, base::TimePoint now);
 

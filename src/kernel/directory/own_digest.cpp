@@ -11,13 +11,14 @@ namespace {
 // Jumps stop below this limit, so that the sequence number cannot overflow.
 constexpr std::uint64_t kSequenceMax = std::numeric_limits<std::uint64_t>::max() - (std::uint64_t{1} << 32U);
 
-// Used when no budget is set: one core, and the last reported memory use but at least 16 MiB.
+// If no budget is set, load changes are measured against one core, and against the last reported memory use (at least
+// 16 MiB).
 constexpr double kCpuReference = 1000.0;
 constexpr std::uint32_t kMemoryReferenceKib = 16U * 1024U;
 
-constexpr std::uint32_t kCpuNoise = 10;  // Millicores.
-constexpr std::uint32_t kCpuIdle = 2;    // No idle node needs more.
-// Members with the usual staleness keep an entry that is not linked for 20 s.
+constexpr std::uint32_t kCpuNoise = 10;  // In millicores. Smaller changes count as noise.
+constexpr std::uint32_t kCpuIdle = 2;    // In millicores. An idle node uses no more than this.
+// The longest delay in announcing a new neighbour. By default, peers drop an entry that is not linked after 20 s.
 constexpr base::Duration kGainWaitMax = std::chrono::seconds(12);
 // Limits the whole mesh to 200 digests a second when every member's neighbours change.
 constexpr base::Duration kChangeIntervalPerMember = std::chrono::milliseconds(5);
@@ -76,7 +77,7 @@ void OwnDigest::set_load(const wire::Load& load, base::TimePoint now) {
     digest_.load = load;
     if (!load_moved(load)) return load_at_.reset();
     if (load_at_) return;
-    // The mean of the delay is half of its range.
+    // Delay at random, so that the mesh sends about kLoadDigestsPerSecond. The mean delay is half of `range`.
     const base::Duration range = 2 * members_ * base::Duration(std::chrono::seconds(1)) / kLoadDigestsPerSecond;
     const base::Duration delay = range > 2 * config_.gossip_interval ? rng_.between({}, range) : base::Duration{};
     load_at_ = std::max(now + delay, change_after_);
@@ -186,7 +187,7 @@ wire::SignedMessage OwnDigest::speak(Occasion occasion, const base::TraceContext
     if (occasion == Occasion::leaving) {
         phase_ = Phase::left;
         digest_.presence = wire::Presence::leaving;
-        digest_.addrs.clear();  // Nobody needs them any more, and the signed message is kept as proof.
+        digest_.addrs.clear();  // The addresses are useless now, and peers store this message as proof.
         digest_.neighbors.clear();
     }
     if (occasion == Occasion::urgent) urgent_after_ = now + config_.urgent_interval;

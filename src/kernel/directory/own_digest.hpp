@@ -26,16 +26,16 @@ enum class Occasion : std::uint8_t { first, change, refresh, urgent, leaving };
 
 inline constexpr std::int64_t kLoadDigestsPerSecond = 2;
 
-enum class Reporting : std::uint8_t { on_change, regular };  // Of the load and the counters.
+enum class Reporting : std::uint8_t { on_change, regular };  // When load and counters are reported.
 
 class OwnDigest {
 public:
     OwnDigest(const Config& config, const base::SecretKey& key, base::Rng& rng);
 
     void start(base::TimePoint now);
-    // Update the digest. Any change of addresses or neighbours triggers a broadcast. The load triggers one if it moved
-    // by load_change of the budget since the last, or if CPU use doubled or halved (below 10 millicores, only a fall to
-    // a third counts). Counters never do.
+    // These update the digest. Any change of addresses or neighbours triggers a broadcast; counters never do. The load
+    // triggers one if it moved by load_change of the budget since the last broadcast, or if CPU use doubled or halved.
+    // Below 10 millicores, only a fall to a third counts.
     void set_addrs(std::vector<wire::TransportAddr> addrs);
     void set_neighbors(std::vector<base::EndpointId> neighbors, base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);
@@ -53,7 +53,7 @@ public:
     void set_holdings(const wire::Holdings& holdings);
 
     void want_urgent() { urgent_ = true; }
-    // The next sequence will be above `heard`. False when that is impossible.
+    // Raises the next sequence number above `heard`. Returns false if that would risk an overflow.
     bool jump_above(wire::Sequence heard);
 
     // Returns the reason to broadcast the digest now, if there is one.
@@ -95,10 +95,10 @@ private:
     base::TimePoint repairs_until_ = base::TimePoint::min();
     std::optional<base::TimePoint> refresh_at_;
     std::optional<base::TimePoint> load_at_;
-    // When to repeat the digest that ends refreshes. A peer that missed it would drop this node as stale.
+    // When to repeat the digest that announced the end of refreshes. A peer that missed it would drop us as stale.
     std::optional<base::TimePoint> repeat_at_;
-    std::optional<base::TimePoint> report_at_;  // While reporting is regular.
-    wire::Upkeep upkeep_;                       // Of the next digest.
+    std::optional<base::TimePoint> report_at_;  // When the next load report is due, if reporting is regular.
+    wire::Upkeep upkeep_;                       // The value for the next digest.
     std::int64_t members_ = 1;
 };
 

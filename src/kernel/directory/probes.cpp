@@ -7,7 +7,7 @@ namespace grapevine::directory {
 
 namespace {
 
-// More than one, because in a mass failure the first prober may itself be dead or isolated.
+// How many members probe a cut-off member at first. In a mass failure, a single prober may itself be dead or isolated.
 constexpr std::int64_t kProbersAtOnce = 2;
 constexpr base::Duration kFurtherProberAfter = kProbeWait / 2;
 

@@ -25,10 +25,10 @@
 
 namespace grapevine::directory {
 
-// Enough for a handshake with one lost packet. The values here are our own choice.
+// A probe's timeout: enough for a handshake with one lost packet. The values here are our own choice.
 inline constexpr base::Duration kProbeWait = std::chrono::milliseconds(2500);
 inline constexpr std::size_t kProbesMax = 16;      // Concurrent probes.
-inline constexpr std::size_t kProbesAloneMax = 2;  // For a node with no links, as all are after an outage.
+inline constexpr std::size_t kProbesAloneMax = 2;  // The limit for a node without links, as after an outage.
 inline constexpr std::size_t kCutOffPerLinkedMax = 8;
 inline constexpr std::uint32_t kProbesMissedMax = 3;
 inline constexpr base::Duration kRefutationKept = std::chrono::hours(1);
@@ -63,11 +63,11 @@ private:
 
     const Config& config_;
     base::Rng& rng_;
-    std::map<base::EndpointId, Open> open_;  // At most kProbesMax, and a random one.
+    std::map<base::EndpointId, Open> open_;  // At most kProbesMax, plus one probe of a random member.
     bool is_majority_ = true;                // Enough members are linked, by the last survey.
     std::optional<base::TimePoint> random_at_;
-    base::EndpointId missing_;  // The random member that did not answer,
-    std::uint32_t missed_ = 0;  // so many times.
+    base::EndpointId missing_;  // The last randomly probed member that did not answer.
+    std::uint32_t missed_ = 0;  // How many probes in a row it has missed.
 };
 
 }  // namespace grapevine::directory

@@ -224,7 +224,7 @@ bool SyncSession::has_more() const {
 void SyncSession::fill_ranges(wire::SyncTurn& turn) {
     std::sort(pending_.begin(), pending_.end(), [](const auto& a, const auto& b) { return a.from < b.from; });
     std::size_t items = 0;
-    End covered = kSmallest;  // Absent: up to the end.
+    End covered = kSmallest;  // The end of the ranges answered so far; absent if they reach the largest id.
     while (!pending_.empty() && turn.ranges.size() + kBranches + 2 <= kTurnRangesMax &&
            items <= kTurnItemsMax - kListMax) {
         const OpenRange range = pending_.front();
@@ -240,7 +240,7 @@ void SyncSession::fill_ranges(wire::SyncTurn& turn) {
     if (covered && !turn.ranges.empty()) turn.ranges.push_back({*covered, std::monostate{}});
 }
 
-// All entries of the range, or fingerprints of about equal shares of them.
+// Answers with all entries of the range, or splits it into about equal parts and answers with their fingerprints.
 std::vector<wire::SyncRange> SyncSession::answer(const OpenRange& range) const {
     static_assert(kOctants == kBranches);
     std::vector<wire::SyncRange> parts;
@@ -283,7 +283,7 @@ void SyncSession::fill_signed_messages(wire::SyncTurn& turn) {
     while (!owed_.empty() && room()) {
         const Entry* entry = directory_.find(owed_.front());
         owed_.pop_front();
-        if (entry == nullptr) continue;  // Removed since.
+        if (entry == nullptr) continue;  // Removed since it was queued.
         bytes += entry->envelope().size();
         turn.signed_messages.push_back(entry->envelope());
     }

@@ -50,7 +50,7 @@ inline constexpr std::size_t kLostAskedMax = 1024;
 
 struct SyncStep {
     std::optional<wire::SyncTurn> reply;
-    bool done = false;  // After sending the reply, if there is one.
+    bool done = false;  // The sync ends once the reply, if any, has been sent.
 };
 
 struct SyncTally {
@@ -61,7 +61,7 @@ struct SyncTally {
     friend bool operator==(const SyncTally&, const SyncTally&) = default;
 };
 
-// One side of one exchange with `peer`. The directory outlives it and may change between turns.
+// One side of a sync with `peer`. The directory must outlive this object, and may change between turns.
 class SyncSession {
 public:
     SyncSession(Directory& directory, const base::EndpointId& peer, telemetry::Ledger& ledger);
@@ -115,9 +115,9 @@ private:
     std::deque<OpenRange> pending_;  // Differing ranges not answered yet, in order.
     std::deque<base::EndpointId> wanted_;
     std::deque<base::EndpointId> owed_;         // Ids whose signed messages the peer lacks.
-    std::set<base::EndpointId> ever_owed_;      // Each at most once per session.
+    std::set<base::EndpointId> ever_owed_;      // Ensures that each id is queued at most once per session.
     std::deque<base::Bytes> proofs_;            // Answers to contested entries.
-    std::vector<wire::KnownEntry> tombstones_;  // For the wanted ids of the last turn.
+    std::vector<wire::KnownEntry> tombstones_;  // Our tombstones for ids that the peer's last turn asked for.
     bool peer_has_more_ = false;
     bool over_ = false;
     SyncTally tally_;

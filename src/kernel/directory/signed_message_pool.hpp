@@ -18,7 +18,7 @@
 namespace grapevine::directory {
 
 struct PooledSignedMessage : wire::SignedMessage {
-    FingerprintSum hash;  // Of a digest.
+    FingerprintSum hash;  // Set only for a digest.
 };
 // style: allow shared_ptr, because the owners are the directories of all nodes that share the pool.
 using SignedMessageRef = std::shared_ptr<const PooledSignedMessage>;
@@ -29,7 +29,7 @@ public:
     SignedMessagePool(const SignedMessagePool&) = delete;
     SignedMessagePool& operator=(const SignedMessagePool&) = delete;
 
-    // As wire::open_signed_message(), unless the pool has the very same bytes.
+    // Like wire::open_signed_message(), but returns the pooled message if the pool has one with identical bytes.
     tl::expected<SignedMessageRef, wire::SignedMessageError> open(base::ByteView envelope,
                                                                   base::VerificationMemo* memo);
     // Adds a message without verifying it, such as one just signed locally.

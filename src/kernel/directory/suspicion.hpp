@@ -28,11 +28,11 @@ namespace grapevine::directory {
 
 struct Suspicion {
     std::vector<Accuser> accusers;  // The first kAccusersMax.
-    wire::Sequence sequence;        // Of the accused when the suspicion began.
+    wire::Sequence sequence;        // The accused's sequence number when the suspicion began.
     base::TimePoint since;
     base::Timeout timeout;
     telemetry::LedgerEntry ledger_entry;
-    std::size_t weight = 0;  // Of all accusers, in halves.
+    std::size_t weight = 0;  // The sum of the accusers' Weight values; a full accuser counts 2.
 };
 
 enum class Weight : std::uint8_t { none = 0, half = 1, full = 2 };
@@ -47,7 +47,7 @@ public:
     // `neighbors` are those in the accused's digest.
     void check_unanimity(const base::EndpointId& accused, const std::vector<base::EndpointId>& neighbors);
     bool erase(const base::EndpointId& accused);
-    // The accused whose verdict is due, in order of ids.
+    // Returns the accused members whose timeout has expired, sorted by id.
     [[nodiscard]] std::vector<base::EndpointId> expire(base::Now now);
 
     [[nodiscard]] const Suspicion* find(const base::EndpointId& accused) const;

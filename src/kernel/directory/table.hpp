@@ -40,13 +40,13 @@ struct Entry {
     base::TimePoint heard_at;
     std::optional<base::TimePoint> stale_at;    // Unset for this node itself, and for a linked member.
     std::optional<base::TimePoint> cut_off_at;  // When the member was cut off (overlay.hpp).
-    // Set if it is or was linked only through a member that refreshes.
+    // Survey::Member::vouched_at, kept after the member is cut off.
     std::optional<base::TimePoint> vouched_at;
-    bool was_linked = false;                             // With this node, at any time.
+    bool was_linked = false;                             // A chain of links has at some time led to it from here.
     base::TimePoint probed_at = base::TimePoint::min();  // When it was last probed for being cut off.
     base::TokenBucket digests;                           // Rate limit on the member's digests.
     base::TokenBucket accusations;                       // Rate limit on the accusations it makes.
-    std::size_t unverified_accusations = 0;              // Against this digest, by non-neighbours.
+    std::size_t unverified_accusations = 0;              // Accusations of this digest by non-neighbours.
     bool is_update = false;  // An update received by gossip, so it was sent at about heard_at.
     base::TimePoint grace_until = base::TimePoint::min();  // End of the grace period after a refutation.
     telemetry::LedgerEntry ledger_entry;
@@ -61,7 +61,7 @@ struct Tombstone {
     base::TokenBucket digests;  // Kept so that removal does not reset the rate limits.
     base::TokenBucket accusations;
     std::uint64_t started_unix_ms = 0;  // Start time of the removed incarnation.
-    base::TimePoint heard_at{};         // Of the entry.
+    base::TimePoint heard_at{};         // Copied from the removed entry.
     base::TimePoint declared_dead_at{};
     // No neighbour witnessed the death, and the member does not refresh its digest, so the same digest may restore it.
     bool is_provisional = false;
@@ -75,7 +75,7 @@ struct Tombstone {
 
 enum class Linked : std::uint8_t { no, yes };
 
-// The ids that begin with the same three bits are an octant.
+// An octant is the set of all ids that begin with the same three bits.
 inline constexpr std::size_t kOctants = 8;
 [[nodiscard]] inline std::size_t octant_of(const base::EndpointId& id) {
     return id.bytes[0] >> 5U;
@@ -85,7 +85,7 @@ class Table {
 public:
     Table(const Config& config, telemetry::Ledger& ledger) : config_(config), ledger_(ledger) {}
 
-    // Makes or replaces the entry. Room must have been made.
+    // Adds or replaces the entry. The caller must have made room for a new one.
     Entry& put(SignedMessageRef signed_message, Source source, base::TimePoint now);
     // Moves the entry's last-heard time back to `heard_at`.
     void backdate(const base::EndpointId& id, base::TimePoint heard_at);
@@ -98,7 +98,7 @@ public:
     void add_tombstone(const base::EndpointId& id, Tombstone tombstone);
 
     [[nodiscard]] bool full() const { return entries_.size() >= config_.entries_max; }
-    // The entry that may be displaced by a newcomer.
+    // Returns the entry that a new member may displace: the next to go stale, if that is soon.
     [[nodiscard]] std::optional<base::EndpointId> displaceable(base::TimePoint now) const;
     [[nodiscard]] std::optional<base::EndpointId> next_stale(base::TimePoint now) const;
     void drop_old_tombstones(base::TimePoint now);

@@ -7,8 +7,8 @@ namespace grapevine::membership {
 
 namespace {
 
-constexpr std::size_t kLeadMin = 4;   // The vote yields a candidate even without a majority.
-constexpr std::size_t kLeadMax = 16;  // So that a flood that has ended is soon outvoted.
+constexpr std::size_t kLeadMin = 4;   // The lead needed to blame a network; the vote always yields a winner.
+constexpr std::size_t kLeadMax = 16;  // Caps the lead, so that a flood that has ended is soon outvoted.
 
 // Returns the neighbours in the network with the most slots. A tie selects the newcomer's network.
 std::vector<std::size_t> of_largest_network(std::span<const Tenure> neighbors, const base::SocketAddr& newcomer) {

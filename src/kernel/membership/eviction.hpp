@@ -38,7 +38,7 @@ inline constexpr base::RateLimit kUsualEvictions{1, 8};
 inline constexpr base::Duration kFloodRemembered = std::chrono::seconds(10);
 
 struct Tenure {
-    base::SocketAddr network;  // Unspecified: not known.
+    base::SocketAddr network;  // The unspecified address if it is not known.
     base::TimePoint since;
 };
 

@@ -223,7 +223,7 @@ bool HyParView::add_request(const EndpointId& to, RequestKind kind, TimePoint no
     if (has_request(to)) return false;
     if (requests_.size() >= kRequestsMax) {
         ++counters_.refused_requests_full;
-        // A peer can cause any number of `ask` requests through walks. They must not block the answer to a Join.
+        // Random walks let a peer cause any number of `ask` requests. Those must not crowd out the answer to a Join.
         const auto oldest_ask = std::ranges::find(requests_, RequestKind::ask, &Request::kind);
         if (kind == RequestKind::ask || oldest_ask == requests_.end()) return false;
         requests_.erase(oldest_ask);
@@ -246,7 +246,7 @@ void HyParView::send_disconnect(const EndpointId& to, Parting parting, TimePoint
     out.emplace_back(DisconnectPeer{to});
 }
 
-// Passive peers first, topped up with active ones.
+// Replies with passive peers, and adds active ones if there are too few.
 void HyParView::send_shuffle_reply(const EndpointId& to, std::size_t count, Effects& out) {
     wire::ShuffleReply reply;
     reply.nodes.reserve(count);

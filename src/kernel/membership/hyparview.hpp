@@ -69,7 +69,7 @@ using namespace std::chrono_literals;
 
 // Limit on unanswered Neighbor messages. At the limit, a request caused by a random walk is dropped and counted.
 inline constexpr std::size_t kRequestsMax = 64;
-// Peers taken from one Shuffle or ShuffleReply (iroh sends 8), and given in a reply: more is ignored and counted.
+// Limit on peers taken from a Shuffle or ShuffleReply (iroh sends 8), and sent in a reply. Any excess is counted.
 inline constexpr std::size_t kShuffleTakenMax = 16;
 // Limit on remembered peers with a recent Disconnect. The oldest is dropped first.
 inline constexpr std::size_t kPartedMax = 32;
@@ -82,8 +82,8 @@ inline constexpr std::size_t kOverdueMax = 16;
 enum class Growth : std::uint8_t { by_walks, by_owner };
 // How a peer with a nearly full view should treat ask_for_room().
 enum class Asking : std::uint8_t {
-    polite,     // It refuses if it has more neighbours than its capacity. iroh passes the request on.
-    insisting,  // It goes up to active_view_max.
+    polite,     // The peer refuses if it is above its capacity. An iroh peer passes the request on.
+    insisting,  // The peer accepts until it has active_view_max neighbours.
 };
 
 struct Config {
@@ -99,18 +99,18 @@ struct Config {
     Duration shuffle_interval = 60s;             // iroh, where it is a guess.
     double shuffle_jitter = 0.1;                 // Ours: nodes started together do not shuffle together.
     Duration neighbor_request_timeout = 500ms;   // iroh, where it is a guess.
-    Duration request_timeout_max = 5s;           // Ours: after late answers.
+    Duration request_timeout_max = 5s;           // Ours: late answers raise the timeout up to this.
     Duration answer_hold = 5s;  // Ours: at most one answer per peer in this time, to stop Neighbor ping-pong.
     // Ours: a live peer that dropped us is replaced at once only if we have fewer neighbours or passive peers than
     // these limits (a small swarm or a newcomer). Otherwise the refill timer does it. In a mass join, immediate
     // replacement doubles the evictions, and the overlay stays connected without it.
     std::size_t refill_at_once_below = 2;
     std::size_t refill_at_once_passive_below = 10;
-    Duration refill_interval_min = 2s;   // Ours: first retry while below capacity,
-    Duration refill_interval_max = 60s;  // doubling up to this: a refused dial costs a handshake.
-    Duration settled_after = 2s;         // Ours: a neighbour this old is invited back after an eviction.
-    Duration take_back_after = 100ms;    // First invitation; allows a round trip to find another neighbour.
-    Duration take_back_interval = 5s;    // Between invitations, and before the first if it dropped us.
+    Duration refill_interval_min = 2s;   // Ours: the first retry interval while below capacity.
+    Duration refill_interval_max = 60s;  // The interval doubles up to this, as each retry costs a handshake.
+    Duration settled_after = 2s;         // Ours: neighbours of this age are invited back after an eviction.
+    Duration take_back_after = 100ms;    // Delay before the first invitation: time to find another neighbour.
+    Duration take_back_interval = 5s;    // Between invitations. Also before the first, if the peer dropped us.
     std::size_t take_back_tries = 20;    // Enough to outlast iroh's detection of dead neighbours.
     Duration walk_end_after = 30s;       // Ours: after this long in the swarm, a node with room ends join walks.
     Duration parting_hold = 1s;          // Ours: how long a Disconnect is remembered, a few round trips.
@@ -137,7 +137,7 @@ struct DisconnectPeer {
 };
 struct NeighborUp {
     EndpointId peer;
-    wire::Priority priority;  // Low: it only fills the view.
+    wire::Priority priority;  // Low if the neighbour only fills up the view.
     friend bool operator==(const NeighborUp&, const NeighborUp&) = default;
 };
 struct NeighborDown {
@@ -155,7 +155,7 @@ struct PeerDataLearned {
 struct Isolated {
     friend bool operator==(const Isolated&, const Isolated&) = default;
 };
-// The first neighbour is there, at the start or after Isolated.
+// This node has gained its first neighbour, at the start or after Isolated.
 struct Rejoined {
     friend bool operator==(const Rejoined&, const Rejoined&) = default;
 };
@@ -176,7 +176,7 @@ struct Counters {
     std::array<std::uint64_t, kMessageKinds> received{};  // By wire::MembershipMessage index.
     std::array<std::uint64_t, kMessageKinds> sent{};
     std::uint64_t refused_requests_full = 0;  // Neighbor messages not sent: kRequestsMax.
-    std::uint64_t refused_view_full = 0;      // Low-priority Neighbor without room, as the paper wants.
+    std::uint64_t refused_view_full = 0;      // Low-priority requests refused for lack of room.
     std::uint64_t passive_replaced = 0;       // Entries evicted from a full passive view.
     std::uint64_t take_backs = 0;             // Requests to former neighbours.
     std::uint64_t strangers_told = 0;         // Peers told that they are not our neighbours.
@@ -197,7 +197,7 @@ public:
     void on_peer_disconnected(const EndpointId& peer, TimePoint now, Effects& out);
     // Handles a broadcast from a peer that wrongly considers us its neighbour, and occasionally tells it so.
     void on_stray_broadcast(const EndpointId& peer, TimePoint now, Effects& out);
-    // Says goodbye to all neighbours and forgets everything but the counters.
+    // Sends Disconnect to all neighbours, and clears all state except the counters.
     void quit(TimePoint now, Effects& out);
 
     void on_deadline(base::Now now, Effects& out);
@@ -206,7 +206,7 @@ public:
     [[nodiscard]] const std::vector<EndpointId>& active() const { return views_.active().items(); }
     [[nodiscard]] const std::vector<EndpointId>& passive() const { return views_.passive().items(); }
     [[nodiscard]] bool is_active(const EndpointId& peer) const { return views_.is_active(peer); }
-    // True while this swarm has a use for a connection to the peer: it is active or asked to be.
+    // Whether this swarm needs a connection to the peer, because it is a neighbour or has been asked to become one.
     [[nodiscard]] bool wants(const EndpointId& peer) const;
     // Whether this node has been in the swarm for walk_end_after, so that any initial mass join is over.
     [[nodiscard]] bool is_established(TimePoint now) const;
@@ -216,7 +216,7 @@ public:
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
 private:
-    // Why a Neighbor message was sent. An `answer` expects no reply; it is recorded so that we do not answer one.
+    // Why a Neighbor message was sent. An `answer` expects no reply, but is recorded so that we do not answer a reply.
     enum class RequestKind : std::uint8_t { ask, refill, answer };
     struct Request {
         EndpointId peer;

@@ -87,7 +87,7 @@ void HyParView::take_back(TimePoint now, Effects& out) {
     }
 }
 
-// A peer that closed its connection after an orderly goodbye is alive and stays known.
+// A peer that closed its connection after an orderly Disconnect is alive, so it is kept in the passive view.
 void HyParView::lose_active(const EndpointId& peer, DownReason reason, TimePoint now, Effects& out) {
     out.emplace_back(NeighborDown{peer, reason});
     out.emplace_back(DisconnectPeer{peer});

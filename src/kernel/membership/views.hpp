@@ -42,13 +42,14 @@ public:
     [[nodiscard]] bool is_passive(const EndpointId& peer) const { return passive_.contains(peer); }
     [[nodiscard]] bool active_full() const { return active_.size() >= active_capacity_; }
 
-    // Moves the peer out of the passive view. The caller has made room; the peer is neither active nor this node.
+    // Adds the peer to the active view, and removes it from the passive view. The caller must have made room. The peer
+    // must not be active already, or be this node.
     void add_active(const EndpointId& peer);
     // Forgets the peer entirely, its data included.
     void remove_active(const EndpointId& peer);
     // Moves an active peer to the passive view, keeping its data.
     PassiveAdd demote(const EndpointId& peer);
-    // No change for this node itself and for members of a view; `replaced` when a random entry had to go.
+    // Does nothing for this node or a peer already in a view. Returns `replaced` if a random entry was evicted.
     PassiveAdd add_passive(const EndpointId& peer);
     void remove_passive(const EndpointId& peer);
     void clear();
@@ -66,7 +67,7 @@ private:
     telemetry::Ledger& ledger_;
     base::IndexedSet<EndpointId> active_;
     base::IndexedSet<EndpointId> passive_;
-    std::map<EndpointId, telemetry::LedgerEntry> ledger_entries_;  // Of both views.
+    std::map<EndpointId, telemetry::LedgerEntry> ledger_entries_;  // One for each peer in either view.
     std::map<EndpointId, wire::PeerData> data_;
 };
 

@@ -21,7 +21,7 @@ bool AssistanceLimits::grant(const base::EndpointId& id, std::uint32_t cost, bas
     return false;
 }
 
-// An expensive request leaves room for cheap ones: an introduction is needed to connect at all.
+// Expensive requests must leave budget for cheap ones, because without an introduction we may not connect at all.
 bool AssistanceLimits::may_ask(const base::EndpointId& helper, std::uint32_t cost, base::TimePoint now) {
     if (helpers_.size() >= kAskersMax && !helpers_.contains(helper))
         helpers_.erase(std::ranges::min_element(

@@ -38,11 +38,11 @@ inline constexpr std::size_t kAskersMax = 1024;
 
 class AssistanceLimits {
 public:
-    // False: the request must be refused.
+    // Charges the asker `id`. Returns false if its request must be refused.
     [[nodiscard]] bool grant(const base::EndpointId& id, std::uint32_t cost, base::TimePoint now);
     [[nodiscard]] bool grant_dial(const base::EndpointId& asker, base::TimePoint now);
 
-    // False: this node must not make the request now.
+    // Charges our own budget at `helper`. Returns false if this node must not make the request now.
     [[nodiscard]] bool may_ask(const base::EndpointId& helper, std::uint32_t cost, base::TimePoint now);
 
     [[nodiscard]] std::vector<base::EndpointId> offenders(base::TimePoint now) const;

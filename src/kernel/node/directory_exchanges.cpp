@@ -123,7 +123,7 @@ void DirectoryExchanges::on_frame(const Peer& from, ExchangeId exchange, wire::M
     on_peer_up(from, now, work);
     auto it = open_.find(exchange);
     if (it == open_.end()) {
-        if (exchange.is_ours()) return;  // It is over.
+        if (exchange.is_ours()) return;  // A late frame of an exchange that has ended.
         if (leaving_ || open_.size() >= kSyncsMax) {
             ++counters_.refused;
             return work.tell(EndExchange{exchange, EndCause::refused});

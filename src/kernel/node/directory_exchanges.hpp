@@ -72,7 +72,7 @@ public:
                           base::TimePoint now, Work& work) override;
     void on_peer_up(const Peer& peer, base::TimePoint now, Work& work) override;
 
-    // This node is fetching its first directory.
+    // Whether this node is fetching its first directory.
     [[nodiscard]] bool is_fetching() const { return fetching() != open_.end(); }
     [[nodiscard]] bool has_exchanged() const { return has_exchanged_; }
     [[nodiscard]] std::size_t size() const { return open_.size(); }
@@ -81,10 +81,10 @@ public:
 private:
     struct Exchange {
         base::EndpointId peer;
-        std::uint32_t attempt = 0;  // 0: the peer began it.
+        std::uint32_t attempt = 0;  // 0 if the peer began the exchange.
         directory::SyncSession session;
-        std::optional<wire::SyncTurn> held{};  // The peer's first turn while it waits,
-        base::TimePoint held_at{};             // and when it came.
+        std::optional<wire::SyncTurn> held{};  // The peer's first turn, while our answer is delayed.
+        base::TimePoint held_at{};             // When `held` arrived.
     };
     using Open = std::map<ExchangeId, Exchange>;
     struct Planned {
@@ -96,7 +96,7 @@ private:
         std::optional<std::uint64_t> contests{};  // Directory::contests() at the last sync.
     };
 
-    Exchange* begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);  // Null: refused.
+    Exchange* begin(const base::EndpointId& peer, std::uint32_t attempt, Work& work);  // Null if refused.
     [[nodiscard]] bool seems_to_know_more(const base::EndpointId& peer) const;
     void begin_planned(base::TimePoint now, Work& work);
     [[nodiscard]] Open::const_iterator fetching() const;
@@ -114,7 +114,7 @@ private:
     std::map<base::EndpointId, Elsewhere> elsewhere_;
     std::map<base::EndpointId, Planned> planned_;            // Scheduled syncs with neighbours.
     std::map<base::EndpointId, base::TimePoint> new_since_;  // When each neighbour was added, until it starts a sync.
-    bool has_exchanged_ = false;                             // Since this node was a newcomer.
+    bool has_exchanged_ = false;  // Whether a turn has succeeded since this node was last a newcomer.
     bool leaving_ = false;
     DirectoryExchangeCounters counters_;
 };

@@ -42,7 +42,7 @@ enum class SessionChoice : std::uint8_t {
     dial,        // Our outgoing session, dialled if necessary.
     dial_again,  // Like dial, but retried once if the session is lost before an answer. For idempotent frames.
     existing,    // The newest existing session.
-    any,         // The same; one is dialled if there is none.
+    any,         // The newest existing session, or a newly dialled one if there is none.
 };
 struct BeginExchange {
     ExchangeId exchange;
@@ -50,7 +50,7 @@ struct BeginExchange {
     wire::MeshFrame frame;
     Last last = Last::yes;
     SessionChoice session = SessionChoice::dial;
-    bool members_only = false;            // Not with a peer of another mesh.
+    bool members_only = false;            // If set, the peer must be a member of this mesh.
     std::optional<base::TimePoint> by{};  // Deadline, including the dial; absent: the transport's default.
 };
 // Ignored if the exchange has ended.

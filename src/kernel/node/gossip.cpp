@@ -9,10 +9,12 @@ namespace grapevine::node {
 
 namespace {
 
-// A longer backlog is mostly digests from a mass join, which the newcomer gets more cheaply by directory sync.
+// The most catch-up messages that a newcomer fetches. A longer backlog is mostly digests from a mass join, which the
+// newcomer gets more cheaply by directory sync.
 constexpr std::size_t kNewcomerFetchesMax = 40;
 constexpr base::Duration kMeshDispatchMax = std::chrono::milliseconds(50);
-// A shuffle's reply costs a handshake, and a mesh node finds neighbours in its directory. iroh endpoints have none.
+// The mesh's swarm shuffles this many times less often. Each reply costs a handshake, and a mesh node, unlike an iroh
+// endpoint, can find neighbours in its directory.
 constexpr int kMeshShufflesRarer = 10;
 
 }  // namespace

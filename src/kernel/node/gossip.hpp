@@ -41,7 +41,7 @@ using GossipEffects = std::vector<GossipEffect>;
 struct GossipCounters {
     std::uint64_t unknown_swarm = 0;     // Messages for swarms that this node is not in.
     std::uint64_t swarms_refused = 0;    // Subscriptions beyond the limit.
-    std::uint64_t disconnects_kept = 0;  // Peers that one swarm let go and another one still wanted.
+    std::uint64_t disconnects_kept = 0;  // Disconnects skipped because another swarm still needed the peer.
 };
 
 class Gossip {
@@ -50,8 +50,8 @@ public:
 
     // Sets our AddrInfo, which the membership messages of all current and future swarms carry.
     void set_own_data(const wire::PeerData& data);
-    // Enters the swarm if need be and sends Join to the peers, which must be dialable. Also to join again after
-    // Isolated. ErrorCode::exhausted beyond the limit of swarms.
+    // Enters the swarm if necessary and sends Join to the peers, which must be dialable. Call it again to rejoin after
+    // Isolated. Fails with ErrorCode::exhausted at the limit of swarms.
     base::Status subscribe(const base::SwarmId& swarm, const std::vector<base::EndpointId>& peers, base::TimePoint now,
                            GossipEffects& out);
     // See membership::HyParView::ask_for_room; no effect when not in the swarm.
@@ -74,7 +74,7 @@ public:
     // Like on_peer_disconnected(), but for one swarm only.
     void on_peer_lost(const base::SwarmId& swarm, const base::EndpointId& peer, base::TimePoint now,
                       GossipEffects& out);
-    // Before the swarm is joined. See broadcast::Config::dispatch_timeout_max.
+    // Must be called before the swarm is joined. See broadcast::Config::dispatch_timeout_max.
     void set_dispatch_max(const base::SwarmId& swarm, base::Duration wait) { dispatch_max_[swarm] = wait; }
     void on_deadline(base::Now now, GossipEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -82,7 +82,7 @@ public:
     // Null when not in the swarm.
     [[nodiscard]] const Swarm* find(const base::SwarmId& swarm) const;
     [[nodiscard]] std::vector<base::SwarmId> swarms() const;
-    // True while any swarm has a use for a connection to the peer.
+    // Whether any swarm needs a connection to the peer.
     [[nodiscard]] bool wants(const base::EndpointId& peer) const;
     [[nodiscard]] const GossipCounters& counters() const { return counters_; }
 

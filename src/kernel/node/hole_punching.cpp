@@ -77,7 +77,7 @@ void HolePunching::on_locate(const Peer& from, ExchangeId exchange, const wire::
     work.tell(TellWhere{exchange, from.id, locate.who});
     const bool is_linked = locate.who == from.id || locate.who == self_ || is_neighbor_(locate.who);
     if (is_linked || from.standing != PeerRole::member || !assistance_.grant_dial(from.id, now)) return;
-    // Our addresses let the other node open a direct path, on which we see it.
+    // Send our addresses to the node being located. It can then open a direct path, which shows us its address.
     BeginExchange begin{work.next_exchange(), locate.who, punch_for(locate.who), Last::yes, SessionChoice::any};
     begin.members_only = true;
     work.tell(std::move(begin));
@@ -90,8 +90,8 @@ void HolePunching::on_located(const Peer& from, ExchangeId exchange, const wire:
     locating_.erase(asked);
 }
 
-// Forwards the request, adding the asker's observed address, which it may not know itself. The target is dialled only
-// if it is a neighbour, and so known to be reachable.
+// Forwards the request, adding the address at which we see the asker, because the asker may not know it. We dial the
+// target only if it is our neighbour, and so known to be reachable.
 void HolePunching::on_introduce(const Peer& from, ExchangeId exchange, wire::Introduce& introduce, base::TimePoint now,
                                 Work& work) {
     if (!assistance_.may_ask(introduce.to, is_neighbor_(introduce.to) ? kPassedOnCost : kDialCost, now))

@@ -41,15 +41,15 @@ struct PunchCounters {
 class HolePunching final : public Service {
 public:
     using IsNeighbor = std::function<bool(const base::EndpointId&)>;
-    using PortsFor = std::function<wire::OuterPorts(const base::EndpointId&)>;  // What a PunchMe to the peer says.
-    // `observed` outlives this. `ports_for` may be empty.
+    using PortsFor = std::function<wire::OuterPorts(const base::EndpointId&)>;  // The ports to put in a PunchMe.
+    // `observed` must outlive this object. `ports_for` may be empty.
     HolePunching(const base::EndpointId& self, const paths::ObservedAddresses& observed, IsNeighbor is_neighbor,
                  PortsFor ports_for = {})
         : self_(self), observed_(observed), is_neighbor_(std::move(is_neighbor)), ports_for_(std::move(ports_for)) {}
 
     void seek(const base::EndpointId& peer, SessionChoice session, const std::optional<base::SocketAddr>& fresh,
               Work& work);
-    // Dials the member of an OpenNats, which cannot reach this node itself.
+    // Dials `waiting.who`, a member that wants to connect but cannot reach this node.
     void dial_back(const OpenNats& waiting, base::TimePoint now, Work& work);
     void introduce(const base::EndpointId& via, const base::EndpointId& peer, base::TimePoint now, Work& work);
     void locate(const base::EndpointId& via, const base::EndpointId& who, base::TimePoint now, Work& work);

@@ -44,7 +44,7 @@ public:
     [[nodiscard]] virtual bool has_left() const = 0;
     // Carries out all queued work at once. Only for a function that holds the outermost Input.
     virtual void run_queued() = 0;
-    // Counts one frame against the peer's rate limit. False: it is over the limit.
+    // Counts one frame against the peer's rate limit. Returns false if the peer is over the limit.
     [[nodiscard]] virtual bool is_within_rate(const base::EndpointId& peer, FrameClass frames) = 0;
     // Records the address of a peer that is not in the directory.
     virtual void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) = 0;
@@ -52,7 +52,7 @@ public:
     [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
     // Whether the node has seeds or remembered members, but has not yet fetched the directory.
     [[nodiscard]] virtual bool is_joining() const = 0;
-    // The names of the application's services, for this node's digest. They pass wire::check_services().
+    // Sets the application's service names in this node's digest. They must pass wire::check_services().
     virtual void offer(std::vector<std::string> services) = 0;
     // Sets the event logs advertised in this node's digest.
     virtual void offer(const wire::Holdings& holdings) = 0;
@@ -65,7 +65,7 @@ private:
     virtual void end_input() = 0;
 };
 
-// All members outlive the service.
+// Everything that these fields refer to outlives the service.
 struct Context {
     Kernel& kernel;
     Work& work;
@@ -83,7 +83,7 @@ public:
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
     [[nodiscard]] virtual Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, Caller caller) = 0;
-    // False: the gossip message is dropped.
+    // Returns false if the gossip message must be dropped.
     [[nodiscard]] virtual bool may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
                                            const wire::SwarmMessage& message) = 0;
     // Removes from `to` the peers that may not get the message yet.
@@ -97,7 +97,7 @@ public:
 
 struct ReservedSwarm {
     base::SwarmId id;
-    std::string name;               // In counters.
+    std::string name;               // Used in the names of counters.
     base::Duration dispatch_max{};  // As broadcast::Config::dispatch_timeout_max.
 };
 
@@ -109,17 +109,17 @@ public:
     virtual void reserve_swarm(const ReservedSwarm& swarm, Service& owner) = 0;
     [[nodiscard]] virtual bool is_reserved(const base::SwarmId& swarm) const = 0;
 
-    // The seeds are tried for ever; the peer of join_via() once.
+    // enter_swarm() retries its seeds for ever. join_via() tries its peer once.
     virtual base::Status enter_swarm(const base::SwarmId& swarm, const std::vector<wire::EndpointAddr>& seeds) = 0;
     virtual void join_via(const base::SwarmId& swarm, const wire::EndpointAddr& peer, paths::AddressSource source) = 0;
     virtual void exit_swarm(const base::SwarmId& swarm) = 0;
     [[nodiscard]] virtual std::vector<paths::SeedProgress> seeds_of(const base::SwarmId& swarm) const = 0;
     virtual void broadcast_on(const base::SwarmId& swarm, base::Bytes content) = 0;
-    // One whole message to one peer, outside of the broadcast tree.
+    // Sends a full message directly to one peer, bypassing the broadcast tree.
     virtual void send_whole(const base::EndpointId& peer, const base::SwarmId& swarm, const base::Bytes& content,
                             wire::ScopeKind scope) = 0;
 
-    // For a Gate.
+    // The methods below are meant for a Gate.
     virtual void set_gate(Gate& gate) = 0;
     virtual void set_ticket(base::Bytes ticket) = 0;
     // Exchanges hellos with the peer. Gate::on_introduced() follows.

@@ -18,9 +18,9 @@ inline constexpr std::size_t kRelaysAnnouncedMax = 4;
 
 struct KnownRelay {
     wire::RelayUrl url;
-    std::size_t users = 0;                          // Nodes that name it.
+    std::size_t users = 0;                          // The number of nodes that announce it.
     std::optional<base::EndpointId> server{};       // The node that announces the relay's address as its own.
-    std::optional<wire::RelayUrl> other_version{};  // The same relay by the other IP version.
+    std::optional<wire::RelayUrl> other_version{};  // The same relay's URL for the other IP version.
     friend bool operator==(const KnownRelay&, const KnownRelay&) = default;
 };
 
@@ -31,7 +31,7 @@ public:
     // repeat that, and would keep alive a URL that the server has dropped.
     enum class Role : std::uint8_t { gateway, other };
     void add(const base::EndpointId& id, const std::vector<wire::TransportAddr>& addrs, Role role);
-    // The kKnownRelaysMax that are used most, sorted by URL.
+    // Returns the kKnownRelaysMax most used relays, sorted by URL.
     [[nodiscard]] std::vector<KnownRelay> relays() const;
     [[nodiscard]] std::size_t nodes_without() const { return nodes_without_; }
 

@@ -15,7 +15,7 @@
 
 namespace grapevine::node {
 
-inline constexpr int kMultiplierMax = 8;  // Lifeguard's. The other values are our own choice.
+inline constexpr int kMultiplierMax = 8;  // From Lifeguard. The other values are our own choice.
 inline constexpr base::Duration kLagPerStep = std::chrono::milliseconds(50);
 inline constexpr base::Duration kQueueingPerStep = std::chrono::milliseconds(100);
 inline constexpr base::Duration kRecoveryPerStep = std::chrono::seconds(1);
@@ -30,7 +30,8 @@ public:
         overload_ = lag;
         overloaded_until_ = healthy_at_;
     }
-    // Overlay repairs need handshakes, which are not congestion-controlled and could keep a slow link saturated.
+    // Queueing at the relay also raises the multiplier. That slows overlay repairs, whose handshakes are not
+    // congestion-controlled and could keep a slow link saturated.
     void on_relay_queueing(base::Duration delay, base::TimePoint now) { raise(delay / kQueueingPerStep, now); }
     void on_isolated(base::TimePoint now) { raise(kMultiplierMax, now); }
 
@@ -43,7 +44,7 @@ public:
     [[nodiscard]] std::optional<base::Duration> overload(base::TimePoint now) const {
         return now < overloaded_until_ ? std::optional(overload_) : std::nullopt;
     }
-    [[nodiscard]] std::uint64_t late_timers() const { return late_timers_; }  // By kOverloadLag or more.
+    [[nodiscard]] std::uint64_t late_timers() const { return late_timers_; }  // Late by kOverloadLag or more.
 
 private:
     void raise(base::Duration::rep steps, base::TimePoint now) {

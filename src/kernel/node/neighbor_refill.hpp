@@ -15,7 +15,7 @@
 
 namespace grapevine::node {
 
-inline constexpr std::size_t kNeighborsWanted = 5;  // HyParView's active view of a mesh of a thousand.
+inline constexpr std::size_t kNeighborsWanted = 5;  // HyParView's active view size for a thousand nodes.
 inline constexpr base::Duration kRefillWaitPerMember = std::chrono::milliseconds(10);
 inline constexpr base::Duration kRefillFirstWaitMax = std::chrono::seconds(2);
 inline constexpr base::Duration kRefillWaitMax = std::chrono::minutes(5);

@@ -13,7 +13,7 @@ using base::Overloaded;
 
 namespace {
 
-// HyParView's overlays of a thousand nodes have a diameter of about five.
+// Histogram buckets for hop counts. A HyParView overlay of a thousand nodes has a diameter of about five.
 constexpr double kHopBounds[] = {0, 1, 2, 3, 4, 5, 6, 8, 10, 15};
 
 GossipConfig gossip_config(const Config& config) {
@@ -213,7 +213,7 @@ bool Node::is_handing_over() const {
     return mesh_ && std::ranges::any_of(mesh_->services, &Service::is_handing_over);
 }
 
-// The last digest goes out while the swarms are still there.
+// Sends the leaving digest first, while this node is still in its swarms.
 void Node::leave(base::TimePoint now) {
     if (left_) return;
     const Input input(*this, now);

@@ -60,10 +60,10 @@ inline constexpr base::Duration kWorkPause = std::chrono::milliseconds(1);
 // The functions may be empty.
 struct Config {
     std::optional<MeshConfig> mesh;
-    telemetry::Recorder* recorder = nullptr;  // Outlives the node; null: nothing is recorded.
+    telemetry::Recorder* recorder = nullptr;  // Must outlive the node. If null, nothing is recorded.
     // The round-trip time of the link to a peer, if there is one.
     std::function<std::optional<base::Duration>(const base::EndpointId&)> rtt_of{};
-    // From where the peer sends gossip, if there is a link.
+    // The address from which the peer sends gossip, if there is a link.
     std::function<std::optional<base::SocketAddr>(const base::EndpointId&)> source_of{};
     // Whether this node is ready for birthday-paradox traversal to the peer (net/paths/birthday_traversal.hpp).
     std::function<wire::OuterPorts(const base::EndpointId&)> ports_for{};
@@ -71,7 +71,7 @@ struct Config {
 
 // How a link ended, as far as it matters here.
 enum class LinkEnd : std::uint8_t {
-    closed,       // The peer closed it in order, or we did.
+    closed,       // Closed gracefully, by either side.
     lost,         // Reset, timed out, or violated the protocol.
     dial_failed,  // It was never established.
 };
@@ -84,12 +84,12 @@ public:
     Node(const Node&) = delete;
     Node& operator=(const Node&) = delete;
 
-    // Services, of a mesh node only. They are added before start(), and live as long as the node is driven.
+    // For services, which only a mesh node has. They must be added before start(), and live as long as the node runs.
     [[nodiscard]] Context context();
     [[nodiscard]] Overlay& overlay() { return *this; }
     void add(Service& service) { mesh_->services.push_back(&service); }
 
-    // The queue, for the transport's own Outputs. run_pending() carries out what they have collected between inputs.
+    // The work queue, for the transport's own Outputs. run_pending() carries out the effects added between inputs.
     [[nodiscard]] Work& work() { return work_; }
     void run_pending(base::TimePoint now);
 
@@ -104,18 +104,18 @@ public:
     void leave(base::TimePoint now);
     void set_load(const wire::Load& load, base::TimePoint now);
 
-    // Where this node can be reached (node_paths.cpp).
+    // Sets the addresses at which this node can be reached (node_paths.cpp).
     void set_addrs(const std::vector<base::SocketAddr>& addrs, base::TimePoint now);
     // Sets the local listening addresses, best first, including any loopback address. They are not announced.
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs);
-    // Best first; those beyond kRelaysAnnouncedMax are not announced.
+    // Sets this node's relays, best first. Only the first kRelaysAnnouncedMax are announced.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
     // Called when this machine gains an address or a relay.
     void on_new_address(base::TimePoint now);
     // Records the address at which a peer sees this node (net/paths/observed_addresses.hpp).
     void observe(const base::EndpointId& by, const base::SocketAddr& address, base::TimePoint now,
                  paths::Vantage vantage = paths::Vantage::node_port);
-    void forget_observer(const base::EndpointId& peer) { observed_.forget(peer); }  // It is not connected any more.
+    void forget_observer(const base::EndpointId& peer) { observed_.forget(peer); }  // Call when it disconnects.
     void forget_observers() { observed_.clear(); }  // Call when this machine changes networks.
 
     // NAT traversal (hole_punching.hpp). Asks an unresponsive member's neighbours to tell it that we want to connect.
@@ -147,17 +147,17 @@ public:
     // `remote` is present if we dialled the peer. It is remembered as an address that works.
     void on_link_up(const base::EndpointId& peer, std::optional<base::SocketAddr> remote, base::TimePoint now);
     void on_link_lost(const base::EndpointId& peer, LinkEnd end, std::string_view reason, base::TimePoint now);
-    // The neighbour keeps its link open but has stopped sending on it. It may be talking to another node with our key.
+    // Call when a neighbour keeps its link open but stops sending on it. It may be talking to a node with our key.
     void on_peer_elsewhere(const base::EndpointId& peer, base::TimePoint now);
-    // The link uses an older connection again, which may lead to another node with the peer's key.
+    // Call when a link goes back to an older connection, which may lead to another node with the peer's key.
     void on_link_went_back(const base::EndpointId& peer, base::TimePoint now);
     // Reports an ICMP unreachable error for the peer. Such errors can be forged.
     void on_unreachable(const base::EndpointId& peer, base::TimePoint now);
-    // When a packet of the peer last came. Report this for each of monitored() before on_deadline().
+    // Reports when the peer's last packet arrived. Call it for each peer in monitored() before on_deadline().
     void heard(const base::EndpointId& peer, base::TimePoint at, base::TimePoint now);
     [[nodiscard]] std::vector<base::EndpointId> monitored() const;
 
-    // Sessions of the mesh protocol, of a mesh node only (node_exchanges.cpp). See Service for each.
+    // Events of mesh protocol sessions, for a mesh node only (node_exchanges.cpp). Service documents them.
     [[nodiscard]] Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, Caller caller,
                                   base::TimePoint now);
     void on_session_began(const Peer& peer, base::TimePoint now);
@@ -166,7 +166,7 @@ public:
     void on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame frame, base::TimePoint now);
     void on_exchange_over(const base::EndpointId& peer, ExchangeId exchange, std::string_view error,
                           base::TimePoint now);
-    // PingDone follows, within kPingMax.
+    // Pings the peer. The result is reported as PingDone within kPingMax.
     RequestId ping(const base::EndpointId& peer, base::TimePoint now);
 
     // The application's swarms.
@@ -212,7 +212,7 @@ public:
     // The directory (node_views.cpp). Without a mesh it is empty.
     [[nodiscard]] std::string own_name() const;
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;  // Short hex for strangers.
-    // A name (`mesh1.broker.239dc9`), or 64 hex characters. Errors: not_found, or invalid if it matches several nodes.
+    // Resolves a name (`mesh1.broker.239dc9`) or a hex id. Fails with not_found, or invalid if several nodes match.
     [[nodiscard]] base::Result<base::EndpointId> resolve(std::string_view name) const;
     [[nodiscard]] std::vector<DirectoryRow> directory(base::TimePoint now) const;
     [[nodiscard]] std::size_t members_of_type(std::string_view type) const;
@@ -233,7 +233,7 @@ public:
     // Another running node with this node's key.
     [[nodiscard]] std::optional<directory::DuplicateKey> duplicate_key() const;
 
-    // True while any swarm has a use for a connection to the peer.
+    // Whether any swarm needs a connection to the peer.
     [[nodiscard]] bool wants(const base::EndpointId& peer) const { return gossip_.wants(peer); }
     [[nodiscard]] bool is_neighbor(const base::EndpointId& peer) const;  // In any swarm.
     [[nodiscard]] bool is_eager(const base::EndpointId& peer) const;
@@ -250,7 +250,7 @@ public:
     [[nodiscard]] const telemetry::Histogram& delivery_hops() const { return delivery_hops_; }
 
 private:
-    // What only a mesh node has.
+    // State that only a mesh node has.
     struct MeshPart {
         MeshPart(const MeshConfig& config, const base::SecretKey& key, Node& node);
         MeshConfig config;
@@ -273,7 +273,7 @@ private:
     };
     struct Refusals {
         std::uint64_t rate = 0, visitor = 0, host = 0;
-        std::uint64_t stray = 0;  // Broadcasts of peers that are no neighbours, or not meant for the whole mesh.
+        std::uint64_t stray = 0;  // Broadcasts refused for coming from a non-neighbour or lacking swarm scope.
     };
     // A scope guard that attributes the work queued during its lifetime to a span.
     class Within {
@@ -349,7 +349,8 @@ private:
     void set_ticket(base::Bytes ticket) override;
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override;
     void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) override;
-    [[nodiscard]] Service* service_for(base::ByteView content) const;  // Of the mesh's swarm. Null: the directory.
+    // Returns the service for a message on the mesh's swarm, or null if the message is for the directory.
+    [[nodiscard]] Service* service_for(base::ByteView content) const;
     [[nodiscard]] Tracer::Label label_of(const base::EndpointId& id) const;
     [[nodiscard]] bool is_mesh_neighbor(const base::EndpointId& peer) const;
     void carry_out(DirectoryWork& work);
@@ -358,7 +359,7 @@ private:
     void on_directory_effect(const directory::Effect& effect, const std::optional<base::EndpointId>& told_by);
     void on_known(const base::EndpointId& id);
     void on_removed(const directory::EntryRemoved& removed);
-    // Sends a member the digest that this node has of it.
+    // Sends a member our stored copy of its own digest.
     void echo_digest(const base::EndpointId& member);
     void broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message);
     void on_seed_doubted(const base::EndpointId& id);
@@ -367,7 +368,7 @@ private:
     void update_neighbors();
     void replace_neighbor(const base::EndpointId& lost);
     void refill_neighbors();
-    // A random member that has an address, is no neighbour, and `fits`.
+    // Returns a random member that has an address, is not a neighbour, and satisfies `fits`.
     std::optional<wire::EndpointAddr> pick_member(
         const std::function<bool(const base::EndpointId&, const wire::Digest&)>& fits);
     void say_to_lazy(const directory::Effects& effects);
@@ -395,7 +396,7 @@ private:
     paths::LinkMonitor monitor_;
     LocalHealth health_;
     Gate* gate_ = nullptr;
-    std::vector<base::SocketAddr> addrs_;  // Of this machine, as they are announced.
+    std::vector<base::SocketAddr> addrs_;  // This machine's addresses, as they are announced.
     std::vector<wire::RelayUrl> relays_;   // This node's relays, best first.
     paths::ObservedAddresses observed_{
         [this](const auto& id) { return mesh_ && (gate_ == nullptr || gate_->is_member(id)); }};
@@ -405,7 +406,7 @@ private:
     std::optional<std::vector<wire::TransportAddr>> announced_;
     std::unique_ptr<MeshPart> mesh_;
     std::map<base::SwarmId, Reservation> reserved_;
-    std::map<base::SwarmId, paths::SeedDialer> swarm_seeds_;    // Of all swarms but the mesh's.
+    std::map<base::SwarmId, paths::SeedDialer> swarm_seeds_;    // For every swarm except the mesh's.
     std::map<base::EndpointId, base::TimePoint> silent_until_;  // When to close each silent link.
     bool left_ = false;
     // Cached until the directory changes, because even an idle node asks for the relays regularly.

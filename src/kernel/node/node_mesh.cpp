@@ -213,8 +213,8 @@ void Node::echo_digest(const base::EndpointId& member) {
 }
 
 void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& signed_message) {
-    // Skip digests while there is no neighbour. The first neighbour triggers a new digest, and would otherwise also
-    // fetch and forward this outdated one.
+    // Do not broadcast our digest while we have no neighbour. Gaining one triggers a new digest anyway, and the
+    // neighbour would otherwise fetch and forward this outdated one as well.
     const bool is_digest =
         signed_message.cause >= directory::Cause::first && signed_message.cause <= directory::Cause::urgent;
     if (is_digest && mesh_neighbors().empty()) return tracer_.broadcast_done(signed_message);

@@ -9,7 +9,7 @@ namespace grapevine::node {
 
 namespace {
 
-constexpr std::size_t kWitnessGateways = 2;  // Of kWitnessesMax.
+constexpr std::size_t kWitnessGateways = 2;  // How many of the kWitnessesMax witnesses are gateways.
 
 }  // namespace
 
@@ -145,7 +145,7 @@ const KnownRelays& Node::known_relays() const {
     return known_relays_;
 }
 
-// Keeps the same witnesses while they are members, because one that is asked again may have learned the answer.
+// Keeps the same witnesses while they are members. One that could not locate a peer may be able to next time.
 void Node::choose_witness_gateways() {
     std::erase_if(witness_gateways_, [&](const auto& id) { return mesh_->directory.find(id) == nullptr; });
     std::vector<base::EndpointId> others;

@@ -122,8 +122,8 @@ void Node::on_neighbor_down(const base::SwarmId& swarm, const base::EndpointId& 
         work_.tell(SwarmNeighborChanged{swarm, NeighborChange::down, peer});
     const auto seeds = swarm_seeds_.find(swarm);
     if (seeds == swarm_seeds_.end() || reason == membership::DownReason::quit) return;
-    // A live seed that parted only for lack of room is not retried. Otherwise all nodes would keep competing for the
-    // few slots in its view.
+    // Do not retry a live seed if the link ended only because a view was full. Otherwise all nodes would keep competing
+    // for the few slots in the seed's view.
     const bool parted = reason == membership::DownReason::evicted || reason == membership::DownReason::disconnected;
     const Swarm* rest = gossip_.find(swarm);
     if (parted && rest != nullptr && !rest->membership().active().empty()) return;
@@ -256,7 +256,7 @@ void Node::expel(const std::vector<base::SwarmId>& swarms, const base::EndpointI
     mesh_->directory.expel(peer, now_, work_.directory);
     for (const base::SwarmId& swarm : swarms) {
         gossip_.on_peer_lost(swarm, peer, now_, work_.gossip);
-        gossip_.on_peer_lost(swarm, peer, now_, work_.gossip);  // From the passive view, too.
+        gossip_.on_peer_lost(swarm, peer, now_, work_.gossip);  // The second call clears the passive view.
     }
     mesh_->remembered.forget(peer);
 }

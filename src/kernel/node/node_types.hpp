@@ -38,8 +38,8 @@ using WallClock = std::function<base::WallTime(base::TimePoint)>;
 
 // Peers to contact after a restart. They still need admission to a closed mesh.
 struct KnownPeers {
-    std::vector<paths::KnownPeer> members{};   // Of the own mesh.
-    std::vector<paths::KnownPeer> gateways{};  // Of other meshes of the fabric; only gateways know any.
+    std::vector<paths::KnownPeer> members{};   // Members of this node's mesh.
+    std::vector<paths::KnownPeer> gateways{};  // Gateways of other meshes. Empty unless this node is a gateway.
     std::vector<base::SocketAddr> machine{};   // This machine's current and former addresses, without ports.
     friend bool operator==(const KnownPeers&, const KnownPeers&) = default;
 };
@@ -51,10 +51,10 @@ struct AdmissionConfig {
     std::optional<base::EndpointId> second_authority{};
     base::Bytes ticket{};                         // This node's signed ticket; closed meshes only.
     std::map<std::string, base::Bytes> visits{};  // Tickets for other closed meshes, by their names.
-    WallClock wall{};                             // Empty: started_unix_ms, advanced by the monotonic clock.
+    WallClock wall{};                             // If empty, wall time is started_unix_ms plus elapsed time.
     // The application's ALPNs, and its swarms in hex, that everybody may use although the mesh is closed.
     std::vector<std::string> open{};
-    // Presented instead of a ticket, to request the first one (services/admission/wire/join_token.hpp).
+    // A request for this node's first ticket, presented in place of a ticket (services/admission/wire/join_token.hpp).
     base::Bytes application{};
     // Small persistent values, by name (services/admission/store.hpp). `kept` holds those of the previous run. `keep`
     // must write one durably before it returns; if it is empty, nothing is saved.
@@ -62,9 +62,9 @@ struct AdmissionConfig {
     std::function<base::Status(std::string_view name, base::ByteView value)> keep{};
 };
 
-// QUIC's keep-alive interval is 1.6 probe intervals, and must stay below the usual idle timeout of 30 s.
+// The longest probe interval. QUIC's keep-alive is 1.6 times the interval, and must stay below the 30 s idle timeout.
 inline constexpr base::Duration kProbeIntervalMax = std::chrono::seconds(15);
-// The interval of random member probes, and the base interval of shuffles, in probe intervals.
+// Random member probes and (before scaling) shuffles happen once per this many neighbour probes.
 inline constexpr int kProbesPerRandomProbe = 60;
 
 struct MeshConfig {
@@ -72,20 +72,20 @@ struct MeshConfig {
     std::string type;
     std::vector<wire::EndpointAddr> seeds;
     std::string fabric = "default";                // The group of meshes to join (services/fabric/core/backbone.hpp).
-    std::vector<wire::EndpointAddr> fabric_seeds;  // Gateways of any of its meshes.
+    std::vector<wire::EndpointAddr> fabric_seeds;  // Gateways of any mesh in the fabric.
     base::Duration gossip_interval = std::chrono::milliseconds(2000);
     base::Duration staleness = std::chrono::milliseconds(30000);
     std::uint64_t started_unix_ms = 0;  // Wall clock at start: first sequence number, and display.
     std::uint32_t cpu_budget_millicores = 0;
     std::uint32_t memory_budget_kib = 0;
-    // Shared by the nodes of one process, outlives them; null: each verifies every signature itself.
+    // A signature cache that the nodes of a process share. It must outlive them. If null, every signature is verified.
     base::VerificationMemo* verified = nullptr;
     AdmissionConfig admission{};
     wire::Release release{};  // The program's version, announced to peers.
     KnownPeers known{};       // The result of known_peers() in the previous run.
     directory::SignedMessagePool* signed_messages =
-        nullptr;  // As `verified`; null: each node stores every digest itself.
-    base::Duration probe_interval = std::chrono::seconds(1);  // Of neighbours. At most kProbeIntervalMax.
+        nullptr;  // Shared like `verified`. If null, each node stores every digest itself.
+    base::Duration probe_interval = std::chrono::seconds(1);  // For neighbours. At most kProbeIntervalMax.
 };
 
 struct Judgement {
@@ -104,7 +104,7 @@ struct SendMessage {
     base::SwarmId swarm;
     wire::SwarmMessage message;
 };
-struct FinishSwarm {  // After our Disconnect of this swarm.
+struct FinishSwarm {  // End our stream for this swarm. Follows our Disconnect message.
     base::EndpointId peer;
     base::SwarmId swarm;
 };
@@ -126,7 +126,7 @@ struct ProbeSession {  // Check the session: it may be with a former incarnation
 struct CloseSessions {  // Close the sessions of a peer that is not admitted, or all sessions if `peer` is absent.
     std::optional<base::EndpointId> peer;
 };
-// A session for the streams of services (kernel/transport/streams.hpp), until it is released.
+// Keep a session open for services' streams (kernel/transport/streams.hpp), until FreeSession.
 struct HoldSession {
     base::EndpointId peer;
 };
@@ -203,7 +203,7 @@ struct SwarmReceived {
     std::uint16_t hops = 0;
 };
 
-// A query to a peer's service that is answered later, by PingDone.
+// Identifies a ping. The PingDone that reports its result has the same id.
 struct RequestId {
     std::uint64_t value = 0;
     friend auto operator<=>(const RequestId&, const RequestId&) = default;
@@ -224,7 +224,7 @@ using Effect = std::variant<Event, SendMessage, FinishSwarm, DropPeer, AbandonPe
                             SuggestPaths, OpenNats, TellWhere, WasLocated>;
 using Effects = std::vector<Effect>;
 
-// The effect of this kind, or the event within, or null.
+// Returns the effect, or the event inside it, if it has type T. Otherwise returns null.
 template <typename T>
 const T* effect_of(const Effect& effect) {
     if constexpr (base::kIsAlternative<T, Effect>) return std::get_if<T>(&effect);
@@ -249,7 +249,7 @@ struct DirectoryRow {
     std::uint64_t messages_received = 0;
     wire::Release release{};
     base::Duration age{};   // Since its newest digest came in, on our monotonic clock.
-    std::string known_via;  // "self", "gossip", "sync"; "watch" of another mesh.
+    std::string known_via;  // "self", "gossip" or "sync"; "watch" for a member of another mesh.
     std::vector<base::EndpointId> suspected_by;
     bool is_cut_off = false;  // No chain of neighbours leads to it: it may be dead.
     std::vector<std::string> services{};

@@ -34,7 +34,7 @@ struct PingCounters {
 
 class Pings final : public Service {
 public:
-    // `recorder` may be null; all outlive this.
+    // `recorder` may be null. It and the arguments passed by reference must outlive this object.
     Pings(const base::EndpointId& self, telemetry::Recorder* recorder, Tracer& tracer, base::Rng& rng,
           paths::ObservedAddresses& observed);
     ~Pings() override;
@@ -42,7 +42,7 @@ public:
     // Pings a peer. A ping to this node itself is answered at once.
     RequestId ask(const base::EndpointId& peer, base::TimePoint now, Work& work);
     void introduce(const base::EndpointId& peer, base::TimePoint now, Work& work);
-    // The open span of a ping that waits for this peer; null: none.
+    // Returns the open span of a ping that waits for this peer, or null.
     [[nodiscard]] const telemetry::OpenSpan* asking(const base::EndpointId& peer) const;
 
     [[nodiscard]] std::optional<Terms> terms(const wire::MeshFrame& frame) const override;
@@ -59,12 +59,12 @@ public:
 
 private:
     struct Asked {
-        std::optional<RequestId> request;  // Absent: an introduction.
+        std::optional<RequestId> request;  // Absent if the ping only serves to exchange hellos.
         base::EndpointId peer;
         std::uint64_t nonce = 0;
         base::TimePoint at;
         telemetry::OpenSpan span;
-        std::uint64_t sent_unix_ns = 0;  // If it was traced.
+        std::uint64_t sent_unix_ns = 0;  // Set only if the ping is traced.
         std::optional<base::Duration> clock_ahead{};
     };
     using Open = std::map<ExchangeId, Asked>;

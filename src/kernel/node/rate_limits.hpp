@@ -33,11 +33,11 @@ GRAPEVINE_NAMED_ENUM(FrameClass,
                      hello,           // Each may cost a verification.
                      probe,           // Ping and echo.
                      exchange,        // Turns of anti-entropy.
-                     signed_message,  // Of gossip, and of the backbone.
+                     signed_message,  // Signed messages from gossip or from the backbone.
                      ticket,          // Each may cost a verification, and honest peers send few.
                      lookup,          // Name lookups.
                      watch,           // Requests to stream a whole directory.
-                     doubtful,        // Signed messages of gossip that the directory has no use for.
+                     doubtful,        // Gossiped signed messages that the directory cannot use.
                      count_);
 inline constexpr std::size_t kFrameClasses = static_cast<std::size_t>(FrameClass::count_);
 
@@ -50,7 +50,7 @@ inline constexpr FrameLimits kFrameLimits{{
     {1, 8},        // ticket
     {200, 1000},   // lookup: a gateway asks for its whole mesh
     {1, 4},        // watch
-    {20, 1024},    // doubtful: a new link repeats the gossip of some seconds
+    {20, 1024},    // doubtful: a new link replays the last few seconds of gossip
 }};
 
 struct RateConfig {
@@ -70,7 +70,7 @@ class RateLimits {
 public:
     explicit RateLimits(const RateConfig& config) : config_(config) {}
 
-    // `no`: over the limit, do not serve it.
+    // Counts one frame. Returns `no` if the peer is over its limit and the frame must not be served.
     [[nodiscard]] base::Admitted take(const base::EndpointId& peer, FrameClass frames, base::TimePoint now);
 
     [[nodiscard]] std::size_t size() const { return peers_.size(); }
@@ -90,7 +90,7 @@ private:
 
     RateConfig config_;
     std::map<base::EndpointId, Peer> peers_;
-    std::list<base::EndpointId> by_use_;  // The one idle for the longest time first.
+    std::list<base::EndpointId> by_use_;  // Least recently used first.
     Buckets crowd_{};                     // Shared by all peers without a table entry.
     RateCounters counters_;
 };

@@ -33,18 +33,18 @@ public:
     Service(const Service&) = delete;
     Service& operator=(const Service&) = delete;
 
-    // The directory has the node's own entry; no peer is dialled yet.
+    // Called once the directory has this node's entry, before any peer is dialled.
     virtual void on_start() {}
     // Called at each deadline of the node, so also when this service has nothing due.
     virtual void on_deadline(base::Now /*now*/, Work& /*work*/) {}
     [[nodiscard]] virtual std::optional<base::TimePoint> next_deadline() const { return std::nullopt; }
-    // The node is about to leave: take no new work. It waits up to a second while any service is busy.
+    // Called when the node is about to leave. Accept no new work. The node waits up to a second for busy services.
     virtual void on_drain() {}
     [[nodiscard]] virtual bool is_busy() const { return false; }
-    // True while peers still fetch data that would be lost with this node. It delays leaving; the service must bound
-    // it.
+    // Return true while peers are still fetching data that would be lost with this node. That delays leaving, so the
+    // service must limit how long it returns true.
     [[nodiscard]] virtual bool is_handing_over() const { return false; }
-    // The node says goodbye next: end whatever is left.
+    // Called just before the node announces its departure. End all remaining work.
     virtual void on_leave() {}
     // For `grapevine status` and the metrics.
     virtual void add_counters(std::vector<NamedCounter>& /*counters*/) const {}
@@ -54,15 +54,15 @@ public:
     // Called when a session in either direction has exchanged hellos, and when it ends.
     virtual void on_peer_up(const Peer& /*peer*/, base::TimePoint /*now*/, Work& /*work*/) {}
     virtual void on_peer_down(const base::EndpointId& /*peer*/, PeerRole /*standing*/) {}
-    // A peer has closed a connection because it does not admit this node.
+    // Called when a peer closes a connection because it does not admit this node.
     virtual void on_refused(const base::EndpointId& /*peer*/, const wire::Refused& /*refusal*/) {}
 
-    // Exchanges of frames (exchange.hpp, kernel/wire/mesh.hpp). Absent: the frame is not for this service.
+    // Returns the conditions for accepting the frame, or nothing if it is not for this service. See exchange.hpp.
     [[nodiscard]] virtual std::optional<Terms> terms(const wire::MeshFrame& /*frame*/) const { return std::nullopt; }
-    // Begins an exchange of the peer, or continues one.
+    // Handles a frame, which either begins an exchange from the peer or continues an existing one.
     virtual void on_frame(const Peer& /*from*/, ExchangeId /*exchange*/, wire::MeshFrame& /*frame*/,
                           base::TimePoint /*now*/, Work& /*work*/) {}
-    // Called for every service's exchanges. `error` is empty if both sides finished.
+    // Called when any exchange ends, even another service's. `error` is empty if both sides finished.
     virtual void on_exchange_over(const base::EndpointId& /*peer*/, ExchangeId /*exchange*/, std::string_view /*error*/,
                                   base::TimePoint /*now*/, Work& /*work*/) {}
 

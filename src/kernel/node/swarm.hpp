@@ -54,7 +54,7 @@ public:
     void on_deadline(base::Now now, SwarmEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // True while this swarm has a use for a connection to the peer.
+    // Whether this swarm needs a connection to the peer.
     [[nodiscard]] bool wants(const base::EndpointId& peer) const { return membership_.wants(peer); }
     [[nodiscard]] const membership::HyParView& membership() const { return membership_; }
     [[nodiscard]] const broadcast::Plumtree& broadcast() const { return broadcast_; }

@@ -37,7 +37,7 @@ namespace grapevine::node {
 
 class Tracer final : public directory::Contexts {
 public:
-    static constexpr std::size_t kOpenMax = 64;         // Per table below; further spans are not recorded.
+    static constexpr std::size_t kOpenMax = 64;         // Open spans per table; further ones are not recorded.
     static constexpr std::size_t kSuspicionsMax = 256;  // Suspects whose accusation spans are kept, for span links.
     static constexpr std::size_t kLinksMax = directory::kAccusersMax;
 
@@ -80,7 +80,7 @@ public:
     };
     [[nodiscard]] const Cause& cause() const { return current_; }
 
-    // Steps end in the reverse order of their beginning.
+    // A scope guard that makes a span current. Steps must end in the reverse order of their creation.
     class [[nodiscard]] Step {
     public:
         Step() = default;
@@ -120,7 +120,7 @@ public:
     Step subscribing(const base::SwarmId& swarm, std::string_view mesh);
     void join_asked(const base::SwarmId& swarm, const base::EndpointId& via, base::TimePoint now);
     void join_over(const base::SwarmId& swarm, std::string_view error);
-    // The open span of a join that waits for this peer; null: none.
+    // Returns the open span of a join that waits for this peer, or null.
     [[nodiscard]] const telemetry::OpenSpan* joining(const base::EndpointId& peer) const;
     Step neighbor_up(const base::SwarmId& swarm, const base::EndpointId& peer);
     Step neighbor_down(const base::SwarmId& swarm, const base::EndpointId& peer, membership::DownReason reason);
@@ -165,21 +165,21 @@ public:
 
     // Ends all open spans, with `why` as their error.
     void end_all(std::string_view why);
-    // peer_id, peer_name and peer_node_type, as far as they are known.
+    // Sets the attributes peer_id, peer_name and peer_node_type, as far as they are known.
     void describe(telemetry::OpenSpan& span, const base::EndpointId& peer) const;
 
 private:
     struct Frame {
         std::size_t uses = 0;
-        Cause parent;  // Ends after this one.
+        Cause parent;  // Keeps the parent span open until this span has ended.
         telemetry::OpenSpan span;
         bool remote = false;
-        std::optional<base::SwarmId> joined;  // The join that ends with this.
+        std::optional<base::SwarmId> joined;  // The swarm whose join span ends together with this span.
     };
     struct Saying {  // An own message that is signed but not yet broadcast.
         directory::Cause cause;
         base::EndpointId about;
-        telemetry::OpenSpan verdict;  // Accusation and confirmation: suspected, died.
+        telemetry::OpenSpan verdict;  // The span `suspected` for an accusation, or `died` for a confirmation.
         telemetry::OpenSpan producer;
     };
     struct Join {
@@ -227,7 +227,7 @@ private:
     RttOf rtt_of_;
     telemetry::ClockOffsets clocks_;
     const telemetry::OpenSpan* within_ = nullptr;
-    std::map<std::uint64_t, Frame> frames_;  // As many as steps and causes are open.
+    std::map<std::uint64_t, Frame> frames_;  // Bounded by the number of open steps and causes.
     std::uint64_t last_frame_ = 0;
     Cause current_;
     std::uint64_t moment_ = 0;

@@ -45,7 +45,7 @@ struct MemberFound {
     base::EndpointId id;
 };
 
-// The effects of one core of a service, whose type the kernel does not know. See Outputs.
+// The type-erased interface through which the kernel runs a service's queued effects. See Outputs.
 class Lane {
 public:
     [[nodiscard]] virtual bool close_step() = 0;  // Returns false if there were no effects.
@@ -66,7 +66,7 @@ public:
     directory::Effects directory;
     std::optional<base::EndpointId> told_by;  // The peer that caused the effects in `directory`.
 
-    // `out` outlives this.
+    // `out` must outlive this object.
     explicit Work(Effects& out) : out_(out) {}
     Work(const Work&) = delete;
     Work& operator=(const Work&) = delete;
@@ -107,8 +107,8 @@ private:
     std::uint64_t last_exchange_ = 0;
 };
 
-// A vector of effects that a service passes to one of its cores as `out`. What the core appends is handed to
-// `carry_out` in a later step. It must live as long as the node is driven.
+// A vector of effects that a service passes to one of its state machines as `out`. Whatever is appended is handed to
+// `carry_out` in a later step. This object must live as long as the node runs.
 template <typename Wanted>
 class Outputs final : private Lane {
 public:

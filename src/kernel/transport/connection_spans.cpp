@@ -12,7 +12,7 @@ using telemetry::OpenSpan;
 
 namespace {
 
-// The connection's text is the peer's: untrusted.
+// The reason's text may come from the peer, so it is escaped.
 void give_reason(OpenSpan& span, const quic::CloseReason& reason) {
     if (!span) return;
     span.set("reason", quic::name(reason.cause)).set("code", static_cast<std::int64_t>(reason.code));
@@ -51,7 +51,7 @@ OpenSpan ConnectionSpans::connected(const quic::Connected& event, const OpenSpan
     const std::uint64_t unix_now = recorder_->unix_ns();
     const auto found = known_.find(event.connection);
     std::uint64_t start = found == known_.end() ? 0 : found->second.since_unix_ns;
-    if (start == 0) {  // Incoming: from its first packet.
+    if (start == 0) {  // An incoming connection's span starts at its first packet.
         const auto stats = endpoint_.stats(event.connection);
         start = began_unix_ns(unix_now, stats ? stats->created : now, now);
     }

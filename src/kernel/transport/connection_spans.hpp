@@ -33,10 +33,11 @@ class ConnectionSpans {
 public:
     // Connections tracked at once, matching the endpoint's limit. The close of any further one is not traced.
     static constexpr std::size_t kConnectionsMax = 4096;
-    // A guess: enough for a human reader, and uses only 60 of the 2048 records a minute (RecorderConfig::spans_max).
+    // Rate limit on spans for failed incoming handshakes. A guess: enough for a human reader, and only 60 of the 2048
+    // records a minute (RecorderConfig::spans_max).
     static constexpr base::RateLimit kRefusedRate{1, 16};
 
-    // `recorder` may be null; all outlive this.
+    // `recorder` may be null. It and the arguments passed by reference must outlive this object.
     ConnectionSpans(telemetry::Recorder* recorder, const node::Node& node, const quic::Endpoint& endpoint)
         : recorder_(recorder), node_(node), endpoint_(endpoint) {}
 
@@ -46,7 +47,7 @@ public:
     // `cause_of` tells the cause of a dial by its protocol and peer.
     using CauseOf = std::function<const telemetry::OpenSpan*(std::string_view alpn, const base::EndpointId& peer)>;
     telemetry::OpenSpan closed(const quic::Closed& event, const CauseOf& cause_of, base::TimePoint now);
-    // Failed handshakes of others that got no span, because there were too many.
+    // The number of failed incoming handshakes that got no span because of kRefusedRate.
     [[nodiscard]] std::uint64_t refused_untold() const { return refused_untold_; }
 
     // The context for a frame sent now on this connection; invalid if nothing was recorded.
@@ -60,7 +61,7 @@ private:
         bool connected = false;
         quic::Origin origin = quic::Origin::outgoing;
         base::SocketAddr remote;
-        base::TraceContext context;  // Of its mesh.peer.connected.
+        base::TraceContext context;  // The context of its mesh.peer.connected span.
     };
     [[nodiscard]] bool wants() const {
         return recorder_ != nullptr && recorder_->wants(telemetry::spans::kPeerDialled);

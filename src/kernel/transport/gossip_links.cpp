@@ -11,7 +11,7 @@ namespace grapevine::transport {
 
 namespace {
 
-// Used to reserve space for all messages of one read, which avoids repeated reallocation.
+// The assumed size of a small message, used to reserve space for all messages of one read at once.
 constexpr std::size_t kSmallMessageBytes = 192;
 constexpr std::size_t kMessagesExpectedMax = 256;
 
@@ -115,7 +115,7 @@ void GossipLinks::push(const SwarmStream& stream, Outgoing& outgoing, base::Time
     if (!taken) return;
     outgoing.fin_sent = outgoing.fin && *taken == outgoing.waiting().size();
     outgoing.taken += *taken;
-    if (outgoing.taken * 2 >= outgoing.pending.size()) {  // Each byte moves once at most.
+    if (outgoing.taken * 2 >= outgoing.pending.size()) {  // Compact. No byte is moved twice.
         const auto first = outgoing.pending.begin();
         outgoing.pending.erase(first, first + static_cast<std::ptrdiff_t>(std::exchange(outgoing.taken, 0)));
     }

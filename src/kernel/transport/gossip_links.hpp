@@ -119,7 +119,7 @@ public:
     // Closes the link to a dead or unadmitted peer at once.
     void abandon(const base::EndpointId& peer, node::Abandonment why, base::TimePoint now);
 
-    // To be called when the peer may have become a neighbour.
+    // Marks the peer's connections as proven if it is now a neighbour. Call whenever it may have become one.
     void review(const base::EndpointId& peer);
 
     // Sends a packet that the peer must acknowledge.
@@ -156,7 +156,7 @@ public:
     [[nodiscard]] const LinkCounters& counters() const { return counters_; }
     // True while bytes wait to be sent or streams wait to be finished.
     [[nodiscard]] bool is_draining() const;
-    // Counts, for the ledger's limits: streams in both directions, and connections to peers for which `wanted` holds.
+    // Counts for the leak limits: streams in both directions, and connections to peers for which `wanted` is true.
     [[nodiscard]] std::size_t streams() const;
     [[nodiscard]] std::size_t links_to(const std::function<bool(const base::EndpointId&)>& wanted) const;
     // Connections that nobody needs any more, and that end within kDrainMax.
@@ -170,7 +170,7 @@ private:
         quic::StreamRef stream;
         base::Bytes pending;    // Accepted from the core; QUIC has taken the first `taken` bytes of it.
         std::size_t taken = 0;  // Kept below half of pending.size() by compaction.
-        bool fin = false;       // Finish once nothing waits.
+        bool fin = false;       // Finish the stream once `pending` has been written.
         bool fin_sent = false;
         [[nodiscard]] base::ByteView waiting() const { return base::ByteView(pending).subspan(taken); }
     };
@@ -184,7 +184,7 @@ private:
         quic::Origin origin = quic::Origin::outgoing;
         base::TimePoint made;
         base::SocketAddr source;
-        std::size_t unproven_bytes = 0;  // Received while the peer was no neighbour yet.
+        std::size_t unproven_bytes = 0;  // Bytes received before the peer became a neighbour.
         bool connected = false;
         Retirement retirement = Retirement::none;
         std::map<base::SwarmId, Outgoing> outgoing;
@@ -224,7 +224,7 @@ private:
     [[nodiscard]] static bool is_young(const Link& link, base::TimePoint now);
     void close(quic::ConnectionRef connection, std::string_view why, base::TimePoint now);
     [[nodiscard]] bool is_forsaken(const Link& link) const;
-    // True if the connection is the current one again.
+    // Switches back to a superseded connection if the peer used it more recently. Returns true if it switched.
     bool go_back_to(quic::ConnectionRef connection, Link& link, base::TimePoint now);
     void credit(const quic::StreamData& event, const base::EndpointId& from, const Incoming* incoming);
     void take_frames(quic::ConnectionRef connection, quic::StreamRef stream, Link& link, Incoming& incoming,
@@ -239,7 +239,7 @@ private:
     telemetry::Ledger& ledger_;
     Candidates candidates_;
     IsNeighbor is_neighbor_;
-    std::map<base::EndpointId, base::TimePoint> prove_by_;  // Usually empty.
+    std::map<base::EndpointId, base::TimePoint> prove_by_;  // Peers are dropped unless they are neighbours by then.
     std::map<quic::ConnectionRef, Link> by_connection_;
     std::map<quic::ConnectionRef, base::TimePoint> close_by_;  // Deadlines of retiring connections; usually empty.
     std::map<base::EndpointId, Peer> peers_;

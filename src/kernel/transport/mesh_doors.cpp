@@ -21,7 +21,8 @@ void MeshSessions::turn_away(quic::ConnectionRef connection, quic::StreamRef str
 
 std::optional<quic::ConnectionRef> MeshSessions::session_to_evict(const base::SocketAddr& newcomer) const {
     if (const auto next = guests_.next_victim(); guests_.owes_room(next.source, newcomer)) return next.key;
-    // Evict an idle session, but not from a source with a smaller share: that one will soon be used or end anyway.
+    // Otherwise evict an idle session, unless its source has a smaller share than the newcomer's. Such a session will
+    // soon be used or end anyway.
     for (const auto& guest : guests_.places())
         if (sessions_.at(guest.key).is_idle() && !guests_.owes_room(newcomer, guest.source)) return guest.key;
     return std::nullopt;

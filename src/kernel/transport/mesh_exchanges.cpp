@@ -10,10 +10,11 @@ namespace grapevine::transport {
 
 namespace {
 
-// Small enough that all unproven connections together cannot cause a session's eviction (held_bytes.hpp).
+// Limit on the bytes buffered for a session before its hello. Small enough that all unproven connections together
+// cannot cause a session's eviction (held_bytes.hpp).
 constexpr std::size_t kUngreetedBytesMax = base::strangers::kHeldBytesMax / base::strangers::kConnectionsMax / 4;
 
-// Absent: any session may carry this frame, whatever it was dialled for.
+// Returns the frame's traffic class, or nothing if the frame should not change the class of its session.
 std::optional<quic::TrafficClass> class_of(const wire::MeshFrame& frame) {
     using enum quic::TrafficClass;
     using Class = std::optional<quic::TrafficClass>;

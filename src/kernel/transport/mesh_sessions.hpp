@@ -71,7 +71,7 @@ public:
     // Hands a new incoming stream on an established session over to a service. The stream stops being an exchange, and
     // the session counts as in use until release().
     std::optional<Sender> hand_over(const quic::StreamData& event);
-    // For a stream that was handed over, and that no service takes.
+    // Counts a stream that was handed over but that no service accepted.
     void count_unknown_stream() { ++counters_.unknown_frames; }
     void retain(quic::ConnectionRef connection);  // Marks the session as in use by an outgoing stream.
     void release(quic::ConnectionRef connection, base::TimePoint now);
@@ -104,7 +104,7 @@ public:
     // Whether there is a session on which this node may begin an exchange.
     [[nodiscard]] bool has_session(const base::EndpointId& peer) const;
     [[nodiscard]] bool has_greeted() const { return counters_.members_greeted + counters_.visitors_greeted > 0; }
-    // Includes QUIC's unacknowledged answers on streams that were handed over.
+    // Adds the bytes buffered for each session, including unacknowledged answers on streams that were handed over.
     void count_held(HeldBytes& out) const;
     // Counts the peers, dialled or greeted, with a session that was in use after `since`.
     [[nodiscard]] std::size_t peers_in_touch(base::TimePoint since) const;
@@ -120,7 +120,7 @@ private:
         bool is_second = false;
     };
     struct Exchange {                  // One stream.
-        std::optional<ExchangeId> id;  // Absent: it is for a hello, or has not begun.
+        std::optional<ExchangeId> id;  // Absent if the stream carries a hello, or the exchange has not begun.
         bool is_greeting = false;
         std::optional<Request> again;  // Kept for one retry until a response arrives.
         wire::MeshFrameReader reader;
@@ -140,14 +140,14 @@ private:
         PeerRole standing = PeerRole::visitor;
         std::uint64_t incarnation = 0;
         std::string mesh, type;
-        bool wanted = false;   // By us, for deliveries.
+        bool wanted = false;   // want_session() was called, and not yet released.
         bool told_up = false;  // SessionUp was emitted.
         bool refused = false;  // One side refused the other.
         bool parked = false;
         bool turned_away = false;  // We refused its hello and accept nothing further.
-        std::size_t users = 0;     // Streams of the peer that carry deliveries, and streams by name.
+        std::size_t users = 0;     // Services' streams that keep the session in use.
         base::TimePoint idle_since;
-        std::optional<base::TimePoint> probe_at;  // While it is wanted and greeted.
+        std::optional<base::TimePoint> probe_at;  // When to probe the peer. Set while wanted and greeted.
         std::optional<base::TimePoint> probed_at;
         std::uint64_t hello_sent_unix_ns = 0;  // When our hello was sent, if it was traced.
         std::map<quic::StreamRef, Exchange> exchanges;
@@ -175,7 +175,7 @@ private:
                       base::TimePoint now, SessionEffects& out);
     void reset_exchange(quic::ConnectionRef connection, quic::StreamRef stream, std::uint64_t code,
                         std::string_view error, base::TimePoint now, SessionEffects& out);
-    // False: the stream, or the session, is over.
+    // Handles skipped frames from a later release (rule 10). Returns false if that ended the stream or the session.
     bool pass_over_unknown(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now,
                            SessionEffects& out);
     void take_frames(quic::ConnectionRef connection, quic::StreamRef stream, base::TimePoint now, SessionEffects& out);
@@ -199,7 +199,7 @@ private:
     // Closes or parks a session whose peer is silent.
     void on_silent(quic::ConnectionRef connection, const std::string& error, base::TimePoint now, SessionEffects& out);
     [[nodiscard]] bool has_isolated_streams(quic::ConnectionRef connection) const;
-    // Returns the session that is the current one now.
+    // Resumes a parked session with the same peer, if any (rule 11). Returns the session that is now the current one.
     quic::ConnectionRef unpark_for(quic::ConnectionRef greeted, base::TimePoint now);
     static void tell_up(quic::ConnectionRef connection, Session& session, base::TimePoint now, SessionEffects& out);
     [[nodiscard]] bool is_lost(quic::ConnectionRef connection, Session& session, base::TimePoint now);
@@ -210,7 +210,7 @@ private:
     void end_late(base::TimePoint now, SessionEffects& out);
     [[nodiscard]] bool heard_since(quic::ConnectionRef connection, base::TimePoint then) const;
     [[nodiscard]] std::vector<quic::ConnectionRef> idle_sessions(base::TimePoint now) const;
-    // True if the dial itself takes too long.
+    // Fails the requests whose deadline passed while they waited for the dial. Returns true if there were any.
     [[nodiscard]] static bool expire_waiting(Session& session, base::TimePoint now, SessionEffects& out);
     [[nodiscard]] node::Peer peer_of(quic::ConnectionRef connection, const Session& session) const;
     Exchange* find(quic::ConnectionRef connection, quic::StreamRef stream);
@@ -224,7 +224,7 @@ private:
     Candidates candidates_;
     PeerPolicy policy_;
     std::map<quic::ConnectionRef, Session> sessions_;
-    std::map<base::EndpointId, quic::ConnectionRef> by_peer_;  // The one that we dialled.
+    std::map<base::EndpointId, quic::ConnectionRef> by_peer_;  // The session that we dialled to each peer.
     std::map<ExchangeId, Place> exchanges_;
     base::FairShare<quic::ConnectionRef> guests_;  // Incoming and greeted.
     std::uint64_t next_theirs_ = 1;

@@ -93,7 +93,8 @@ void MeshSessions::on_restarted(const base::EndpointId& peer) {
         if (session.peer == peer && has_isolated_streams(connection)) endpoint_.ping(connection);
 }
 
-// Resumes a parked session in place of the new one, whose handshake proved the path. The new one closes when idle.
+// Resumes a parked session in place of the new session, whose handshake showed that the path works again. The new
+// session closes when it is idle.
 quic::ConnectionRef MeshSessions::unpark_for(quic::ConnectionRef greeted, base::TimePoint now) {
     Session& fresh = sessions_.at(greeted);
     for (auto& [connection, session] : sessions_) {

@@ -26,7 +26,7 @@ OpenSpan MeshSpans::hello_came(quic::ConnectionRef connection, const base::Endpo
     if (hello.times && ours_sent_unix_ns != 0)
         node_.tracer().clocks().on_round_trip(peer, ours_sent_unix_ns, hello.times->received_unix_ns,
                                               hello.times->sent_unix_ns, came_unix_ns_, now);
-    // The times of an answer's context are on our own clock: it is a child of what we sent.
+    // A reply's context is a child of ours and so carries times on our clock. It says nothing about the peer's offset.
     const auto offset = offset_of(connection, peer, hello.times ? base::TraceContext{} : hello.context, now);
     OpenSpan span = recorder_->begin_remote(spans::kHelloReceived, hello.context, offset, came_unix_ns_);
     if (span) span.set("peer_id", peer.hex()).set("peer_mesh_id", hello.mesh).set("peer_node_type", hello.type);

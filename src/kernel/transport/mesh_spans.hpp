@@ -17,7 +17,7 @@ namespace grapevine::transport {
 
 class MeshSpans {
 public:
-    // `recorder` may be null; all outlive this.
+    // `recorder` may be null. It and the arguments passed by reference must outlive this object.
     MeshSpans(telemetry::Recorder* recorder, node::Node& node, const quic::Endpoint& endpoint,
               const ConnectionSpans& connections)
         : recorder_(recorder), node_(node), endpoint_(endpoint), connections_(connections) {}

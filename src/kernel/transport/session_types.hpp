@@ -23,11 +23,12 @@ namespace grapevine::transport {
 
 inline constexpr base::Duration kMeshIdle = std::chrono::seconds(10);
 inline constexpr base::Duration kMeshStreamMax = std::chrono::seconds(10);
-inline constexpr base::Duration kMeshTurnsMax = std::chrono::seconds(60);        // For all turns of one exchange.
-inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);  // Half a link's detection time.
+inline constexpr base::Duration kMeshTurnsMax = std::chrono::seconds(60);  // For all turns of one exchange.
+// Silence after which a wanted session is probed: half of a gossip link's failure detection time.
+inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);
 inline constexpr base::Duration kHelloMax = std::chrono::seconds(5);
 inline constexpr std::size_t kMeshRequestsMax = 32;
-// Applies separately to outgoing and greeted incoming sessions.
+// Limit on sessions. It applies separately to outgoing sessions and to greeted incoming ones.
 inline constexpr std::size_t kMeshConnectionsMax = 256;
 inline constexpr std::string_view kDeadlinePassed = "deadline passed";  // The error of a request without an answer.
 
@@ -51,7 +52,7 @@ struct SessionDenied {
     base::EndpointId peer;
     std::string why;
 };
-struct RefusedByPeer {  // It does not admit this node.
+struct RefusedByPeer {  // The peer does not admit this node.
     base::EndpointId peer;
     wire::Refused refusal;
 };
@@ -73,7 +74,7 @@ struct SessionDialled {
     base::EndpointId peer;
     quic::TrafficClass use = quic::TrafficClass::membership;
 };
-// The session that we dialled for want_session(), greeted.
+// Hellos were exchanged on the session that want_session() dialled.
 struct SessionUp {
     base::EndpointId peer;
     quic::ConnectionRef connection;
@@ -90,15 +91,15 @@ struct SessionDown {
 // The peer that opened a stream.
 struct Sender {
     base::EndpointId peer;
-    std::uint64_t incarnation = 0;  // Random, and another one after each start of the peer.
+    std::uint64_t incarnation = 0;  // Chosen at random each time the peer starts.
     PeerRole standing = PeerRole::visitor;
     std::string mesh{}, type{};  // As its hello says.
 };
-// Any session, whoever dialled it.
+// A session has ended, whichever side dialled it.
 struct SessionEnded {
     quic::ConnectionRef connection;
     base::EndpointId peer;
-    std::optional<PeerRole> standing;  // Absent: it had not begun.
+    std::optional<PeerRole> standing;  // Absent if the session ended before hellos were exchanged.
 };
 
 // A session that we dialled has fallen silent, and is kept for its isolated streams only. SessionDown follows.
@@ -114,7 +115,7 @@ struct SessionCounters {
     GRAPEVINE_COUNTERS(dials, members_greeted, visitors_greeted, refused_version, refused_by_peer, refused_outsider,
                        closed_by_admission, bad_frames, unknown_frames, stream_timeouts, requests_dropped,
                        connections_refused, silent,
-                       dropped_for_room,  // Sessions.
+                       dropped_for_room,  // Sessions closed to make room for others.
                        frames_sent, frames_received, bytes_sent, bytes_received);
 };
 

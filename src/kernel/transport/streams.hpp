@@ -29,10 +29,10 @@
 namespace grapevine::transport {
 
 inline constexpr std::uint8_t kFirstServiceTag = 0x60;
-// A service that opens many streams leaves this many of a session's 100 for the kernel and other services.
+// A session allows 100 streams. A service that opens many must leave this many for the kernel and other services.
 inline constexpr std::uint64_t kStreamsReserved = 32;
 
-// Never used twice. Calls with the id of a stream that is closed do nothing, or fail, except for consume().
+// Ids are never reused. Calls with the id of a closed stream do nothing or fail, except for consume().
 struct StreamId {
     quic::ConnectionRef connection;
     quic::StreamRef stream;
@@ -48,7 +48,7 @@ public:
     virtual void on_session_up(const SessionUp& /*session*/) {}
     // The session could not be established, or has ended. No release() is needed.
     virtual void on_session_down(const SessionDown& /*session*/) {}
-    // After Streams::open() has failed because the peer allowed no more streams.
+    // Called when the peer allows more streams, after Streams::open() failed for lack of them.
     virtual void on_streams_available(quic::ConnectionRef /*connection*/) {}
     // Any session has ended, whoever dialled it. on_closed() follows for each of its streams.
     virtual void on_session_ended(quic::ConnectionRef /*connection*/) {}
@@ -60,21 +60,21 @@ public:
     [[nodiscard]] virtual bool on_incoming(StreamId /*stream*/, const Sender& /*from*/, std::uint8_t /*tag*/) {
         return true;
     }
-    // `data` is valid during the call, and may be empty if `fin` is set. The peer can send more only as far as
-    // Streams::consume() is called.
+    // `data` is valid during the call, and may be empty if `fin` is set. The peer gets flow-control credit only for the
+    // bytes passed to Streams::consume().
     virtual void on_data(const quic::StreamData& event) = 0;
-    // After Streams::write() took less than it was given.
+    // Called when there is room again after Streams::write() accepted only part of its data.
     virtual void on_writable(StreamId /*stream*/) {}
     // The peer has reset its direction, or asks us to stop sending. Our direction stays open until we end it.
     virtual void on_reset(const quic::StreamReset& /*event*/) {}
     virtual void on_stopped(const quic::StreamStopped& /*event*/) {}
-    // Once for each stream: both directions have ended, or its session has.
+    // Called once for each stream, when both directions have ended or its session has.
     virtual void on_closed(StreamId /*stream*/) {}
 
     // Before packets are sent, write_more() is called for as long as wants_to_write() holds.
     [[nodiscard]] virtual bool wants_to_write() const { return false; }
     virtual void write_more() {}
-    // Adds the bytes that it buffers for each session. Peers that make a node hold too much are disconnected.
+    // Adds the bytes that this service buffers for each session. Peers that make a node hold too much are disconnected.
     virtual void count_held(HeldBytes& /*out*/) const {}
 };
 
@@ -86,8 +86,8 @@ public:
     // Arguments passed by reference must outlive this object.
     Streams(StreamTable& table, StreamService& owner) : table_(table), owner_(owner) {}
 
-    // Dials the peer if necessary and keeps the session until release(). Either on_session_down() follows, or
-    // on_session_up() unless it was already called for this session. The peer must not be this node. Calls do not nest:
+    // Dials the peer if necessary, and keeps the session until release(). The result is on_session_down() or
+    // on_session_up(); the latter is called only once per session. The peer must not be this node. Calls do not nest:
     // one release() undoes all of this service's calls for the peer.
     void connect(const base::EndpointId& peer);
     void release(const base::EndpointId& peer);
@@ -96,14 +96,14 @@ public:
     // Closes a session because its peer violated the protocol. `rule` says how.
     void disconnect(quic::ConnectionRef connection, std::string_view rule);
 
-    // Errors: the session is gone, or the peer allows no more than `reserve` further streams at present.
+    // Fails if the session is gone, or if opening a stream would leave fewer than `reserve` that the peer allows.
     base::Result<StreamId> open(quic::ConnectionRef connection, std::uint64_t reserve = 0);
-    // For a long-lived stream, at both ends: see quic::Endpoint::isolate(). The service limits the number of these.
+    // Call at both ends of a long-lived stream; see quic::Endpoint::isolate(). The service must limit their number.
     void isolate(StreamId id);
     // Copies as much as the stream's send buffer takes (quic::Limits::send_buffer_bytes), and returns how much that
     // was. If it was less than all, `last` is ignored, and on_writable() follows.
     base::Result<std::size_t> write(StreamId id, base::ByteView data, node::Last last = node::Last::no);
-    // Needed for each byte received, also if it is discarded: until then the stream counts against the peer's limit.
+    // Call for every byte received, even a discarded one. Until then the stream counts against the peer's limit.
     void consume(StreamId id, std::size_t bytes);
     // reset() aborts our direction of a stream. stop() asks the peer to abort its direction.
     void reset(StreamId id, std::uint64_t code);
@@ -125,13 +125,13 @@ public:
     // Asserts that no other service takes one of its tags.
     void add(StreamService& service);
 
-    // False: the event is not about a stream of a service.
+    // Returns false if the event does not concern a service's stream.
     bool on_event(const quic::Event& event, base::TimePoint now);
     void on_session_up(const SessionUp& session, base::TimePoint now);
     void on_session_down(const SessionDown& session, base::TimePoint now);
     void on_session_ended(quic::ConnectionRef connection, base::TimePoint now);
     void on_session_parked(quic::ConnectionRef connection, base::TimePoint now);
-    // False: no service had anything to write.
+    // Returns false if no service had anything to write.
     bool write_more(base::TimePoint now);
     void count_held(HeldBytes& out) const;
     [[nodiscard]] std::size_t size() const { return streams_.size(); }
@@ -144,7 +144,7 @@ private:
         bool is_isolated = false;
     };
     struct Dialled {
-        std::set<std::size_t> holders, told;  // Indices of services.
+        std::set<std::size_t> holders, told;  // Indices of the services that hold the session, and that know it is up.
         std::optional<SessionUp> up;
     };
 

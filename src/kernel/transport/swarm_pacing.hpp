@@ -49,12 +49,13 @@ struct SwarmPeerMissed {
 };
 using SwarmFlow = std::variant<SwarmRoom, SwarmPeerBehind, SwarmPeerMissed>;
 
-// Together these require about 50 KiB/s. A slower link is of no use to a swarm that saturates it. A guess.
+// A full stream must accept kProgressBytes within kStallMax, about 50 KiB/s (rule 4). A guess: a slower link is of no
+// use to a swarm that saturates it.
 inline constexpr base::Duration kStallMax = std::chrono::seconds(5);
 inline constexpr std::size_t kProgressBytes = 256 * 1024;
 
-// 8 MiB/s and 4,096 messages a second. A burst fills at most half the message store, and kBurstTime is longer than a
-// peer on a slow link needs to request an announced message.
+// These limit an author to 8 MiB and 4,096 messages a second (rule 3). A burst fills at most half the message store,
+// and kBurstTime is longer than a peer on a slow link needs to request an announced message.
 inline constexpr std::size_t kBurstBytes = 2 * 1024 * 1024;
 inline constexpr std::size_t kBurstMessages = 1024;
 inline constexpr base::Duration kBurstTime = std::chrono::milliseconds(250);
@@ -71,7 +72,7 @@ class SwarmPacing {
 public:
     // QUIC accepted `taken` bytes, and `waiting` bytes remain queued.
     void on_written(const SwarmStream& stream, std::size_t taken, std::size_t waiting, base::TimePoint now);
-    // A message did not fit.
+    // Records that a message was dropped because the stream's queue was full.
     void on_missed(const SwarmStream& stream);
     void forget(const SwarmStream& stream);
     void forget(quic::ConnectionRef connection);
@@ -95,7 +96,7 @@ public:
 
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Neighbours that fell behind, and what they missed.
+    // Returns the next report that a neighbour fell behind, or of how many messages it missed.
     std::optional<SwarmFlow> poll();
 
 private:
@@ -113,7 +114,7 @@ private:
         std::size_t bytes = 0;
         std::size_t messages = 0;
     };
-    std::map<base::SwarmId, Burst> bursts_;  // Of swarms on which we broadcast lately.
+    std::map<base::SwarmId, Burst> bursts_;  // For the swarms on which we broadcast recently.
     std::map<SwarmStream, Full> full_;       // Usually empty.
     Behind behind_;                          // Usually empty; disjoint from full_.
     using HeldStreams = std::map<std::pair<quic::ConnectionRef, quic::StreamRef>, std::size_t>;

@@ -43,23 +43,23 @@
 namespace grapevine::wire {
 
 inline constexpr std::uint8_t kDigestVersion = 1;
-inline constexpr std::uint8_t kDigestKind = 1;  // Of an envelope.
+inline constexpr std::uint8_t kDigestKind = 1;  // The kind byte of a digest's envelope.
 inline constexpr std::uint8_t kAccusationKind = 2;
 inline constexpr std::size_t kNameMax = 63;  // [a-z0-9][a-z0-9-]{0,62}: meshes and node types.
 inline constexpr std::size_t kDigestAddrsMax = 8;
 inline constexpr std::size_t kDigestNeighborsMax = 16;
 inline constexpr std::size_t kDigestServiceBytesMax = 256;  // Total length of all names, plus one byte for each.
-// Bytes of one envelope. Target for a digest: 512 with seven neighbours.
+// The size limit of an envelope, in bytes. A digest with seven neighbours should take about 512.
 inline constexpr std::size_t kSignedMessageMax = 2048;
 inline constexpr std::size_t kAdmissionTicketMax = 726;      // Bytes: enough for the longest names, and eight types.
 inline constexpr std::string_view kGatewayType = "gateway";  // The node type that represents a mesh to other meshes.
 
 // [a-z0-9][a-z0-9-]{0,62}; the error names `what` ("mesh", "type") and the rule.
 base::Result<std::string> parse_name(std::string_view what, std::string_view text);
-// Each is such a name, and together they fit a digest.
+// Checks that each service name passes parse_name(), and that together they fit in a digest.
 base::Status check_services(const std::vector<std::string>& services);
 
-// Grows by one with every signed message of a node about itself; the larger wins, whatever any clock says.
+// A node increments this for each signed message about itself. The higher number wins, regardless of clocks.
 struct Sequence {
     std::uint64_t value = 0;
     friend auto operator<=>(const Sequence&, const Sequence&) = default;
@@ -95,7 +95,7 @@ struct Digest {
     std::uint64_t messages_received = 0;
     Load load;
     base::TraceContext context{};
-    base::Bytes ticket{};  // Unexamined, at most kAdmissionTicketMax; empty: none.
+    base::Bytes ticket{};  // The author's admission ticket, unverified; empty if none. At most kAdmissionTicketMax.
     Release release{};     // The version that the author runs.
     Upkeep upkeep = Upkeep::refresh;
     bool is_observed = false;             // An observer, such as a console, wants the members to report their load.

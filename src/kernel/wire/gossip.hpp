@@ -132,9 +132,9 @@ public:
     explicit FrameReader(std::size_t body_max = kGossipMessageMax) : body_max_(body_max) {}
     // Appends stream bytes.
     void feed(base::ByteView data);
-    // The next whole body, nothing yet, or an error (a length over the limit).
+    // Returns the next complete body, or nothing if there is none yet. Fails if a length exceeds the limit.
     base::Result<std::optional<base::Bytes>> next();
-    // True when the stream may end here: no half frame is held.
+    // Whether no partial frame is buffered, so that the stream may end here.
     [[nodiscard]] bool at_boundary() const { return !dead_ && buffer_.empty(); }
 
 private:

@@ -214,7 +214,7 @@ Echo read_echo(Reader& in) {
     return Echo{base::Bytes(payload.begin(), payload.end())};
 }
 
-// The entries of one range; `budget` is what the frame's limit leaves for it.
+// Reads the entries of one range. `budget` is how many more entries the frame may contain.
 std::vector<KnownEntry> read_entries(Reader& in, const base::EndpointId& from, std::size_t& budget) {
     const std::size_t count = in.count("entries", budget);
     budget -= count;

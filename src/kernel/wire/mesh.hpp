@@ -55,7 +55,7 @@ inline constexpr std::size_t kServiceMessageMax = 60U * 1024U;
 inline constexpr std::size_t kEchoMax = 32U * 1024U;
 inline constexpr std::size_t kPunchAddrsMax = 16;  // As many as a dial tries at once.
 inline constexpr std::size_t kRefusalTextMax = 256;
-inline constexpr std::size_t kRefusalDetailMax = 4608;     // A record, and the rest of its answer.
+inline constexpr std::size_t kRefusalDetailMax = 4608;     // Fits a TicketAnswer that contains a record.
 inline constexpr std::size_t kSyncRangesMax = 256;         // Ranges of one frame.
 inline constexpr std::size_t kSyncItemsMax = 512;          // (id, sequence) pairs of one frame, over all ranges.
 inline constexpr std::size_t kSyncSignedMessagesMax = 64;  // Signed messages of one frame.
@@ -119,7 +119,7 @@ struct SyncTurn {  // Tag 0x20.
     std::vector<SyncRange> ranges;
     std::vector<base::EndpointId> wanted;      // At most kSyncItemsMax.
     std::vector<base::Bytes> signed_messages;  // Envelopes, at most kSyncSignedMessagesMax.
-    std::vector<KnownEntry> tombstones{};      // Of wanted members that the sender has removed. At most kSyncItemsMax.
+    std::vector<KnownEntry> tombstones{};      // For requested ids that the sender has removed. At most kSyncItemsMax.
     base::TraceContext context{};
     friend bool operator==(const SyncTurn&, const SyncTurn&) = default;
 };
@@ -144,9 +144,9 @@ struct ObservedAddress {  // Tag 0x13.
 };
 
 // Asks the receiver to send datagrams to `who` at these addresses now. If both are behind NATs, each must send before
-// it can receive. Either `who` sends it over a relayed connection and gets a PunchMe back, or a common neighbour sends
-// it after an Introduce. Modelled on PUNCH_ME_NOW (draft-seemann-quic-nat-traversal). If `ports` is set, `who` is ready
-// for birthday-paradox traversal (net/paths/birthday_traversal.hpp).
+// it can receive. Either `who` sends this frame over a relayed connection and gets a PunchMe back, or a common
+// neighbour sends it after an Introduce. Modelled on PUNCH_ME_NOW (draft-seemann-quic-nat-traversal). If `ports` is
+// set, `who` is ready for birthday-paradox traversal (net/paths/birthday_traversal.hpp).
 struct PunchMe {  // Tag 0x14.
     base::EndpointId who;
     std::vector<base::SocketAddr> addresses;  // At most kPunchAddrsMax.
@@ -168,9 +168,9 @@ struct Locate {  // Tag 0x16.
     friend bool operator==(const Locate&, const Locate&) = default;
 };
 struct Located {                              // Tag 0x17.
-    std::optional<base::SocketAddr> address;  // Absent: it is not connected, or only through a relay.
-    // If the asker located itself: a second UDP port on which the sender answers path probes for a few seconds, or 0.
-    // It lets the asker detect a symmetric NAT, like a STUN server's alternate port (RFC 5780, section 4.3).
+    std::optional<base::SocketAddr> address;  // Absent unless the sender has a direct path to that node.
+    // Set if the asker asked about itself: a second UDP port on which the sender answers path probes for a few seconds,
+    // or 0. It lets the asker detect a symmetric NAT, like a STUN server's alternate port (RFC 5780, section 4.3).
     std::uint16_t other_port = 0;
     friend bool operator==(const Located&, const Located&) = default;
 };
@@ -191,7 +191,7 @@ inline const ServiceFrame* service_frame(const MeshFrame& frame, std::uint8_t ki
 // and the peer would refuse it, so check payload_size() too.
 base::Bytes encode(const MeshFrame& frame);
 [[nodiscard]] std::size_t payload_size(const SyncTurn& turn);
-// One frame's tag and payload.
+// Decodes a frame from its tag and payload.
 base::Result<MeshFrame> decode_mesh_frame(std::uint8_t tag, base::ByteView payload);
 
 // Splits a stream into mesh frames, as frame_splitter.hpp says.
@@ -200,7 +200,7 @@ public:
     MeshFrameReader();
     void feed(base::ByteView data) { splitter_.feed(data); }
     base::Result<std::optional<MeshFrame>> next() { return splitter_.next<MeshFrame>(decode_mesh_frame); }
-    // True when the stream may end here: no half frame is held.
+    // Whether no partial frame is buffered, so that the stream may end here.
     [[nodiscard]] bool at_boundary() const { return splitter_.at_boundary(); }
     [[nodiscard]] std::size_t allocated_bytes() const { return splitter_.allocated_bytes(); }
     // Returns the number of unknown frames skipped since the last call.

@@ -17,9 +17,9 @@ inline constexpr std::size_t kNameDigits = 6;  // The minimum number of hex digi
 struct NameParts {
     std::string_view mesh;
     std::string_view type;
-    std::string_view digits;  // Empty: any of the type.
+    std::string_view digits;  // Empty means any node of the type.
 };
-// Nothing unless mesh and type follow the rule for names and the digits are 6 to 64 lower-case hex digits or absent.
+// Returns nothing unless mesh and type are valid names, and the digits, if any, are 6 to 64 lower-case hex digits.
 std::optional<NameParts> split_name(std::string_view name);
 
 // The parts of "mesh.type/service". Without a slash, all of it is `node`. Nothing is checked.

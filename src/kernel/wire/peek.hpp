@@ -18,7 +18,7 @@ struct HeaderPeek {
     Sequence sequence;                        // Of the signer in a digest, of the accused in an accusation.
     std::optional<base::EndpointId> accused;  // Absent in a digest.
     AccusationPhase phase = wire::AccusationPhase::suspected;
-    std::uint64_t started_unix_ms = 0;  // Of a digest.
+    std::uint64_t started_unix_ms = 0;  // Set only for a digest.
 };
 
 // Returns nothing unless the bytes are in version 1 of the format in digest.hpp. open_signed_message() gives the error.

@@ -21,7 +21,7 @@ struct Release {
 
     [[nodiscard]] bool is_told() const { return *this != Release{}; }
     [[nodiscard]] std::string text() const;  // "0.2.0"; empty if unknown.
-    // Three numbers with points between them, and nothing else.
+    // Accepts exactly three numbers separated by dots.
     static std::optional<Release> parse(std::string_view text);
     friend auto operator<=>(const Release&, const Release&) = default;
 };

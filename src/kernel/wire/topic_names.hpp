@@ -20,7 +20,7 @@ namespace grapevine::wire {
 
 inline constexpr std::size_t kTopicBytesMax = 255;
 inline constexpr std::size_t kTopicPartsMax = 16;
-inline constexpr std::size_t kPatternsMax = 16;  // Of one reader, and of one admission ticket.
+inline constexpr std::size_t kPatternsMax = 16;  // Limit per reader, and per admission ticket.
 
 using Patterns = std::vector<std::string>;
 
@@ -49,7 +49,7 @@ struct TenantSet {
     // The tenant "*" or "**" stands for all.
     void add(std::string_view tenant);
     void add(TenantSet other) { bits |= other.bits; }
-    // False: none of its tenants has a topic that matches.
+    // Returns false only if no tenant in the set can have a topic that matches the patterns.
     [[nodiscard]] bool may_match(std::span<const std::string> patterns) const;
     [[nodiscard]] bool may_contain(std::string_view tenant) const;
     [[nodiscard]] bool empty() const { return bits == 0; }
@@ -68,7 +68,7 @@ struct Holdings {
     friend bool operator==(const Holdings&, const Holdings&) = default;
 };
 
-// What a summary says of the holders in its mesh.
+// The part of a mesh's summary that describes the nodes that hold event logs.
 struct MeshHoldings {
     TenantSet tenants;
     std::uint32_t version = 0;  // Changes when a holder comes, goes, restarts, or changes its tenants.

@@ -22,7 +22,7 @@ bool is_vouched(const std::array<std::optional<base::TimePoint>, kAddressSources
 
 }  // namespace
 
-// An absent success sorts after any success.
+// An address that has never worked sorts after any that has.
 bool AddressBook::better(const Candidate& a, const Candidate& b) const {
     if (a.last_success != b.last_success) {
         if (!a.last_success || !b.last_success) return a.last_success.has_value();
@@ -166,7 +166,7 @@ AddressBook::Endpoint& AddressBook::touch(const base::EndpointId& id) {
 
 void AddressBook::drop(const base::EndpointId& id) {
     const auto found = endpoints_.find(id);
-    const base::EndpointId key = id;  // `id` may live in by_use_.
+    const base::EndpointId key = id;  // Copied, because `id` may point into by_use_.
     by_use_.erase(found->second.used);
     endpoints_.erase(key);
 }

@@ -51,7 +51,8 @@ struct AddressBookConfig {
     base::Duration peer_data_lifetime = std::chrono::minutes(5);
     base::Duration observed_lifetime = std::chrono::hours(1);
     base::Duration directory_lifetime = std::chrono::hours(24);
-    base::Duration found_lifetime = std::chrono::minutes(1);  // Unverified: for one attempt (address_lookup.hpp).
+    // Lifetime of an unverified address: enough for one attempt (address_lookup.hpp).
+    base::Duration found_lifetime = std::chrono::minutes(1);
 };
 
 struct Candidate {
@@ -81,7 +82,7 @@ public:
     void failed(const base::EndpointId& id, const wire::TransportAddr& addr);
     void forget(const base::EndpointId& id);
 
-    // Where this node listens on this machine.
+    // Sets the addresses on this machine at which this node listens.
     void set_own(std::span<const base::SocketAddr> own) {
         own_.set(own);
         if (!own.empty()) family_ = own.front().family;

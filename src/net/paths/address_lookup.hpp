@@ -45,9 +45,9 @@ struct Hint {
 
 struct AddressLookupConfig {
     std::size_t hints_max = 128;
-    std::size_t hints_of_sender_max = 16;  // Nodes on one machine.
+    std::size_t hints_of_sender_max = 16;  // Hints per sender; allows for many nodes on one machine.
     std::size_t addrs_max = 4;             // Per hint; the first ones are kept.
-    std::size_t wanted_max = 64;           // As many as there can be seeds.
+    std::size_t wanted_max = 64;           // Nodes being looked up; matches the limit on seeds.
     std::size_t silent_max = 512;          // Addresses that did not answer.
     base::Duration gather = std::chrono::milliseconds(150);
     base::Duration attempt = std::chrono::milliseconds(850);

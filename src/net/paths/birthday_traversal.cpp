@@ -67,7 +67,7 @@ void BirthdayTraversal::on_punch(const base::EndpointId& id, base::TimePoint now
 void BirthdayTraversal::on_witnessed(const base::EndpointId& id, const base::SocketAddr& at, NatMapping own,
                                      base::TimePoint now, GuessEffects& out) {
     Peer* peer = peers_.find(id);
-    // A witness in the peer's own network reports a private address, which we cannot reach.
+    // A witness in the peer's own network may report a private address, which we cannot reach.
     const bool is_outside = can_be_a_node(at) && !is_private(at) && !at.is_loopback();
     if (peer == nullptr || !peer->asked_at || !is_outside || at.family != base::IpFamily::v4) return;
     const bool is_first = !peer->seen || peer->seen_at < *peer->asked_at;
@@ -175,8 +175,8 @@ void BirthdayTraversal::end(GuessState state, const std::optional<std::uint16_t>
     running_.reset();
 }
 
-// This is how the easy side learns of a hit. A late offer can start a second attempt just after the hard side's hit.
-// That attempt must not count as a miss, which would delay the next one by missed_wait.
+// This is how the easy side learns of a hit. A late offer can start a second attempt just after the hard side has had a
+// hit. That attempt must not count as a miss, which would delay the next one by missed_wait.
 void BirthdayTraversal::on_direct(const base::EndpointId& id) {
     if (running_ && running_->peer == id)
         end(running_->from_side_ports && !kept_path(id) ? GuessState::missed : GuessState::hit);

@@ -60,22 +60,23 @@ struct BirthdayTraversalConfig {
     std::size_t ports_open = 256;
     std::size_t ports_guessed = 1024;
     std::size_t batch = 8;
-    std::size_t window = 64;  // Two thirds of a second at 64 kbit/s.
+    std::size_t window = 64;  // Probes before the peer must answer (rule 3); 2/3 s at 64 kbit/s.
     base::Duration tick = std::chrono::milliseconds(20);
-    base::Duration punch_time = std::chrono::milliseconds(500);  // Some round trips.
-    base::Duration attempt_max = std::chrono::seconds(6);        // All guesses take 2.6 s.
+    // Time allowed for ordinary hole punching: a few round trips.
+    base::Duration punch_time = std::chrono::milliseconds(500);
+    base::Duration attempt_max = std::chrono::seconds(6);  // Limit per attempt. All guesses take 2.6 s.
     base::Duration missed_wait = std::chrono::hours(2);
-    std::size_t hourly_max = 12;                              // 1 MB, if all miss.
+    std::size_t hourly_max = 12;                              // Attempts per hour; 1 MB if all miss.
     std::size_t peers_max = 256;                              // Peers tracked. The least recently used is evicted.
     base::Duration witness_wait = std::chrono::seconds(5);    // Least time between two queries to witnesses for a peer.
     base::Duration witnessed_for = std::chrono::seconds(10);  // How long a witness's report is valid.
     std::size_t kept_max = 16;                                // Paths that use side ports.
     base::Duration kept_unused = std::chrono::minutes(2);
     std::size_t lent_max = 8;                           // Ports opened briefly for relayed peers.
-    base::Duration lent_for = std::chrono::seconds(5);  // Some round trips.
+    base::Duration lent_for = std::chrono::seconds(5);  // How long a lent port stays open: a few round trips.
 };
 
-// Ask members of this node's choice for the peer's public address. Also determine our NAT type if it is unknown.
+// Ask members that this node chooses for the peer's public address. Also determine our NAT type if it is unknown.
 struct FindWitness {
     base::EndpointId peer;
     friend bool operator==(const FindWitness&, const FindWitness&) = default;
@@ -102,7 +103,7 @@ using GuessEffects = std::vector<GuessEffect>;
 GRAPEVINE_NAMED_ENUM(GuessState, running, hit, missed, hopeless);  // hopeless: both NATs use random ports.
 
 struct GuessRow {
-    base::SocketAddr peer_at;  // As a witness saw it.
+    base::SocketAddr peer_at;  // The peer's address, as reported by a witness.
     GuessState state = GuessState::running;
     base::TimePoint begun_at;
     std::size_t sent = 0;

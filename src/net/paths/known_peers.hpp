@@ -20,7 +20,7 @@ namespace grapevine::paths {
 
 inline constexpr std::size_t kKnownPeersMax = 64;
 
-enum class Parting : std::uint8_t { lost, left };  // left: on purpose.
+enum class Parting : std::uint8_t { lost, left };  // `left`: the peer left on purpose.
 
 struct KnownPeer {
     wire::EndpointAddr addr;

@@ -14,11 +14,11 @@
 
 namespace grapevine::paths {
 
-// The likeliest first.
+// How likely an address is to work, most likely first.
 enum class Likelihood : std::uint8_t {
     same_network,   // The first 24 bits (IPv6: 64) are those of an address of this machine.
     anywhere,       // A public address.
-    same_address,   // Also an address of this machine: the peer is here, or it is a bridge that every host has.
+    same_address,   // This machine has the same address: the peer is local, or it is a bridge common to all hosts.
     other_private,  // Of a private network that this machine is not in.
     loopback,       // On this machine only.
 };
@@ -29,7 +29,7 @@ enum class Likelihood : std::uint8_t {
 // False for port 0 and for unspecified or multicast addresses.
 [[nodiscard]] bool can_be_a_node(const base::SocketAddr& addr);
 
-// Where this node listens on this machine, now and before.
+// This node's current and former listening addresses on this machine.
 class OwnAddresses {
 public:
     static constexpr std::size_t kFormerMax = 32;  // The oldest are dropped.

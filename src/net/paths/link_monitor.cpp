@@ -42,7 +42,7 @@ void LinkMonitor::on_deadline(base::Now now, LinkEffects& out) {
     if (!links_.empty() && next_tick_ <= now) tick(now, out);
 }
 
-// Closes the open probe of one link if it was answered or its time is up.
+// Completes the link's pending probe if it was answered or has timed out.
 void LinkMonitor::settle(const base::EndpointId& peer, Link& link, base::Now now, LinkEffects& out) {
     if (link.is_silent && link.heard_at > link.silent_at) {
         link.is_silent = false;

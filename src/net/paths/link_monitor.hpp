@@ -32,8 +32,8 @@ struct LinkMonitorConfig {
     base::Duration verdict = std::chrono::seconds(1);
     base::Duration verdict_short = std::chrono::milliseconds(300);
     std::size_t links_max = 256;
-    // The smoothed round trip of a link; may be empty. The timeout of a probe is at least kVerdictRoundTrips of them,
-    // and at most `verdict_max`: on a slow link, a probe waits behind other packets.
+    // Optional; returns a link's smoothed RTT. A probe's timeout is at least kVerdictRoundTrips RTTs, because on a slow
+    // link it waits behind other packets. The timeout never exceeds `verdict_max`.
     std::function<std::optional<base::Duration>(const base::EndpointId&)> rtt_of{};
     base::Duration verdict_max = std::chrono::seconds(3);
 };
@@ -49,7 +49,7 @@ struct Silent {
     base::EndpointId peer;
     base::Duration silence{};
     SilenceCause cause = SilenceCause::silent;
-    bool hears_nobody = false;  // There are other links, and all are quiet: the fault is probably here.
+    bool hears_nobody = false;  // All other links are quiet too, so the fault is probably local.
     friend bool operator==(const Silent&, const Silent&) = default;
 };
 struct Recovered {
@@ -74,10 +74,10 @@ class LinkMonitor {
 public:
     explicit LinkMonitor(const LinkMonitorConfig& config) : config_(config), links_(config.links_max) {}
 
-    // Adds a link and counts it as just heard. For a known link, only that time is updated.
+    // Adds a link and treats it as just heard. For a known link, only updates the time at which it was last heard.
     base::Admitted link_up(const base::EndpointId& peer, base::TimePoint now);
     void link_down(const base::EndpointId& peer);
-    // A packet from the peer came at `at`. Older reports than the last are ignored.
+    // Records that a packet from the peer arrived at `at`. Ignored if a later time was already reported.
     void heard(const base::EndpointId& peer, base::TimePoint at);
     void unreachable(const base::EndpointId& peer, base::Now now, LinkEffects& out);
 

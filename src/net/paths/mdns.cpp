@@ -32,7 +32,7 @@ bool is_known(const wire::DnsMessage& query, const wire::DnsName& instance) {
     });
 }
 
-// SRV and address records, one SRV for each port.
+// Appends the SRV and address records for `addrs`, with one SRV record per port.
 void add_places(wire::DnsMessage& answer, const wire::DnsRecord& service, const std::string& id,
                 const std::vector<base::SocketAddr>& addrs) {
     std::vector<std::uint16_t> ports;

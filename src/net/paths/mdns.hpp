@@ -42,13 +42,14 @@ namespace grapevine::paths {
 struct MdnsConfig {
     std::size_t addrs_max = 16;      // Addresses published.
     std::size_t answerers_max = 64;  // Responders tracked per service.
-    std::size_t enough_iroh = 2;     // As in iroh, where everybody asks every 0.7 s.
+    // Stay silent once this many others have answered. As in iroh, where all nodes ask every 0.7 s.
+    std::size_t enough_iroh = 2;
     std::size_t enough_mesh = 4;
     base::Duration query_first = std::chrono::seconds(1);
     base::Duration query_max = std::chrono::hours(1);
     base::Duration split_first = std::chrono::seconds(10);
     base::Duration answer_min = std::chrono::milliseconds(20);
-    base::Duration answer_each = std::chrono::milliseconds(25);  // For each node that answers.
+    base::Duration answer_each = std::chrono::milliseconds(25);  // Widens the random answer delay, per responder.
     base::Duration answer_max = std::chrono::seconds(1);
     base::Duration answerer_lifetime = std::chrono::minutes(2);
 };
@@ -68,7 +69,7 @@ struct MdnsCounters {
 
 class Mdns {
 public:
-    // `swarm` is the mesh's.
+    // `swarm` is the id of the mesh's swarm.
     Mdns(const base::EndpointId& self, const base::SwarmId& swarm, const MdnsConfig& config, MeshView mesh,
          base::Rng& rng);
 

@@ -32,7 +32,7 @@ struct NatBehavior {
     NatScope filtering = NatScope::address_and_port_dependent;
     NatPorts ports = NatPorts::random;
     base::Duration lifetime =
-        std::chrono::seconds(30);  // The least that RFC 4787 allows is two minutes; many have less.
+        std::chrono::seconds(30);  // Idle lifetime of a mapping. RFC 4787 demands two minutes; many NATs use less.
 };
 
 inline constexpr NatBehavior kFullCone{NatScope::endpoint_independent, NatScope::endpoint_independent};

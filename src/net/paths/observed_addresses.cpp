@@ -49,7 +49,8 @@ void ObservedAddresses::set_local(std::span<const base::SocketAddr> local) {
 void ObservedAddresses::observe(const base::EndpointId& by, const base::SocketAddr& address, Vantage vantage) {
     if (!can_be_a_node(address) || is_relayed(address) || std::ranges::count(lost_, address.without_port()) != 0)
         return;
-    // Drop the relay's report. The relay may be this same peer, which must not count twice, and it reports no changes.
+    // A peer's report replaces the relay's. The relay may be that same peer, which must not count twice, and a relay
+    // never reports changes.
     if (by != kSeenByRelay && !is_inside(address))
         std::erase_if(observations_, [](const Observation& old) { return old.by == kSeenByRelay; });
     const Observation word{by, address, vantage};

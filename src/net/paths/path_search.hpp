@@ -19,7 +19,7 @@
 
 namespace grapevine::paths {
 
-// Our own choice. A request and its reply take less than kSustainedAfter.
+// Data that flows for this long justifies a thorough search. Our own choice: longer than a request and its reply take.
 inline constexpr base::Duration kSustainedAfter = std::chrono::milliseconds(500);
 inline constexpr base::Duration kSearchPauseMin = std::chrono::seconds(1);
 inline constexpr base::Duration kSearchPauseMax = std::chrono::minutes(10);
@@ -33,7 +33,7 @@ base::Duration search_pause(std::uint32_t searches);
 
 class PathSearch {
 public:
-    // A better path is needed. The first search is not before `earliest`.
+    // Call when a better path is needed. The first search does not begin before `earliest`.
     void restart(base::TimePoint earliest);
     // A direct path works.
     void stop();

@@ -156,8 +156,8 @@ void PeerPaths::doubt(Peer& peer, base::TimePoint now, PathEffects& out) {
         const std::size_t before = out.size();
         ask(peer, path, now, out);
         if (out.size() == before) return;
-        // Each copy uses the key of the next connection. A direct probe can overtake the end of a relayed handshake, in
-        // which case the peer does not have the newest key yet.
+        // Each copy is keyed for a different connection, in rotation. A direct probe can overtake the end of a relayed
+        // handshake, in which case the peer does not have the newest key yet.
         const auto offset = static_cast<std::uint64_t>((now - path.challenge->at).count());
         const wire::PathProbe probe{wire::ProbeKind::challenge, path.challenge->nonce + offset, {}};
         for (std::size_t copy = 1; copy < copies; ++copy) {
@@ -413,7 +413,7 @@ void PeerPaths::decide(const base::EndpointId& id, Peer& peer, base::TimePoint n
 void PeerPaths::move(const base::EndpointId& id, Peer& peer, Path& to, PathCause cause, base::TimePoint now,
                      PathEffects& out) {
     ++counters_.moved;
-    // From now on QUIC measures the other path.
+    // QUIC's MTU discovery now applies to the new path, so forget the old path's packet size.
     Path* before = find(peer, peer.active);
     if (before != nullptr && !is_relayed(peer.active)) before->packet_max = 0;
     const bool was_lost = cause == PathCause::lost && peer.doubted_at;

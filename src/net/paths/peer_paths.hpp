@@ -91,10 +91,10 @@ struct PeerPathsConfig {
     // Per-peer limit: a burst of two hole punches with paths_max / 2 addresses each, then one every few seconds.
     base::RateLimit unverified_of_peer{10, 60};
     std::size_t unverified_ips_max = 1024;  // IP addresses tracked. The fullest token bucket is evicted first.
-    base::Duration again = std::chrono::milliseconds(150);  // Until a challenge is repeated.
+    base::Duration again = std::chrono::milliseconds(150);  // Minimum wait before a challenge is repeated.
     base::Duration patience_min = std::chrono::milliseconds(20);
     base::Duration patience_max = std::chrono::milliseconds(300);
-    base::Duration rtt_gain_min = std::chrono::milliseconds(5);  // As iroh's.
+    base::Duration rtt_gain_min = std::chrono::milliseconds(5);  // Minimum RTT gain for switching paths, as in iroh.
     base::Duration seek_first = kSearchPauseMin;
     base::Duration seek_max = kSearchPauseMax;
     base::Duration steady_after = std::chrono::minutes(1);
@@ -242,8 +242,8 @@ private:
     // The nonce of a large challenge is `nonce` plus its size, so that even a late answer identifies the size.
     struct Measurement {
         std::uint64_t nonce = 0;
-        std::optional<std::size_t> step;  // Which size is being tried.
-        base::TimePoint at;               // When that was sent.
+        std::optional<std::size_t> step;  // Index of the size being tried.
+        base::TimePoint at;               // When its challenge was sent.
     };
     struct OpenChallenge {
         std::uint64_t nonce = 0;
@@ -270,7 +270,7 @@ private:
         std::vector<Keys> sessions;  // Newest last.
         std::vector<Path> paths;
         base::SocketAddr active;
-        std::optional<base::TimePoint> doubted_at;  // Since when the active path is in doubt.
+        std::optional<base::TimePoint> doubted_at;  // When the active path became suspect.
         std::optional<base::TimePoint> decide_at;
         PathSearch search;
         base::TimePoint moved_at;

@@ -37,7 +37,7 @@ void PeerPaths::on_own_address(AddressChange change, base::TimePoint now) {
     for (auto& [id, peer] : peers_) {
         if (is_relayed(peer.active) ? change == AddressChange::port : !peer.doubted_at) continue;
         peer.search.restart(now);
-        if (peer.doubted_at) peer.search.on_data(now);  // Something waits for an acknowledgement.
+        if (peer.doubted_at) peer.search.on_data(now);  // Data is waiting for an acknowledgement.
         schedule(id, peer);
     }
 }

@@ -33,7 +33,7 @@ void PeerPaths::try_size(Peer& peer, Path& path, std::size_t step, base::TimePoi
     ask(peer, path, now, out);
 }
 
-// A small challenge was answered, and the large one in front of it was not.
+// Called when a small challenge was answered but the large one sent before it was not.
 void PeerPaths::on_too_large(const base::EndpointId& id, Peer& peer, Path& path, base::TimePoint now,
                              PathEffects& out) {
     const std::size_t step = *path.measurement->step;

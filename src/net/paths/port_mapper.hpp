@@ -34,8 +34,9 @@
 namespace grapevine::paths {
 
 struct PortMapperConfig {
-    std::uint32_t lifetime = 7200;                          // Requested lifetime in seconds (RFC 6886, section 3.3).
-    base::Duration lifetime_min = std::chrono::minutes(1);  // A shorter one is no use (RFC 6887, section 15: 2 min).
+    std::uint32_t lifetime = 7200;  // Requested lifetime in seconds (RFC 6886, section 3.3).
+    // Shorter grants are rejected (RFC 6887, section 15: 2 min).
+    base::Duration lifetime_min = std::chrono::minutes(1);
     base::Duration lifetime_max = std::chrono::hours(24);
     base::Duration pcp_timeout = std::chrono::seconds(3);
     base::Duration nat_pmp_timeout = std::chrono::milliseconds(250);  // Of the first attempt.
@@ -90,9 +91,9 @@ public:
     void end(PortMapperEffects& out);
 
     [[nodiscard]] const std::optional<MappedPort>& mapping() const { return mapping_; }
-    // Whether announcements of the gateway are of interest.
+    // Whether the caller should listen for the gateway's announcements.
     [[nodiscard]] bool wants_announcements() const;
-    // Whether answers may come.
+    // Whether a request is in progress, so that answers may arrive.
     [[nodiscard]] bool is_asking() const { return phase_ != Phase::resting; }
     // Why there is no mapping; empty if there is one.
     [[nodiscard]] const std::string& why_not() const { return why_not_; }
@@ -135,7 +136,7 @@ private:
     std::optional<base::TimePoint> deadline_;
     std::optional<base::TimePoint> last_asked_;  // When the last round of protocols began.
     base::Duration gateway_wait_{};
-    std::optional<wire::Ipv4> nat_pmp_address_;  // The first of the two answers that NAT-PMP takes.
+    std::optional<wire::Ipv4> nat_pmp_address_;  // The external address, from the first of NAT-PMP's two answers.
     UpnpMapper upnp_;
     RouterEpoch epoch_;
     std::optional<MappedPort> mapping_;

@@ -39,8 +39,8 @@ struct RelayedPeer {
 [[nodiscard]] std::optional<base::SocketAddr> address_of(const wire::RelayUrl& relay);
 // The URL of the relay that a node serves at this address.
 [[nodiscard]] wire::RelayUrl relay_at(const base::SocketAddr& addr);
-// A relay that a node serves has a URL for each IP version, and its clients announce both. One connection with it is
-// enough: so if any of these has an address of the `preferred` version, those of the other version are left out.
+// A node's relay has one URL per IP version, and its clients announce both, but one connection is enough. So if any URL
+// in `relays` has an address of the `preferred` version, this removes those of the other version.
 [[nodiscard]] std::vector<wire::RelayUrl> one_version_of(std::vector<wire::RelayUrl> relays, base::IpFamily preferred);
 
 // A relay reveals a client's key but not its address. So the limits of base/strangers.hpp treat each relay as two

@@ -48,7 +48,9 @@ struct RememberedConfig {
     double growth = 0.5;           // The period as a fraction of the time since the last loss.
     double growth_isolated = 0.1;  // The period as a fraction of the time without a neighbour.
     std::size_t choice = 8;
-    std::size_t seekers = 8;  // Our own choice. Serf has one, but not every member can reach a peer behind a NAT.
+    // About how many members search for each lost peer. Serf uses one, but not every member can reach a peer behind a
+    // NAT.
+    std::size_t seekers = 8;
 };
 
 // Dial this peer; if it answers, treat it as a seed that answered.
@@ -71,7 +73,7 @@ public:
     void remember(const wire::EndpointAddr& peer, base::TimePoint now, Parting parting = Parting::lost);
     // Restores, at startup, the peers that a previous incarnation saved.
     void restore(std::span<const KnownPeer> peers, base::TimePoint now);
-    // The peer is alive again, or must not be in the mesh any more.
+    // Call when the peer is alive again, or may no longer be in the mesh.
     void forget(const base::EndpointId& id);
     void set_connectivity(Connectivity connectivity, base::TimePoint now);
     // Called when this machine's address changes. An isolated node then retries all peers, as after a restart.
@@ -94,7 +96,7 @@ private:
         wire::EndpointAddr addr;
         base::TimePoint since;         // Last known alive.
         base::TimePoint sought_until;  // At or before `since` if the peer left on purpose.
-        bool hurried = false;          // Tried at once.
+        bool hurried = false;          // Its first attempt is made without delay.
         std::uint32_t tries = 0;
         telemetry::LedgerEntry ledger_entry;
     };
@@ -114,7 +116,7 @@ private:
     std::size_t members_ = 1;  // The size of the mesh.
     std::map<base::EndpointId, Peer> peers_;
     base::TimePoint lost_at_;       // When a peer was last lost, or the start time.
-    base::TimePoint isolated_at_;   // Since when there is no neighbour.
+    base::TimePoint isolated_at_;   // When the last neighbour was lost.
     base::TimePoint sought_until_;  // Upper bound on every Peer::sought_until.
     base::TimePoint due_;
     RememberedCounters counters_;

@@ -7,7 +7,7 @@ namespace grapevine::paths {
 
 namespace {
 
-constexpr std::uint32_t kDoublingsMax = 20;  // Far past any backoff_max; keeps the shift defined.
+constexpr std::uint32_t kDoublingsMax = 20;  // Prevents an overflowing shift; far beyond any backoff_max.
 
 }  // namespace
 

@@ -36,7 +36,7 @@ struct SeedConfig {
     base::Duration backoff_max = std::chrono::seconds(30);
     base::Duration isolated_first = std::chrono::milliseconds(200);
     base::Duration attempt_timeout = std::chrono::seconds(10);
-    base::Duration isolated_timeout = std::chrono::seconds(1);  // Of an attempt made without neighbours.
+    base::Duration isolated_timeout = std::chrono::seconds(1);  // Attempt timeout while there are no neighbours.
     std::size_t seeds_max = 64;
 };
 

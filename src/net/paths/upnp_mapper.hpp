@@ -28,7 +28,8 @@ namespace grapevine::paths {
 class UpnpMapper {
 public:
     static constexpr int kSearches = 2;
-    static constexpr base::Duration kSearchTimeout = std::chrono::milliseconds(1500);  // The search asks for 1 s.
+    // Our search asks devices to answer within 1 s.
+    static constexpr base::Duration kSearchTimeout = std::chrono::milliseconds(1500);
     static constexpr int kPortsMax = 3;
     static constexpr int kCallsMax = 16;
 
@@ -42,10 +43,10 @@ public:
     void on_reply(const RouterReply& reply, PortMapperEffects& out);
     void on_deadline(base::TimePoint now, PortMapperEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
-    // Deletes the mapping that was granted last, also while it is being renewed. The reply changes nothing.
+    // Deletes the last granted mapping, even while it is being renewed. The router's reply is ignored.
     void remove(PortMapperEffects& out);
-    // Stops making requests. A pending mapping is deleted only after the reply confirms it, because the port may belong
-    // to another host.
+    // Stops making requests. A pending mapping is deleted only once the reply confirms that it is ours, because the
+    // port may belong to another host.
     void withdraw();
 
     [[nodiscard]] State state() const;
@@ -86,7 +87,7 @@ private:
     base::Rng& rng_;
     Gateway gateway_;
     Step step_ = Step::idle;
-    base::TimePoint due_;  // While searching.
+    base::TimePoint due_;  // When the search times out.
     int searches_ = 0, calls_ = 0, ports_ = 0;
     wire::UpnpUrl description_;
     std::vector<wire::UpnpService> services_;  // The first is being asked, or has the mapping.

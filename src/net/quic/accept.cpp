@@ -4,9 +4,9 @@
 // - A reply is at most three times as large as the packet that caused it (RFC 9000 section 8.1). A stateless reset is
 //   smaller than that packet, so that two endpoints cannot reset each other for ever (section 10.3.3).
 // - Every kind of answer has a rate limit of its own. Whatever is dropped is counted by cause.
-// - A new connection passes, in this order: shutdown, the limit of connections, the budget of its host, the token
-//   (Retry), the limit of handshakes (unproven.hpp). From Limits::retry_above_handshakes on, only a client that proved
-//   its address gets any state. A part of all connections is kept for this endpoint's own dials.
+// - A new connection is checked against, in this order: shutdown, the connection limit, its host's budget, the token
+//   (Retry), and the handshake limit (unproven.hpp). Once Limits::retry_above_handshakes is reached, only clients that
+//   have proved their address get any state. A share of all connections is reserved for this endpoint's own dials.
 
 #include <algorithm>
 
@@ -21,7 +21,7 @@ namespace {
 // The smallest valid short-header packet: header with our eight-byte id, packet number and AEAD tag.
 constexpr std::size_t kShortPacketBytesMin = 1 + kCidBytes + 4 + 16;
 constexpr std::size_t kResetBytesMin = NGTCP2_MIN_STATELESS_RESET_RANDLEN + NGTCP2_STATELESS_RESET_TOKENLEN;
-// Large enough for a reset to look like an ordinary short-header packet.
+// Size limit of a stateless reset. Large enough for it to look like an ordinary short-header packet.
 constexpr std::size_t kResetBytesMax = 43;
 constexpr base::Duration kTokenLifetime = base::Duration(std::chrono::seconds(10));
 constexpr std::size_t kKeptForDials = 16;  // 1/n of Limits::connections_max is reserved for dials.

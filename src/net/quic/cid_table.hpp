@@ -22,7 +22,8 @@
 
 namespace grapevine::quic {
 
-// ngtcp2 issues at most eight at a time and keeps retired ones for three PTO; one more is the client's first choice.
+// Limit on a connection's ids. ngtcp2 issues at most eight at a time and keeps retired ones for three PTO. The client's
+// initial destination id adds one.
 inline constexpr std::size_t kCidsPerConnection = 32;
 
 struct Cid {
@@ -32,7 +33,7 @@ struct Cid {
     explicit Cid(const ngtcp2_cid& cid) : Cid(base::ByteView(cid.data, cid.datalen)) {}
     explicit Cid(base::ByteView view);  // At most 20 bytes; what is longer is cut.
     friend bool operator==(const Cid&, const Cid&) = default;
-    // Each packet is looked up by its id, and the first eight bytes nearly always decide.
+    // Compares the first eight bytes first. They nearly always decide, and every packet needs a lookup.
     friend bool operator<(const Cid& a, const Cid& b) {
         const std::uint64_t left = base::first_word(a.bytes), right = base::first_word(b.bytes);
         if (left != right) return left < right;

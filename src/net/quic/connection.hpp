@@ -61,12 +61,13 @@ inline constexpr std::size_t kReasonBytesMax = 256;
 // How long a peer may send packets but acknowledge nothing. Longer than the queueing delay of most slow links.
 inline constexpr base::Duration kNoAckTimeout = base::Duration(std::chrono::seconds(3));
 inline constexpr base::Duration kNoAckAtClose =
-    base::Duration(std::chrono::seconds(1));  // CloseReason::was_unacknowledged.
-inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));  // Some five probe timeouts.
-// Well below our advertised max_ack_delay of 25 ms, because timers can fire late.
+    base::Duration(std::chrono::seconds(1));  // Threshold for CloseReason::was_unacknowledged.
+// See end_if_stuck(). About five probe timeouts.
+inline constexpr base::Duration kStuckMax = base::Duration(std::chrono::seconds(5));
+// How long we may delay an ACK. Well below our advertised max_ack_delay of 25 ms, because timers can fire late.
 inline constexpr base::Duration kAckWait = base::Duration(std::chrono::milliseconds(10));
-// An ACK is delayed only while less than this was received. The minimum congestion window is two packets, so the delay
-// never blocks the peer.
+// An ACK is delayed only while fewer bytes than this await it. The minimum congestion window is two packets, so the
+// delay never blocks the peer.
 inline constexpr std::size_t kAckWaitBytesMax = 1200;
 // A datagram with an Initial packet is at least this long (RFC 9000 section 14.1).
 inline constexpr std::size_t kInitialBytesMin = 1200;
@@ -75,7 +76,7 @@ inline constexpr base::Duration kTicketWait = base::Duration(std::chrono::second
 
 // Minimum age of a dial for dial_again(). A younger dial retransmits quickly anyway.
 inline constexpr base::Duration kDialAgainAfter = base::Duration(std::chrono::seconds(1));
-// Probe timeouts without an acknowledgement of data, as for persistent congestion (RFC 9002 section 7.6.1).
+// Probe timeouts without acknowledged data that count as a stall, as in persistent congestion (RFC 9002 section 7.6.1).
 inline constexpr int kStalledAfter = 3;
 
 // Maximum packets written before CONNECTION_CLOSE. An MTU probe may precede the acknowledgement.
@@ -192,7 +193,7 @@ public:
     [[nodiscard]] bool announced() const { return announced_; }  // Connected was emitted.
     // Whether application data is ready to send.
     [[nodiscard]] bool has_data() const { return established_ && (!datagrams_.empty() || streams_.any_ready()); }
-    // Whether an echo would only update last_heard(), and write() would send only its answer.
+    // Whether the connection is idle: an echo would only update last_heard(), and write() would send only the answer.
     [[nodiscard]] bool needs_only_echoes() const {
         return !is_stirred_ && !ending_ && !suspended_until_ && echoes_ && echoes_->are_known();
     }
@@ -352,11 +353,11 @@ private:
     bool refused_ = false;  // Too many connections with this peer.
     bool established_ = false;
     bool announced_ = false;      // Connected was emitted.
-    bool early_offered_ = false;  // Outgoing: a ticket is at hand, so streams may be used before the handshake is over.
+    bool early_offered_ = false;  // Outgoing: we have a session ticket, so streams may be used during the handshake.
     EarlyData early_data_ = EarlyData::none;
     base::TimePoint established_at_{};
     bool answered_ = false;      // Something from the peer has authenticated.
-    bool winner_known_ = false;  // Outgoing: remote_ is the address that answered, for good.
+    bool winner_known_ = false;  // Outgoing: an address has answered, and remote_ is settled on it.
     bool ping_wanted_ = false;
     bool is_stirred_ = true;
     bool got_data_ = false;  // The packet being read contained stream data.
@@ -372,7 +373,7 @@ private:
     bool wants_uni_ = false;
     std::string alpn_;
     base::SocketAddr remote_;
-    base::SocketAddr local_;  // Incoming, during the handshake.
+    base::SocketAddr local_;  // Our address, for an incoming connection during the handshake.
     StreamTable streams_;
     std::uint64_t data_in_flight_ = 0;  // Stream bytes in flight.
     std::uint64_t in_budget_ = 0;       // The sum of Stream::in_budget.
@@ -409,7 +410,7 @@ private:
     std::vector<base::SocketAddr> also_;  // Tried besides remote_.
     Purpose purpose_ = Purpose::peer;
     bool address_due_ = false;               // OBSERVED_ADDRESS still has to be sent.
-    bool has_extensions_ = false;            // Frames are translated.
+    bool has_extensions_ = false;            // Extension frames are translated (extensions.hpp).
     std::unique_ptr<Traversal> traversal_;   // Set when an iroh endpoint was dialled through a relay.
     std::optional<std::uint64_t> may_send_;  // Incoming: bytes that may be sent until remote_ is validated.
     std::uint64_t bytes_sent_ = 0;

@@ -8,7 +8,7 @@
 
 namespace grapevine::quic {
 
-// At the end of the handshake, which has validated remote_.
+// Called at the end of the handshake, which has validated remote_.
 int Connection::begin_telling_address() {
     if (!tls_->has_extensions()) return NGTCP2_ERR_CALLBACK_FAILURE;  // The client did not ask.
     purpose_ = Purpose::address_discovery;

@@ -7,7 +7,7 @@
 namespace grapevine::quic {
 namespace {
 
-// The parameters that matter to early data, encoded: at most ten ids and varints.
+// Size limit of the encoded transport parameters that matter to early data: at most ten ids and varints.
 constexpr std::size_t kParametersBytesMax = 256;
 
 }  // namespace
@@ -111,7 +111,7 @@ int Connection::announce_early() {
 
 // Both.
 
-// After each packet while the session is alive and the handshake is complete.
+// Called after each packet, once the handshake is complete and for as long as the TLS session exists.
 void Connection::finish_tls(base::TimePoint now) {
     if (!shared_.config.zero_rtt) return tls_.reset();
     if (origin_ == Origin::incoming) {

@@ -16,7 +16,8 @@
 namespace grapevine::quic {
 namespace {
 
-constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);  // Or an eighth of the round trip, if that is more.
+// An RTT difference below this, or below an eighth of the RTT if that is more, counts as noise.
+constexpr base::Duration kRttNoise = std::chrono::milliseconds(2);
 constexpr base::Duration::rep kMeasuringPingsMax = 4;
 
 }  // namespace

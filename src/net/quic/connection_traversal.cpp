@@ -13,8 +13,8 @@ namespace {
 // migration. The zeros are padding, so that Translation (extensions.hpp) finds them in the packet. A knock is
 // small, because the peer supplies the addresses, and they may belong to a third party.
 constexpr std::array<std::uint8_t, 8> kKnock{1};
-// A server may send a new address only three times the bytes received from it (RFC 9000 section 8), and needs 1200
-// bytes to validate it. Without this padding, returning to a relay takes 12 s.
+// A padded knock. A server may send a new address only three times the bytes received from it (RFC 9000 section 8), and
+// needs 1200 bytes to validate it. Without this padding, returning to a relay takes 12 s.
 constexpr std::array<std::uint8_t, 1100> kLongKnock{1};
 
 }  // namespace
@@ -32,7 +32,7 @@ std::optional<OfferedExtensions> Connection::extensions() const {
     return relayed ? std::optional(OfferedExtensions::nat_traversal) : std::nullopt;
 }
 
-// Once the connection has moved, the last packets still come through the relay.
+// Accepts relayed addresses too, because the last packets still come through the relay after the connection has moved.
 bool Connection::is_path_of_peer(const base::SocketAddr& from) const {
     return traversal_ && !steering_ && (is_relayed(from) || traversal_->is_told(from));
 }

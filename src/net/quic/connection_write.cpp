@@ -18,10 +18,10 @@ constexpr int kBurstsPerWrite = 16;  // Then other connections have their turn.
 constexpr base::Duration kSpinGuard = base::Duration(std::chrono::milliseconds(1));
 constexpr base::Duration kPacingGuard = base::Duration(std::chrono::microseconds(10));
 constexpr int kTimersMax = 4;  // ngtcp2 timers that may precede its probe: ACK, pacing, key update.
-// Longer than most probe timeouts, but too short to matter for the idle timeout.
+// The most that jump_to_probe() advances the clock: above most probe timeouts, far below the idle timeout.
 constexpr base::Duration kJumpMax = base::Duration(std::chrono::seconds(5));
 constexpr base::Duration kSilenceMax =
-    base::Duration(std::chrono::seconds(5));  // Later path changes are not recoveries.
+    base::Duration(std::chrono::seconds(5));  // After this long a silence, a path change does not count as a recovery.
 
 }  // namespace
 
@@ -107,7 +107,7 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
     note_stall(now);
 }
 
-// ngtcp2's count may include lost probes for ever (end_if_stuck).
+// Checks data_in_flight_ too, because ngtcp2's count may include lost probes for ever (see end_if_stuck()).
 bool Connection::is_flight_full(base::TimePoint now) {
     const std::uint64_t in_flight = bytes_in_flight();
     flight_limit_.on_sending(in_flight, now);
@@ -177,7 +177,7 @@ void Connection::note_in_flight(base::TimePoint now) {
 
 void Connection::end_if_stuck(base::TimePoint now) {
     const bool waits = established_ && streams_.next_ready() != nullptr && ngtcp2_conn_get_cwnd_left(conn_) == 0;
-    // After several short outages, the connection may just be waiting for a retransmission.
+    // Isolated streams get longer: after several short outages, the connection may just be awaiting a retransmission.
     const base::Duration limit = has_isolated_streams() ? std::max(kStuckMax, shared_.config.outage_max) : kStuckMax;
     if (!waits)
         stuck_since_.reset();
@@ -214,7 +214,7 @@ bool Connection::write_burst(PacketBatch& batch, ngtcp2_tstamp ts, base::TimePoi
     return true;
 }
 
-// One packet, filled from datagrams first, then from the streams in turn. 0: nothing to send or not allowed now.
+// Writes one packet, from datagrams first, then from the streams in turn. Returns 0 if nothing can be sent now.
 ngtcp2_ssize Connection::write_packet(std::span<std::uint8_t> room, ngtcp2_tstamp ts, base::TimePoint now,
                                       Destination& to) {
     ngtcp2_path_storage path;

@@ -20,7 +20,7 @@
 
 namespace grapevine::quic {
 
-inline constexpr std::size_t kCandidatesMax = 16;  // Each of them gets the first flights.
+inline constexpr std::size_t kCandidatesMax = 16;  // Addresses per dial. Each is sent the first handshake packets.
 
 class Candidates {
 public:

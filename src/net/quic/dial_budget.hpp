@@ -29,7 +29,7 @@ public:
     // network of each packet sent to an unverified address.
     std::vector<base::SocketAddr> choose(std::span<const Target> targets,
                                          std::vector<base::SocketAddr>& unverified_sent, base::TimePoint now);
-    // A handshake with a peer that receives at this address is complete.
+    // Call when a handshake has completed with a peer at this address.
     void on_answered(const base::SocketAddr& address);
 
 private:

@@ -31,16 +31,16 @@ namespace grapevine::quic {
 
 class Endpoint {
 public:
-    // `rng` and `ledger` outlive the endpoint. Every id, token and padding is drawn from `rng`, so that a simulated
-    // endpoint replays; TLS itself uses GnuTLS's own randomness.
+    // `rng` and `ledger` must outlive the endpoint. All ids, tokens and padding are drawn from `rng`, so that a
+    // simulation is reproducible. TLS itself uses GnuTLS's own randomness.
     Endpoint(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
     ~Endpoint();
     Endpoint(const Endpoint&) = delete;
     Endpoint& operator=(const Endpoint&) = delete;
 
-    // Starts a handshake with `peer` at 1 to 16 candidate addresses; the first that answers wins. Errors: no
-    // candidate, our own id, a limit reached, an ALPN of 0 or over 31 bytes (GnuTLS's limit). Everything later is an
-    // event.
+    // Starts a handshake with `peer` at 1 to 16 candidate addresses; the first that answers wins. Fails if there is no
+    // candidate, `peer` is our own id, a limit is reached, or the ALPN is not 1 to 31 bytes (GnuTLS's limit). Later
+    // failures are reported as events.
     base::Result<ConnectionRef> connect(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                                         std::string_view alpn, base::TimePoint now);
 
@@ -62,8 +62,8 @@ public:
     void dial_again(base::TimePoint now);
 
     void on_datagram(const ReceivedDatagram& datagram, base::TimePoint now);
-    // A hint from the kernel (ICMP): `remote` is unreachable. Never closes a connection by itself; fails a dial's
-    // candidate early.
+    // Reports an ICMP hint that `remote` is unreachable. It makes a dial give up that candidate early, but never closes
+    // a connection by itself.
     void on_unreachable(const base::SocketAddr& remote, base::TimePoint now);
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -83,32 +83,32 @@ public:
     // Errors: unknown or closing connection, or no stream credit (code exhausted; StreamsAvailable follows).
     // The last `reserve` streams of the credit are left to other callers.
     base::Result<StreamRef> open_stream(ConnectionRef connection, Direction direction, std::uint64_t reserve = 0);
-    // Makes a bidirectional stream behave as a TCP connection of its own. The caller limits the number of these, and
-    // the peer must be a grapevine endpoint.
-    // - It no longer counts against the connection's number of streams, nor against its window while
+    // Makes a bidirectional stream behave like an independent TCP connection. The caller must limit the number of such
+    // streams, and the peer must be a grapevine endpoint.
+    // - The stream no longer counts against the connection's stream limit, nor against its window while
     //   Limits::stream_memory_bytes has room. So it blocks no other stream if nobody reads it.
     // - Its window and its send buffer follow the bandwidth-delay product (flow_control.hpp).
-    // - Its connection outlives an outage of Config::outage_max.
+    // - Its connection survives an outage of up to Config::outage_max.
     void isolate(ConnectionRef connection, StreamRef stream);
-    // The peer was heard on another connection, so the outage of this one may be over.
+    // Call when the peer was heard on another connection, because this connection's outage may then be over.
     void resume(ConnectionRef connection, base::TimePoint now);
-    // Takes as much as the send buffer has room for and returns that; less than given means StreamWritable will follow.
-    // `fin` ends the stream, and counts only when everything was taken. Unknown stream: error.
+    // Accepts as many bytes as fit into the send buffer, and returns their number. After a short write, StreamWritable
+    // follows. `fin` ends the stream, but only if all bytes were accepted. Fails for an unknown stream.
     base::Result<std::size_t> write(ConnectionRef connection, StreamRef stream, base::ByteView data, bool fin);
     void reset_stream(ConnectionRef connection, StreamRef stream, std::uint64_t code);
     void stop_sending(ConnectionRef connection, StreamRef stream, std::uint64_t code);
-    // Received data is credited to the peer's flow control only when consumed: call once the application has used it.
+    // Gives the peer flow-control credit for received data. Call it once the application has used that data.
     void consume(ConnectionRef connection, StreamRef stream, std::size_t bytes);
     base::Status send_datagram(ConnectionRef connection, base::ByteView data);
 
     // Zeroes for a stream that is gone.
     [[nodiscard]] SendState send_state(ConnectionRef connection, StreamRef stream) const;
-    // The unacknowledged bytes of all streams that the peer opened, and that are not isolated.
+    // Returns our unacknowledged bytes on all non-isolated streams that the peer opened.
     [[nodiscard]] std::size_t unacknowledged_answers(ConnectionRef connection) const;
 
     // With Config::awaits_proof, marks an incoming connection as proven (unproven.hpp). No effect on other connections.
     void prove(ConnectionRef connection, Proof proof);
-    // Penalizes the peer's host for abusing the connection, by the cost of a connection that was never proven.
+    // Charges the peer's host for abusing the connection, as much as for a connection that was never proven.
     void penalize(ConnectionRef connection, base::TimePoint now);
 
     // An ack-eliciting PING now. An answer shows as last_answered().
@@ -116,8 +116,8 @@ public:
     // Like ping(), for periodic callers such as the failure detector. Most probes are sent as cheaper echoes
     // (connection_probes.cpp). A lost probe is retried, as a PING is.
     void probe(ConnectionRef connection, base::Now now);
-    // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. What was received until now is
-    // acknowledged first. Stream data that the peer has not acknowledged may be lost: wait for StreamClosed.
+    // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. All data received so far is
+    // acknowledged first. Our unacknowledged stream data may be lost, so wait for StreamClosed before closing.
     void close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
     // Closes everything and refuses new connections.
     void shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);

@@ -249,7 +249,7 @@ void Endpoint::Impl::dial_again(base::TimePoint now) {
         if (Connection& connection = *connections_.at(ref); connection.dial_again(now)) settle(connection, now);
 }
 
-// After every input to a connection.
+// Called after every input to a connection.
 void Endpoint::Impl::settle(Connection& connection, base::TimePoint now) {
     if (connection.ended()) retire(connection.ref(), now);
 }

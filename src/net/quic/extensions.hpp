@@ -35,7 +35,7 @@ enum class OfferedExtensions : std::uint8_t { nat_traversal, address_discovery, 
 
 // Transport parameters to append to ngtcp2's.
 [[nodiscard]] base::ByteView extension_parameters(OfferedExtensions extensions);
-// Whether a server's transport parameters have all that NAT traversal takes.
+// Whether a server's transport parameters include everything that NAT traversal requires.
 [[nodiscard]] bool allows_nat_traversal(base::ByteView parameters);
 // Whether a client's transport parameters ask for its address.
 [[nodiscard]] bool asks_for_address(base::ByteView parameters);
@@ -52,12 +52,12 @@ struct ExtensionNews {
     [[nodiscard]] bool empty() const { return added.empty() && removed.empty() && !observed; }
 };
 
-// Rewrites the frames of one decrypted 1-RTT packet, and notes what they say.
+// Rewrites the extension frames of one decrypted 1-RTT packet in place, and records their contents in `news`.
 void translate_frames(std::span<std::uint8_t> packet, ExtensionNews& news);
 
-// REACH_OUT frames back to back. Rounds begin with 1; a later one replaces those before.
+// Returns consecutive REACH_OUT frames. Rounds are numbered from 1, and a later round replaces earlier ones.
 [[nodiscard]] base::Bytes reach_out_frames(std::uint64_t round, std::span<const base::SocketAddr> addresses);
-// The first and only OBSERVED_ADDRESS of a connection.
+// Returns an OBSERVED_ADDRESS frame. A connection sends only one.
 [[nodiscard]] base::Bytes observed_address_frame(const base::SocketAddr& address);
 // ngtcp2 cannot write custom frames, so ours are wrapped in a DATAGRAM frame (RFC 9221) until the packet is encrypted.
 // This replaces the header of the last such frame with padding. Returns false if `frames` is not in the packet.

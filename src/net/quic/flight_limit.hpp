@@ -17,12 +17,12 @@
 
 namespace grapevine::quic {
 
-// At 64 kbit/s, this takes a little less than the second that a neighbour waits for the answer to a probe.
+// The initial limit, in bytes. At 64 kbit/s this drains just within the second that a neighbour allows a probe.
 inline constexpr std::uint64_t kFlightFirst = 6000;
 inline constexpr std::uint64_t kFlightMin = 2400;  // The smallest congestion window (RFC 9002 section 7.2).
 inline constexpr base::Duration kFlightQueueing = base::Duration(std::chrono::milliseconds(400));
-// The RTT of a geostationary satellite link. A longer minimum RTT is assumed to come from a standing queue. Without
-// this cap, the connection would keep that queue full, and never see a shorter RTT.
+// Cap on the minimum RTT: that of a geostationary satellite link. A longer one is assumed to come from a standing
+// queue. Without this cap, the connection would keep that queue full, and never see a shorter RTT.
 inline constexpr base::Duration kFlightRttMax = base::Duration(std::chrono::milliseconds(700));
 // The limit is reset after an idle time of this plus one RTT. The value is Linux TCP's minimum retransmission timeout.
 inline constexpr base::Duration kFlightPause = base::Duration(std::chrono::milliseconds(200));
@@ -33,20 +33,20 @@ public:
     void on_acknowledged(std::uint64_t bytes, base::Duration rtt);
     // Before more data is sent.
     void on_sending(std::uint64_t in_flight, base::TimePoint now);
-    // How many bytes may be in flight before no more data is sent.
+    // Returns the limit on bytes in flight. At the limit, no more data is sent.
     [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
     // Whether to report now that the path is slow, meaning that it carries less than kFlightFirst in the target time.
-    // True at first, and then each time the bytes sent on it double, because each report causes a few probes.
+    // Each report causes a few probes, so this is true only the first time, and whenever the bytes sent have doubled.
     [[nodiscard]] bool tells_slow();
     // Called when the limit has blocked data.
     void on_reached() { may_grow_ = bytes_; }
 
 private:
-    base::TimePoint used_at_;  // When kFlightFirst or more was in flight last.
+    base::TimePoint used_at_;  // When at least kFlightFirst bytes were last in flight.
     base::Duration rtt_{};
     base::Duration rtt_min_ = kFlightRttMax;
     std::uint64_t bytes_ = kFlightFirst;
-    std::uint64_t may_grow_ = 0;    // Bytes still unacknowledged of those in flight when the limit last blocked.
+    std::uint64_t may_grow_ = 0;    // Unacknowledged part of what was in flight when the limit last blocked.
     std::uint64_t slow_bytes_ = 0;  // Acknowledged while the path was slow.
     std::uint64_t tell_at_ = 0;     // The value of slow_bytes_ at which to report next.
 };

@@ -6,11 +6,15 @@
 namespace grapevine::quic {
 namespace {
 
-constexpr std::uint64_t kSharesOfFree = 32;  // With the default budget, a share is a connection's whole window.
-// A sender in slow start doubles its rate, and the repair of a loss holds data back for a second round trip.
+// A share is the free budget divided by this. With the default budget, that is a connection's whole window.
+constexpr std::uint64_t kSharesOfFree = 32;
+// The window is this many times the bytes read per round trip: a sender in slow start doubles its rate, and repairing a
+// loss holds data back for a second round trip.
 constexpr std::uint64_t kWindowGain = 4;
-constexpr std::uint64_t kGrantsPerWindow = 4;                       // As ngtcp2 does it.
-constexpr base::Duration kRoundMin = std::chrono::milliseconds(5);  // A process may wait so long for a CPU.
+// Credit is granted in steps of at least 1/n of the window, as in ngtcp2.
+constexpr std::uint64_t kGrantsPerWindow = 4;
+// Minimum length of a measuring round, because a process may wait this long for a CPU.
+constexpr base::Duration kRoundMin = std::chrono::milliseconds(5);
 
 }  // namespace
 
@@ -32,7 +36,7 @@ void ReceiveWindow::on_consumed(std::uint64_t bytes, base::TimePoint now) {
 std::uint64_t ReceiveWindow::grant(std::uint64_t window) {
     const std::uint64_t offset = consumed_ + window;
     if (offset < granted_ + window / kGrantsPerWindow) return 0;
-    // Most streams are short, and need no frame at all.
+    // Most streams are short, and never need more credit.
     if (consumed_ < std::min(window, kFirstStreamWindow) / kGrantsPerWindow) return 0;
     return offset - std::exchange(granted_, offset);
 }

@@ -21,7 +21,7 @@ public:
     // `used` is the counter of bytes in use, and must outlive this object.
     StreamBudget(std::uint64_t bytes, std::uint64_t& used) : limit_(bytes), used_(used) {}
 
-    // A holder had `before` bytes, and now has `after`.
+    // Records that one holder's usage has changed from `before` to `after` bytes.
     void change(std::uint64_t before, std::uint64_t after) { used_ = used_ - before + after; }
     [[nodiscard]] std::uint64_t free() const { return used_ < limit_ ? limit_ - used_ : 0; }
     // The most that one direction of one stream may hold: a fixed part of what is free (Choudhury, Hahne, "Dynamic
@@ -49,7 +49,7 @@ public:
     [[nodiscard]] std::uint64_t unconsumed() const { return received_ - consumed_; }
     // The window size that would keep the reader from ever waiting.
     [[nodiscard]] std::uint64_t wanted() const { return wanted_; }
-    // The new credit that gives the peer a window of this size. Zero while that is too little to be worth a frame.
+    // Returns the additional credit that gives the peer a window of this size, or 0 if that is too little for a frame.
     [[nodiscard]] std::uint64_t grant(std::uint64_t window);
 
 private:

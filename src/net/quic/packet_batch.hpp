@@ -19,10 +19,10 @@ namespace grapevine::quic {
 
 inline constexpr std::size_t kBatchPacketsMax = 64;
 inline constexpr std::size_t kBatchBytesMax = 65507;
-// The largest packet that we write: IPv6's 1500 less headers, as iroh's upper bound of path MTU discovery.
+// The largest packet that we write: 1500 bytes less the IPv6 and UDP headers. iroh's MTU discovery has the same bound.
 inline constexpr std::size_t kPacketBytesMax = 1452;
 
-// Where a packet goes. Several remotes: the same packet to each, while a dial does not yet know which one answers.
+// Where a packet goes. A dial that does not yet know which address answers sends the same packet to several remotes.
 struct Destination {
     base::SocketAddr local;
     std::array<base::SocketAddr, kCandidatesMax> remotes;
@@ -43,11 +43,11 @@ public:
     PacketBatch(const std::function<void(const Transmit&)>& sink, Counters& counters)
         : sink_(sink), counters_(counters) {}
 
-    // Room for one packet, valid until the next call.
+    // Returns a buffer for one packet. It is valid until the next call.
     [[nodiscard]] std::span<std::uint8_t> room();
-    // The first `bytes` of room() are a packet for `destination`.
+    // Adds the first `bytes` of room() to the batch, as a packet for `destination`.
     void commit(std::size_t bytes, const Destination& destination);
-    // A packet that was made elsewhere.
+    // Copies a finished packet into the batch.
     void add(base::ByteView packet, const Destination& destination);
     // Sends what is collected.
     void send();
@@ -59,7 +59,7 @@ private:
     std::size_t segment_ = 0;
     std::size_t packets_ = 0;
     Destination destination_;
-    // Not initialized. The packet under construction may lie behind a full batch.
+    // Uninitialized. Has room for the packet under construction after a full batch.
     std::array<std::uint8_t, kBatchBytesMax + kPacketBytesMax> buffer_;
 };
 

@@ -45,7 +45,7 @@ struct StreamRef {
 
 enum class Ecn : std::uint8_t { not_ect = 0, ect1 = 1, ect0 = 2, ce = 3 };
 
-// What an ICMP error says: the host runs and nobody listens at the port, or no route leads to the host.
+// The kind of ICMP error: the host is up but nobody listens on the port, or there is no route to the host.
 enum class Unreachable : std::uint8_t { port, host };
 
 // One received UDP payload, or a GRO batch of several: pieces of `segment_bytes`, the last may be shorter.
@@ -58,7 +58,7 @@ struct ReceivedDatagram {
     std::size_t segment_bytes = 0;
 };
 
-// One batch to send: pieces of `segment_bytes`, the last may be shorter; valid only during the call that hands it out.
+// One batch to send: pieces of `segment_bytes`, the last may be shorter. Valid only during the callback that gets it.
 struct Transmit {
     base::SocketAddr local;  // Unspecified: let the kernel choose.
     base::SocketAddr remote;
@@ -71,30 +71,30 @@ struct Transmit {
 enum class Origin : std::uint8_t { outgoing, incoming };
 enum class Direction : std::uint8_t { bidirectional, unidirectional };
 
-GRAPEVINE_NAMED_ENUM(
-    CloseCause,
-    application_local,   // close() here.
-    application_remote,  // CONNECTION_CLOSE of the application from the peer, with its code and reason.
-    transport_local,     // We found a protocol violation.
-    transport_remote,    // The peer reported a transport error; code is the QUIC error.
-    tls,                 // The handshake failed: alert, wrong key, no common ALPN.
-    wrong_peer,          // The key that answered is not the id that was dialled.
-    idle_timeout, handshake_timeout, stateless_reset,
-    unreachable,  // No candidate address answered.
-    version,      // No common QUIC version.
-    endpoint_shutdown);
+GRAPEVINE_NAMED_ENUM(CloseCause,
+                     application_local,   // We called close().
+                     application_remote,  // The peer's application sent CONNECTION_CLOSE, with a code and reason.
+                     transport_local,     // We found a protocol violation.
+                     transport_remote,    // The peer reported a transport error; code is the QUIC error.
+                     tls,                 // The handshake failed: alert, wrong key, no common ALPN.
+                     wrong_peer,          // The key that answered is not the id that was dialled.
+                     idle_timeout, handshake_timeout, stateless_reset,
+                     unreachable,  // No candidate address answered.
+                     version,      // No common QUIC version.
+                     endpoint_shutdown);
 
 struct CloseReason {
     CloseCause cause = CloseCause::application_local;
     std::uint64_t code = 0;
-    std::string text;                 // The peer's text: untrusted, at most 256 bytes are kept.
-    bool was_unacknowledged = false;  // The peer closed, and had acknowledged nothing for a second: it may not hear us.
+    std::string text;  // The peer's text: untrusted, at most 256 bytes are kept.
+    // The peer closed after acknowledging nothing for a second, so it may not hear us.
+    bool was_unacknowledged = false;
 };
 
 // What became of early data (0-RTT) on a connection.
 enum class EarlyData : std::uint8_t {
     none,      // Not offered, or not used.
-    accepted,  // Incoming: Connected was emitted early for it.
+    accepted,  // Incoming: Connected was emitted before the handshake ended.
     rejected,  // Outgoing: the server refused it, and the data was sent again in order.
 };
 
@@ -114,7 +114,7 @@ struct Connected {
     // The host whose budgets the peer uses (Config::source_of). Unspecified if `remote` is not validated.
     base::SocketAddr source{};
 };
-struct StreamOpened {  // By the peer.
+struct StreamOpened {  // The peer opened a stream.
     ConnectionRef connection;
     StreamRef stream;
 };
@@ -124,7 +124,7 @@ struct StreamData {
     base::Bytes data;
     bool fin = false;  // The last data of this stream; data may be empty.
 };
-struct StreamWritable {  // After write() took less than it was given.
+struct StreamWritable {  // There is room again after a short write().
     ConnectionRef connection;
     StreamRef stream;
 };
@@ -190,7 +190,7 @@ struct Limits {
     std::size_t connections_max = 4096;
     std::size_t connections_per_peer_max = 16;
     std::size_t handshakes_max = 256;         // Incoming handshakes in progress; see unproven.hpp for eviction.
-    std::size_t retry_above_handshakes = 64;  // From here on every new Initial must first prove its address (Retry).
+    std::size_t retry_above_handshakes = 64;  // With this many, a new client must first prove its address (Retry).
     std::uint64_t streams_bidi_max = 100;     // As iroh grants.
     std::uint64_t streams_uni_max = 100;
     std::uint64_t stream_window_bytes = 1'250'000;  // As iroh. A bidirectional stream begins with less.
@@ -198,7 +198,7 @@ struct Limits {
     std::size_t send_buffer_bytes = 1U << 20U;  // Per stream: unacknowledged and unsent bytes that write() accepts.
     // Shared by all isolated streams. Enough for 8,192 unread ones, or for a few dozen at 1 Gbit/s and 100 ms.
     std::uint64_t stream_memory_bytes = 512U << 20U;
-    std::size_t datagram_queue_max = 64;  // Outgoing RFC 9221 datagrams per connection; drop-oldest beyond.
+    std::size_t datagram_queue_max = 64;  // Outgoing RFC 9221 datagrams per connection; the oldest are dropped.
     std::size_t events_max = 65536;       // Undelivered events; beyond it reading stops (flow control).
 };
 
@@ -210,7 +210,7 @@ enum class Trust : std::uint8_t {
 };
 
 struct Config {
-    std::vector<std::string> alpns;  // Served, in order of preference. None: no connection is accepted. See check().
+    std::vector<std::string> alpns;  // In order of preference. If empty, no connection is accepted. See check().
     base::Duration idle_timeout = base::Duration(std::chrono::seconds(30));  // As iroh.
     base::Duration keep_alive = base::Duration(std::chrono::seconds(5));     // As iroh; zero switches it off.
     // How long a connection with an isolated stream waits for a silent peer (connection_outage.cpp).
@@ -231,13 +231,13 @@ struct Config {
     std::function<Trust(const base::EndpointId& peer, const base::SocketAddr& address)> trust_in{};
     // Maps a peer's address to the host that is charged for it (base/strangers.hpp). Empty: the address itself.
     std::function<base::SocketAddr(const base::SocketAddr& remote)> source_of{};
-    // An X.509 chain and its key, for an endpoint that serves only address discovery. iroh expects it there instead of
-    // a raw key. It must outlive the endpoint.
+    // An X.509 chain and its key, for an endpoint that serves only address discovery, where iroh expects a certificate
+    // instead of a raw key. It must outlive the endpoint.
     gnutls_certificate_credentials_st* certificate = nullptr;
     Limits limits;
 };
 
-// Error (invalid): an ALPN that GnuTLS cannot serve (not 1 to 31 bytes), or more than 8 of them.
+// Fails with `invalid` if an ALPN is not 1 to 31 bytes long, or there are more than 8 (GnuTLS's limits).
 base::Status check(const Config& config);
 
 // A secret shared by the two ends of a connection, from the TLS exporter (RFC 8446 section 7.5).
@@ -257,7 +257,7 @@ struct SendState {
     std::size_t unacknowledged = 0;  // Written, and not acknowledged by the peer.
 };
 
-// What the endpoint counted since it was made. Every drop has a cause.
+// Totals since the endpoint was created. Every drop is counted under its cause.
 struct Counters {
     GRAPEVINE_COUNTERS(datagrams_received, datagrams_sent, bytes_received, bytes_sent,
                        stream_memory_bytes,  // Currently held by isolated streams.
@@ -274,7 +274,7 @@ struct Counters {
                        dropped_unproven,        // Unproven connections that were evicted or timed out.
                        dropped_amplification,   // Packets not sent to an address that has not answered.
                        dropped_gaps,            // Connections whose peers left too many gaps in their streams.
-                       dials_retried,           // Started again because a wrong candidate had answered.
+                       dials_retried,           // Dials restarted because the wrong candidate answered.
                        tickets_received,        // Session tickets kept for the next dial.
                        tickets_dropped,         // Received or issued tickets that were evicted or too large.
                        early_data_accepted, early_data_rejected);  // Connections, both origins.

@@ -19,7 +19,7 @@
 
 namespace grapevine::quic {
 
-// Length of the connection ids that we issue: iroh's, and enough that 4096 connections never collide.
+// Length of the connection ids that we issue. It matches iroh's, and suffices for 4096 connections without collisions.
 inline constexpr std::size_t kCidBytes = 8;
 
 using Secret = std::array<std::uint8_t, 32>;
@@ -35,8 +35,8 @@ public:
     void fill(std::span<std::uint8_t> out);
     [[nodiscard]] ngtcp2_cid new_cid();
     [[nodiscard]] ResetToken reset_token(const ngtcp2_cid& cid) const;
-    // A keyed digest under which a reset token is stored and looked up, so that the time a look-up takes tells nothing
-    // about the tokens stored (RFC 9000 section 10.3.1).
+    // Returns the keyed digest under which a reset token is stored. This keeps lookup times from revealing anything
+    // about the stored tokens (RFC 9000 section 10.3.1).
     [[nodiscard]] ResetToken token_digest(base::ByteView token) const;
     [[nodiscard]] const Secret& retry_secret() const { return retry_secret_; }
 

@@ -28,7 +28,7 @@ public:
         return out;
     }
     std::size_t number(std::size_t width) { return base::big_endian(bytes(width)); }
-    // A vector with a length of `width` bytes before it.
+    // Reads a vector that has a length prefix of `width` bytes.
     base::ByteView vector(std::size_t width) { return bytes(number(width)); }
     [[nodiscard]] bool good() const { return good_; }
     [[nodiscard]] bool at_end() const { return good_ && view_.empty(); }

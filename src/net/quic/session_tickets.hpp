@@ -28,7 +28,7 @@ inline constexpr std::size_t kTicketPeersMax = 32;
 inline constexpr std::size_t kTicketsPerPeerMax = 8;
 inline constexpr std::size_t kTicketsIssuedMax = 256;
 inline constexpr std::size_t kTicketsPerConnection = 2;  // Given to each client; as iroh.
-// A remembered session in GnuTLS's form: about 0.6 KiB with a ticket of our own; the peer chooses the ticket's size.
+// Size limit of a saved GnuTLS session. Ours have about 0.6 KiB, but the peer chooses a ticket's size.
 inline constexpr std::size_t kSessionBytesMax = 4096;
 
 // What a client needs to send early data.
@@ -59,12 +59,12 @@ private:
 class IssuedTickets {
 public:
     [[nodiscard]] Dropped issue(base::ByteView ticket, std::string_view alpn);
-    // The ALPN that the ticket was given out for, or nothing for one that is unknown or used.
+    // Uses up a ticket and returns the ALPN for which it was issued, or nullopt if it is unknown or already used.
     [[nodiscard]] std::optional<std::string> redeem(base::ByteView ticket);
     [[nodiscard]] std::size_t size() const { return issued_.size(); }
 
 private:
-    using Digest = std::array<std::uint8_t, 32>;  // SHA-256: a ticket may be long.
+    using Digest = std::array<std::uint8_t, 32>;  // SHA-256 of a ticket, which may be long.
     struct Issued {
         Digest digest;
         std::string alpn;
@@ -79,7 +79,7 @@ struct ResumptionOffer {
     std::string alpn;
 };
 
-// `hello` is the message without its 4-byte header. Nothing unless it offers exactly one ticket and exactly one ALPN.
+// `hello` is the message without its 4-byte header. Returns nullopt unless it offers exactly one ticket and one ALPN.
 std::optional<ResumptionOffer> parse_offer(base::ByteView hello);
 // The ticket in a NewSessionTicket message (RFC 8446 section 4.6.1), without its header; empty if malformed.
 base::ByteView ticket_of(base::ByteView message);

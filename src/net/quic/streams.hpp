@@ -50,8 +50,8 @@ public:
 
 private:
     std::vector<base::Bytes> chunks_;  // Oldest first.
-    std::size_t acknowledged_ = 0;     // Bytes of the first chunk.
-    std::size_t cursor_chunk_ = 0;     // The first unsent byte.
+    std::size_t acknowledged_ = 0;     // Acknowledged bytes of the first chunk.
+    std::size_t cursor_chunk_ = 0;     // With cursor_offset_, locates the first unsent byte.
     std::size_t cursor_offset_ = 0;
     std::size_t size_ = 0;  // Not yet acknowledged.
     std::size_t unsent_ = 0;
@@ -74,7 +74,7 @@ struct Stream {
     bool fin_wanted = false;
     bool fin_sent = false;
     std::optional<StreamQueue> queue;
-    std::list<Stream*>::iterator place;       // In that queue.
+    std::list<Stream*>::iterator place;       // The stream's position in `queue`.
     bool want_writable = false;               // The application waits for StreamWritable.
     bool closed = false;                      // Over on the wire; kept until everything is consumed.
     std::optional<std::uint64_t> reset_code;  // From reset_stream(); reapplied if early data is rejected.

@@ -17,7 +17,7 @@ constexpr const char* kPriority =
     "-GROUP-ALL:+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:"
     "-CTYPE-ALL:+CTYPE-SRV-RAWPK:+CTYPE-CLI-RAWPK:%DISABLE_TLS13_COMPAT_MODE";
 
-// RFC 8410: SubjectPublicKeyInfo of an Ed25519 key, up to the 32 bytes of the key.
+// The part of an Ed25519 SubjectPublicKeyInfo that precedes the 32 key bytes (RFC 8410).
 constexpr std::array<std::uint8_t, 12> kSpkiPrefix{0x30, 0x2a, 0x30, 0x05, 0x06, 0x03,
                                                    0x2b, 0x65, 0x70, 0x03, 0x21, 0x00};
 constexpr std::size_t kSpkiBytes = kSpkiPrefix.size() + base::kIdBytes;

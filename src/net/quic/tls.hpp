@@ -41,7 +41,7 @@ inline constexpr std::size_t kAlpnsMax = 8;
 
 enum class Resumption : std::uint8_t { off, on };
 
-// Whether the early data of the ClientHello that GnuTLS is reading may be taken.
+// The verdict on the ClientHello that GnuTLS is reading. Its early data is accepted only if it is `fresh`.
 enum class ReplayCheck : std::uint8_t { replayed, fresh };
 struct ReplayFilter {
     ReplayCheck verdict = ReplayCheck::replayed;
@@ -51,7 +51,7 @@ struct ReplayFilter {
 // tickets. Each process generates a new ticket key.
 class TlsContext {
 public:
-    // `alpns`: at most kAlpnsMax, each 1 to kAlpnBytesMax bytes; others are left out. `certificate`: see Config.
+    // Uses at most kAlpnsMax `alpns`, skipping any not of 1 to kAlpnBytesMax bytes. For `certificate`, see Config.
     TlsContext(const base::SecretKey& key, const std::vector<std::string>& alpns, Resumption resumption,
                gnutls_certificate_credentials_t certificate = nullptr);
     ~TlsContext();
@@ -116,7 +116,7 @@ public:
                               std::string_view alpn, std::optional<OfferedExtensions> extensions);
     // Whether both sides are known to support the offered extensions.
     [[nodiscard]] bool has_extensions() const { return has_extensions_; }
-    // Offers early data. False if GnuTLS cannot use this session data any more; then the handshake will be a full one.
+    // Offers early data. Returns false if GnuTLS can no longer use the session data; a full handshake follows then.
     [[nodiscard]] bool resume(base::ByteView session_data);
     // `issued` outlives the session; it is used only with Resumption::on.
     base::Status start_server(const TlsContext& context, ngtcp2_conn* conn, IssuedTickets& issued);
@@ -131,10 +131,10 @@ public:
     // Whether the server took the early data that was offered; known when the handshake is complete.
     [[nodiscard]] bool early_data_accepted() const;
 
-    // Server, when the handshake is complete: gives the client kTicketsPerConnection tickets.
+    // Server only. Sends the client kTicketsPerConnection tickets. Call once the handshake is complete.
     void send_tickets();
     [[nodiscard]] Dropped tickets_displaced() const { return displaced_; }
-    // Client: session data for the tickets that came since the last call.
+    // Client only. Returns the session data of the tickets received since the last call.
     [[nodiscard]] std::vector<base::Bytes> take_tickets() { return std::exchange(received_, {}); }
 
 private:

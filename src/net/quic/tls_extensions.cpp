@@ -85,7 +85,7 @@ int TlsSession::write_parameters(gnutls_session_t session, gnutls_buffer_t out) 
     const TlsSession& self = self_of(session);
     base::ByteView more = extension_parameters(*self.offered_);
     if (self.offered_ == OfferedExtensions::address_reports) {
-        // The protocol is chosen by now, and the request for the client's key comes after these parameters.
+        // Waive the client's key here: the ALPN is already chosen, and the key has not been requested yet.
         if (self.alpn() == kAddressDiscoveryAlpn)
             gnutls_certificate_server_set_request(session, GNUTLS_CERT_IGNORE);
         else

@@ -13,7 +13,7 @@
 
 namespace grapevine::quic {
 
-// From the lowest to the highest.
+// In ascending order of precedence.
 enum class TrafficClass : std::uint8_t {
     strangers,   // Incoming connections that proved nothing.
     membership,  // Gossip, failure detection, anti-entropy and admission.
@@ -50,7 +50,7 @@ struct Traffic {
 struct TrafficMeter {
     std::optional<TrafficClass> used_for;
     TrafficClass if_unused = TrafficClass::strangers;
-    Usage counted;  // The part that is in the endpoint's totals already.
+    Usage counted;  // The part already added to the endpoint's totals.
 };
 
 }  // namespace grapevine::quic

@@ -30,8 +30,9 @@ class Traversal {
 public:
     static constexpr int kRoundsMax = 4;
     static constexpr base::Duration kRoundFirst = base::Duration(std::chrono::seconds(1));
-    static constexpr base::Duration kGrace = base::Duration(std::chrono::milliseconds(20));  // Added to the round trip.
-    static constexpr base::Duration kReturn = base::Duration(std::chrono::seconds(5));       // Wait after a path fails.
+    // Extra wait before a knock, beyond one round trip.
+    static constexpr base::Duration kGrace = base::Duration(std::chrono::milliseconds(20));
+    static constexpr base::Duration kReturn = base::Duration(std::chrono::seconds(5));  // Wait after a path fails.
     static constexpr base::Duration kGap = base::Duration(std::chrono::milliseconds(50));
     static constexpr base::Duration kLongGap = base::Duration(std::chrono::seconds(5));
     static constexpr std::uint64_t kQuickRounds = 16;

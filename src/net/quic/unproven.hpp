@@ -23,7 +23,8 @@
 
 namespace grapevine::quic {
 
-inline constexpr base::Duration kHandshakeStalled = std::chrono::seconds(2);  // After three retransmissions.
+// A handshake this old (three retransmissions) may be evicted.
+inline constexpr base::Duration kHandshakeStalled = std::chrono::seconds(2);
 
 // Whether the client is known to receive at the address from which it came (RFC 9000 section 8.1).
 enum class Validated : std::uint8_t { no, yes };
@@ -46,7 +47,7 @@ public:
     // Returns false if the connection was not unproven. With early data, this may precede the end of the handshake.
     bool on_proven(ConnectionRef connection, Proof proof);
     void on_closed(ConnectionRef connection);
-    // The host pays another deposit, which it does not get back.
+    // Charges the host an extra deposit, which is not refunded.
     void penalize(const base::SocketAddr& source, base::TimePoint now);
 
 private:

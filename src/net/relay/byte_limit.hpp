@@ -13,7 +13,7 @@ namespace grapevine::relay {
 
 struct ByteRate {
     std::uint64_t per_second = 0;  // 0: no limit.
-    std::uint64_t burst = 0;       // 0: a tenth of a second's bytes, as iroh's relay.
+    std::uint64_t burst = 0;       // 0: a tenth of per_second, as in iroh's relay.
     friend bool operator==(const ByteRate&, const ByteRate&) = default;
 };
 

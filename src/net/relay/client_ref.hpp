@@ -7,7 +7,7 @@
 
 namespace grapevine::relay {
 
-// A connection to a relay. Never reused. The low half is a slot, the high half counts connections.
+// Identifies a connection to the relay, and is never reused. The low half is a slot, the high half a serial number.
 struct RelayClientRef {
     std::uint64_t value = 0;
     friend auto operator<=>(const RelayClientRef&, const RelayClientRef&) = default;

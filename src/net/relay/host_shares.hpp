@@ -18,13 +18,13 @@ class HostShares {
 public:
     void add(const base::SocketAddr& from, RelayClientRef client);
     void remove(const base::SocketAddr& from, RelayClientRef client);
-    // Returns the connection to evict for a new one from `from`: the newest of the host with the most. Returns nullopt
-    // if `from` would then have as many as that host.
+    // Chooses a connection to evict in favour of a new one from `from`: the newest of the host that has the most.
+    // Returns nullopt if `from` would then have as many connections as that host.
     [[nodiscard]] std::optional<RelayClientRef> newest_of_largest(const base::SocketAddr& from) const;
 
 private:
     std::map<base::SocketAddr, std::set<RelayClientRef>> clients_;
-    std::set<std::pair<std::size_t, base::SocketAddr>> sizes_;  // Of the sets in clients_.
+    std::set<std::pair<std::size_t, base::SocketAddr>> sizes_;  // The size of each set in clients_.
 };
 
 }  // namespace grapevine::relay

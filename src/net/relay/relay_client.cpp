@@ -102,7 +102,7 @@ std::optional<RelayClientEvent> RelayClient::take(const WebSocketMessage& messag
     return std::nullopt;
 }
 
-// The limit of the send queue holds for pongs, too.
+// Whether a pong fits into the send queue. If not, counts it as dropped.
 bool RelayClient::may_answer() {
     if (outgoing().size() < config_.outgoing_max) return true;
     ++counters_.dropped_pongs;
@@ -247,7 +247,7 @@ void RelayClient::send(const wire::RelayDatagrams& datagrams) {
         one.segment_bytes = 0;
         return write_datagrams(one);
     }
-    // Whole datagrams in each frame.
+    // Split the batch into frames at datagram boundaries.
     const std::size_t part_max = std::max<std::size_t>(wire::kRelayPayloadMax / datagrams.segment_bytes, 1);
     for (base::ByteView rest = datagrams.payload; !rest.empty();) {
         const std::size_t size = std::min(rest.size(), part_max * datagrams.segment_bytes);

@@ -51,7 +51,7 @@ struct RelayAnswered {    // A ping succeeded, including the forwarding check if
     base::Duration round_trip{};
 };
 struct RelayFailed {           // The last event.
-    std::string why;           // "no pong within 5 s": the caller knows which relay it was.
+    std::string why;           // Such as "no pong within 5 s". It does not name the relay.
     base::Duration silence{};  // For how long an answer has been missing.
     bool is_refusal = false;   // The server refused the request, and would refuse a retry too.
 };
@@ -86,7 +86,7 @@ public:
 
     // Datagrams are dropped until the relay has accepted the client.
     void send(const wire::RelayDatagrams& datagrams);
-    // Called after each send(). True: a ping went out, so next_deadline() has changed.
+    // Call after each send(). Returns true if it sent a ping, in which case next_deadline() has changed.
     [[nodiscard]] bool note_sent(base::TimePoint now);
     void check(base::TimePoint now);
 

@@ -9,7 +9,7 @@ namespace grapevine::relay {
 namespace {
 
 constexpr std::uint64_t kSlotMask = 0xffffffffU;
-constexpr std::size_t kOwnBytesMax = 8U * 1024U;  // More than the longest answer to an HTTP request.
+constexpr std::size_t kOwnBytesMax = 8U * 1024U;  // Extra queue room for the relay's own output; fits any HTTP answer.
 // After a restart, clients reconnect gradually, so that the new process has time to verify their signatures.
 constexpr base::Duration kComeBackPerClient = std::chrono::microseconds(500);
 constexpr base::Duration kComeBackMax = std::chrono::seconds(10);

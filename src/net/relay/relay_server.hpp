@@ -78,9 +78,11 @@ struct RelayServerConfig {
     ByteRate client_rate;                                // What one client may send.
     ByteRate total_rate;
     base::Duration greeting_timeout = std::chrono::seconds(10);
-    base::Duration silent_for = std::chrono::seconds(18);  // iroh's clients ping every 15 s.
+    // Silence before a client is pinged. iroh's clients ping every 15 s.
+    base::Duration silent_for = std::chrono::seconds(18);
     base::Duration pong_timeout = std::chrono::seconds(5);
-    base::Duration message_timeout = std::chrono::seconds(20);  // 64 KiB at 26 kbit/s.
+    // Time to complete a partial message; enough for 64 KiB at 26 kbit/s.
+    base::Duration message_timeout = std::chrono::seconds(20);
 };
 
 struct RelayServerCounters {
@@ -121,8 +123,8 @@ public:
     RelayServer(const RelayServer&) = delete;
     RelayServer& operator=(const RelayServer&) = delete;
 
-    // Replaces RelayServerConfig::urls for new clients. If none were configured, these URLs count as guesses, and a
-    // client that offers version 2 gets it, because a reverse proxy hides which URL the client uses.
+    // Replaces RelayServerConfig::urls for new clients. If none were configured, these URLs are only guesses, because a
+    // reverse proxy hides which URL a client uses. Version 2 is then used with any client that offers it.
     void set_urls(const std::vector<wire::RelayUrl>& urls);
 
     // Registers an open connection, or returns nullopt if there are too many. The total may exceed `clients_max` until
@@ -131,7 +133,7 @@ public:
     // Call when the client's socket is closed or about to be. Later lookups of the ref find nothing.
     void disconnect(RelayClientRef client, base::TimePoint now);
 
-    // `input` is changed, and must stay valid until settle().
+    // Feeds bytes from a client. `input` is modified in place, and must stay valid until settle().
     void put(RelayClientRef client, std::span<std::uint8_t> input, base::TimePoint now);
     // The clients for which the last put() queued frames. Those frames still point into its input.
     [[nodiscard]] const std::vector<RelayClientRef>& fresh() const { return fresh_; }
@@ -154,10 +156,10 @@ public:
     void on_deadline(base::TimePoint now);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
-    // Tells all clients to come back, spread over some time, and ends their connections.
+    // Tells all clients to reconnect after staggered delays, and ends their connections.
     void restart(base::TimePoint now);
     void set_certificate(const ServedCertificateState& state) { certificate_ = state; }
-    // Clients that may not use the relay any more are disconnected.
+    // Sets the access policy, and disconnects the clients that it excludes.
     void set_access(RelayAccess access);
 
     [[nodiscard]] std::size_t connections() const { return connections_; }
@@ -174,7 +176,7 @@ private:
     enum class Phase : std::uint8_t;
     struct KnownUrl {
         std::string canonical;
-        std::string host;  // As in the field `Host` of a client that uses it.
+        std::string host;  // The `Host` header that a client sends for this URL.
     };
 
     // An intrusive list of clients in deadline order. A client is in at most one such list.
@@ -233,7 +235,7 @@ private:
     base::Rng rng_;
     base::TimePoint now_;
     struct Hash {
-        std::uint64_t seed = 0;  // So that nobody can choose keys that collide.
+        std::uint64_t seed = 0;  // Secret, so that nobody can choose keys that collide.
         std::size_t operator()(const base::EndpointId& id) const;
     };
     std::vector<std::unique_ptr<Client>> slots_;  // Null for a free slot.

@@ -12,8 +12,8 @@ namespace grapevine::relay {
 
 enum class RelayServer::Phase : std::uint8_t {
     request,  // The HTTP request is not complete.
-    proving,  // The key is not proven.
-    member,   // Datagrams flow.
+    proving,  // The client has not proved its key yet.
+    member,   // Authenticated; datagrams are forwarded.
     ending,   // Once all is sent, the connection ends.
     ended,    // The owner was told to close it.
 };
@@ -21,7 +21,7 @@ enum class RelayServer::Phase : std::uint8_t {
 // The state of a connection until it has authenticated.
 struct RelayServer::Greeting {
     base::Bytes head;
-    std::size_t bytes = 0;  // After the request.
+    std::size_t bytes = 0;  // Bytes received after the HTTP request.
     wire::RelayVersion version = wire::RelayVersion::v2;
     wire::RelayChallenge challenge;
 };
@@ -33,7 +33,7 @@ struct RelayServer::Client {
     bool waiting = false;  // In waiting_.
     bool is_fresh = false;
     bool paused = false;
-    bool got_message = false;  // In the last input.
+    bool got_message = false;  // The last input contained a complete message.
     bool stuck = false;        // Has read none of its queue since the last sweep().
     bool moved = false;        // Has read some of its queue since it last counted as alive.
     base::EndpointId id;
@@ -44,7 +44,7 @@ struct RelayServer::Client {
     std::size_t counted_bytes = 0;           // This client's part of queued_bytes_.
     std::size_t unfinished_bytes = 0;        // This client's part of unfinished_bytes_.
     std::vector<RelayClientRef> recipients;  // Sorted.
-    Client* older = nullptr;                 // The former connection with this key.
+    Client* older = nullptr;                 // The previous connection with the same key.
     Line* line = nullptr;
     Client* before = nullptr;
     Client* after = nullptr;

@@ -25,7 +25,7 @@ public:
     // sent frame is always kept.
     std::size_t keep(std::size_t bytes_max);
 
-    // The next pieces to send, in order; returns how many were filled in.
+    // Fills `out` with the next pieces to send, in order, and returns their number.
     std::size_t gather(std::span<base::ByteView> out) const;
     void sent(std::size_t bytes);
 

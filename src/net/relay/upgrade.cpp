@@ -16,12 +16,12 @@ std::string accept_value(std::string_view key) {
     return base::base64_encode(sha1(base::as_bytes(std::string(key) + std::string(kAcceptSuffix))));
 }
 
-// Explains a status other than 101. The status is the only hint at who has answered.
+// Explains a status other than 101. The status is the only clue as to what kind of server answered.
 std::string refusal_of(const wire::HttpHead& answer) {
     const std::string_view code = answer.second;
     const std::string status = base::printable(code) + ' ' + base::printable(answer.third);
     if (code.starts_with('3')) {
-        const std::string_view location = answer.field("location");  // Its query may differ each time.
+        const std::string_view location = answer.field("location");  // Its query is omitted below, as it may vary.
         return "redirects to '" + base::printable(location.substr(0, location.find('?'))) +
                "', as a captive portal does (" + status + "): log in there, or correct the relay's URL";
     }

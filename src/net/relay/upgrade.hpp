@@ -27,22 +27,22 @@ std::string upgrade_request(const wire::RelayPlace& place, const WebSocketNonce&
 // The version that the relay chose, or what is wrong with its answer.
 base::Result<wire::RelayVersion> check_upgrade_answer(const wire::HttpHead& answer, const WebSocketNonce& nonce,
                                                       ClientVersions versions);
-// A reverse proxy says that the relay behind it does not answer.
+// Whether this is a reverse proxy's report that the relay behind it does not answer.
 bool is_gateway_error(const wire::HttpHead& answer);
 // Returns the value of the `Host` header for requests to this relay.
 std::string authority_of(const wire::RelayPlace& place);
 
-// "HTTP/1.1 200 OK" and the like, with a body, after which the connection ends.
+// Builds an HTTP response with a body, such as "HTTP/1.1 200 OK". The connection must be closed after it.
 std::string http_answer(std::string_view status, std::string_view fields, std::string_view body);
-// A relay can speak version 3 only if it knows its own URL. If the client seems to use another URL, its proof would not
-// fit, so version 2 is better if the client offers that.
+// Whether the relay offers version 3, which requires it to know its own URL. `without_v2` means only to clients that
+// lack version 2. That is for a client that seems to use another URL, whose version 3 proof would fail.
 enum class OffersV3 : std::uint8_t { no, without_v2, yes };
 struct UpgradeAnswer {
     std::string text;
-    std::optional<wire::RelayVersion> version = std::nullopt;  // None: refused, and the connection ends.
+    std::optional<wire::RelayVersion> version = std::nullopt;  // nullopt: refused, and the connection ends.
 };
 UpgradeAnswer answer_upgrade(const wire::HttpHead& request, OffersV3 v3);
-// A WebSocket request from which a reverse proxy has taken the header `Upgrade`, as nginx does by default.
+// Whether this is a WebSocket request whose `Upgrade` header a reverse proxy has removed, as nginx does by default.
 bool has_lost_upgrade(const wire::HttpHead& request);
 inline constexpr std::string_view kPassUpgrade =
     "a reverse proxy in front of the relay must pass WebSockets on (nginx: proxy_http_version 1.1; proxy_set_header "
@@ -50,6 +50,6 @@ inline constexpr std::string_view kPassUpgrade =
 // Returns the token from `Authorization: Bearer` or `?token=`, or an empty string.
 std::string_view token_of(const wire::HttpHead& request);
 
-base::Bytes sha1(base::ByteView input);  // FIPS 180-4. Only because RFC 6455 wants it; it protects nothing.
+base::Bytes sha1(base::ByteView input);  // FIPS 180-4. Required by RFC 6455, and not used for security.
 
 }  // namespace grapevine::relay

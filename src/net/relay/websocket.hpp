@@ -27,7 +27,7 @@ inline constexpr std::size_t kWebSocketControlMax = 125;  // Payload of close, p
 
 struct WebSocketMessage {
     WebSocketOpcode opcode = WebSocketOpcode::binary;  // Or close, ping, pong.
-    std::span<std::uint8_t> payload;                   // Without its mask. May be changed.
+    std::span<std::uint8_t> payload;                   // Unmasked. The caller may modify it.
 };
 
 // Whose frames are read. Frames from clients must be masked, and those from servers must not.
@@ -41,9 +41,9 @@ public:
 
     // Feeds received bytes. `input` is modified in place, and must stay valid until finish().
     void put(std::span<std::uint8_t> input) { input_ = input; }
-    // The next whole message, valid until finish(), or nothing. After an error the connection is over.
+    // Returns the next complete message, valid until finish(), or nullopt. An error is fatal to the connection.
     base::Result<std::optional<WebSocketMessage>> next();
-    // After next() returned nothing: forgets the messages, and frees the memory that they needed.
+    // Call after next() has returned nullopt. Invalidates the returned messages and frees their memory.
     void finish();
 
     // Returns the memory held for incomplete messages.
@@ -62,12 +62,12 @@ private:
     void hold(std::size_t wanted);
 
     WebSocketReads from_;
-    bool fragmented_ = false;  // A message without its end is in fragments_.
+    bool fragmented_ = false;  // fragments_ holds an incomplete message.
     std::size_t payload_max_;
     std::span<std::uint8_t> input_;
     base::Bytes held_;                 // The beginning of a frame.
-    base::Bytes whole_;                // A frame that had been held and was handed out.
-    base::Bytes fragments_;            // Room for a head, and the payloads of a message that came in several frames.
+    base::Bytes whole_;                // A frame that was completed in held_ and returned by next().
+    base::Bytes fragments_;            // Room for a header, then the payloads of a fragmented message.
     std::vector<base::Bytes> joined_;  // Reassembled messages that were handed out.
 };
 

@@ -22,7 +22,7 @@ namespace grapevine::wire {
 inline constexpr std::size_t kAddrsMax = 128;
 inline constexpr std::size_t kRelayUrlBytesMax = 512;
 inline constexpr std::size_t kCustomAddrBytesMax = 256;
-inline constexpr std::size_t kTicketTextMax = 8192;  // Characters of a ticket that we look at.
+inline constexpr std::size_t kTicketTextMax = 8192;  // Maximum characters in a ticket.
 
 // A relay's URL in normal form: lower-case scheme and host, no default port, never an empty path. Only the shape is
 // checked: http:// or https://, a host, a port that fits, visible ASCII.
@@ -49,11 +49,11 @@ struct EndpointAddr {
     friend bool operator==(const EndpointAddr&, const EndpointAddr&) = default;
 };
 
-// Id, then a count and the addresses, sorted and without duplicates; the first kAddrsMax of them.
+// Encodes the id, a count, and the first kAddrsMax addresses, sorted and without duplicates.
 base::Bytes encode(const EndpointAddr& addr);
 base::Result<EndpointAddr> decode_endpoint_addr(base::ByteView bytes);
 
-// "endpoint" + base32 of `00` and the EndpointAddr. The prefix is exact; the rest may have any case.
+// Returns "endpoint" + base32 of `00` and the EndpointAddr. When parsed, only the prefix is case-sensitive.
 std::string ticket_text(const EndpointAddr& addr);
 base::Result<EndpointAddr> parse_ticket(std::string_view text);
 

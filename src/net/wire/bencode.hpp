@@ -26,7 +26,7 @@ struct Bencode {
     using Dictionary = std::map<std::string, Bencode, std::less<>>;
     std::variant<std::int64_t, std::string, List, Dictionary> value;
 
-    // The entry of a dictionary, if this is one and the entry is of that kind; otherwise null.
+    // Returns a dictionary's entry, or null if this is not a dictionary or has no such entry of type `Kind`.
     template <typename Kind>
     [[nodiscard]] const Kind* get(std::string_view key) const {
         const auto* dictionary = std::get_if<Dictionary>(&value);

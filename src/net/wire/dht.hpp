@@ -19,8 +19,8 @@
 namespace grapevine::wire {
 
 inline constexpr std::size_t kDhtMessageMax = 1500;
-inline constexpr std::size_t kDhtNodesMax = 32;       // Of one answer; BEP 5 has 8.
-inline constexpr std::size_t kDhtTokenBytesMax = 64;  // BEP 5 leaves its size to the node.
+inline constexpr std::size_t kDhtNodesMax = 32;       // Nodes read from one answer; BEP 5 sends 8.
+inline constexpr std::size_t kDhtTokenBytesMax = 64;  // BEP 5 sets no limit on a token's size.
 
 using DhtId = std::array<std::uint8_t, 20>;  // A node id, or an item's target: SHA-1(public key).
 
@@ -33,7 +33,7 @@ struct DhtNode {
 struct DhtAnswer {
     std::uint16_t transaction = 0;
     DhtId id{};
-    std::vector<DhtNode> nodes;       // Closer ones. IPv4 only.
+    std::vector<DhtNode> nodes;       // Nodes closer to the target. IPv4 only.
     std::string token;                // Empty if the node does not accept puts.
     std::optional<PkarrPacket> item;  // Not verified: decode_pkarr does that.
     friend bool operator==(const DhtAnswer&, const DhtAnswer&) = default;

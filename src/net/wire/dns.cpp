@@ -25,14 +25,14 @@ std::uint32_t read_u32(Reader& in, std::string_view field) {
     return high << 16U | read_u16(in, field);
 }
 
-// Reads names, which may point to others that came before them.
+// Reads names, which may contain compression pointers to earlier names.
 class NameReader {
 public:
     explicit NameReader(base::ByteView message) : message_(message) {}
 
     DnsName read(Reader& in, std::string_view field) {
         DnsName name;
-        std::size_t size = 1;  // The root.
+        std::size_t size = 1;  // The root label takes one byte.
         const std::size_t start = in.offset();
         while (in.ok()) {
             const std::uint8_t length = in.u8(field);

@@ -30,8 +30,8 @@ inline constexpr std::size_t kDnsNameBytesMax = 255;  // On the wire, uncompress
 inline constexpr std::size_t kDnsLabelBytesMax = 63;  // Bytes of one part of a name.
 inline constexpr std::size_t kDnsPointersMax = 16;    // In one name. Encoders use one.
 inline constexpr std::size_t kDnsQuestionsMax = 32;   // More than any known program asks at once.
-inline constexpr std::size_t kDnsRecordsMax = 256;    // Of all sections. 9000 bytes have room for 900 tiny ones.
-inline constexpr std::size_t kDnsStringsMax = 64;     // Of one TXT record.
+inline constexpr std::size_t kDnsRecordsMax = 256;  // Total over all sections. 9000 bytes could hold 900 tiny records.
+inline constexpr std::size_t kDnsStringsMax = 64;   // Of one TXT record.
 inline constexpr std::size_t kDnsStringBytesMax = 255;
 
 enum class DnsType : std::uint16_t { a = 1, ptr = 12, txt = 16, aaaa = 28, srv = 33, any = 255 };
@@ -41,7 +41,7 @@ struct DnsName {
 
     // "a.example" or "a.example.". Errors: an empty or too long label, or a too long name.
     static base::Result<DnsName> parse(std::string_view text);
-    // `label` in front of `rest`.
+    // Returns `rest` with `label` prepended.
     static DnsName under(std::string_view label, const DnsName& rest);
     // Omits the trailing dot. Bytes that are not visible ASCII, and dots inside labels, are escaped as \xNN.
     [[nodiscard]] std::string text() const;
@@ -99,7 +99,7 @@ struct DnsMessage {
 };
 
 base::Result<DnsMessage> decode_dns(base::ByteView bytes);
-// A response is marked as authoritative. Strings and names that are too long for DNS are a mistake of the caller.
+// A response is marked as authoritative. The caller must not pass strings or names that are too long for DNS.
 base::Bytes encode(const DnsMessage& message);
 
 }  // namespace grapevine::wire

@@ -24,7 +24,7 @@ struct EndpointTxt {
     friend bool operator==(const EndpointTxt&, const EndpointTxt&) = default;
 };
 
-// Returns a TXT string for each address that fits in one, in order. A CustomAddr is skipped.
+// Returns one TXT string per address, in order. Skips any address that is too long for a string, and any CustomAddr.
 std::vector<std::string> txt_strings(const EndpointTxt& txt);
 EndpointTxt parse_txt_strings(std::span<const std::string> strings);
 

@@ -16,7 +16,7 @@ namespace grapevine::wire {
 inline constexpr std::size_t kHttpHeadMax = 8192;  // Bytes, with the empty line.
 inline constexpr std::size_t kHttpFieldsMax = 64;
 
-// Views into what was parsed.
+// The head of an HTTP message. The views point into the parsed input.
 struct HttpHead {
     // The three parts of the first line: method, target and version, or version, status and reason.
     std::string_view first, second, third;

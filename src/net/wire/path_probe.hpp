@@ -25,8 +25,8 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kProbeBytesMin = 56;    // Of a challenge. An answer has at most 53.
-inline constexpr std::size_t kProbeBytesMax = 1452;  // As the largest packet of QUIC.
+inline constexpr std::size_t kProbeBytesMin = 56;    // Minimum size of a challenge. An answer has at most 53.
+inline constexpr std::size_t kProbeBytesMax = 1452;  // The size of our largest QUIC packet.
 inline constexpr std::size_t kPathSecretBytes = 32;
 
 using PathSecret = std::array<std::uint8_t, kPathSecretBytes>;  // From the TLS exporter.
@@ -51,7 +51,7 @@ enum class ProbeKind : std::uint8_t { challenge = 0, answer = 1 };
 struct PathProbe {
     ProbeKind kind = ProbeKind::challenge;
     std::uint64_t nonce = 0;
-    std::optional<base::SocketAddr> seen_at{};  // Answers only; absent: through a relay.
+    std::optional<base::SocketAddr> seen_at{};  // Answers only; absent if the challenge came through a relay.
     friend bool operator==(const PathProbe&, const PathProbe&) = default;
 };
 

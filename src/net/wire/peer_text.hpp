@@ -11,7 +11,7 @@ namespace grapevine::wire {
 // A ticket ("endpoint..."), or "<64 hex>@<ip:port>", with at least one direct address.
 base::Result<EndpointAddr> parse_peer(std::string_view text);
 
-// A ticket with an address that can be dialled; the error says what it has instead (a relay, or an id alone).
+// Parses a ticket that must have a dialable address. The error says what it has instead (a relay, or only an id).
 base::Result<EndpointAddr> parse_dialable_ticket(std::string_view text);
 
 // An address to listen at.

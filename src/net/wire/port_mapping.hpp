@@ -28,7 +28,7 @@
 namespace grapevine::wire {
 
 inline constexpr std::uint16_t kRouterPort = 5351;        // Where routers are asked.
-inline constexpr std::uint16_t kAnnouncementPort = 5350;  // Where hosts hear of a restart, at 224.0.0.1.
+inline constexpr std::uint16_t kAnnouncementPort = 5350;  // Routers announce restarts to this port, at 224.0.0.1.
 inline constexpr std::size_t kRouterAnswerMax = 1100;     // RFC 6887, section 7.
 
 using Ipv4 = std::array<std::uint8_t, 4>;
@@ -72,14 +72,14 @@ struct MappingRefusal {
     std::uint16_t result = 0;  // Not 0.
     friend bool operator==(const MappingRefusal&, const MappingRefusal&) = default;
 };
-// Whether the router speaks another version, or the other protocol.
+// Whether the router refused because it speaks another version, or NAT-PMP instead of PCP or vice versa.
 bool is_unsupported_version(const MappingRefusal& refusal);
 // "not authorized", or "result 99".
 std::string text(const MappingRefusal& refusal);
 
 using RouterAnswer = std::variant<NatPmpAddress, NatPmpMapping, PcpMapping, PcpAnnouncement, MappingRefusal>;
 
-// Errors: truncated, too long, a request, a mapping of anything but UDP and IPv4, an opcode that nobody asked for.
+// Fails for a truncated or overlong datagram, a request, a mapping other than UDP over IPv4, or an unexpected opcode.
 base::Result<RouterAnswer> decode_router_answer(base::ByteView bytes);
 
 struct PcpRequest {

@@ -28,7 +28,7 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::size_t kRelayFrameMax = 65536;          // With its type byte, both ways: iroh's limit.
+inline constexpr std::size_t kRelayFrameMax = 65536;  // iroh's limit in both directions, including the type byte.
 inline constexpr std::size_t kRelayHeadMax = 1 + 32 + 1 + 2;  // The header of a datagram frame.
 inline constexpr std::size_t kRelayPayloadMax = kRelayFrameMax - kRelayHeadMax;
 inline constexpr std::size_t kRelayChallengeBytes = 16;
@@ -36,7 +36,7 @@ inline constexpr std::size_t kRelayPingBytes = 8;
 
 enum class RelaySide : std::uint8_t { client, relay };
 enum class RelayVersion : std::uint8_t { v2 = 2, v3 = 3 };
-// "iroh-relay-v3": its name as a WebSocket subprotocol.
+// Returns the version's WebSocket subprotocol name, such as "iroh-relay-v3".
 std::string_view name(RelayVersion version);
 
 struct RelayChallenge {
@@ -93,15 +93,15 @@ void append_relay_frame(const RelayFrame& frame, RelaySide from, base::Bytes& ou
 // Writes the frame header for `datagrams` and returns its size.
 std::size_t write_relay_head(const RelayDatagrams& datagrams, RelaySide from,
                              std::span<std::uint8_t, kRelayHeadMax> out);
-// Rewrites a client's datagram frame in place into the frame for its receiver. It must have been decoded before.
+// Rewrites a client's datagram frame in place for its receiver. The frame must already have been decoded successfully.
 void readdress_relay_frame(std::span<std::uint8_t> frame, const base::EndpointId& source);
 
-// What a client signs to prove its key. `url` is empty in version 2, else canonical_relay_url() of the relay.
+// Returns the message that a client signs to prove its key. `url` is the canonical_relay_url(), or empty in version 2.
 base::Blake3Hash relay_challenge_message(const RelayChallenge& challenge, std::string_view url);
-// Without user, query, fragment and a dot after the host; with a slash at the end.
+// Returns the URL without user info, query, fragment or a dot after the host, and with a trailing slash.
 std::string canonical_relay_url(const RelayUrl& url);
 
-// The parts that a connection needs.
+// The parts of a relay's URL that are needed to connect.
 struct RelayPlace {
     bool https = false;
     std::string host;  // Without brackets.

@@ -1,4 +1,4 @@
-// RelayUrl::parse: the normal form of an http or https URL as far as a relay's URL needs it (WHATWG URL, section 4).
+// RelayUrl::parse(): normalizes an http or https URL, as far as relay URLs require (WHATWG URL, section 4).
 
 #include <cstdint>
 #include <optional>
@@ -29,7 +29,7 @@ bool host_is_well_formed(std::string_view host) {
     return !host.empty() && host.find_first_of(":[]<>^|%") == std::string_view::npos;
 }
 
-// ":<port>" in normal form, or nothing for an empty or default port; nullopt when it is no port.
+// Returns ":<port>" in normal form, an empty string for an empty or default port, or nullopt if the port is invalid.
 std::optional<std::string> normal_port(std::string_view text, const Scheme& scheme) {
     if (text.empty()) return std::string();
     const auto port = base::to_number<std::uint16_t>(text);

@@ -10,7 +10,7 @@
 namespace grapevine::wire {
 
 struct StreamAddr {
-    std::string host;  // An IP address or a name. Without a port: the absolute path of a Unix socket.
+    std::string host;  // An IP address or a name. If `port` is 0, the absolute path of a Unix socket.
     std::uint16_t port = 0;
 
     // "5432" for 127.0.0.1, "HOST:PORT", "[IP6]:PORT", or "/PATH".

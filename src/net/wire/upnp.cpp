@@ -20,7 +20,7 @@ bool begins_with_word(std::string_view text, std::string_view lower_case) {
     return base::lower_case(text.substr(0, lower_case.size())) == lower_case;
 }
 
-// The value of a header, or nothing. `name` is in lower case and ends in ':'.
+// Returns the value of a header, or an empty string. `name` must be in lower case and end in ':'.
 std::string_view header_value(std::string_view head, std::string_view name) {
     while (!head.empty()) {
         const std::string_view line = base::take_until(head, '\n');
@@ -29,7 +29,7 @@ std::string_view header_value(std::string_view head, std::string_view name) {
     return {};
 }
 
-// Takes the text of the next element of that name off the front of `xml`; nothing if there is none.
+// Consumes `xml` through the next element called `name`, and returns that element's text, or nullopt if there is none.
 std::optional<std::string_view> next_element(std::string_view& xml, std::string_view name) {
     const std::string open = "<" + std::string(name), close = "</" + std::string(name) + ">";
     for (std::size_t at = xml.find(open); at != std::string_view::npos; at = xml.find(open, at + 1)) {

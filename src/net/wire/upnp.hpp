@@ -26,7 +26,7 @@ namespace grapevine::wire {
 inline constexpr std::size_t kUpnpSearchAnswerMax = 2048;
 inline constexpr std::size_t kUpnpDocumentMax = 128 * 1024;  // The largest known descriptions have about 30 KiB.
 inline constexpr std::size_t kUpnpPathMax = 512;             // Of a URL.
-inline constexpr std::size_t kUpnpServicesMax = 4;           // Of one router; more are ignored.
+inline constexpr std::size_t kUpnpServicesMax = 4;           // Services used per router; more are ignored.
 
 // An http:// URL.
 struct UpnpUrl {
@@ -42,7 +42,7 @@ struct UpnpService {
 };
 
 std::string upnp_search();
-// The URL of the description. Errors: not an answer to a search, no URL, another kind of device.
+// Returns the URL of the device description. Fails if `text` is not a search answer from a router, or has no URL.
 base::Result<UpnpUrl> decode_upnp_search_answer(std::string_view text);
 // Returns the services that can forward ports, in order; at least one. `from` is the description's URL.
 base::Result<std::vector<UpnpService>> decode_upnp_description(std::string_view xml, const UpnpUrl& from);

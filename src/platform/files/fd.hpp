@@ -45,7 +45,7 @@ base::Error system_error(std::string_view subject, std::string_view action, int 
 // is lower.
 inline constexpr unsigned kDescriptorsMin = 64;
 base::Status ensure_descriptors();
-// Raises the soft limit of open files to the hard one. For programs: the library leaves its process alone.
+// Raises the soft limit of open files to the hard one. For programs only: library code must not call it.
 void raise_descriptor_limit();
 
 // Writes all of `data` to a blocking descriptor; returns 0 or the errno.

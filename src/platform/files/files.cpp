@@ -30,7 +30,7 @@ base::Status check_file(const std::string& subject, const struct stat& info, std
         return refuse(subject, "is a directory, must be a regular file", base::ErrorCode::invalid);
     if (!S_ISREG(info.st_mode) && !S_ISFIFO(info.st_mode))
         return refuse(subject, "must be a regular file or a pipe", base::ErrorCode::invalid);
-    // Root may hand a secret to a service through its group.
+    // Root's files are accepted too, because root may give a service a secret through the file's group.
     const bool ours = info.st_uid == ::geteuid();
     if (privacy == Privacy::owner_only && !ours && info.st_uid != 0)
         return refuse(subject, "belongs to another user", base::ErrorCode::denied);

@@ -16,7 +16,7 @@
 
 namespace grapevine::io {
 
-// Error messages begin with `what` and the path: "key file '/a/b': is a directory".
+// Returns the prefix for error messages about a file: the "key file '/a/b'" in "key file '/a/b': is a directory".
 std::string file_subject(std::string_view what, const std::filesystem::path& path);
 
 // Who may have access to a file that we are about to trust.
@@ -27,8 +27,8 @@ enum class Privacy { anyone, owner_only };
 enum class Links { follow, refuse };
 
 // read_file() reads a file of at most `bytes_max`, or a pipe that reaches its end within kPipePatience. With
-// owner_only, it must be ours and closed to group and others, or root's and closed to others. A dangling link gives a
-// different error than a missing file.
+// owner_only, the file must either be ours and inaccessible to group and others, or root's and inaccessible to others.
+// A dangling link gives a different error than a missing file.
 inline constexpr std::chrono::seconds kPipePatience{10};
 base::Result<std::string> read_file(std::string_view what, const std::filesystem::path& path, std::size_t bytes_max,
                                     Privacy privacy, Links links = Links::follow);
@@ -52,7 +52,7 @@ base::Status make_folder_of(std::string_view what, const std::filesystem::path& 
 // Errors are ignored.
 void remove_file(const std::filesystem::path& path);
 
-// Differs after the file was changed or replaced. All zero if there is no file.
+// A value that changes when the file is modified or replaced. All zero if there is no file.
 using FileStamp = std::array<std::int64_t, 3>;
 FileStamp file_stamp(const std::filesystem::path& path);
 
@@ -65,9 +65,9 @@ base::Status make_private_file(std::string_view what, const std::filesystem::pat
 
 struct FileEnd {
     std::string text;
-    bool whole = true;  // It begins where the file does.
+    bool whole = true;  // `text` starts at the beginning of the file.
 };
-// Empty unless `path` is a regular file.
+// Reads the last `bytes_max` bytes of a file. The result is empty unless `path` is a regular file.
 FileEnd read_end(const std::filesystem::path& path, std::size_t bytes_max);
 
 // Returns a descriptor that is readable once a file in `folder` was created, written or removed, until it is drained.

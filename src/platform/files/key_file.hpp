@@ -19,7 +19,7 @@ inline constexpr std::size_t kKeyFileBytes = 65;
 base::Result<base::SecretKey> decode_key(std::string_view subject, std::string_view text);
 
 base::Result<base::SecretKey> read_key_file(const std::filesystem::path& path);
-// Written atomically and synced before this returns, so that an identity that was used is not lost.
+// Writes the key atomically, and syncs it before returning, so that an identity in use is never lost.
 base::Status write_key_file(const std::filesystem::path& path, const base::SecretKey& key);
 // Reads the key, or creates one if the file does not exist.
 base::Result<base::SecretKey> load_or_mint_key(const std::filesystem::path& path);

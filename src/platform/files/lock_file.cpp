@@ -26,7 +26,7 @@ std::int64_t read_pid(int fd) {
     return pid;
 }
 
-// The text has a fixed length, so it can overwrite the previous pid even on a full disk. A new file then stays empty.
+// The text has a fixed length, so it can overwrite the previous pid even on a full disk, where a new file stays empty.
 void write_pid(int fd) {
     constexpr std::size_t kLength = 20;
     std::string text = std::to_string(::getpid());

@@ -8,7 +8,7 @@
 
 namespace grapevine::io {
 
-// Makes the file if need be. Errors begin with `subject`; busy: another process or descriptor holds it.
+// Locks the file, creating it if needed. Errors begin with `subject`; `busy` means that someone else holds the lock.
 base::Result<Fd> take_lock(std::string_view subject, const std::filesystem::path& path,
                            std::optional<telemetry::Kind> counted_as = {});
 // Returns the holder's pid, 0 if it could not write its pid, or nullopt if the lock is free.

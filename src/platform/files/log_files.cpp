@@ -65,7 +65,7 @@ base::Status write_log_file(const fs::path& home, const fs::path& name, std::uin
         return log_file_error(path, "seek");
     if (const int error = write_fully(file.get(), base::as_text(data)); error != 0)
         return log_file_error(path, "write", error);
-    // Truncate only after writing: on a full disk, another file could take the freed blocks.
+    // Truncate only after writing: on a full disk, another file could take the freed blocks before the write.
     if (is_new && std::cmp_greater(size, data.size()) && ::ftruncate(file.get(), static_cast<off_t>(data.size())) != 0)
         return log_file_error(path, "truncate");
     if (durability != Durability::synced) return {};

@@ -11,9 +11,9 @@ namespace grapevine::io {
 
 base::Status log_file_error(const std::filesystem::path& path, std::string_view action, int error = errno);
 
-// Reads fewer bytes at the end of the file.
+// Reads `size` bytes at offset `at`, or fewer at the end of the file.
 base::Status read_log_file(const std::filesystem::path& path, std::uint64_t at, std::size_t size, base::Bytes& data);
-// Offset 0 recreates the file and its folders. Errors: not_found, also if the file is shorter than `at`.
+// Writing at offset 0 recreates the file and its folders. Otherwise, not_found if it is missing or shorter than `at`.
 base::Status write_log_file(const std::filesystem::path& home, const std::filesystem::path& name, std::uint64_t at,
                             base::ByteView data, Durability durability);
 base::Status rename_log_file(const std::filesystem::path& home, const std::filesystem::path& name,

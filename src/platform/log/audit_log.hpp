@@ -21,7 +21,7 @@ public:
 
     explicit AuditLog(const std::filesystem::path& directory) : path_(directory / "audit.log") {}
 
-    // `what` as in "spawn", `detail` its arguments, `outcome` "done" or the error.
+    // `what` names the action, such as "spawn". `detail` has its arguments, and `outcome` is "done" or the error.
     void add(base::WallTime at, const std::string& from, const std::string& what, boost::json::object detail,
              const std::string& outcome);
     [[nodiscard]] std::uint64_t lost() const { return lost_; }

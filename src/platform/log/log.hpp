@@ -34,7 +34,7 @@ using LogLevel = telemetry::Level;
 class Log {
 public:
     static constexpr std::uint32_t kBurst = 20;   // Lines of one site in a second.
-    static constexpr std::size_t kSitesMax = 64;  // Sites with a limit of their own; later ones share the last.
+    static constexpr std::size_t kSitesMax = 64;  // Sites with their own rate limit; further ones share the last.
 
     explicit Log(const telemetry::Filter& filter = telemetry::Filter(), LogFormat format = LogFormat::human,
                  int fd = 2);
@@ -86,7 +86,7 @@ private:
     std::function<void(const telemetry::LogRecord&)> sink_;
     telemetry::Recorder* recorder_ = nullptr;
     std::uint64_t suppressed_total_ = 0;
-    std::uint64_t lost_ = 0;  // Since the last line that fitted.
+    std::uint64_t lost_ = 0;  // Lines lost since the last one that was written.
     std::uint64_t lost_total_ = 0;
     std::array<Site, kSitesMax> sites_;
 };

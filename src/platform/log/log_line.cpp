@@ -42,7 +42,7 @@ std::string escape_of(char c, Quote quote) {
     return text.data();
 }
 
-// Appends `text`, escaped, as far as it fits into `room` bytes; true if all did.
+// Appends as much of `text`, escaped, as fits into `room` bytes. Returns true if all of it did.
 bool append_escaped(std::string& out, std::string_view text, std::size_t room, Quote quote) {
     // Escaping never shortens text, so input beyond `room` cannot fit and is skipped.
     const base::SafeText safe(text.substr(0, room + 4));

@@ -21,7 +21,7 @@ enum class LogFormat : std::uint8_t { human, json };
 std::optional<LogFormat> parse_log_format(std::string_view text);
 
 inline constexpr std::size_t kLogLineBytesMax = 4096;
-inline constexpr std::size_t kLogMessageBytesMax = 2048;  // As written, escapes included.
+inline constexpr std::size_t kLogMessageBytesMax = 2048;  // Size limit of a message, after escaping.
 inline constexpr std::size_t kLogValueBytesMax = 512;     // Of one attribute.
 
 // `suppressed`: lines of this site that were left out before this one.

@@ -8,7 +8,7 @@ namespace grapevine::io {
 
 namespace {
 
-constexpr std::size_t kCompactAt = 64 * 1024;  // Bytes written before the rest moves to the front.
+constexpr std::size_t kCompactAt = 64 * 1024;  // The buffer is compacted once this much of it has been written.
 constexpr base::Duration kWait = std::chrono::milliseconds(100);
 constexpr base::Duration kRetry = std::chrono::seconds(1);
 constexpr int kIdleWaitsMax = 10;
@@ -37,7 +37,7 @@ void Output::wait_for_room() {
         watch_ = std::move(*watch);
         return;
     }
-    retry_.after(runtime_, kRetry, {}, [this] { pump(); });  // No descriptor was free.
+    retry_.after(runtime_, kRetry, {}, [this] { pump(); });  // No descriptor was free, so poll instead.
 }
 
 void Output::pump() {

@@ -25,7 +25,7 @@ public:
     void write(std::string_view data);
     // The number of buffered bytes.
     [[nodiscard]] std::size_t pending() const { return buffer_.size() - sent_; }
-    // The reader has gone away, or the disk is full; what is written is thrown away. error() is the errno.
+    // Whether the reader has gone away or the disk is full. Further output is then discarded. error() is the errno.
     [[nodiscard]] bool broken() const { return error_ != 0; }
     [[nodiscard]] int error() const { return error_; }
     // `progress` is called after each attempt to write buffered data, and when the reader goes away.

@@ -31,7 +31,7 @@ Fd open_again(int fd, int access);
 
 class StreamWriter {
 public:
-    // `fd` stays open while this lives. Nothing is opened before the first write.
+    // `fd` must stay open while this object lives. Nothing is opened before the first write.
     explicit StreamWriter(int fd) : fd_(fd) {}
 
     // Returns the number of bytes written. After a short write, wait for room, unless error() is set.
@@ -55,7 +55,7 @@ private:
     int error_ = 0;
 };
 
-// Whole lines or nothing, for logs: a line for which there is no room is refused.
+// Writes whole lines or nothing, for logs. A line is refused if there is no room for it.
 class LineWriter {
 public:
     explicit LineWriter(int fd) : writer_(fd) {}

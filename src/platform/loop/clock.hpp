@@ -8,7 +8,7 @@
 
 namespace grapevine::io {
 
-// The monotonic clock at this moment. Code that runs in a loop takes Runtime::now() instead.
+// Reads the monotonic clock. Code that runs in a loop should use Runtime::now() instead.
 inline base::TimePoint read_clock() {
     timespec time{};
     ::clock_gettime(CLOCK_MONOTONIC, &time);

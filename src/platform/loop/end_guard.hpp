@@ -21,15 +21,15 @@ namespace grapevine::io {
 
 inline constexpr base::Duration kEndPatience = base::Duration(std::chrono::seconds(5));
 
-// Whether this is a SIGINT or SIGHUP that the process was started to ignore (nohup, a script's background job). Such a
-// process is meant to be detached from its terminal.
+// Whether this is a SIGINT or SIGHUP that was already ignored when the process started (nohup, a script's background
+// job). Such a process is meant to be detached from its terminal.
 [[nodiscard]] bool stays_ignored(int signal);
 
 // Installs the guard in front of the signal's current handler, which is still called. Does nothing except for SIGINT
 // and SIGTERM. The process must always handle SIGTERM.
 void guard_end(int signal);
 
-// One request to end often comes twice: timeout(1) and others send it to a process and to its group.
+// Detects duplicate termination signals: timeout(1) and others send one to a process, and again to its group.
 class SignalEcho {
 public:
     static constexpr base::Duration kLatest = base::Duration(std::chrono::milliseconds(200));

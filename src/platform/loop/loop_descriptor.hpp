@@ -7,7 +7,7 @@
 
 namespace grapevine::io {
 
-// The epoll descriptor of this process that watches `watched`. Error: there is none, or /proc is not mounted.
+// Finds this process's epoll descriptor that watches `watched`. Fails if there is none, or /proc is not mounted.
 base::Result<int> epoll_descriptor_of(int watched);
 
 }  // namespace grapevine::io

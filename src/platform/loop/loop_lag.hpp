@@ -24,7 +24,7 @@ public:
     static constexpr base::Duration kNoticed = base::Duration(std::chrono::milliseconds(100));
     static constexpr base::Duration kHarmful = base::Duration(std::chrono::milliseconds(500));
 
-    // Processor time that this thread has used. It is read at most once in kNoticed: it costs a system call.
+    // Returns this thread's CPU time. That costs a system call, so LoopLag calls it at most once per kNoticed.
     using ProcessorClock = base::Duration (*)();
     explicit LoopLag(ProcessorClock processor) : processor_(processor) {}
 
@@ -58,7 +58,7 @@ private:
     base::TimePoint began_{};
     base::TimePoint ended_{};
     base::TimePoint sampled_{};
-    base::Duration used_{};  // At sampled_.
+    base::Duration used_{};  // The thread's CPU time at sampled_.
     Count slow_turns_;
     Count pauses_;
 };

@@ -16,7 +16,7 @@ std::weak_ptr<const bool> alive_of_this_thread() {
     return alive;
 }
 
-// "grapevine::Status grapevine::Node::send(std::string_view, ...)" is "Node::send".
+// Shortens "grapevine::Status grapevine::Node::send(std::string_view, ...)" to "Node::send".
 std::string short_name(std::string_view function) {
     function = function.substr(0, function.find('('));
     function.remove_prefix(function.rfind(' ') + 1);

@@ -23,7 +23,7 @@ public:
     void begin_run();
     void end_run(After after);
 
-    // Aborts, and names the function that `where` is in, if the loop belongs to another thread.
+    // Aborts if the loop belongs to another thread. The message names the function given by `where`.
     void check(const std::source_location& where) const;
     // Whether the calling thread may use what lives on the loop. Safe from any thread.
     [[nodiscard]] bool allows_this_thread() const;

@@ -69,7 +69,7 @@ struct OpenDescriptor {
     LedgerEntry socket;
     LedgerEntry what;
     bool inherited = false;
-    bool is_exclusive = false;  // A socket or a lock.
+    bool is_exclusive = false;  // A socket or a lock, which a forked child must close.
 };
 
 class Table {

@@ -16,7 +16,8 @@
 
 namespace grapevine::io {
 
-// These record that a descriptor was opened or is about to be closed, without changing it. It also counts as `what`.
+// These record that a descriptor was opened or is about to be closed. They do not touch the descriptor. If `what` is
+// given, the ledger also counts it as that kind.
 void note_opened(int fd, std::optional<telemetry::Kind> what = std::nullopt);
 void note_closing(int fd);
 
@@ -66,8 +67,8 @@ private:
     telemetry::LedgerEntry ledger_entry_;
 };
 
-// While it lives, raises the nodes' leak limits (host/telemetry/leak_watch.hpp) for up to `most` other connections of
-// the program, each with a descriptor, a socket, a watch and a timer.
+// While this object lives, it raises the nodes' leak limits (host/telemetry/leak_watch.hpp) to allow for `most`
+// connections that the program itself holds, each with a descriptor, a socket, a watch and a timer.
 class ConnectionRoom {
 public:
     explicit ConnectionRoom(std::uint64_t most);

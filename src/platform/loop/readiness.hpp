@@ -8,7 +8,7 @@
 
 namespace grapevine::io {
 
-// Readable while it is set. Safe from any thread.
+// A flag with a descriptor that is readable while the flag is set. Safe from any thread.
 class ReadyFlag {
 public:
     static base::Result<ReadyFlag> create();
@@ -20,7 +20,8 @@ private:
     Fd fd_;
 };
 
-// Readable while one of its sockets is ready. A socket costs no memory here, and leaves the set when it is closed.
+// A set of sockets, with a descriptor that is readable while any of them is ready. A socket costs no memory here, and
+// leaves the set when it is closed.
 class SocketSet {
 public:
     struct Events {
@@ -31,7 +32,7 @@ public:
 
     base::Status open();
     [[nodiscard]] int fd() const { return fd_.get(); }
-    // `key` names the socket to the visitor of each_ready(). At first it waits for input.
+    // Adds a socket, initially watched for input. each_ready() identifies it by `key`.
     void add(const Fd& socket, std::uint64_t key);
     void change(const Fd& socket, std::uint64_t key, Events wanted);
     // Visits up to kReadyMax sockets, without waiting.

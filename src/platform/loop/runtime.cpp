@@ -222,8 +222,7 @@ void Runtime::Impl::cancel(TaskId task) {
 
 void Runtime::Impl::arm() {
     const auto wanted = timers_.next();
-    if (!wanted)
-        return;  // A kernel timer that is still armed costs one idle wake-up, less than unsetting it each time.
+    if (!wanted) return;  // Leave the kernel timer armed: one idle wake-up is cheaper than disarming it each time.
     if (!armed_ || *wanted < *armed_ || *wanted > *armed_ + kRearmSlack) set_kernel_timer(wanted);
 }
 
@@ -311,7 +310,7 @@ void Runtime::Impl::set_reading(WatchId id, bool reading) {
     Watch* watch = find(id);
     if (watch == nullptr) return;
     watch->reading = reading;
-    // While its callback runs, on_readable() arms it again.
+    // If the watch's callback is running, `readable` is empty, and on_readable() re-arms the watch afterwards.
     if (reading && !watch->read_armed && watch->readable) arm_read(id, *watch);
 }
 
@@ -396,7 +395,7 @@ bool Runtime::run_ready() {
 }
 
 void Runtime::note_exception(std::string_view callback, std::string_view what) {
-    constexpr std::uint64_t kToldAll = 10;  // After these, only the 16th, 32nd, 64th, ... are logged.
+    constexpr std::uint64_t kToldAll = 10;  // Exceptions that are all logged; later only the 16th, 32nd, 64th, ...
     ++exceptions_;
     if (exceptions_ <= kToldAll || std::has_single_bit(exceptions_)) {
         log().write(LogLevel::error, "app.exception", "%.*s let an exception escape: %.*s (%llu so far)",

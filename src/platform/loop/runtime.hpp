@@ -53,7 +53,7 @@ struct TaskId {
 class Runtime;
 
 // Owns the watch of one descriptor (Runtime::watch()). Destroy or reset it before the descriptor is closed and before
-// the runtime is destroyed. All functions of an empty one do nothing.
+// the runtime is destroyed. On an empty FdWatch, all methods do nothing.
 class FdWatch {
 public:
     FdWatch() = default;
@@ -65,7 +65,7 @@ public:
     void reset();
     // Calls `writable` once, when the descriptor can take data.
     void when_writable(std::function<void()> writable) const;
-    // Calls `failed` once, when it has an error, has hung up or has urgent data; also while reading is paused.
+    // Calls `failed` once, when the descriptor has an error, a hang-up or urgent data, even while reading is paused.
     void when_failed(std::function<void()> failed) const;
     // Stops or resumes the calls of `readable`: back-pressure.
     void pause_reading() const;
@@ -112,22 +112,22 @@ public:
     void note_exception(std::string_view callback, std::string_view what);
     [[nodiscard]] std::uint64_t exceptions() const { return exceptions_; }
 
-    // Runs `work` at the end of this turn (outside a turn: of the next).
+    // Runs `work` at the end of this turn or, if called outside a turn, at the end of the next one.
     TaskId defer(Work work);
     // Runs `work` once nothing else is ready to run, at most about kQuietMax from now.
     TaskId when_quiet(Work work);
-    // Runs `work` once, not before `when` and at the latest at `when + slack` as far as the machine allows.
-    // `kind` is what the ledger counts it as.
+    // Runs `work` once, between `when` and `when + slack`, or later if the machine is too busy. The ledger counts the
+    // timer as `kind`.
     TaskId at(base::TimePoint when, base::Duration slack, Work work, telemetry::Kind kind = telemetry::Kind::timer);
     void cancel(TaskId task);
 
-    // Calls `readable` whenever `fd` has something to read or an error to report; it must consume that or end the
-    // watch. The descriptor becomes non-blocking and stays the caller's. A file that the kernel cannot watch counts as
+    // Calls `readable` whenever `fd` has data or an error. The callback must consume that, or end the watch. The
+    // descriptor becomes non-blocking, and the caller still owns it. A file that the kernel cannot watch counts as
     // always readable. Errors: bad descriptor, or already watched.
     base::Result<FdWatch> watch(int fd, Work readable);
 
-    // Calls `handler` in a turn for each of the signals, instead of their default action. Once per runtime.
-    // SIGINT and SIGHUP that the process was started to ignore (nohup) stay ignored. After SIGINT or SIGTERM the
+    // Calls `handler` in a turn for each of the signals, instead of their default action. Call at most once per
+    // runtime. SIGINT and SIGHUP stay ignored if they were at process start (nohup). After SIGINT or SIGTERM the
     // process ends even if the loop is stuck (end_guard.hpp).
     void on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler);
 
@@ -145,8 +145,8 @@ public:
     [[nodiscard]] Log& log();
     // Counts the timers and watches of all nodes on this loop.
     [[nodiscard]] const telemetry::Ledger& ledger() const;
-    // Scratch memory for reading sockets, `bytes` long at least, shared by all that read in this runtime, valid until
-    // the turn ends. Untouched pages cost nothing.
+    // Returns at least `bytes` of scratch memory for reading sockets. All readers in this runtime share it, and it is
+    // valid until the turn ends. Untouched pages cost nothing.
     [[nodiscard]] std::span<std::uint8_t> scratch(std::size_t bytes);
     // For LoopShare::of().
     [[nodiscard]] std::weak_ptr<host::LoopShare>& share() { return share_; }
@@ -157,7 +157,7 @@ private:
     friend class FdWatch;
     class Impl;
     Fd wake_;                       // An eventfd that descriptor() creates on first use; outlives its watch.
-    std::atomic<int> wake_fd_{-1};  // The same, for other threads.
+    std::atomic<int> wake_fd_{-1};  // The number of wake_, for other threads to read.
     std::unique_ptr<Impl> impl_;
     LoopOwner owner_;
     std::weak_ptr<host::LoopShare> share_;

@@ -18,7 +18,7 @@ public:
     Task(const Task&) = delete;
     Task& operator=(const Task&) = delete;
 
-    // As the functions of Runtime with these names.
+    // These work like the Runtime functions of the same names.
     void defer(Runtime& runtime, Work work) { id_ = runtime.defer(hold(runtime, std::move(work))); }
     void when_quiet(Runtime& runtime, Work work) { id_ = runtime.when_quiet(hold(runtime, std::move(work))); }
     void at(Runtime& runtime, base::TimePoint when, base::Duration slack, Work work) {

@@ -24,7 +24,7 @@ std::uint64_t WallClock::unix_ns() const {
 void WallClock::realign(base::Duration skew) {
     const std::int64_t before = read_ns(CLOCK_MONOTONIC);
     const std::int64_t fresh = read_ns(CLOCK_REALTIME) + skew.count() - before;
-    if (read_ns(CLOCK_MONOTONIC) - before > kRealignMin.count() / 2) return;  // Interrupted between the readings.
+    if (read_ns(CLOCK_MONOTONIC) - before > kRealignMin.count() / 2) return;  // Preempted between the readings.
     const std::int64_t gained = fresh - base_ns_;
     if (gained > kRealignMin.count() || gained < -kRealignMin.count()) base_ns_ = fresh;
 }

@@ -15,7 +15,7 @@ struct Reachable {
     friend auto operator<=>(const Reachable&, const Reachable&) = default;
 };
 
-// Best first, then IPv4 before IPv6.
+// Sorted by the kind of interface, best first, and then IPv4 before IPv6.
 std::vector<Reachable> reachable(std::span<const SocketAddr> sockets, std::span<const InterfaceAddr> interfaces) {
     std::set<Reachable> all;
     for (const SocketAddr& socket : sockets) {

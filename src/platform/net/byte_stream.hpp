@@ -16,10 +16,10 @@ namespace grapevine::io {
 
 struct StreamStep {
     enum class State : std::uint8_t {
-        done,        // `bytes` were moved, more than zero (a handshake: it is over).
+        done,        // `bytes` (more than zero) were transferred, or the handshake is complete.
         want_read,   // Retry when the socket is readable.
         want_write,  // Retry when the socket is writable.
-        closed,      // The peer ended the stream in good order.
+        closed,      // The peer closed the stream cleanly.
         failed,      // `error` says why; nothing more can be done.
     };
     State state = State::failed;
@@ -32,7 +32,8 @@ public:
     virtual ~ByteStream() = default;
     virtual StreamStep handshake() = 0;
     virtual StreamStep read(std::span<std::uint8_t> out) = 0;
-    // After want_write the same data must be offered again. `more` follows at once: packets may be merged.
+    // After want_write, the caller must pass the same data again. More::yes says that more data follows at once, so
+    // packets may be merged.
     enum class More : std::uint8_t { no, yes };
     virtual StreamStep write(std::string_view data, More more) = 0;
     // Shuts down gracefully as far as possible without blocking. Does not close the socket.

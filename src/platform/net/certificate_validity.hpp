@@ -19,7 +19,7 @@ struct CertificateValidity {
 
     enum class State : std::uint8_t { not_yet_valid, valid, near_end, expired };
     [[nodiscard]] State state(base::WallTime now) const;
-    // "expired on 2030-01-31 12:00 UTC", to follow the subject of a sentence. Empty in State::valid.
+    // Returns a phrase to append to a subject, such as "expired on 2030-01-31 12:00 UTC". Empty in State::valid.
     [[nodiscard]] std::string problem(base::WallTime now) const;
     friend bool operator==(const CertificateValidity&, const CertificateValidity&) = default;
 };

@@ -17,7 +17,7 @@ namespace grapevine::io {
 
 namespace {
 
-// The short name of the socket lives as long as the directory's descriptor.
+// A short address for the socket. It refers to the descriptor `dir`, and is valid only while that is open.
 struct SocketName {
     Fd dir;
     sockaddr_un addr{};

@@ -20,8 +20,8 @@ enum class ControlPeer : std::uint8_t { node, supervisor };
 // The file's name in the directory.
 std::string_view socket_name(ControlPeer peer);
 
-// Listens on <data_dir>/<socket_name>, mode 0600. The caller holds the directory's lock, so that whatever socket is
-// there belongs to a dead process and is replaced.
+// Listens on <data_dir>/<socket_name>, mode 0600. The caller must hold the directory's lock. Any existing socket then
+// belongs to a dead process, and is replaced.
 base::Result<Fd> listen_control_socket(const std::filesystem::path& data_dir, int backlog,
                                        ControlPeer peer = ControlPeer::node);
 

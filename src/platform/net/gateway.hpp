@@ -8,8 +8,8 @@
 
 namespace grapevine::io {
 
-// For IPv4. Nothing if there is no such route, or if it leads through no router (a tunnel, a cable between two hosts).
-// Sends nothing.
+// Returns the IPv4 default gateway, without sending any packet. Returns nullopt if there is no default route, or if it
+// has no router (a tunnel, a cable between two hosts).
 std::optional<paths::Gateway> default_gateway();
 
 }  // namespace grapevine::io

@@ -49,7 +49,7 @@ std::set<std::string> default_routes() {
     const std::string any = std::string(32, '0') + " 00 ";
     for (std::string line; lines < kRoutesMax && std::getline(v6, line); ++lines) {
         const std::string name = line.substr(line.find_last_of(' ') + 1);
-        if (line.starts_with(any) && name != "lo")  // The kernel keeps an "unreachable" one on lo.
+        if (line.starts_with(any) && name != "lo")  // The kernel keeps an "unreachable" default route on lo.
             names.insert(name);
     }
     return names;
@@ -125,7 +125,7 @@ InterfaceWatch::InterfaceWatch(Runtime& runtime, std::function<void()> changed)
     if (auto watch = runtime_.watch(socket_.get(), [this] { drain(); }); watch) watch_ = std::move(*watch);
 }
 
-// What changed does not matter: the addresses are read anew. An overrun of the socket is a change, too.
+// Discards the messages, because the addresses are reread anyway. A socket overrun also counts as a change.
 void InterfaceWatch::drain() {
     std::array<char, 8192> buffer;
     bool got = false;

@@ -15,8 +15,8 @@
 
 namespace grapevine::io {
 
-// The kind of an address's interface, best first. A digest carries eight addresses, and a host with containers has
-// more.
+// The kind of an address's interface, best first. Addresses need a ranking because a digest carries only eight, and a
+// host with containers has more.
 //
 //  - default_route: the interface with the default route, where others most likely reach this machine. On a VM host or
 //    inside a container, this can be a bridge or a veth.

@@ -44,11 +44,11 @@ private:
     Runtime& runtime_;
     Fd fd_;
     Sink sink_;
-    std::map<int, std::uint32_t> interfaces_;  // By index: an IPv4 address of each, in network order.
+    std::map<int, std::uint32_t> interfaces_;  // One IPv4 address per interface index, in network order.
     FdWatch watch_{};
 };
 
-// Listens to the group 224.0.0.1 on the interface with this address, beside other processes. Invalid if that fails.
+// Joins the group 224.0.0.1 on the interface with this address, sharing the port. Returns an invalid Fd on failure.
 Fd listen_to_all_hosts(std::span<const std::uint8_t, 4> interface, std::uint16_t port);
 // Returns the sender and shrinks `buffer` to the datagram, or returns nullopt if no datagram is waiting.
 std::optional<base::SocketAddr> receive_datagram(const Fd& socket, std::span<std::uint8_t>& buffer);

@@ -22,7 +22,7 @@ namespace grapevine::io {
 
 class SideSockets {
 public:
-    // `on_readable` receives from the socket; it must not destroy this, nor call open_only(). `runtime` outlives this.
+    // `on_readable` reads the socket. It must not destroy this or call open_only(). `runtime` must outlive this.
     SideSockets(Runtime& runtime, std::function<void(UdpSocket&)> on_readable)
         : runtime_(runtime), on_readable_(std::move(on_readable)) {}
     SideSockets(const SideSockets&) = delete;

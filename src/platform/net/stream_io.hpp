@@ -25,7 +25,7 @@ inline constexpr std::size_t kGatheredPiecesMax = 64;
 Transfer receive_some(int socket, std::span<std::uint8_t> buffer);
 Transfer send_some(int socket, base::ByteView data);
 Transfer send_gathered(int socket, std::span<const base::ByteView> pieces);
-// The peer reads the end of the stream after what was sent. Safe in a signal handler.
+// Shuts down the sending side: the peer reads EOF after the data already sent. Safe in a signal handler.
 void finish_sending(int socket);
 
 // These take any descriptor, and block if it is in blocking mode.

@@ -24,7 +24,8 @@ Fd new_socket(int family, int type = SOCK_STREAM) {
     return Fd(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-// Returns false if the socket uses one of the reserved last descriptors. The kernel always assigns the lowest free one.
+// Returns false if the socket's descriptor is among the last few, which are reserved. The kernel always assigns the
+// lowest free one.
 bool prepare_connection(const Fd& socket) {
     set_option(socket.get(), SOL_SOCKET, SO_LINGER, linger{1, 0});
     set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -80,7 +81,7 @@ void remove_if_stale(const std::string& path) {
     struct stat file{};
     if (::lstat(path.c_str(), &file) != 0 || !S_ISSOCK(file.st_mode)) return;
     const NativeAddr addr = unix_addr(path);
-    const Fd probe = new_socket(AF_UNIX, SOCK_DGRAM);  // Of the wrong type, so that a listener does not notice it.
+    const Fd probe = new_socket(AF_UNIX, SOCK_DGRAM);  // The type is wrong on purpose, so that no listener notices.
     if (::connect(probe.get(), addr.get(), addr.length) != 0 && errno == ECONNREFUSED) ::unlink(path.c_str());
 }
 

@@ -20,11 +20,11 @@
 namespace grapevine::io {
 
 inline constexpr int kDescriptorsKept = 32;
-// TCP repeats its SYN after one second and after three.
+// Timeout for connecting to a backend. Allows for TCP's SYN retransmissions after one and three seconds.
 inline constexpr base::Duration kBackendDialMax = std::chrono::seconds(4);
 
 void close_in_order(Fd socket);
-// The error that is pending, or 0. It is reported only once.
+// Returns and clears the socket's pending error, or 0 if there is none.
 int take_error(const Fd& socket);
 
 class ForwardListener {
@@ -39,7 +39,7 @@ public:
     ForwardListener(const ForwardListener&) = delete;
     ForwardListener& operator=(const ForwardListener&) = delete;
 
-    // Clients wait in the kernel's queue meanwhile.
+    // Stops accepting until resume(). Clients wait in the kernel's queue meanwhile.
     void pause();
     void resume();
 

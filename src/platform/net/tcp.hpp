@@ -16,17 +16,17 @@ struct AcceptedSocket {
     Fd socket;                // Invalid if no connection is pending.
     base::SocketAddr from{};  // Unspecified for a Unix socket.
 };
-// Fails if descriptors or memory are used up. The connection stays queued then, so pause before the next call.
+// Fails if descriptors or memory are exhausted. The connection then stays queued, so pause before the next call.
 base::Result<AcceptedSocket> accept_on(const Fd& listener);
 
-// Begins to connect; the socket becomes writable when that has ended. `segment_bytes` of 0 is the system's default.
+// Starts connecting. The socket becomes writable on success or failure. `segment_bytes` 0 means the system's default.
 base::Result<Fd> connect_tcp(const base::SocketAddr& addr, int segment_bytes,
                              std::optional<telemetry::Kind> counted_as);
-// 0, or the errno with which connecting has failed; EINPROGRESS until it has ended.
+// Returns 0 if connected, EINPROGRESS while still connecting, or the errno of the failure.
 int connect_result(int fd);
 
 std::optional<base::SocketAddr> local_addr(const Fd& socket);
-// The socket is writable only while the kernel holds fewer unsent bytes.
+// Makes the socket writable only while the kernel holds fewer than `bytes` unsent bytes.
 void limit_unsent(const Fd& socket, int bytes);
 
 }  // namespace grapevine::io

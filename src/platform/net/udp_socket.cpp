@@ -21,7 +21,7 @@ std::size_t segments_of(const quic::Transmit& batch) {
     return (batch.payload.size() + batch.segment_bytes - 1) / batch.segment_bytes;
 }
 
-// The device or its queue took the datagram and dropped it. The socket stays writable meanwhile.
+// Whether the error means that the device or its queue dropped the datagram. The socket stays writable meanwhile.
 bool was_dropped(int error) {
     return error == ENOBUFS || error == ENOMEM;
 }
@@ -95,7 +95,8 @@ void UdpSocket::probe_features() {
     }
     set_option(fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
     features_.gro = set_option(fd, SOL_UDP, UDP_GRO, 1);
-    features_.gso = set_option(fd, SOL_UDP, UDP_SEGMENT, 0);  // Zero: known, but off unless a send asks for it.
+    // Tests for GSO, but leaves it off unless a send asks for it.
+    features_.gso = set_option(fd, SOL_UDP, UDP_SEGMENT, 0);
 }
 
 void UdpSocket::set_kernel_buffers() {

@@ -33,7 +33,7 @@ struct UdpCounters {
                        dropped_queue,         // Datagrams beyond the bounded queue, or that the device dropped.
                        dropped_too_large,     // Larger than the path MTU; mostly MTU probes.
                        dropped_unreachable,   // No route, no permission, network down.
-                       dropped_kernel,        // Received by the kernel but lost for want of buffer.
+                       dropped_kernel,        // Dropped by the kernel because the receive buffer was full.
                        dropped_truncated, unreachable_hints);
 };
 
@@ -52,12 +52,12 @@ public:
     static constexpr std::size_t kReadBytes = 64U * 1024U;
     static constexpr std::size_t kScratchBytes =
         kReadsPerCall * kReadBytes;                                // What receive() needs; see Runtime::scratch.
-    static constexpr std::size_t kReceiveBudgetBytes = 1U << 20U;  // Per receive(): then others get their turn.
+    static constexpr std::size_t kReceiveBudgetBytes = 1U << 20U;  // Per receive() call, for fairness.
     static constexpr std::size_t kSegmentsMax = 64;                // UDP_MAX_SEGMENTS of older kernels.
     static constexpr std::size_t kBatchBytesMax = 65000;           // Below the 65,507 bytes of a UDP payload.
     static constexpr std::size_t kPendingBatchesMax = 64;
     static constexpr std::size_t kPendingBytesMax = 512U * 1024U;
-    static constexpr int kKernelBufferBytes = 2 * 1024 * 1024;  // Asked for; the kernel grants up to its own limit.
+    static constexpr int kKernelBufferBytes = 2 * 1024 * 1024;  // Requested size; the kernel may grant less.
 
     using ReceiveSink = std::function<void(const quic::ReceivedDatagram&)>;
     using UnreachableSink = std::function<void(const base::SocketAddr&, quic::Unreachable)>;
@@ -71,7 +71,7 @@ public:
     // Reads until the socket is empty or the budget is spent; the datagrams point into `scratch`.
     void receive(std::span<std::uint8_t> scratch, const ReceiveSink& sink, const UnreachableSink& unreachable);
     void send(const quic::Transmit& batch);
-    // Whether batches wait for the socket to become writable; then call on_writable().
+    // Whether batches are waiting for the socket to become writable. If so, call on_writable() when it is.
     [[nodiscard]] bool blocked() const { return !pending_.empty(); }
     void on_writable();
 

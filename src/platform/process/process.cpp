@@ -15,7 +15,7 @@ namespace grapevine::io {
 
 namespace {
 
-// A new thread inherits the mask, so there is no moment in which it could get a signal of the application.
+// Blocks signals while it lives. A new thread inherits the mask, so it can never receive the application's signals.
 class SignalsBlocked {
 public:
     SignalsBlocked() {
@@ -131,7 +131,7 @@ void ignore_write_signals() {
 }
 
 base::Error replace_process(const std::filesystem::path& program, char** argv) {
-    // execvp() would run a damaged program as a shell script.
+    // Prefer execv(), because execvp() would run a damaged program as a shell script.
     program.has_parent_path() ? ::execv(program.c_str(), argv) : ::execvp(program.c_str(), argv);
     return system_error(program.string(), "execute", errno);
 }

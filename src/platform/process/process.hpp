@@ -15,7 +15,7 @@ namespace grapevine::io {
 
 [[nodiscard]] std::int64_t process_id();
 [[nodiscard]] bool process_exists(std::int64_t id);
-// Empty if it cannot be read.
+// Returns the command line of process `id`, or an empty vector if it cannot be read.
 [[nodiscard]] std::vector<std::string> command_line_of(std::int64_t id);
 [[nodiscard]] std::string user_id();
 [[nodiscard]] bool is_superuser();
@@ -34,18 +34,18 @@ void on_fork(void (*before)(), void (*in_parent)(), void (*in_child)());
 // As if a user had sent SIGTERM.
 void request_termination();
 
-// For programs.
+// These change the environment. They are for programs, not for library code.
 void set_variable(const char* name, const char* value);
 void unset_variable(const char* name);
 // Returns free memory to the system.
 void trim_heap();
-// A write to a closed pipe, or beyond the limit of a file's size, then fails instead of ending the process.
+// Makes a write to a closed pipe, or beyond the file size limit, fail instead of killing the process.
 void ignore_write_signals();
-// Returns only if it fails. A name without a folder is looked for in PATH.
+// Executes `program`, and returns only on failure. A name without a folder is looked up in PATH.
 base::Error replace_process(const std::filesystem::path& program, char** argv);
 // The first SIGINT or SIGTERM calls `handler` as a signal handler; a second one ends the process.
 void on_first_interrupt(void (*handler)(int));
-// From now on, requests to terminate stay pending. await_interrupt() returns whether one has come within the time.
+// defer_interrupts() keeps termination signals pending. await_interrupt() returns whether one came within `limit`.
 void defer_interrupts();
 [[nodiscard]] bool await_interrupt(base::Duration limit);
 

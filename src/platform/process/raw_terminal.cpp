@@ -30,7 +30,7 @@ extern "C" void give_back_and_die(int signal) {
             ::write(crash_terminal.fd, crash_terminal.text.data(), crash_terminal.text.size());
         ::tcsetattr(crash_terminal.fd, TCSANOW, &crash_terminal.before);
     }
-    ::raise(signal);  // SA_RESETHAND: with its default action, once this returns.
+    ::raise(signal);  // SA_RESETHAND makes the default action run once this returns.
 }
 
 // Unbuffered input without echo. Ctrl-C and Ctrl-Z remain signals; Ctrl-S and Ctrl-Q become keys.

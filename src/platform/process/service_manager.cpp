@@ -57,7 +57,7 @@ void ServiceManager::read_watchdog(const Environment& environment, std::int64_t 
     const std::string_view period = value_of(environment, "WATCHDOG_USEC");
     const std::string_view whose = value_of(environment, "WATCHDOG_PID");
     if (period.empty() || (!whose.empty() && parse_positive(whose) != static_cast<std::uint64_t>(pid)))
-        return;  // No watchdog, or that of another process, from which this one has inherited the variables.
+        return;  // There is no watchdog, or we inherited its variables from the process that it watches.
     const auto microseconds = parse_positive(period);
     if (!microseconds || *microseconds > static_cast<std::uint64_t>(INT64_MAX) / 1000) {
         warnings.push_back("WATCHDOG_USEC: '" + base::printable(period) +
@@ -81,7 +81,7 @@ bool ServiceManager::tell(std::string_view assignments) const {
     sockaddr_un to{};
     to.sun_family = AF_UNIX;
     std::memcpy(to.sun_path, address_.data(), address_.size());
-    // The length of an abstract name counts; a path ends with the zero byte after it.
+    // An abstract name has an exact length. A path includes its terminating zero byte.
     const std::size_t end = address_.front() == '\0' ? 0 : 1;
     const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address_.size() + end);
     return ::sendto(socket_.get(), assignments.data(), assignments.size(), MSG_NOSIGNAL | MSG_DONTWAIT,

@@ -29,7 +29,7 @@ public:
 
     using Environment = std::function<const char*(const char* name)>;
 
-    // `pid` is this process. What is wrong with a variable is appended to `warnings`.
+    // `pid` is this process's id. Problems with the variables are appended to `warnings`.
     ServiceManager(const Environment& environment, std::int64_t pid, std::vector<std::string>& warnings);
 
     [[nodiscard]] bool is_present() const { return socket_.valid(); }
@@ -48,7 +48,7 @@ private:
     std::optional<base::Duration> sign_every_;
 };
 
-// `text` as the value of STATUS=: one line, bounded.
+// Returns the STATUS= assignment for `text`, as a single line of limited length.
 std::string status_assignment(std::string_view text);
 
 }  // namespace grapevine::io

@@ -22,7 +22,7 @@ enum class Signal : std::uint8_t {
 inline constexpr std::initializer_list<Signal> kEndSignals{Signal::interrupt, Signal::terminate, Signal::hangup};
 
 [[nodiscard]] int number_of(Signal signal);
-// `number` is the number_of() some signal.
+// The inverse of number_of(). `number` must be one of its results.
 [[nodiscard]] Signal signal_of(int number);
 // Stops this process, and returns when it is resumed.
 void stop_this_process();

@@ -65,12 +65,12 @@ std::vector<std::string> child_environment() {
                          const sigset_t& mask) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent)
-        ::_exit(kExecFailed);  // The parent died before the line above: nobody would send the signal.
+        ::_exit(kExecFailed);  // The parent died before the prctl(), so the signal would never come.
     ::setpgid(0, 0);
     for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGPIPE, SIGXFSZ, SIGWINCH, SIGCHLD}) {
         struct sigaction action{};
         const bool ignored = ::sigaction(signal, nullptr, &action) == 0 && action.sa_handler == SIG_IGN;
-        if (!ignored || signal != SIGHUP)  // Children inherit nohup.
+        if (!ignored || signal != SIGHUP)  // An ignored SIGHUP (nohup) stays ignored.
             ::signal(signal, SIG_DFL);
     }
     ::dup2(in, STDIN_FILENO);

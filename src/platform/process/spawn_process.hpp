@@ -32,7 +32,7 @@ base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& comma
                                            const std::vector<std::string>& extra = {});
 
 [[nodiscard]] bool has_exited(const SpawnedProcess& process);
-// Waits until it has ended, and returns its status.
+// Waits for the process to end, and returns its wait status.
 int reap(const SpawnedProcess& process);
 void send_signal(const SpawnedProcess& process, Signal signal);
 // True if it was stopped since the last call, false if it was continued.

@@ -18,14 +18,14 @@ struct TerminalSize {
     std::size_t columns = 0, rows = 0;
 };
 [[nodiscard]] std::optional<TerminalSize> terminal_size(int fd);
-// In columns. Negative if it is not printable, or is not ASCII and the system has no UTF-8 locale.
+// Returns the width in columns. Negative if the character is unprintable, or is not ASCII and there is no UTF-8 locale.
 [[nodiscard]] int character_width(char32_t code);
 
-// False also if that cannot be known.
+// Whether standard input has unread bytes. False if that cannot be determined.
 [[nodiscard]] bool has_unread_input();
 // Makes standard output durable if it is a file.
 base::Status sync_output();
-// The reader of standard output sees its end. Later writes are discarded.
+// Closes standard output, so that its reader sees EOF. Later writes are discarded.
 void close_output();
 
 }  // namespace grapevine::io

@@ -219,7 +219,7 @@ void Admission::carry_out(admission::Effects& effects) {
                    effect);
 }
 
-// The gatekeeper has forgotten the holder already.
+// Expels a holder whose grant the gatekeeper has already dropped.
 void Admission::put_out(const admission::Holder& holder, std::string_view why) {
     state_.count_expelled();
     report_(AdmissionNews{AdmissionEvent::put_out, holder.id, std::string(why)});
@@ -260,7 +260,7 @@ base::Status Admission::set_policy(admission::Policy policy) {
     if (after.own_ticket != before.own_ticket) report_(TicketReplaced{after.own_ticket});
     overlay_.set_ticket(state_.own_ticket());
     if (!was_closed && state_.closed()) expel_unadmitted();
-    kernel_.run_queued();  // The listeners may ask the directory.
+    kernel_.run_queued();  // Listeners may query the directory, so bring it up to date.
     for (const auto& listener : listeners_)
         listener();
     return {};

@@ -28,8 +28,8 @@ public:
                                base::TimePoint now);
     // Installs a member or visitor ticket for this node. Fails if the ticket is invalid or this node's mesh is open.
     base::Status take_ticket(const wire::SignedTicket& ticket, base::TimePoint now);
-    // Used to rotate the mesh's authority. It is an error if the mesh is open, to trust a third authority, or to
-    // distrust the one behind this node's ticket.
+    // These rotate the mesh's authority. They fail if the mesh is open, if a third authority would be trusted, or if
+    // the authority behind this node's ticket would be distrusted.
     base::Status trust(const base::EndpointId& authority, base::TimePoint now);
     base::Status distrust(const base::EndpointId& authority, base::TimePoint now);
     // Reports that a peer was denied access, at a limited rate.
@@ -159,7 +159,7 @@ private:
     std::vector<std::function<void()>> listeners_;
     std::vector<std::function<void(const wire::SignedRecord&)>> record_listeners_;
     SecondChance second_chance_;
-    std::map<base::EndpointId, Denial> denials_;  // The last ones; at most kDenialsKept.
+    std::map<base::EndpointId, Denial> denials_;  // The most recent denials; at most kDenialsKept.
     base::TokenBucket denials_told_, refusals_told_;
 };
 

@@ -34,11 +34,11 @@ struct AuthoritiesChanged {
 enum class AdmissionEvent : std::uint8_t {
     denied,       // A peer was not admitted. Reports are rate-limited, but every denial is counted.
     put_out,      // A peer is not admitted any more.
-    refused,      // A peer in this node's mesh refused it; the text is the peer's.
+    refused,      // A peer in this mesh refused this node; the text is the peer's.
     ticket_ends,  // This node's ticket expires soon.
     own_expired,  // This node's ticket expired, so peers refuse it.
     own_revoked,  // This node's ticket was revoked, so peers refuse it.
-    decided,      // For the audit log: a token was made, used or withdrawn, or a record has come.
+    decided,      // For the audit log: a token was made, used or withdrawn, or a record arrived.
     no_issuer,    // No issuer is in the directory; the text is the time of the first ticket expiry.
     issuer_back,
     certificate_ends,  // This issuer's certificate expires soon. An empty text clears the warning.

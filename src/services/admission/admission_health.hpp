@@ -15,7 +15,7 @@ namespace grapevine::services {
 
 class AdmissionHealth {
 public:
-    // The references outlive this.
+    // Arguments passed by reference must outlive this object.
     AdmissionHealth(const Admission& admission, const NodeView& view, telemetry::HealthBoard& board, std::string mesh)
         : admission_(admission), view_(view), board_(board), mesh_(std::move(mesh)) {}
 

@@ -281,7 +281,8 @@ void Issuing::note(const base::EndpointId& node) {
     note(*ticket, digest.type, digest.addrs);
 }
 
-// A node whose rights were narrowed may have kept its former ticket.
+// Records a ticket in the roster. If the node has two valid tickets and the older one grants more, revokes the older
+// one, because a node whose rights were narrowed may have kept it.
 void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
                    const std::vector<wire::TransportAddr>& addrs) {
     const admission::RosterEntry* known = roster_.find(ticket.value.node);
@@ -296,7 +297,8 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
         return note(roster_.note(ticket, type, addrs, wall()));
     const auto [older, newer] =
         std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.admitted_unix_ms(); });
-    // An issuer that may not grant the older ticket's types cannot revoke that ticket either, so the roster keeps it.
+    // If the newer ticket's issuer may not grant the older ticket's types, it cannot revoke the older ticket either.
+    // The roster then keeps the older one.
     const auto& issuance = newer.value.issuance;
     const bool outranks = issuance && !wire::check_within({older.value.types, {}}, issuance->certificate.value.rights);
     note(roster_.note(outranks ? older : ticket, type, addrs, wall()));

@@ -39,10 +39,11 @@ public:
     base::Status remove(const base::EndpointId& node, base::TimePoint now);
     // Fails if the mesh has two authorities, and one of them has not removed the node.
     [[nodiscard]] base::Status check_removed(const base::EndpointId& node) const;
-    // Sets `changed_unix_ms` itself.
+    // Signs and publishes a peering with another mesh. Overwrites its `changed_unix_ms`.
     base::Status peer(wire::Peering peering, base::TimePoint now);
 
-    // Signs a new ticket for this node. Returns nullopt if it is not an issuer, or cannot extend `expires_unix_s`.
+    // Signs a new ticket for this node. Returns nullopt if it is not an issuer, or if the new ticket would not expire
+    // later than `expires_unix_s`.
     [[nodiscard]] std::optional<wire::SignedTicket> renew_own(std::uint64_t expires_unix_s);
     // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
     [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;

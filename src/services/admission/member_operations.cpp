@@ -289,7 +289,7 @@ CallResult MemberHandler::remove() {
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
     answer["was_keeper"] = view_.is_keeper(*id);
-    // List the usable tokens, since whoever controls that node may also hold one.
+    // List the join tokens that are still usable, because whoever controls the removed node may hold one.
     json::array tokens;
     for (const auto& [key, state] : issuing_.invitations())
         if (!state.is_withdrawn && state.used < state.terms.uses &&

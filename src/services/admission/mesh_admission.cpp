@@ -265,7 +265,7 @@ void MeshAdmission::session_began(const base::EndpointId& peer, node::PeerRole s
     if (const auto use = use_of(standing); use && closed()) ++sessions_[{peer, *use}];
 }
 
-// A session that began while the mesh was open was not counted.
+// The session may be missing from sessions_, because sessions are not counted while the mesh is open.
 void MeshAdmission::session_ended(const base::EndpointId& peer, node::PeerRole standing) {
     const auto use = use_of(standing);
     const auto found = use ? sessions_.find({peer, *use}) : sessions_.end();

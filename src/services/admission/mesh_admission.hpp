@@ -99,7 +99,7 @@ public:
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const;
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const;
-    // For other meshes. Tickets are judged at the time of the last at().
+    // Admission checks for nodes of other meshes. They use the time that was last passed to at().
     fabric::Admission originator(const base::EndpointId& signer, std::string_view mesh,
                                  const base::EndpointId& authority, base::ByteView ticket) override;
     fabric::Admission member(const wire::SignedMessage& digest, const base::EndpointId& authority) override;
@@ -112,7 +112,7 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> authority_of_visit(std::string_view mesh) const;
     void at(base::TimePoint now) { now_ = now; }
 
-    // `name`: an ALPN, or a swarm in hex.
+    // Whether everybody may use `name`, which is an ALPN or a swarm id in hex.
     [[nodiscard]] bool is_open(std::string_view name) const;
     [[nodiscard]] base::Status examine_guest(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
                                              base::TimePoint now);
@@ -131,7 +131,7 @@ public:
     // Marks the peer as an acquaintance and returns the messages held for it.
     std::vector<Held> acquaint(const base::EndpointId& peer);
     void give_up(const base::EndpointId& peer) { held_.erase(peer); }
-    // The link is gone.
+    // Call when the link to the peer is gone.
     void forget(const base::EndpointId& peer);
     void count_stranger() { ++counters_.strangers; }
     void count_failed() { ++counters_.introductions_failed; }
@@ -153,7 +153,7 @@ public:
     [[nodiscard]] AdmissionView view() const;
     [[nodiscard]] const admission::Gatekeeper& gatekeeper() const { return gatekeeper_; }
     [[nodiscard]] admission::Gatekeeper& gatekeeper() { return gatekeeper_; }
-    // The application that this node presents until it has a ticket. Empty if it has a ticket, or no join token.
+    // The request that this node presents in place of a ticket. Empty if it has a ticket, or has no join token.
     [[nodiscard]] base::ByteView application() const { return own_ticket().empty() ? application_ : base::ByteView(); }
     [[nodiscard]] const AdmissionCounters& counters() const { return counters_; }
     [[nodiscard]] base::WallTime wall(base::TimePoint now) const;

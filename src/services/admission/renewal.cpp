@@ -13,9 +13,9 @@ using std::chrono::seconds;
 
 constexpr base::Duration kRenewalBackoffMin = seconds(1);
 constexpr base::Duration kRenewalBackoffMax = seconds(600);
-constexpr base::Duration kKnockBackoffMax = seconds(30);  // As for seeds.
+constexpr base::Duration kKnockBackoffMax = seconds(30);  // The same backoff limit as for seeds.
 constexpr base::Duration kLookAtClockEvery = seconds(60);
-constexpr base::Duration kAfterRefusal = milliseconds(100);  // The refused connection is gone by then.
+constexpr base::Duration kAfterRefusal = milliseconds(100);  // Time for a refused connection to close.
 
 // Whether `next` is a true renewal of `own`. A compromised issuer must not be able to replace this node's admission, or
 // demote an issuer to an ordinary member that it could then remove.
@@ -184,7 +184,7 @@ void Renewal::take_visitors_ticket(const base::EndpointId& peer, base::ByteView 
 
 void Renewal::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     if (peer.standing == node::PeerRole::host) ++hosts_[peer.id];
-    if (peer.standing == node::PeerRole::member) hints_.clear();  // It has accepted the ticket.
+    if (peer.standing == node::PeerRole::member) hints_.clear();  // The member has accepted our ticket.
 }
 
 void Renewal::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {

@@ -23,7 +23,7 @@ using ReportAdmission = std::function<void(AdmissionReport)>;
 
 class StoredValue {
 public:
-    // `config` and `report` outlive this.
+    // `config` and `report` must outlive this object.
     StoredValue(std::string_view name, const node::AdmissionConfig& config, const ReportAdmission& report)
         : name_(name), config_(config), report_(report) {}
 
@@ -50,7 +50,7 @@ public:
         if (saved && has_failed_) tell("");
         return saved;
     }
-    // The owner calls save() when is_due().
+    // Schedules a save for `time` at the latest. The owner must call save() once is_due() is true.
     void save_by(base::TimePoint time) { due_ = base::earliest(due_, time); }
     [[nodiscard]] bool is_due(base::TimePoint now) const { return due_ && *due_ <= now; }
     [[nodiscard]] std::optional<base::TimePoint> due() const { return due_; }

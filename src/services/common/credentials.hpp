@@ -19,7 +19,7 @@ namespace grapevine::services {
 
 class Credentials : public fabric::Admits {
 public:
-    // Absent: the mesh is open, and everybody counts as a member.
+    // Returns nothing if the mesh is open. Everybody then counts as a member.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority() const = 0;
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
     // `listener` is called after the authority, this node's ticket or a peering changes.
@@ -28,14 +28,14 @@ public:
     virtual void on_removal(std::function<void(const base::EndpointId&)> listener) = 0;
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
-    // A member, or an admitted visitor from another mesh.
+    // Whether the peer is a member, or an admitted visitor from another mesh.
     [[nodiscard]] virtual bool is_guest(const base::EndpointId& peer) const = 0;
     // Returns the peer's member ticket, or else its visitor ticket. Empty if it is not admitted.
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& peer) const = 0;
     // Whether this node's mesh accepts tickets from `authority`.
     [[nodiscard]] virtual bool trusts(const base::EndpointId& authority) const = 0;
 
-    // Other meshes. Whether `authority` has admitted the author of this digest, whose signature was checked.
+    // Whether `authority`, of another mesh, has admitted the digest's author. The signature must be verified already.
     [[nodiscard]] virtual fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
                                                            const base::EndpointId& authority) = 0;
     // Returns the authority behind this node's ticket for `mesh`, if it has one.

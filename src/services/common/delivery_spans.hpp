@@ -43,7 +43,7 @@ public:
 
     using AddressOf = std::function<std::optional<base::SocketAddr>(const base::EndpointId&)>;
 
-    // `recorder` may be null; both outlive this. `address_of` may be empty.
+    // `recorder` may be null; it and `tracer` must outlive this object. `address_of` may be empty.
     DeliverySpans(telemetry::Recorder* recorder, node::Tracer& tracer, AddressOf address_of)
         : recorder_(recorder), tracer_(tracer), address_of_(std::move(address_of)) {}
     ~DeliverySpans() { end_all("the node is gone"); }
@@ -56,7 +56,7 @@ public:
     void refused(delivery::SubmitRefusal why);
     void answer_came(delivery::MessageSequence message, const base::TraceContext& context);
     void finished(const delivery::Finished& finished);
-    // The receiver.
+    // The receiver's side.
     void handed_over(const delivery::Handle& handle, base::TimePoint now);
     void answering(delivery::HandleId handle, delivery::Answer& answer);
     void late(delivery::HandleId handle);

@@ -11,7 +11,7 @@
 
 namespace grapevine::services {
 
-// Equals the time that the resolver waits for a gateway of this mesh.
+// The timeout of a lookup. It equals the time that the resolver waits for a gateway of this mesh.
 inline constexpr base::Duration kLookupMax = std::chrono::seconds(5);
 
 class Lookups {

@@ -16,8 +16,8 @@
 
 namespace grapevine::services {
 
-// Which side opened a service's named stream, which applications never see. An outgoing stream is identified by its
-// message's sequence number, an incoming one by a number that the service assigns.
+// Which side opened a named stream that belongs to a service, not to the application. An outgoing stream is identified
+// by its message's sequence number, an incoming one by a number that the service assigns.
 enum class StreamOpener : std::uint8_t { us, them };
 struct OwnStream {
     StreamOpener opener = StreamOpener::us;
@@ -52,9 +52,9 @@ public:
     using OnFinished = std::function<void(delivery::Finished&)>;
     class Handler {
     public:
-        // A request to a reserved name. It is answered by reply(), now or later.
+        // Called for a request to a reserved name. The service must answer with reply(), now or later.
         virtual void on_request(const base::EndpointId& peer, const wire::Deliver& request) = 0;
-        // The peer's session has ended, or was replaced: its open requests need no answer.
+        // Called when the peer's session has ended or was replaced. Its open requests no longer need an answer.
         virtual void on_sender_changed(const base::EndpointId& peer) = 0;
 
     protected:
@@ -76,7 +76,7 @@ class NamedStreams {
 public:
     class Handler {
     public:
-        // A peer opens a stream to a reserved name. It is answered by TakeStream, or by Messenger::reply().
+        // Called when a peer opens a stream to a reserved name. Answer with TakeStream or Messenger::reply().
         virtual void on_open(const base::EndpointId& peer, const wire::OpenStream& asked) = 0;
         virtual void on_bytes(const OwnStream& stream, base::ByteView data, node::Last last) = 0;
         // The result of SayOnStream. `untaken` is the tail that did not fit; if there is one, on_room() follows.

@@ -32,7 +32,7 @@ struct Parameter {
 
     std::string_view name, help;
     Type type = Type::text;
-    Range range{};              // Of an integer, or of the length of a text. {0, 0}: a text of any length.
+    Range range{};              // Bounds an integer's value or a text's length. {0, 0} allows any text.
     std::int64_t fallback = 0;  // The default for an absent integer.
     std::vector<std::string_view> choices{};
     bool is_required = false;
@@ -68,7 +68,7 @@ struct Operation {
     std::string_view name, summary;
     Access access = Access::changes;
     std::vector<Parameter> parameters{};
-    std::string_view result{};  // The names of its members: "name, nodes[]".
+    std::string_view result{};  // The JSON members of the result, such as "name, nodes[]".
     std::variant<Immediate, Waiting> run;
     // For an operation that turns its control connection into a stream: the equivalent library function.
     std::string_view library_function{};
@@ -77,7 +77,7 @@ struct Operation {
 // The checked arguments of one operation. An absent one is empty, false, or its parameter's fallback.
 class Arguments {
 public:
-    // `operation` outlives the result. Errors name the argument and its rule.
+    // `operation` must outlive the result. Errors name the argument and its rule.
     static base::Result<Arguments> check(const Operation& operation, boost::json::object given);
 
     [[nodiscard]] const Operation& operation() const { return *operation_; }
@@ -161,7 +161,7 @@ base::Result<boost::json::object> decode_control_answer(std::string_view subject
 
 std::string_view name(base::ErrorCode code);
 
-// The code of that name; `failed` for any other.
+// Returns the error code with this name, or `failed` if there is none.
 base::ErrorCode error_code(std::string_view name);
 
 }  // namespace grapevine::services

@@ -26,7 +26,7 @@ struct Setting {
     std::string_view value;  // Stands for the value in the help: "SIZE", or the choices: "a|b".
     std::string_view help;
     Check check = nullptr;
-    std::string_view fallback{};  // The default, as users write it; a list with commas.
+    std::string_view fallback{};  // The default, as users write it. Lists are comma-separated.
 
     // Returns the error of `parsed`, if any, attributed to this setting.
     template <typename T>
@@ -38,7 +38,7 @@ struct Setting {
 // Values by key, as users write them.
 using SettingValues = std::map<std::string, std::vector<std::string>, std::less<>>;
 
-// The items of a list with commas.
+// Splits a comma-separated list.
 std::vector<std::string> split_list(std::string_view text);
 // The rule for meshes, types, tenants and services: [a-z0-9][a-z0-9-]{0,62}.
 bool is_name(std::string_view text);
@@ -60,7 +60,7 @@ base::Status check_time(const Setting& setting, const std::string& text) {
     return time ? base::Status() : tl::unexpected(time.error());
 }
 
-// A size with a unit, of `low` to `high` bytes.
+// Checks that `text` is a size, such as "64MiB", from `low` to `high` bytes.
 base::Status check_size(const Setting& setting, const std::string& text, std::uint64_t low, std::uint64_t high);
 template <std::uint64_t low, std::uint64_t high = UINT64_MAX>
 base::Status check_size(const Setting& setting, const std::string& text) {

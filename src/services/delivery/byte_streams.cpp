@@ -11,7 +11,7 @@ namespace grapevine::services {
 
 namespace {
 
-// On the wire: the library's own codes are below the application's.
+// Reset codes on the wire. The library's own codes come first, and the application's are above them.
 constexpr std::uint64_t kLeaving = 1;
 constexpr std::uint64_t kApplication = 16;
 
@@ -171,7 +171,7 @@ void ByteStreams::answer(const Key& key, const wire::Outcome& outcome) {
 void ByteStreams::on_answered(delivery::HandleId handle, delivery::Disposition verdict, DeliveryEffects& out) {
     if (handles_.erase(handle) == 0) return;
     const ByteStreamRef ref = ref_of(handle);
-    // A rejected stream can be open only if another message with the same sequence number was acknowledged.
+    // Normally a rejected stream is not open. It can be if another message with its sequence number was acknowledged.
     if (verdict != delivery::Disposition::done) return reset(ref, 0, out);
     if (is_open(ref)) return;
     if (const auto it = find(ref); it != carriers_.end()) {

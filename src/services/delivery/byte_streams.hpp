@@ -36,14 +36,15 @@
 
 namespace grapevine::services {
 
-inline constexpr std::size_t kByteStreamsOfPeer = 8192;  // Their first windows fill quic::Limits::stream_memory_bytes.
+// Limit on streams per peer. The initial windows of this many streams fill quic::Limits::stream_memory_bytes.
+inline constexpr std::size_t kByteStreamsOfPeer = 8192;
 inline constexpr std::size_t kByteStreamsMax = 2 * kByteStreamsOfPeer;
 inline constexpr base::Duration kStreamHeadMax = std::chrono::seconds(10);
 inline constexpr base::Duration kStreamAnswerMax = delivery::kDeadlineMax + std::chrono::seconds(5);
 
 struct ByteStreamCounters : StreamFaults {
-    GRAPEVINE_COUNTERS(opened, accepted,  // By us, by peers.
-                       no_credit,         // It had to wait for a QUIC stream.
+    GRAPEVINE_COUNTERS(opened, accepted,  // Streams opened by us, and by peers.
+                       no_credit,         // Opens that had to wait for the peer to allow more streams.
                        finished, reset, lost, busy_peer, busy_all, bytes_sent, bytes_received);
 };
 
@@ -83,7 +84,7 @@ public:
     // Accepts an incoming stream as `ref`, bypassing the inbox. Returns false if the stream is gone.
     bool take(const base::EndpointId& peer, delivery::MessageSequence message, const ByteStreamRef& ref,
               DeliveryEffects& out);
-    // Returns true if the outcome belongs to a byte stream.
+    // Sends the outcome if it belongs to a byte stream, and returns whether it does.
     bool say(const base::EndpointId& peer, const wire::Outcome& outcome, DeliveryEffects& out);
     // Called when the handler answered in time. After `done`, either the stream is open or StreamOver follows.
     void on_answered(delivery::HandleId handle, delivery::Disposition verdict, DeliveryEffects& out);
@@ -120,7 +121,7 @@ private:
     using Carrier = ByteStreamCarrier;
     struct Line {
         base::EndpointId peer;
-        std::map<delivery::MessageSequence, wire::OpenStream> waiting;  // The peer's window limits them.
+        std::map<delivery::MessageSequence, wire::OpenStream> waiting;  // Bounded by the peer's window.
     };
 
     // Returns false if the peer currently allows no more streams.

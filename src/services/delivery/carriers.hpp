@@ -39,7 +39,7 @@ public:
 
     [[nodiscard]] const DeliveryStreams& small() const { return small_; }
     [[nodiscard]] const ByteStreams& named() const { return named_; }
-    // Streams by name and streams of payloads, as the ledger counts them.
+    // The number of named streams and payload streams, as the ledger counts them.
     [[nodiscard]] std::size_t own_streams() const { return named_.streams() + local_.live() + large_.streams(); }
     [[nodiscard]] std::optional<quic::ConnectionRef> session_to(const base::EndpointId& peer) const {
         return small_.session_to(peer);

@@ -130,7 +130,7 @@ void Delivery::resolve(const delivery::Resolve& asked) {
     const auto resolved = [this, asked](delivery::Resolution found) {
         using enum delivery::ResolveFailure;
         const bool is_unknown = !found && (found.error() == no_such_node || found.error() == unknown_mesh);
-        if (is_unknown && kernel_.is_joining()) found = tl::unexpected(unreachable);  // It is tried again.
+        if (is_unknown && kernel_.is_joining()) found = tl::unexpected(unreachable);  // The outbox retries.
         mesh_.outbox().on_resolved(asked.query,
                                    mesh_.pinned(std::string(wire::split_service(asked.name).node), std::move(found)),
                                    kernel_.now(), outbox_wants_);
@@ -254,7 +254,7 @@ delivery::Answered Delivery::answer(delivery::HandleId handle, delivery::Answer 
     spans_.answering(handle, answer);
     const auto answered = mesh_.inbox().answer(handle, std::move(answer), now, inbox_wants_);
     if (answered == delivery::Answered::late) return answered;
-    kernel_.run_queued();  // The outcome is written before the stream is open.
+    kernel_.run_queued();  // The outcome must be written before the stream opens.
     carrier_->on_answered(handle, verdict);
     return answered;
 }

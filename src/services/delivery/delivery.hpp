@@ -65,7 +65,7 @@ public:
     // A session that we requested is up. `window` applies until the peer announces another.
     void on_session_up(const base::EndpointId& peer, delivery::Incarnation incarnation, const wire::Window& window);
     void on_session_down(const base::EndpointId& peer, delivery::SessionEnd end);
-    // A session on which the peer delivers to us.
+    // Call when a session on which the peer sends to us is up.
     void on_sender_up(const base::EndpointId& peer, delivery::Incarnation incarnation);
     void on_sender_down(const base::EndpointId& peer);
     void on_delivery(const base::EndpointId& peer, wire::DeliveryFrame frame);
@@ -116,7 +116,7 @@ private:
     FailingNames failing_;
     node::Outputs<delivery::OutboxEffects> outbox_wants_;
     node::Outputs<delivery::InboxEffects> inbox_wants_;
-    std::map<delivery::MessageSequence, OnFinished> of_services_, observers_;  // The outbox limits its messages.
+    std::map<delivery::MessageSequence, OnFinished> of_services_, observers_;  // Bounded by the outbox.
 };
 
 }  // namespace grapevine::services

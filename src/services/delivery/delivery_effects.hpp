@@ -27,7 +27,7 @@ struct DeliveryCame {
     base::EndpointId peer;
     wire::DeliveryFrame frame;
 };
-// The peer will send no outcome for this message, which has ended here. The outbox frees its window.
+// Makes up an outcome for a message that ended locally and gets none from the peer, so the outbox frees its window.
 inline DeliveryCame outcome_of_ended(const base::EndpointId& peer, delivery::MessageSequence message) {
     return {peer, wire::Outcome{message, wire::OutcomeCode::deadline, {}, {}, {}}};
 }

@@ -24,7 +24,7 @@ struct StreamBytes {  // Counts against the peer's window until it is consumed.
     base::Bytes data;
     bool fin = false;  // The peer has finished; `data` may be empty.
 };
-struct StreamRoom {  // After write() took less than it was given.
+struct StreamRoom {  // There is room again after write() accepted only part of its data.
     ByteStreamRef stream;
 };
 // reset: by the peer. reset_here: by us. lost: the session ended, or the opener gave up before the stream was accepted.
@@ -32,7 +32,7 @@ enum class StreamEnding : std::uint8_t { finished, reset, reset_here, lost, leav
 struct StreamOver {  // Exactly once for each stream that was open.
     ByteStreamRef stream;
     StreamEnding ending = StreamEnding::finished;
-    std::uint32_t code = 0;  // Of a reset.
+    std::uint32_t code = 0;  // The error code, if the stream was reset.
 };
 using ByteStreamEvent = std::variant<StreamBytes, StreamRoom, StreamOver>;
 

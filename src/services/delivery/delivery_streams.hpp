@@ -34,8 +34,8 @@
 
 namespace grapevine::services {
 
-inline constexpr wire::Window kFirstWindow{8, 64U * 1024U};  // delivery::InboxConfig grants no less.
-// Exceeds any backlog of outcomes that an honest sender on a slow link can cause.
+inline constexpr wire::Window kFirstWindow{8, 64U * 1024U};  // The inbox never grants less.
+// Limit on outcome bytes buffered for one sender. It exceeds any backlog that an honest sender on a slow link causes.
 inline constexpr std::size_t kAnswerBytesMax = delivery::InboxConfig{}.sender_reply_bytes_max + (4U << 20U);
 
 struct DeliveryCounters {

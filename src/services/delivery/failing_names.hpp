@@ -28,9 +28,9 @@ inline constexpr std::size_t kFailingNamesMax = 64;
 
 struct FailingName {
     std::string name;
-    std::uint64_t failures = 0;  // In a row.
+    std::uint64_t failures = 0;  // Consecutive failures.
     base::TimePoint first{}, last{};
-    delivery::Ending ending = delivery::Ending::deadline;  // Of the last one.
+    delivery::Ending ending = delivery::Ending::deadline;  // How the last failed message ended.
     std::string text{};                                    // The receiver's error text.
 };
 

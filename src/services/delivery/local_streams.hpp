@@ -25,9 +25,9 @@ inline constexpr std::size_t kLocalWindow = 64U * 1024U;
 
 class LocalStreams {
 public:
-    explicit LocalStreams(telemetry::Ledger& ledger) : ledger_(ledger) {}  // Outlives this.
+    explicit LocalStreams(telemetry::Ledger& ledger) : ledger_(ledger) {}  // `ledger` must outlive this object.
 
-    void on_handle(const delivery::Handle& handle);  // From this node itself.
+    void on_handle(const delivery::Handle& handle);  // For a message that this node sent to itself.
     void on_finished(delivery::MessageSequence message, delivery::Ending ending, DeliveryEffects& out);
     void on_answered(delivery::HandleId handle, delivery::Disposition verdict, DeliveryEffects& out);
     void on_late(delivery::HandleId handle);
@@ -47,7 +47,7 @@ private:
         ByteStreamRef ref;
         std::size_t unconsumed = 0;  // Bytes received but not consumed.
         bool wants_room = false;
-        bool finished = false;  // It writes no more.
+        bool finished = false;  // This end has finished writing.
     };
     struct Pipe {
         std::array<End, 2> ends;  // Ours, theirs.
@@ -62,7 +62,7 @@ private:
     // Returns nullopt unless the stream is open.
     [[nodiscard]] std::optional<Place> find(const ByteStreamRef& stream);
     void give_up(delivery::HandleId handle);
-    void forget(delivery::MessageSequence message);  // If it has a pipe.
+    void forget(delivery::MessageSequence message);  // Drops the message's pipe, if it has one.
     void end(Pipe& pipe, const ByteStreamRef& first, const StreamOver& how, const StreamOver& how_other,
              DeliveryEffects& out);
 

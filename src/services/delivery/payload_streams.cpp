@@ -30,7 +30,7 @@ void PayloadStreams::start_next(quic::ConnectionRef connection, DeliveryEffects&
 
 void PayloadStreams::start(quic::ConnectionRef connection, Line& line, const wire::DeliverLarge& frame,
                            DeliveryEffects& out) {
-    if (source_(frame.message.sequence).size() != frame.size)  // It has ended meanwhile.
+    if (source_(frame.message.sequence).size() != frame.size)  // The message has finished meanwhile.
         return out.push_back(outcome_of_ended(line.peer, frame.message.sequence));
     const auto stream = transport_.open(connection, transport::kStreamsReserved / 2);
     if (!stream) {
@@ -162,7 +162,7 @@ void PayloadStreams::take(const delivery::TakePayload& wanted, DeliveryEffects& 
     receive(it, rest, carrier.fin_in, out);
 }
 
-// Rejects a payload. If the inbox wanted it, take() would have been called before more data arrived.
+// Rejects a payload that the inbox does not want. Otherwise it would have called take() before more data arrived.
 void PayloadStreams::decline(Carriers::iterator it) {
     if (std::exchange(it->second.declined, true)) return;
     ++counters_.not_wanted;

@@ -35,7 +35,7 @@
 
 namespace grapevine::services {
 
-inline constexpr std::size_t kPayloadsAtOnce = 4;  // A send buffer of 1 MiB each.
+inline constexpr std::size_t kPayloadsAtOnce = 4;  // Payloads written at once. Each uses a 1 MiB send buffer.
 
 struct PayloadCounters : StreamFaults {
     GRAPEVINE_COUNTERS(sent, received,  // Whole payloads.
@@ -49,7 +49,7 @@ enum class PayloadState : std::uint8_t {
     asked,      // Incoming; the inbox has not requested the payload yet.
     receiving,  // Incoming.
     writing,    // Outgoing.
-    waiting,    // For the outcome.
+    waiting,    // Outgoing; waiting for the outcome.
     over,       // QUIC has not closed the stream yet.
 };
 struct PayloadCarrier : StreamCarrier {
@@ -84,7 +84,7 @@ public:
     void take(const delivery::TakePayload& wanted, DeliveryEffects& out);
     // Starts the next queued payload after one was written or abandoned.
     void on_written(quic::ConnectionRef connection, DeliveryEffects& out);
-    // True if the outcome is for a message that came on a stream of its own.
+    // Sends the outcome if its message came on a dedicated stream, and returns whether it did.
     bool say(const base::EndpointId& peer, const wire::Outcome& outcome, DeliveryEffects& out);
 
     void on_stream_data(const quic::StreamData& event, base::TimePoint now, DeliveryEffects& out);

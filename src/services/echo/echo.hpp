@@ -15,7 +15,7 @@ class Echo final : public transport::StreamService {
 public:
     static constexpr std::uint8_t kTag = transport::kFirstServiceTag;
     static constexpr std::size_t kBytesMax = 64U * 1024U;
-    static constexpr std::size_t kServedMax = 128;  // Streams of all peers; a guess. They hold 8 MiB at most.
+    static constexpr std::size_t kServedMax = 128;  // Limit on all peers' streams (8 MiB at most). A guess.
     static constexpr base::Duration kTimeout = std::chrono::seconds(5);
     using Done = std::function<void(base::Result<base::Bytes>)>;
 

@@ -25,7 +25,7 @@ inline constexpr std::size_t kDumbpipesMax = 256;
 
 struct DumbpipeRef {
     quic::ConnectionRef connection;
-    quic::StreamRef stream{0};  // A client's first bidirectional one (RFC 9000 section 2.1).
+    quic::StreamRef stream{0};  // The client's first bidirectional stream (RFC 9000 section 2.1).
     friend auto operator<=>(const DumbpipeRef&, const DumbpipeRef&) = default;
 };
 

@@ -53,7 +53,7 @@ void remember(std::list<ForwardedRow>& rows, ForwardedRow row) {
     rows.push_back(std::move(row));
 }
 
-// The send buffer is still empty, so one line always fits.
+// Tells a `dial` client why its stream failed. The send buffer is still empty, so one line always fits.
 void tell_dialler(const SocketPtr& socket, const ForwardedRow& row) {
     const base::ErrorCode code = row.end == ForwardEnd::not_offered   ? base::ErrorCode::not_found
                                  : row.end == ForwardEnd::not_allowed ? base::ErrorCode::denied

@@ -42,7 +42,7 @@ inline constexpr std::array<std::string_view, 7> kForwardEnds{
 struct ForwardedRow {
     std::uint64_t number = 0;
     StreamSide side = StreamSide::ours;  // Who opened it.
-    std::string name;                    // As addressed.
+    std::string name;                    // The target name, as the opener gave it.
     std::string local;                   // The address of the client, or of the backend.
     base::TimePoint began;
     std::optional<Caller> peer{};  // For outgoing and dumbpipe connections, only the id, once known.
@@ -69,7 +69,7 @@ public:
     // application already serves the service, there are too many rules, or a rule needs Config::speaks_dumbpipe.
     base::Status configure(ForwardRules rules) { return apply(std::move(rules), added_); }
     base::Status add(ForwardRules rules);
-    // A rule that came from the settings returns on the next reload. Errors: not_found.
+    // Removes the rule, or fails with not_found. A rule that came from the settings comes back on the next reload.
     base::Status remove_exposed(const std::string& service);
     base::Status remove_forward(const StreamAddr& listen);
     [[nodiscard]] const ForwardRules& rules() const { return rules_; }
@@ -103,7 +103,7 @@ private:
         SocketPtr client{};                  // Outgoing only, until the stream is open.
         std::unique_ptr<Pending> dial{};     // Incoming only, until the stream is open.
         std::unique_ptr<TunnelStream> stream{};
-        std::vector<ByteStreamEvent> early{};  // A dumbpipe does not wait for the backend.
+        std::vector<ByteStreamEvent> early{};  // Dumbpipe events that came before the backend connected.
         std::unique_ptr<Tunnel> tunnel{};
         std::size_t unread = 0;  // Bytes unread when the stream ended.
     };

@@ -1,4 +1,4 @@
-// The connections of a forwarder with dumbpipes.
+// The forwarder's connections to and from dumbpipe peers.
 
 #include <algorithm>
 #include <utility>

@@ -25,7 +25,7 @@ public:
     virtual base::Status watch(std::function<void()> readable) = 0;
     // Ends all callbacks.
     virtual void unwatch() = 0;
-    // `failed` is called if the connection fails while it is not read.
+    // Stops reading. `failed` is called if the connection fails in the meantime.
     virtual void pause_reading(std::function<void(const std::string& error)> failed) = 0;
     virtual void resume_reading() = 0;
     virtual void when_writable(std::function<void()> writable) = 0;
@@ -43,7 +43,7 @@ using SocketPtr = std::unique_ptr<Socket>;
 class Listener {
 public:
     virtual ~Listener() = default;
-    // Clients wait in the backlog meanwhile.
+    // Stops accepting connections until resume(). Clients wait in the backlog meanwhile.
     virtual void pause() = 0;
     virtual void resume() = 0;
 };
@@ -62,7 +62,7 @@ public:
     virtual base::Result<std::unique_ptr<Listener>> listen(const wire::StreamAddr& addr, Accepted accepted) = 0;
     virtual std::unique_ptr<Pending> connect(const wire::StreamAddr& backend, Connected connected) = 0;
     virtual std::unique_ptr<Pending> after(base::Duration delay, std::function<void()> work) = 0;
-    // Asks for a turn of the node, because one of its services was called.
+    // Schedules a turn of the node's event loop. Call it after calling into one of the node's services.
     virtual void touch() = 0;
     virtual void log(telemetry::Level level, const char* site, const std::string& text) = 0;
 
@@ -70,7 +70,7 @@ protected:
     ~Port() = default;
 };
 
-struct Parts {  // All outlive the forwarder.
+struct Parts {  // All of these must outlive the forwarder.
     Port& port;
     const base::EndpointId& self;
     const NodeView& view;

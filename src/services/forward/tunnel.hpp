@@ -25,7 +25,7 @@ public:
     // cleanly.
     using Ended = std::function<void(const std::string& error)>;
 
-    // `parts` and `stream` outlive this. `first` is written to the socket before all else.
+    // `parts` and `stream` must outlive this object. `first` is written to the socket before any stream data.
     Tunnel(const Parts& parts, TunnelStream& stream, SocketPtr socket, base::Bytes first, Ended ended);
     Tunnel(const Tunnel&) = delete;
     Tunnel& operator=(const Tunnel&) = delete;
@@ -55,10 +55,10 @@ private:
     base::Bytes to_stream_;  // Data that the stream had no room for.
     std::list<base::Bytes> to_socket_;
     std::size_t written_ = 0;  // Bytes of the first piece already written.
-    std::size_t own_bytes_;    // Of `first`, still to write.
+    std::size_t own_bytes_;    // Bytes of `first` not yet written.
     std::uint64_t sent_ = 0, received_ = 0;
     std::string ending_;  // Why the stream ended, if not cleanly.
-    std::string error_;   // Of the socket.
+    std::string error_;   // The socket's error, if any.
     bool has_read_all_ = false, has_peer_finished_ = false, is_stream_over_ = false;
 };
 

@@ -23,7 +23,7 @@ public:
     virtual std::size_t write(base::ByteView data, node::Last last) = 0;
     virtual void consume(std::size_t bytes) = 0;
     [[nodiscard]] virtual quic::SendState send_state() const = 0;
-    // Resets it, unless it is over.
+    // Resets the stream, unless it has already ended.
     virtual void close(TunnelReset code) = 0;
 };
 

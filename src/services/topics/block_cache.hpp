@@ -12,7 +12,7 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::size_t kCachedBytesMax = 8U << 20U;  // As much as may wait for the disk.
+inline constexpr std::size_t kCachedBytesMax = 8U << 20U;  // Equals the limit on bytes that wait for the disk.
 
 class BlockCache {
 public:
@@ -39,7 +39,7 @@ public:
     }
 
 private:
-    static constexpr std::size_t kBlocksMax = 64;  // They are searched one by one.
+    static constexpr std::size_t kBlocksMax = 64;  // Small, because the search is linear.
     struct Block {
         wire::LogId log;
         std::uint64_t serial = 0;

@@ -8,7 +8,8 @@ namespace grapevine::services::topics {
 namespace {
 
 constexpr std::uint64_t kMarkGapMinMs = 1000;
-constexpr std::uint64_t kMarksPerAge = 64;  // So a year takes about a thousand marks.
+// Marks are at least 1/64 of the oldest one's age apart, so a year needs about a thousand.
+constexpr std::uint64_t kMarksPerAge = 64;
 
 }  // namespace
 
@@ -83,7 +84,8 @@ wire::Position Copies::end_of(const Copy& copy) const {
     return copy.span.to;
 }
 
-// A keeper's floor in a branch that this log has lost is not final: a restore marker lowers it.
+// Whether this keeper will never confirm the event. If the keeper's floor lies in a branch that this log has lost, it
+// still may, because a restore marker lowers that floor.
 bool Copies::refuses(const Copy& copy, wire::Position event) const {
     if (log_.inventory.events.before(copy.span.from) == nullptr) return false;
     const wire::Position end = end_of(copy);
@@ -136,7 +138,7 @@ wire::Position Copies::end_of(const base::EndpointId& keeper) const {
     return copy == keepers_.end() ? wire::Position() : end_of(copy->second);
 }
 
-// Events that a keeper has skipped do not count as awaited by it.
+// A keeper does not count as waiting for events that it has skipped.
 wire::Position Copies::awaited_from() const {
     wire::Position from = reached_by(wanted());
     for (const auto& [id, copy] : keepers_)

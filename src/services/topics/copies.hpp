@@ -24,11 +24,12 @@
 namespace grapevine::services::topics {
 
 inline constexpr std::uint32_t kCopiesMax = 16;
-inline constexpr std::size_t kCopiedTopicsMax = 256;  // Beyond it, only a keeper of the whole tenant counts.
+// Limit on topics tracked individually. For further topics, only a keeper of the whole tenant counts as a copy.
+inline constexpr std::size_t kCopiedTopicsMax = 256;
 
 class Copies {
 public:
-    // Both outlive this.
+    // Both arguments must outlive this object.
     Copies(const Log& log, const StateFile& state);
 
     // Replaces the keeper's previous confirmation.
@@ -59,7 +60,7 @@ public:
     // The first position that still needs copying: a keeper of this mesh lacks it, or fewer than wanted() have it.
     // Returns wire::kBeyondAll if no keeper is known.
     [[nodiscard]] wire::Position awaited_from() const;
-    [[nodiscard]] bool knows_keeper() const;  // Of the tenant.
+    [[nodiscard]] bool knows_keeper() const;  // Whether a keeper of this log's tenant is known.
     // The target number of copies: the most that any event requested since startup, and at least 1 if a keeper is
     // known.
     [[nodiscard]] std::uint32_t wanted() const;

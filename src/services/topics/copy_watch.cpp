@@ -28,7 +28,7 @@ void CopyWatch::on_copy_changed(const Log& log) {
     look_soon();
 }
 
-// The log gets one line a minute for each subject.
+// Logs at most one warning a minute for each subject.
 void CopyWatch::on_incident(const Incident& incident) {
     const auto [entry, is_new] = incidents_.try_emplace(incident.subject);
     entry->second.first = incident.text;

@@ -21,14 +21,15 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr base::Duration kCopyPatience = std::chrono::minutes(1);  // More than a keeper needs to restart.
+// How long a problem must last before it is reported. Longer than a keeper needs to restart.
+inline constexpr base::Duration kCopyPatience = std::chrono::minutes(1);
 inline constexpr base::Duration kIncidentShownFor = std::chrono::minutes(10);
 inline constexpr base::Duration kCopiesLookedAt = std::chrono::seconds(5);
 
 class CopyWatch {
 public:
-    using AwayKeepers = std::function<std::vector<base::EndpointId>()>;  // Of the tenants that this node keeps.
-    struct Parts {                                                       // All outlive this.
+    using AwayKeepers = std::function<std::vector<base::EndpointId>()>;  // Absent keepers of our kept tenants.
+    struct Parts {                                                       // All must outlive this object.
         const Config& config;
         Port& port;
         Store& store;

@@ -59,7 +59,7 @@ std::uint64_t Engine::submit(DiskOp op) {
     return last_op_;
 }
 
-// Logs in memory are open at once.
+// Without a disk, loading completes within this call.
 void Engine::start() {
     hand_over_.on_start();
     store_.load();
@@ -100,7 +100,7 @@ void Engine::on_loaded() {
     introduce_holders(*keeping_);
 }
 
-// This node may have the only copies of what it kept in an earlier run.
+// Retires the patterns that an earlier run kept and this one does not. This node may have their only copies.
 void Engine::retire_unkept() {
     std::map<std::string, std::uint64_t> oldest_ms;
     for (const auto& [id, log] : store_.logs()) {
@@ -115,7 +115,8 @@ void Engine::retire_unkept() {
         holdings_.retired.add(wire::tenant_of(pattern));
 }
 
-// A tenant counts until each of its retired patterns has a successor, or its copies have expired.
+// Recomputes Holdings::sole. A tenant stays in it until another keeper has taken over each of its retired patterns, or
+// its copies have expired.
 void Engine::find_sole_copies() {
     is_sole_stale_ = false;
     if (holdings_.retired.empty()) return;
@@ -145,7 +146,8 @@ void Engine::set_publish_grants(wire::Patterns patterns) {
     if (is_loaded_) check_publish_grants();
 }
 
-// Readers skip a publisher that has no grant, so only this node can detect that its events were withdrawn.
+// Warns if this node lost a publish grant while it has uncopied events. Readers skip a publisher without a grant, so
+// only this node can notice.
 void Engine::check_publish_grants() {
     const wire::Patterns before = std::exchange(state_.publish_grants(), publish_grants_);
     if (before == publish_grants_) return;
@@ -169,7 +171,7 @@ void Engine::update_holdings() {
 void Engine::on_appended(const Log& log) {
     const wire::Run& batch = log.tail.back().run;
     const bool is_in_order = batch.to == log.end;
-    // No keeper fetches a restored batch, so only a new listing makes them confirm it.
+    // Keepers do not fetch a restored batch, so they confirm it only if the log is listed again.
     const bool is_restored = log.id.publisher == self_ && publisher_.copies(log.id)->is_restored(batch.from);
     const bool is_routine = is_in_order && batch.previous_epoch == batch.from.epoch && !is_restored;
     holder_.on_changed(log.id, is_routine ? Holder::Urgency::lazy : Holder::Urgency::now);
@@ -218,7 +220,7 @@ wire::Position Engine::awaited_from(const Log& log) const {
     return copies != nullptr ? copies->awaited_from() : Copies(log, state_).awaited_from();
 }
 
-// While another holder has events of a log, its tombstone keeps them from being copied again.
+// A log is not forgotten while another holder offers its events, because its tombstone stops us copying them again.
 void Engine::forget_expired_logs() {
     if (store_.expired_logs() <= expired_logs_max_ || !is_loaded_ || (keeping_ && !keeping_->is_settled())) return;
     store_.forget_expired(kDormantLogsMax,
@@ -254,7 +256,7 @@ void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& kee
     if (id == self_ || !state_.set_keeper(id, keeper)) return;
     if (successors_.contains(id)) is_sole_stale_ = true;
     if (keeper.awaited().empty()) successors_.erase(id);
-    // A keeper cannot tell that we had forgotten it. Listing the logs makes it confirm them again.
+    // A returning keeper does not know that we forgot its confirmations. Listing the logs makes it confirm them again.
     if (keeper.keeps.empty())
         publisher_.forget_keeper(id);
     else
@@ -399,7 +401,7 @@ bool Engine::has_work() const {
     return any;
 }
 
-// Readers are served before the disk is asked, so that they get a new batch from memory.
+// Serves readers before submitting disk writes, so that they get a new batch from memory.
 void Engine::run() {
     publisher_.run();
     if (is_loaded_)

@@ -41,7 +41,7 @@ struct Purge {
 
 class Engine final : private Store::Listener, private Holder::Listener {
 public:
-    // The references outlive this. `config` has passed check().
+    // Arguments passed by reference must outlive this object. `config` must have passed check().
     Engine(Config config, Port& port, const base::SecretKey& key, base::Rng& rng);
     Engine(const Engine&) = delete;
     Engine& operator=(const Engine&) = delete;
@@ -56,7 +56,7 @@ public:
     void stop();
 
     void withdraw(std::uint64_t client) { publisher_.withdraw(client); }
-    // Errors as Publisher::publish().
+    // Fails in the same ways as Publisher::publish().
     base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
                                          base::ByteView payload, std::optional<AckRequest> ack);
     // The cursor names the pattern. An inspector gets a Description of each log in place of events. Errors: invalid
@@ -77,7 +77,7 @@ public:
     void set_holder(const HolderInfo& holder);
     void remove_holder(const base::EndpointId& id);
     void set_searching(bool is_searching);
-    // What this node may publish; at most wire::kPatternsMax.
+    // Sets the patterns that this node may publish to; at most wire::kPatternsMax.
     void set_publish_grants(wire::Patterns patterns);
     // Forgets a keeper that is not expected to return. Returns false if it was not a known keeper.
     bool forget_keeper(const base::EndpointId& id);

@@ -14,7 +14,7 @@ namespace {
 
 namespace json = boost::json;
 
-// As text, because numbers of JSON are exact up to 2^53 only.
+// Epochs are written as text, because JSON numbers are exact only up to 2^53.
 std::string epoch_text(std::uint64_t epoch) {
     wire::Writer out;
     wire::write_eight(out, epoch);

@@ -38,7 +38,7 @@ public:
     };
     TopicSurvey(Topics& service, const Request& request, base::TimePoint now);
 
-    // Takes what the holders have sent. Returns true when it has replied.
+    // Processes what the holders have sent. Returns true once the survey has replied.
     [[nodiscard]] bool advance(base::TimePoint now);
     [[nodiscard]] base::TimePoint deadline() const { return deadline_; }
 

@@ -220,7 +220,7 @@ void Finder::set_meshes(const std::vector<wire::HoldingMesh>& meshes) {
         if (mesh.drop_at < context_.kernel.now() + kMeshGrace ||
             mesh.listed.holdings.version != listed.holdings.version)
             mesh.inquiry.retry_at =
-                std::min(mesh.inquiry.retry_at, context_.kernel.now() + kRetryMax);  // It is back, or has changed.
+                std::min(mesh.inquiry.retry_at, context_.kernel.now() + kRetryMax);  // The mesh is back or changed.
         mesh.listed = listed;
         mesh.drop_at.reset();
     }

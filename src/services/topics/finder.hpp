@@ -26,7 +26,7 @@
 namespace grapevine::services::topics {
 
 inline constexpr std::size_t kMeshesMax = 1024;
-// A gateway that has just restarted knows no other mesh yet.
+// How long to keep a mesh that is no longer listed. A gateway that has just restarted knows no other mesh yet.
 inline constexpr base::Duration kMeshGrace = std::chrono::seconds(30);
 
 class Finder final : private Messenger::Handler {
@@ -36,7 +36,7 @@ public:
         bool is_closed = false;
     };
 
-    // All outlive this.
+    // Arguments passed by reference must outlive this object.
     Finder(const node::Context& context, const Credentials& credentials, Lookups& lookups, Messenger& messenger,
            Engine& engine);
 
@@ -45,7 +45,7 @@ public:
     void on_gateway(const base::EndpointId& id, std::uint32_t elsewhere);
     // Holdings::elsewhere, for this node's digest.
     [[nodiscard]] std::uint32_t elsewhere() const;
-    // Some mesh has not been asked yet.
+    // Whether some mesh has not yet been asked for its holders.
     [[nodiscard]] bool is_searching() const;
     // Implements Port::unreached(). A peered mesh is included even while no gateway hears from it.
     [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const;
@@ -66,7 +66,7 @@ private:
     struct Mesh {
         wire::HoldingMesh listed;
         std::optional<base::TimePoint> drop_at{};
-        std::optional<std::uint32_t> version{};             // Of `holders`.
+        std::optional<std::uint32_t> version{};             // The version that `holders` reflects.
         std::map<base::EndpointId, std::string> holders{};  // With their types.
         wire::Patterns shared{};                            // The value last passed to the engine.
         Inquiry inquiry{};

@@ -16,15 +16,15 @@ namespace grapevine::services::topics {
 
 class Grants {
 public:
-    // `credentials` outlives this.
+    // `credentials` must outlive this object.
     Grants(const Credentials& credentials, const base::EndpointId& self) : credentials_(credentials), self_(self) {}
 
     // Checks the right against the peer's ticket for this node's mesh. `peer` may be this node.
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right, std::string_view pattern);
     // Checks whether this node has the right in its own mesh, or in any that it may visit.
     [[nodiscard]] base::Status may_anywhere(wire::TopicRight right, std::string_view pattern);
-    // How much of `pattern` the ticket grants `right` to, ignoring its validity period. The ticket must come from a
-    // known authority.
+    // Returns for how much of `pattern` the ticket grants `right`, ignoring its validity period. The ticket must come
+    // from a known authority.
     [[nodiscard]] Cover cover(base::ByteView ticket, const base::EndpointId& node, wire::TopicRight right,
                               std::string_view pattern);
     // Whether the ticket was issued to `node` by a known authority.

@@ -20,14 +20,14 @@
 
 namespace grapevine::services::topics {
 
-// This plus the goodbye fits in the 10 s that Docker and our systemd unit allow for shutdown.
+// The time limit of a hand-over. With the goodbye, it fits in the 10 s that Docker and our systemd unit allow.
 inline constexpr base::Duration kHandOverMax = std::chrono::seconds(7);
 inline constexpr base::Duration kNoticedAfter =
-    std::chrono::seconds(2);  // Up to 1 s for gossip, and the rest to open a link.
+    std::chrono::seconds(2);  // Time for readers to notice news: up to 1 s of gossip, then opening a link.
 
 class HandOver {
 public:
-    struct Parts {  // All outlive this.
+    struct Parts {  // All of these must outlive this object.
         const Config& config;
         Port& port;
         const StateFile& state;

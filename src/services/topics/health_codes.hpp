@@ -7,6 +7,6 @@
 namespace grapevine::services {
 
 inline constexpr telemetry::HealthCode kEventLog{"event_log"};           // Subject: the log, or the tenant.
-inline constexpr telemetry::HealthCode kEventsAtRisk{"events_at_risk"};  // Subject: what, and of which tenant.
+inline constexpr telemetry::HealthCode kEventsAtRisk{"events_at_risk"};  // Subject: the problem and its tenant.
 
 }  // namespace grapevine::services

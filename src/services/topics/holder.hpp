@@ -29,9 +29,9 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::size_t kReadersMax = 2048;  // Links. Beyond either limit a new one is refused.
+inline constexpr std::size_t kReadersMax = 2048;  // Reader links, in total and per peer. More are refused.
 inline constexpr std::size_t kReadersOfPeerMax = 256;
-inline constexpr std::size_t kReadsMax = 4 * kLogsMax;  // Of all links; beyond it the link that asks is refused.
+inline constexpr std::size_t kReadsMax = 4 * kLogsMax;  // Reads on all links. A link that asks for more is refused.
 inline constexpr std::size_t kReadBytes = 256U << 10U;
 inline constexpr base::Duration kListEvery = std::chrono::seconds(5);
 // Timeout for the first frame, and for closing.
@@ -45,7 +45,7 @@ base::Status may_read(wire::ReaderRole role, const auto& has) {
 
 class Holder final : public Acceptor {
 public:
-    struct Parts {  // All outlive the holder.
+    struct Parts {  // All of these must outlive the holder.
         const Config& config;
         Port& port;
         Links& links;
@@ -104,11 +104,11 @@ private:
         std::uint64_t ticket_sum = 0;  // Checksum of the last ticket sent.
         std::uint64_t segment = 0;     // This and the next field locate `at` on disk.
         std::uint64_t file_at = 0;
-        std::size_t bytes_needed = 0;  // To read the record at that location.
+        std::size_t bytes_needed = 0;  // Bytes needed to read the record there.
         std::optional<wire::Span> skipped{};
         bool is_queued = false;
         bool owes_end = true;
-        bool is_after_damage = false;  // What looks like a record may be part of a payload.
+        bool is_after_damage = false;  // After damage, an apparent record may be part of a payload.
     };
     struct Records {
         base::ByteView data;
@@ -127,10 +127,10 @@ private:
         std::optional<base::TimePoint> close_at{}, list_at{}, retry_at{};
         std::set<wire::LogId> listed{}, changed{};
         std::set<wire::LogId> to_list{};
-        std::optional<std::uint64_t> survey{};  // To be answered when all is listed.
+        std::optional<std::uint64_t> survey{};  // A survey to answer once everything is listed.
         std::map<std::uint64_t, Read> reads{};
         std::map<wire::LogId, std::uint64_t> read_of{};
-        std::map<std::string, std::deque<std::uint64_t>> queues{};  // Of reads, by tenant.
+        std::map<std::string, std::deque<std::uint64_t>> queues{};  // Queued reads, by tenant.
         std::string last_tenant{};
         std::optional<Fetch> fetch{};
         bool has_skipped = false;  // A read has skipped events since the last listing.

@@ -62,7 +62,7 @@ base::Status Holder::on_read(Reader& reader, const wire::ReadLog& asked) {
     return {};
 }
 
-// Listings of the log were suppressed during the read.
+// Changes to a log are not listed while it is being read, so ending the read lists it again.
 void Holder::end_read(Reader& reader, std::uint64_t number) {
     const auto read = reader.reads.extract(number);
     if (read.empty()) return;

@@ -25,7 +25,7 @@ using Item = std::variant<Event, Gap, CaughtUp, Complaint, Description>;
 
 class Inbox final : public Sink {
 public:
-    // The references outlive this.
+    // Arguments passed by reference must outlive this object.
     Inbox(SubscriptionId id, wire::Patterns patterns, Port& port, Counters& counters)
         : id_(id), patterns_(std::move(patterns)), port_(port), counters_(counters) {}
 

@@ -18,11 +18,11 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::uint64_t kKeeperUnwrittenMax = 32U << 20U;  // Of all logs.
+inline constexpr std::uint64_t kKeeperUnwrittenMax = 32U << 20U;  // Limit on unwritten bytes across all logs.
 
 class Keeper final : public Sink {
 public:
-    struct Parts {  // All outlive the keeper.
+    struct Parts {  // All of these must outlive the keeper.
         Port& port;
         Store& store;
         Publisher& publisher;

@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::size_t kLocalWindowBytes = 256U << 10U;
 constexpr std::size_t kBusyBufferBytes = kLinkBufferBytes + (256U << 10U);  // Plus room for one disk read.
-// Larger than a batch plus the frames buffered before it. Exceeding it means that the peer is not reading.
+// Limit on a link's unwritten bytes. It exceeds a batch plus earlier frames, so a peer that reaches it is not reading.
 constexpr std::size_t kUnwrittenMax = 2 * wire::kBatchBytesMax;
 
 }  // namespace

@@ -46,11 +46,11 @@ protected:
 
 class Links {
 public:
-    // Both outlive this. `acceptor` gets the links of peers.
+    // `port` and `acceptor` must outlive this object. `acceptor` receives the links that peers open.
     Links(Port& port, const base::EndpointId& self, Acceptor& acceptor)
         : port_(port), self_(self), acceptor_(acceptor) {}
 
-    // Frames may be sent at once.
+    // Opens a link to the peer. Frames may be sent on it immediately.
     LinkId dial(const base::EndpointId& peer, const wire::Patterns& wanted, wire::LogFrameReader::Batches batches,
                 LinkOwner& owner);
     void close(LinkId id);

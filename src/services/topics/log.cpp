@@ -151,7 +151,7 @@ std::vector<wire::Span> Log::spans() const {
     return all.spans(wire::kListedSpansMax);
 }
 
-// A branch has ended where the offsets go back.
+// A run whose offset is lower than the previous run's end shows that a branch ended there.
 wire::Position Log::branch_end(wire::Position until) const {
     wire::Position found = tombstone ? tombstone->branch_end : wire::Position(), last = floor;
     wire::RunSet all = inventory.events;

@@ -32,10 +32,10 @@ struct Segment : wire::SegmentName {
     std::uint64_t bytes = 0;
     std::uint64_t written = 0;  // Bytes written to disk.
     std::uint64_t written_offset = 0;
-    std::uint64_t last_batch_at = 0;  // In the file; 0 if that is not known.
+    std::uint64_t last_batch_at = 0;  // The file offset of the last batch; 0 if unknown.
     std::uint64_t begun_ms = 0;
     std::uint64_t begun_bytes = 0;  // The tenant's `taken` count when the segment began.
-    base::Bytes ticket{};           // Until it is sealed.
+    base::Bytes ticket{};           // Kept until the segment is sealed.
     std::optional<Remains> remains{};
 
     [[nodiscard]] wire::Position written_end() const { return {first.epoch, written_offset}; }
@@ -70,7 +70,7 @@ struct Log {
     std::vector<Extent> extents{};  // Ascending, and above the floor.
     std::deque<UnwrittenBatch> tail{};
     wire::Position end{};    // The highest end the log has reached.
-    wire::Position floor{};  // All before it has expired.
+    wire::Position floor{};  // All events before this position have expired.
     wire::Position purge_until{};
     wire::LogInventory inventory{};
     std::uint64_t last_serial = 0;
@@ -104,7 +104,7 @@ struct Log {
     [[nodiscard]] std::vector<wire::Span> spans() const;
     // Returns wire::LogListed::branch_end, assuming that all events before `until` have expired.
     [[nodiscard]] wire::Position branch_end(wire::Position until) const;
-    // The events of its inventory that no extent has.
+    // The events that the inventory lists but no extent contains.
     [[nodiscard]] wire::RunSet lost() const;
     // The first batch that is withheld from readers until it is on disk, because it has event ids; or null.
     [[nodiscard]] const UnwrittenBatch* first_withheld() const;
@@ -112,7 +112,7 @@ struct Log {
     [[nodiscard]] wire::RunSet done() const;
     // The number of events that were lost or fall in holes between stored events.
     [[nodiscard]] std::uint64_t missing() const;
-    // How many events it has from this position on.
+    // The number of stored events at or after `position`.
     [[nodiscard]] std::uint64_t events_from(wire::Position position) const;
     // The first event that is not on disk yet; wire::kBeyondAll if all are.
     [[nodiscard]] wire::Position first_unwritten() const;

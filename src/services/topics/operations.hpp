@@ -21,8 +21,8 @@ struct PubRequest {
 struct SubRequest {
     std::string pattern;
     wire::ReadStart start;
-    bool has_cursor = false;  // The client sends one, which may be empty, and wants new ones.
-    std::uint64_t count = 0;  // 0: without end.
+    bool has_cursor = false;  // The client sends a cursor, possibly empty, and wants cursor updates.
+    std::uint64_t count = 0;  // 0 means no limit.
 };
 
 // Implemented by the host: takes over a connection to the control socket, which then carries events.

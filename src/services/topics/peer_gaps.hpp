@@ -23,7 +23,7 @@ namespace grapevine::services::topics {
 
 class PeerGaps {
 public:
-    // All outlive this.
+    // The arguments must outlive this object.
     PeerGaps(const Config& config, Store& store, StateFile& state) : config_(config), store_(store), state_(state) {}
 
     void on_listing(const Source& keeper);

@@ -47,7 +47,8 @@ public:
     [[nodiscard]] virtual base::TimePoint now() const = 0;
     [[nodiscard]] virtual std::uint64_t unix_ms() const = 0;
 
-    // Engine::on_opened() or on_closed() follows. Unless `wanted` is empty, the peer needs a grant for one of them.
+    // Engine::on_opened() or on_closed() follows. The peer needs a grant for a pattern in `wanted`, unless that is
+    // empty.
     virtual void dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) = 0;
     // Returns the number of bytes accepted. After a short write, Engine::on_writable() follows.
     virtual std::size_t write(LinkId link, base::ByteView data) = 0;
@@ -66,10 +67,10 @@ public:
     // peer.
     [[nodiscard]] virtual base::Status may(const base::EndpointId& peer, wire::TopicRight right,
                                            std::string_view pattern) = 0;
-    // The admission ticket that this node, a member or a holder has now. Empty: none is known.
+    // Returns the current admission ticket of this node, a member or a holder. Empty if none is known.
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& node) const = 0;
-    // How much of the pattern the holder may publish or keep. This and proves() apply the rules of the mesh of
-    // `holder`, which is this node or one that it has dialled.
+    // How much of the pattern the holder may publish or keep. `holder` is this node or one that it has dialled. This
+    // method and proves() apply the rules of the holder's mesh.
     [[nodiscard]] virtual Cover cover(const base::EndpointId& holder, wire::TopicRight right,
                                       std::string_view pattern) = 0;
     // Whether the ticket lets the publisher publish `topic`, ignoring its validity period. If `topic` is empty, checks

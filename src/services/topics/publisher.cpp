@@ -14,7 +14,7 @@ namespace {
 
 constexpr base::Duration kDuplicateToldEvery = std::chrono::minutes(1);
 constexpr unsigned kEpochRandomBits = 20;
-// Stops a reader or a clock from exhausting the epochs.
+// The highest epoch to jump to. It stops a reader or a wrong clock from exhausting the epochs.
 constexpr std::uint64_t kEpochJumpMax = std::uint64_t{1} << 63U;
 constexpr std::size_t kBatchOverheadMax = 1024 + wire::kTopicBytesMax;
 
@@ -155,7 +155,8 @@ void Publisher::begin_epoch(OwnLog& own) {
     own.log->highest_epoch = own.epoch = by_clock > last ? by_clock : last + 1 + rng_.below(std::uint64_t{1} << 32U);
 }
 
-// An original does not count if it was lost to damage, was purged, or was dropped before a keeper had it.
+// Returns the position of the earlier event with this id. That event does not count if it was lost to damage, was
+// purged, or was dropped before a keeper had it.
 std::optional<wire::Position> Publisher::original_of(OwnLog& own, std::string_view id) {
     const auto position = id.empty() ? std::nullopt : own.ids.find(id, state_.now_ms());
     if (position && (*position < own.log->purge_until || own.dropped.at(*position) != nullptr)) return std::nullopt;
@@ -281,7 +282,8 @@ void Publisher::fail_if(std::deque<Unacknowledged>& awaited, const std::function
     if (!failed.tokens.empty()) port_.report(std::move(failed));
 }
 
-// Keepers refuse the oldest events, which have expired there, or the newest, which follow a skipped one.
+// Fails the events that can no longer get enough copies. They are at either end of the queue: keepers refuse old events
+// that have expired there, and new ones that follow a skipped event.
 void Publisher::fail_refused(OwnLog& own) {
     const Copies& copies = own.copies;
     const auto is_hopeless = [&](const Unacknowledged& event) {

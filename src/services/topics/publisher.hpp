@@ -33,12 +33,12 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::size_t kBatchBytesWanted = 48U << 10U;  // Within the first window of a stream.
+inline constexpr std::size_t kBatchBytesWanted = 48U << 10U;  // Fits in a stream's initial flow-control window.
 inline constexpr std::uint64_t kUnwrittenBytesMax = 8U << 20U;
-inline constexpr std::size_t kAwaitedMax = 65536;  // Of one log.
+inline constexpr std::size_t kAwaitedMax = 65536;  // Events per log that may await acknowledgement.
 inline constexpr int kEpochJumpsMax = 4;
 
-// Asks for an Acknowledged with this token, when the event is on this node's disk and on those of `copies` keepers.
+// Requests an Acknowledged with this token once the event is on this node's disk and on the disks of `copies` keepers.
 struct AckRequest {
     std::uint64_t token = 0;
     std::uint32_t copies = 0;
@@ -47,7 +47,7 @@ struct AckRequest {
 
 class Publisher {
 public:
-    struct Parts {  // All outlive the publisher.
+    struct Parts {  // All of these must outlive the publisher.
         const Config& config;
         Port& port;
         Store& store;
@@ -93,18 +93,18 @@ private:
     struct Unacknowledged {
         wire::Position position;
         AckRequest ack;
-        std::string topic{};  // If it needs copies.
+        std::string topic{};  // Set only if the event needs copies.
     };
     struct OwnLog {
         Log* log = nullptr;
         Copies copies;
-        std::uint64_t epoch = 0;  // 0: it has not begun.
+        std::uint64_t epoch = 0;  // 0 until this run's epoch has begun.
         int jumps = 0;
         bool owes_room = false, owes_room_for_copies = false, owes_marker = false;
         wire::BatchBuilder batch{};
         std::uint64_t unix_ms = 0;                // Of the batch.
         bool has_ids = false;                     // The batch has an event with an id.
-        bool uses_ids = false, was_read = false;  // Since the start.
+        bool uses_ids = false, was_read = false;  // Both since this node started.
         EventIds ids{};
         wire::RunSet dropped{};  // Expired before a keeper had them.
         std::optional<base::TimePoint> told_of_duplicate{};

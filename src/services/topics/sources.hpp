@@ -30,7 +30,7 @@
 namespace grapevine::services::topics {
 
 inline constexpr std::size_t kSourcesMax = 16384;
-inline constexpr std::size_t kLinksMax = 96;  // Of one subscription; a node dials at most 256 peers.
+inline constexpr std::size_t kLinksMax = 96;  // Links per subscription. A node dials at most 256 peers.
 inline constexpr int kAuditBurst = 8;
 inline constexpr base::Duration kAuditEvery = std::chrono::seconds(60);
 inline constexpr base::Duration kParkAfter = std::chrono::seconds(30);
@@ -56,7 +56,7 @@ struct Holding {
 
     [[nodiscard]] wire::Position end_with_gaps() const;
     void lack(const wire::Span& span);
-    // The batch may be newer than the listing.
+    // Records a batch from this source. It may be newer than the source's listing.
     void note_sent(const wire::Run& batch);
 };
 
@@ -72,14 +72,14 @@ struct Source {
     bool has_partial = false;  // It has listed a partial log at some point.
     std::map<wire::LogId, Holding> logs{};
     std::vector<base::EndpointId> away{};  // Keepers that the source reports as absent.
-    std::set<std::uint64_t> reads{};       // On its link.
-    std::string error{};                   // Why it is not listed.
+    std::set<std::uint64_t> reads{};       // The reads open on its link.
+    std::string error{};                   // Why the source has no listing.
 
     bool is_due = false;     // Its link should be opened.
     bool is_needed = false;  // Dial it even if it would otherwise only be audited.
     bool is_audit = false;
     bool is_given_up = false;
-    std::uint64_t asked = 0, sent = 0, answered = 0;  // Surveys.
+    std::uint64_t asked = 0, sent = 0, answered = 0;  // Survey numbers.
     std::uint64_t excused = 0;                        // The last survey before the source timed out.
     std::optional<base::TimePoint> answer_by{}, forget_at{};
     base::TimePoint due_since{}, retry_at{}, audit_at{}, opened_at{}, heard_at{};
@@ -104,7 +104,7 @@ public:
         ~Listener() = default;
     };
 
-    // The references outlive this. `owner` gets the links, and passes their events on.
+    // Arguments passed by reference must outlive this object. `owner` receives the links' events and passes them on.
     Sources(Port& port, Links& links, LinkOwner& owner, Listener& listener, const base::EndpointId& self,
             wire::OpenLogs open);
     Sources(const Sources&) = delete;
@@ -119,7 +119,7 @@ public:
     [[nodiscard]] Source* find(const base::EndpointId& id);
     [[nodiscard]] Source* find(LinkId link);
     [[nodiscard]] const std::map<base::EndpointId, Source>& all() const { return sources_; }
-    // The publisher, if it is a source, and the keepers.
+    // Returns the possible sources of this publisher's logs: the publisher, if it is a source, and the keepers.
     [[nodiscard]] std::vector<Source*> of(const base::EndpointId& publisher);
     // Whether the subscription is still waiting for the source's first listing.
     [[nodiscard]] bool is_awaited(const Source& source) const;
@@ -139,7 +139,7 @@ public:
     void on_heard(Source& source);
     void on_list_end(Source& source, const wire::ListEnd& end);
     void on_parked(Source& source, const wire::Parked& parked);
-    // Closes its link. It is dialled again after `wait`, or with backoff.
+    // Closes the source's link. The source is dialled again after `wait`, or with backoff.
     void fail(Source& source, const std::string& why, std::optional<base::Duration> wait = {});
     void on_closed(Source& source, const LinkEnd& end);
 

@@ -9,10 +9,11 @@ namespace grapevine::services::topics {
 
 namespace {
 
-constexpr std::uint64_t kFirstTimeSpread = std::uint64_t{1} << 46U;  // Two thousand years.
+// The range of the clock's random start: 2,000 years.
+constexpr std::uint64_t kFirstTimeSpread = std::uint64_t{1} << 46U;
 constexpr base::Duration kSaveRetry = std::chrono::minutes(1);
 
-// The clock was saved shortly before the node stopped, so any later time comes from a different clock.
+// Returns the latest time that our running clock can have reached. It was saved shortly before the node stopped.
 std::uint64_t latest_time(const wire::EventState& saved) {
     return saved.running_ms + static_cast<std::uint64_t>(base::in_ms(2 * kClockSavedEvery));
 }

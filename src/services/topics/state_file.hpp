@@ -32,7 +32,8 @@ namespace grapevine::services::topics {
 inline constexpr std::string_view kStateFile = "events.state";
 inline constexpr std::string_view kNewStateFile = "events.state.new";
 inline constexpr std::string_view kJournalFile = "events.state.journal";
-inline constexpr std::uint64_t kJournalBytesMax = 256U << 10U;  // Or the size of the state, if that is more.
+// The limit is this or the state's size, whichever is more.
+inline constexpr std::uint64_t kJournalBytesMax = 256U << 10U;
 inline constexpr base::Duration kClockSavedEvery = std::chrono::hours(1);
 // Average write rate allowed for saves, excluding those for the clock and the journal. Our own choice: 22 MB a day.
 inline constexpr std::uint64_t kSavedBytesPerSecond = 256;
@@ -40,7 +41,7 @@ inline constexpr std::uint64_t kSavedBytesPerSecond = 256;
 class StateFile {
 public:
     using Inventory = std::map<wire::LogId, wire::LogInventory>;
-    // `port` outlives this.
+    // `port` must outlive this object.
     StateFile(Port& port, base::Rng& rng, SubmitOp submit, std::function<Inventory()> inventory);
 
     // Loads the state from the two files' contents and all segment timestamps. Nothing is saved before this call.

@@ -9,9 +9,10 @@ namespace grapevine::services::topics {
 
 namespace {
 
-constexpr std::uint64_t kWriteBytesMax = 4U << 20U;  // So that another tenant's write does not wait for long.
+constexpr std::uint64_t kWriteBytesMax = 4U << 20U;  // Limits one write, so that others do not wait long.
 constexpr std::uint64_t kRetentionParts = 16;        // Logs expire in steps of 1/16 of the retention limit.
-constexpr std::uint64_t kTicketCopies = 2;           // One flipped bit must not void a whole segment.
+// A copy's segment stores its ticket twice, so that one flipped bit cannot void it.
+constexpr std::uint64_t kTicketCopies = 2;
 
 std::uint64_t bytes_of_tickets(base::ByteView ticket) {
     return kTicketCopies * (wire::kRecordHeadBytes + ticket.size());
@@ -117,7 +118,8 @@ std::uint64_t Store::filter_of(const Log& log) const {
     return static_cast<std::uint32_t>(sum) | 1U;
 }
 
-// Checking the previous segment detects deleted log files before the new segment is confirmed.
+// Returns the segment to append to. Before starting a new one it checks that the previous file still exists, so that
+// deleted files are noticed before the new segment is confirmed.
 Segment& Store::segment_for(Log& log, const wire::Batch& batch, base::ByteView ticket) {
     const Tenant& tenant = tenants_.at(log.id.tenant);
     if (Segment* last = log.segment(log.last_serial); last != nullptr && last->is_growing) {
@@ -213,7 +215,7 @@ void Store::on_written(Log& log, const DiskResult& result) {
         if (log.error->code != base::ErrorCode::exhausted) log.error->code = base::ErrorCode::failed;
         if (!retry_at_) retry_at_ = port_.now() + kDiskRetry;
         const bool is_file_at_fault = log.error->code == base::ErrorCode::failed && segment.written > 0;
-        if (segment.written > 0) write_elsewhere(log);  // On a full disk too, or the file could not expire.
+        if (segment.written > 0) write_elsewhere(log);  // Even on a full disk, so that this file can expire.
         if (log.purge_until > log.floor) purge(log);
         return is_file_at_fault ? void() : listener_.on_changed(log, Change::failed);
     }

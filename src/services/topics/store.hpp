@@ -41,14 +41,15 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::size_t kLogsMax = 65536;  // Of a node: 45 days of a new publisher each minute.
+inline constexpr std::size_t kLogsMax = 65536;  // Logs per node: enough for a new publisher each minute for 45 days.
 inline constexpr std::size_t kTenantsMax = 256;
 inline constexpr std::size_t kTopicsCountedMax = 16384;  // Further topics work, but have no statistics.
 inline constexpr std::uint64_t kSegmentBytesMin = 4U << 10U;
 inline constexpr std::uint64_t kSegmentBytesMax = 16U << 20U;  // Scanned in some milliseconds.
 inline constexpr base::Duration kDiskRetry = std::chrono::seconds(1);
 inline constexpr std::string_view kSetAsideFolder = "_damaged";  // No tenant has such a name.
-// Our own choice: a small store is checked each minute, 1 GiB twice a day, and 100 GiB in a week.
+// The read rate of background checks. Our own choice: a small store is checked each minute, 1 GiB twice a day, and 100
+// GiB in a week.
 inline constexpr std::uint64_t kCheckBytesPerSecond = 256U << 10U;
 inline constexpr base::Duration kCheckPauseMin = std::chrono::minutes(1);
 inline constexpr base::Duration kCheckPauseMax = std::chrono::days(1);
@@ -66,7 +67,7 @@ public:
     };
     class Listener {
     public:
-        // Must not append.
+        // Called when a log changes. The listener must not append to the store from here.
         virtual void on_changed(Log& log, Change change) = 0;
         virtual void on_incident(const Incident& incident) = 0;
         // The first position that keepers still need; wire::kBeyondAll for a copy.
@@ -77,7 +78,7 @@ public:
     protected:
         ~Listener() = default;
     };
-    struct Parts {  // All outlive the store.
+    struct Parts {  // All of these must outlive the store.
         const Config& config;
         Port& port;
         StateFile& state;
@@ -105,10 +106,10 @@ public:
     [[nodiscard]] bool would_evict(const wire::Batch& batch) const;
     [[nodiscard]] std::uint64_t unwritten_bytes() const { return unwritten_bytes_; }
     struct Extras {
-        base::ByteView ticket{};  // Of a copy.
+        base::ByteView ticket{};  // Set only for a copy of another node's log.
         bool has_ids = false;
     };
-    // `batch` was read from `bytes`.
+    // `batch` must have been parsed from `bytes`.
     void append(Log& log, const wire::Batch& batch, base::Bytes bytes, const Extras& extras);
     // Seals the segments that are open, before the node stops.
     void seal_all();
@@ -117,7 +118,7 @@ public:
     void purge(Log& log);
     // Re-evaluates expiry. Call when keepers need fewer events than before.
     void review_expiry();
-    // Copies of which only a tombstone is left.
+    // The number of copied logs of which only a tombstone is left.
     [[nodiscard]] std::size_t expired_logs() const { return expired_logs_; }
     // Forgets the oldest expired logs that `may_go` accepts, until `keep` are left.
     void forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go);
@@ -214,7 +215,7 @@ private:
     SubmitOp submit_;
     base::Status loaded_;
     bool is_listed_ = false, is_stopped_ = false;
-    std::vector<DiskOp> state_reads_;                 // Of the state and its journal, until they are submitted.
+    std::vector<DiskOp> state_reads_;                 // Reads of the state file and journal, not yet submitted.
     std::map<std::string, base::Bytes> state_files_;  // Until the store is loaded.
     std::map<wire::LogId, Log> logs_;
     std::map<std::string, Tenant> tenants_;

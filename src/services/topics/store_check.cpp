@@ -109,7 +109,7 @@ void Store::check_next() {
         if (segment != nullptr && segment->written > 0)
             read_whole(Purpose::check, log, *segment);
         else
-            // Only defers completion.
+            // An empty read, whose only purpose is to complete the check later.
             submit(Purpose::check, {.kind = DiskOp::Kind::read}, log, {.serial = id.second});
     }
 }

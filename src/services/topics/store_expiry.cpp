@@ -157,7 +157,7 @@ void Store::expire_old() {
             holds_back_ = holds_back_ || is_awaited;
             if (!is_awaited && !expires) next = base::earliest(next, port_.now() + kDiskRetry);
             if (expires) expire_to(log, log.oldest()->to);
-            // The log's next segment may be older.
+            // After an expiry, start over: the log's next segment may be the oldest again.
             entry = expires ? tenant.by_age.begin() : tenant.by_age.upper_bound(key);
         }
     }

@@ -34,7 +34,7 @@ void Store::on_listed(const DiskResult& result) {
     }
 }
 
-// Files of two nodes that were copied into one folder may have the same serial. The second one then gets a new one.
+// If two nodes' files were copied into one folder, two files may have the same serial. The second gets a new serial.
 void Store::add_file(const std::string& path, std::uint64_t bytes) {
     const auto parsed = wire::parse_segment_path(path);
     const auto found =
@@ -92,7 +92,8 @@ StateFile::Inventory Store::inventory() const {
     return all;
 }
 
-// The log keeps its end, so that readers are told of a gap, and a keeper fetches the events again.
+// Compares the files found with the saved inventory. A log that lost files keeps its end position, so that readers are
+// told of a gap and a keeper fetches the events again.
 void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory& had) {
     const auto found = find_or_add(id);
     if (!found) return;

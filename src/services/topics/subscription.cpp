@@ -114,7 +114,8 @@ bool Subscription::has_all_of(const Source& source) {
     return source.keeps() && std::ranges::all_of(source.logs, is_stored);
 }
 
-// A former keeper asks again on each new link, so a keeper that has parked meanwhile dials it.
+// Answers each Leaving once we have all of that source's events. If a keeper's link was parked meanwhile, the keeper
+// dials again, because a former keeper repeats its Leaving on each new link.
 void Subscription::answer_leaving() {
     std::erase_if(leaving_, [&](const auto& entry) {
         Source* source = sources_.find(entry.first);
@@ -291,8 +292,8 @@ void Subscription::on_list_end(Source& source, const wire::ListEnd& end) {
     if (has_appeared && has_unread(source)) owes_caught_up_ = true;
 }
 
-// Only these are known to be in the publisher's own chain: the ends of its spans, earlier events in the same epochs,
-// and the batches it has sent.
+// Returns the position up to which we have the publisher's whole chain. Only some events are known to be in that chain:
+// the ends of its spans, earlier events in the same epochs, and the batches it has sent.
 wire::Position Subscription::whole_until(const wire::LogId& log, const Holding& publisher) const {
     const auto cursor = cursor_.logs.find(log);
     wire::Position until = publisher.confirmed;

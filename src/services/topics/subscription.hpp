@@ -49,7 +49,7 @@ GRAPEVINE_NAMED_ENUM(GapReason,
                      missing,  // It was damaged, deleted or never copied, or is withheld.
                      denied);  // No known authority had granted the topic to the publisher.
 
-// The span may also have had events of topics that the reader does not want.
+// Events that cannot be delivered. The span may include events of topics that the reader does not want.
 struct Gap {
     wire::LogId log;
     wire::Span span;
@@ -119,7 +119,7 @@ protected:
 
 class Subscription final : private LinkOwner, private Sources::Listener {
 public:
-    struct Parts {  // All outlive the subscription.
+    struct Parts {  // All of these must outlive the subscription.
         Port& port;
         Links& links;
         base::Rng& rng;
@@ -183,7 +183,7 @@ private:
     };
     struct Offer {  // What one source can do for a log.
         Source* source = nullptr;
-        Holding* holding = nullptr;  // Null: a keeper that will have it.
+        Holding* holding = nullptr;  // Null for a keeper that does not have the log yet.
         std::optional<wire::Span> next{};
         int rank = 0;  // Lower is better.
     };
@@ -194,7 +194,7 @@ private:
     void on_changed(const Source& source) override;
     [[nodiscard]] bool has_read_from(const base::EndpointId& publisher) const override;
 
-    // A keeper reads its own logs only where it has lost events. They also grow without being read.
+    // Whether this is a keeper reading its own log. It does that only to restore lost events.
     [[nodiscard]] bool is_restoring(const wire::LogId& log) const {
         return role_ == wire::ReaderRole::keeper && log.publisher == self_;
     }
@@ -216,7 +216,7 @@ private:
     void on_ticket(const wire::LogId& log, base::Bytes& ticket);
     // Returns the ticket that grants all topics of the batch, or nullopt if there is none.
     [[nodiscard]] std::optional<base::ByteView> ticket_for(const Source& source, const wire::Batch& batch);
-    // For a source that keeps only some topics: whether this batch is the next one, and lacks nothing that we want.
+    // For a source that keeps only some topics: whether this is the next batch, and has all the topics that we want.
     [[nodiscard]] bool is_whole_and_next(const Source& source, const wire::Batch& batch);
     void on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes);
     void take_batch(Source& source, const wire::Batch& batch, base::Bytes& bytes);

@@ -22,8 +22,8 @@ void Subscription::on_ticket(const wire::LogId& log, base::Bytes& ticket) {
     tickets.resize(std::min(tickets.size(), kTicketsOfLogMax));
 }
 
-// A publisher has only its current ticket. It is also accepted for batches from a keeper, because the mesh may have
-// been closed or changed its authority since they were stored.
+// A batch from the publisher is checked against its current ticket. That ticket is also accepted for batches from a
+// keeper, because the mesh may have been closed or changed its authority since they were stored.
 std::optional<base::ByteView> Subscription::ticket_for(const Source& source, const wire::Batch& batch) {
     const base::EndpointId& publisher = batch.log.publisher;
     const auto grants_all = [&](base::ByteView ticket) {
@@ -137,14 +137,14 @@ void Subscription::take_without_denied(Source& source, const wire::Batch& batch)
     add_done(cursor, batch.run());
 }
 
-// A gap that a holder has merely claimed must not hide a real gap later.
+// Progress resets gap_end, so that a gap that a holder has merely claimed cannot hide a real gap later.
 void Subscription::add_done(wire::LogCursor& cursor, const wire::Run& run) const {
     if (run.to > cursor.done.end()) cursor.gap_end = {};
     cursor.done.add(run);
     if (role_ != wire::ReaderRole::keeper) cursor.done.limit(wire::kCursorRunsMax);
 }
 
-// Late events fill a hole from its start, and that hole has already been reported.
+// A late batch that lands in a known hole passes without a new gap report, because the hole was already reported.
 bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> unusable) {
     const wire::LogId& log = batch.log;
     Track& track = tracks_.at(log);
@@ -168,7 +168,7 @@ bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> un
     return true;
 }
 
-// The listing of the source that is being read may be out of date.
+// Skips the source that is being read, because its listing may be out of date.
 const Source* Subscription::partial_holder_of(const wire::LogId& log, const wire::Span& span) {
     const std::optional<Reading>& reading = tracks_.at(log).reading;
     const auto overlaps = [&](const wire::Span& held) { return held.from < span.to && span.from < held.to; };

@@ -74,14 +74,15 @@ bool Subscription::follow(const wire::LogId& log, Track& track, const std::vecto
     return sink_.follow(log, track.copy);
 }
 
-// The publisher has the most accurate storage times, but a keeper may have events that the publisher has expired.
+// Chooses the source to ask where to start. For a start by age it prefers the publisher, whose storage times are the
+// most accurate. Otherwise it prefers a keeper, which may have events that the publisher has expired.
 void Subscription::choose_start(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const bool prefers_publisher = cursor_.start.is_by_age();
     Source* best = nullptr;
     for (Source* source : sources) {
         const bool is_preferred = (source->info.id == log.publisher) == prefers_publisher;
         if (is_preferred && source->state == Source::State::listing && !source->is_given_up) return;
-        // A keeper of some topics has the heads of all batches. It needs the grant for all to move the cursor.
+        // A keeper of some topics has all batch heads, but may move the cursor only with a grant for all topics.
         const bool can_tell = source->is_listed && source->logs.contains(log) && cover_of(*source, log) == Cover::all;
         if (can_tell && (best == nullptr || is_preferred)) best = source;
     }
@@ -106,7 +107,7 @@ int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& 
     const bool is_fit = offer.next || !has_rival;
     const int avoided = offer.holding != nullptr && offer.holding->avoided_until > port_.now() ? kAvoided : 0;
     if (id == log.publisher) {
-        // The read tells a publisher that was restored from a backup to continue in a higher epoch.
+        // Prefer a publisher that was restored from a backup: our read tells it to continue in a higher epoch.
         const bool is_restored = offer.holding->end.epoch < position.epoch;
         const bool is_first = id == self_ || role_ == wire::ReaderRole::keeper || is_restored;
         return !is_fit && !is_current ? kUnfit : avoided + (is_first ? 0 : 2);
@@ -231,7 +232,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
     check_stall(track, all);
 }
 
-// No signed batch proves where a gap at the end of a log stops.
+// Reports a gap at the end of a log. No signed batch proves where that gap stops, so the sources' listings are used.
 void Subscription::report_lost_end(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const wire::LogCursor& cursor = cursor_.logs.at(log);
     wire::Position end;
@@ -410,7 +411,7 @@ bool Subscription::is_settled() const {
            std::ranges::none_of(sources_.all(), [&](const auto& entry) { return sources_.is_awaited(entry.second); });
 }
 
-// The logs of a keeper that is away are not dormant.
+// Dormant logs are forgotten only while all sources are reachable, because an absent keeper may still hold them.
 void Subscription::check_caught_up() {
     const bool is_crowded = cursor_.logs.size() > tracks_.size() + kDormantLogsMax + kDormantLogsMax / 16;
     if (role_ == wire::ReaderRole::keeper || (!owes_caught_up_ && unreachable_ == 0 && !is_crowded)) return;

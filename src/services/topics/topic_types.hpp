@@ -21,7 +21,7 @@
 namespace grapevine::services::topics {
 
 struct Config {
-    bool has_disk = false;            // Otherwise the logs are in memory, and there is no DiskOp.
+    bool has_disk = false;            // If false, the logs are in memory and no DiskOp is emitted.
     std::vector<std::string> keep{};  // Patterns; at most wire::kPatternsMax.
     // Limits on all logs of one tenant on this node. Above either, the oldest segment expires. Kafka also keeps a week.
     std::uint64_t retention_bytes = 64U << 20U;
@@ -31,7 +31,7 @@ struct Config {
 };
 
 // Operations are carried out in the order of their numbers. Paths are relative to the folder of the logs. A name
-// without a '/' is of a file beside that folder, which outlives its loss.
+// without a '/' means a file next to that folder, which survives if the folder is lost.
 struct DiskOp {
     enum class Kind : std::uint8_t {
         list,    // Lists all files. An unreadable folder is one entry with a trailing '/'.
@@ -45,12 +45,12 @@ struct DiskOp {
     std::string path{}, to{};
     std::uint64_t at = 0, size = 0;
     base::Bytes data{};
-    bool is_synced = true;  // Of a write.
+    bool is_synced = true;  // Whether a write is synced to disk.
     std::uint64_t number = 0;
 };
 struct DiskResult {
     std::uint64_t number = 0;
-    std::optional<base::Error> error{};  // `exhausted`: it may work later.
+    std::optional<base::Error> error{};  // `exhausted` means that a retry may succeed.
     base::Bytes data{};
     std::map<std::string, std::uint64_t> files{};  // With their sizes.
 };

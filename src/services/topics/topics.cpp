@@ -10,7 +10,7 @@ namespace grapevine::services {
 
 namespace {
 
-// A new node receives the rest of the directory within a few round trips of the first entry. Our own choice.
+// How long a new node waits for the rest of the directory. It comes within a few round trips. Our own choice.
 constexpr base::Duration kFirstSync = std::chrono::seconds(1);
 
 }  // namespace
@@ -131,7 +131,7 @@ base::ByteView Topics::ticket_of(const base::EndpointId& node) const {
     return remote == remote_tickets_.end() ? base::ByteView() : remote->second;
 }
 
-// This node may keep the logs of another mesh by its ticket for that one.
+// This node's own right may also come from a visitor ticket, which lets it keep the logs of another mesh.
 topics::Cover Topics::cover(const base::EndpointId& holder, wire::TopicRight right, std::string_view pattern) {
     if (!is_in_closed_mesh(holder)) return topics::Cover::all;
     if (holder == context_.key.id() && grants_.may_anywhere(right, pattern)) return topics::Cover::all;
@@ -189,8 +189,8 @@ void Topics::on_directory_changed(const directory::Effects& changes) {
     is_stale_ = true;
 }
 
-// A keeper without seeds is the rendezvous point of its mesh. If it stays alone, the other nodes are down, and it
-// already knows their keepers.
+// A keeper without seeds is the rendezvous point of its mesh, so it stops counting as joining even if it stays alone.
+// The other nodes are then down, and it already knows which of them are keepers.
 bool Topics::is_joining() const {
     const node::MeshConfig& config = context_.config;
     const bool has_seed =
@@ -205,8 +205,8 @@ std::vector<std::string> Topics::unreached(const wire::Patterns& patterns) const
 }
 
 // Readers in other meshes do not remember this mesh's keepers. So a gateway advertises the tenants of absent keepers as
-// its own, which makes those readers ask it and learn of the absence. In a fabric it does so in advance, because its
-// digest would otherwise change only after the keeper had left the list of holders.
+// its own, which makes those readers ask it and learn of the absence. In a fabric it advertises them even before a
+// keeper is absent. Otherwise its digest would change only after the keeper had left the list of holders.
 wire::Holdings Topics::own_holdings() const {
     wire::Holdings holdings = engine_.holdings();
     if (context_.config.type != node::kGatewayType) return holdings;

@@ -20,7 +20,7 @@ namespace grapevine::services {
 
 class Topics final : public transport::StreamService, private topics::Port {
 public:
-    struct Others {  // All outlive this service.
+    struct Others {  // All of these must outlive this service.
         Credentials& credentials;
         Lookups& lookups;
         Messenger& messenger;
@@ -29,7 +29,7 @@ public:
     Topics(const node::Context& context, transport::StreamTable& table, const Others& others, topics::Config config,
            std::function<void(topics::Report)> report);
 
-    // These are as the engine's. Subscribing is also denied if no ticket of this node grants the pattern.
+    // These forward to the Engine. Subscribing is also denied if no ticket of this node grants the pattern.
     base::Result<wire::Position> publish(std::string_view topic, const wire::EventHeaders& headers,
                                          base::ByteView payload, std::optional<topics::AckRequest> ack,
                                          base::TimePoint now);
@@ -49,7 +49,7 @@ private:
     using LinkId = topics::LinkId;
     struct Carrier {  // Of one link.
         base::EndpointId peer;
-        bool is_dialled = false;  // Its session is held.
+        bool is_dialled = false;  // We dialled it, and hold its session open.
         std::optional<StreamId> stream{};
         std::size_t unconsumed = 0;
     };
@@ -135,7 +135,7 @@ private:
     bool is_alone_ = true;
     topics::Engine engine_;
     topics::Finder finder_;
-    std::list<TopicSurvey> surveys_;  // Each has a subscription, and those are limited.
+    std::list<TopicSurvey> surveys_;  // Bounded, because each uses one of the limited subscriptions.
 };
 
 }  // namespace grapevine::services

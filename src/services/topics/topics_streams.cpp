@@ -20,7 +20,7 @@ void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Pattern
     });
 }
 
-// This node may have the right to a pattern in another mesh only.
+// For a holder in our mesh, also checks our own right to read, because we may have it only in another mesh.
 bool Topics::may_serve(const base::EndpointId& holder, const wire::Digest& digest, std::string_view pattern) {
     using enum wire::TopicRight;
     const auto may_hold = [&](auto right) {

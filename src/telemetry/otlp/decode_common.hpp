@@ -27,7 +27,7 @@ public:
     bool has_room();
     // Charges an item's memory against the limit. Returns false if it does not fit.
     bool admit(std::size_t bytes);
-    // `item` is its name, if it has one.
+    // Counts an item as refused. `item` is the item's name, if it has one.
     void refuse(std::string_view what, std::string_view item, std::string_view why);
     void cut(std::uint64_t count) { losses_.cut += count; }
     [[nodiscard]] const Losses& losses() const { return losses_; }
@@ -43,7 +43,7 @@ private:
 // Truncates `text` to limits.text_bytes_max.
 std::string limited(Intake& intake, std::string_view text);
 
-// In hex; empty if it has another length or is all zero.
+// Returns the id in hex, or an empty string if it is not `Bytes` long or is all zero.
 template <std::size_t Bytes>
 std::string hex_id(std::string_view bytes);
 extern template std::string hex_id<8>(std::string_view bytes);

@@ -133,7 +133,7 @@ void read_point(Intake& intake, std::string_view bytes, const MetricRow& shared,
     rows.push_back(std::move(row));
 }
 
-// Calls on_point(bytes) for each point, or reads what is beside them, as asked.
+// Calls on_point(bytes) for each point, and stores the temporality and monotonicity in `head`.
 template <typename OnPoint>
 void read_data(Intake& intake, MetricHead& head, const OnPoint& on_point) {
     Message data("data", head.data, intake.problem());

@@ -78,7 +78,7 @@ std::size_t code_point_bytes(char lead) {
     return byte < 0xF0 ? 3 : 4;
 }
 
-// One code point of a JSON string.
+// Escapes one code point for a JSON string.
 std::string escaped(std::string_view code_point) {
     constexpr std::string_view kHex = "0123456789abcdef";
     const char c = code_point.front();
@@ -89,8 +89,8 @@ std::string escaped(std::string_view code_point) {
     return std::string("\\u00") + kHex[byte >> 4U] + kHex[byte & 15U];
 }
 
-// Writes one value within a limit. A function that returns false has found no room and written nothing. Every open
-// bracket holds back one byte for the one that closes it.
+// Writes one JSON value within a size limit. If there is no room, a method writes nothing and returns false. Each open
+// bracket reserves one byte for its closing bracket.
 class Json {
 public:
     explicit Json(Intake& intake) : intake_(intake) {}

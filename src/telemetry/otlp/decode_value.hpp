@@ -18,7 +18,7 @@ struct RowValue {
 };
 RowValue read_value(Intake& intake, std::string_view bytes);
 
-// Appends one KeyValue; one without a key, or beyond attributes_max, is cut.
+// Appends one KeyValue. If it has no key or exceeds attributes_max, it is dropped and counted in Losses::cut.
 void read_attribute(Intake& intake, std::string_view bytes, RowAttributes& out);
 
 }  // namespace grapevine::otlp

@@ -30,7 +30,7 @@ std::string encode_logs(const telemetry::Resource& resource, std::size_t count_e
 std::string encode_metrics(const telemetry::Resource& resource, std::span<const telemetry::Metric> metrics,
                            std::uint64_t start_unix_ns, std::uint64_t unix_ns);
 
-// A receiver's answer to any of the three: how many items it refused, and why. Empty bytes: none.
+// A receiver's answer to an export request: how many items it refused, and why. An empty answer refuses none.
 struct PartialSuccess {
     std::uint64_t rejected = 0;
     std::string message;

@@ -53,8 +53,8 @@ protozero::data_view view_of(std::string_view text) {
     return {text.data(), text.size()};
 }
 
-// The sizes are known before anything is written, so that nothing has to be moved afterwards. `any` begins the AnyValue
-// and `text` ends it.
+// Writes a KeyValue whose encoded AnyValue is `any` followed by `text`. All sizes are computed first, so that no bytes
+// have to be moved afterwards.
 void write_key_value(protozero::pbf_writer& message, FieldNumber field, std::string_view key, const Piece& any,
                      std::string_view text) {
     const base::SafeText safe_key(key);

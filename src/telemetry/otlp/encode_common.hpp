@@ -20,7 +20,7 @@ namespace grapevine::otlp {
 // The attribute that says which part of the program a record is from.
 inline constexpr std::string_view kTargetKey = "mesh.target";
 
-// `value` as a string field, made valid UTF-8; nothing if it is empty.
+// Writes `value` as a string field, repaired to valid UTF-8. Writes nothing if it is empty.
 void write_text(protozero::pbf_writer& message, FieldNumber field, std::string_view value);
 
 // One KeyValue as `field` of `message`. A value that is a text is made valid UTF-8.

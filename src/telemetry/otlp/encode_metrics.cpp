@@ -20,7 +20,7 @@ struct Times {
     std::uint64_t unix_ns = 0;
 };
 
-// Larger numbers do not exist in the protocol; a counter of ours never comes near.
+// OTLP's integers are signed, so clamp at the largest one. Our counters never come near it.
 std::int64_t saturated(std::uint64_t value) {
     constexpr std::uint64_t kMax = std::numeric_limits<std::int64_t>::max();
     return static_cast<std::int64_t>(std::min(value, kMax));

@@ -19,19 +19,19 @@
 
 namespace grapevine::otlp {
 
-// "span.name: not UTF-8"; empty: none.
+// A decoding error, such as "span.name: not UTF-8". Empty if there is none.
 struct Problem {
     std::string text;
     [[nodiscard]] bool found() const { return !text.empty(); }
 };
 
-// `name` and the names of fields have static storage; `bytes` and `problem` outlive it.
+// Reads one protobuf message. `name` and field names must have static storage; `bytes` and `problem` must outlive it.
 class Message {
 public:
     Message(std::string_view name, std::string_view bytes, Problem& problem)
         : name_(name), reader_(bytes.data(), bytes.size()), problem_(problem) {}
 
-    // On to the next field; false at the end and after an error. Each field has to be read or skipped.
+    // Advances to the next field, which must then be read or skipped. Returns false at the end and after an error.
     bool next();
     template <typename Field>
     [[nodiscard]] Field field() const {

@@ -31,7 +31,7 @@ using boost::json::object;
 
 constexpr const char* kCodes =
     "0 passed, 1 not, 2 usage, 3 skipped, inconclusive or interrupted, 4 no nodes or grapevine up, 5 denied";
-constexpr std::size_t kWordsMax = 80;  // Of one fault.
+constexpr std::size_t kWordsMax = 80;  // Arguments that describe one fault.
 
 std::string parameters_text(const chaos::PrimitiveSpec& spec) {
     std::string text;
@@ -97,7 +97,7 @@ Tint tint_of(chaos::Verdict verdict) {
     return chaos::is_failure(verdict) ? Tint::bad : Tint::warn;
 }
 
-// "passed", and why not.
+// Formats the verdict, followed by its reason if there is one.
 std::string verdict_text(const Terminal& terminal, const chaos::TrialResult& result) {
     std::string text(chaos::name(result.verdict));
     std::replace(text.begin(), text.end(), '_', ' ');
@@ -160,7 +160,7 @@ int run_trial_command(const cli::Parsed& parsed) {
     return code_of(result.verdict);
 }
 
-// One line a step, as it ends.
+// Prints one line for a step that has ended.
 void show_step(const chaos::StepResult& step) {
     const Terminal terminal = inspect_terminal(io::kStdout);
     std::string line =

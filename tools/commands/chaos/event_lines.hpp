@@ -23,7 +23,7 @@ public:
     void on_noticed(const chaos::Notice& notice) override;
     void on_reverted() override;
     void on_healed(base::Duration after) override;
-    // The trial is over; what follows belongs to the next step.
+    // Reports the end of a trial. Later events belong to the next step.
     void judged(std::span<const chaos::Fault> faults, const chaos::TrialResult& result);
     // `more` adds members to the event.
     void ended(boost::json::object more = {});

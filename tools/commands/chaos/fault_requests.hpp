@@ -19,7 +19,7 @@ struct NodeRequest {
 };
 
 struct FaultRequests {
-    std::vector<std::string> supervisor;  // One after another.
+    std::vector<std::string> supervisor;  // Requests to the supervisor, sent in order.
     bool ends_at_once = false;            // The fault is reverted immediately, as in a restart.
     std::vector<NodeRequest> nodes;
 };
@@ -30,7 +30,7 @@ struct Known {
     friend bool operator==(const Known&, const Known&) = default;
 };
 
-// `everybody`: all nodes that run, the targets among them. `server_of`: the node that serves a relay; empty: none.
+// `everybody` lists all running nodes, including the targets. `server_of` returns the node that serves a relay, if any.
 [[nodiscard]] FaultRequests requests_for(const chaos::Fault& fault, const std::vector<Known>& everybody,
                                          const std::function<std::string(const std::string& relay)>& server_of);
 

@@ -34,7 +34,7 @@ base::Result<std::unique_ptr<KernelFaults>> KernelFaults::open() {
     auto nftables = io::Nftables::open();
     if (!nftables) return base::fail(nftables.error().code, "--kernel: " + nftables.error().message);
     std::unique_ptr<KernelFaults> faults(new KernelFaults(std::move(*nftables)));
-    // An empty table shows now whether the kernel can do it.
+    // Add an empty table, to find out now whether the kernel supports this.
     base::Status tried = faults->add("", "", "");
     if (tried) tried = faults->revert();
     if (!tried) return tl::unexpected(tried.error());
@@ -70,7 +70,7 @@ base::Status KernelFaults::flap(const chaos::Fault& fault, const std::string& ma
                "");
 }
 
-// A NAT that gives the node another outer port, and forgets the former one.
+// Simulates a NAT that moves the node to another external port, and drops packets to the old one.
 base::Status KernelFaults::shift(std::uint16_t port) {
     auto socket = io::UdpSocket::bind(*base::SocketAddr::parse("0.0.0.0:0"));
     if (!socket) return tl::unexpected(socket.error());

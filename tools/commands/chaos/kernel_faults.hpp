@@ -34,7 +34,7 @@ public:
     static base::Result<std::unique_ptr<KernelFaults>> open();
     ~KernelFaults();
 
-    // Whether this is a fault of the network. Those of processes, clocks, disks and relays are not.
+    // Whether this is a network fault, as opposed to one of a process, clock, disk or relay.
     [[nodiscard]] static bool covers(chaos::Primitive primitive);
 
     // Errors: not_found for a target without a port; invalid for slow-link, because a packet filter cannot delay.
@@ -49,7 +49,7 @@ private:
 
     std::unique_ptr<io::Nftables> nftables_;
     std::size_t added_ = 0;                                 // Faults in the table; 0: there is no table.
-    std::vector<std::unique_ptr<io::UdpSocket>> reserved_;  // Keep others off the ports that nat-shift uses.
+    std::vector<std::unique_ptr<io::UdpSocket>> reserved_;  // Reserve the ports that nat-shift uses.
 };
 
 }  // namespace grapevine::apps

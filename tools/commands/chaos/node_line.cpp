@@ -9,7 +9,8 @@ namespace grapevine::apps {
 namespace {
 
 constexpr base::Duration kConnectMax = std::chrono::milliseconds(500);
-constexpr std::string_view kInjected = "fault_injected";  // Reports the injection, not a detection.
+// This issue only says that a fault was injected, so it does not count as a detection.
+constexpr std::string_view kInjected = "fault_injected";
 
 chaos::Member member_of(const boost::json::object& row) {
     return {text_in(row, "name"), number_in(row, "started_unix_ms"), texts_in(row, "addrs"),

@@ -32,12 +32,12 @@ public:
     // The UDP port that it is bound to.
     std::optional<std::uint16_t> port();
 
-    // Sends a small request to another node; `request` is {"op":"ping"} or {"op":"send"}. Sockets are used again.
-    // Returns the socket on which the answer will come, or nothing if the request could not be sent.
+    // Has the node contact another one; `request` is {"op":"ping"} or {"op":"send"}. Control sockets are reused.
+    // Returns the socket on which the answer will arrive, or nullopt if the request could not be sent.
     std::optional<host::ControlClient> begin(const std::string& request);
     void give_back(host::ControlClient socket) { idle_.push_back(std::move(socket)); }
 
-    // A fault that lasts until end_faults(), or until this process ends.
+    // Injects a fault that lasts until end_faults(), or until this process ends.
     base::Status begin_fault(const std::string& request);
     base::Status end_faults();
 
@@ -51,7 +51,7 @@ private:
     std::optional<host::ControlClient> asking_;
     std::optional<host::ControlClient> listening_;
     std::vector<std::string> declared_dead_;
-    std::optional<chaos::View> view_;  // Absent: something has changed.
+    std::optional<chaos::View> view_;  // The cached view; reset when something changes.
     base::TimePoint viewed_;
     std::vector<host::ControlClient> idle_;
     std::optional<host::ControlClient> holding_;  // The node ends its faults when this is closed.

@@ -155,7 +155,7 @@ std::vector<std::string> ProcessCluster::relays() {
 
 // Within a mesh, probes with a ping, which also reports the clock offset. Across meshes, sends a message.
 std::vector<chaos::Contact> ProcessCluster::contact(std::span<const chaos::Pair> pairs) {
-    std::vector<std::optional<host::ControlClient>> open;  // By pair, until it has its answer.
+    std::vector<std::optional<host::ControlClient>> open;  // One per pair; open until its answer arrives.
     for (const auto& [from, to] : pairs) {
         const Process *one = find(from), *other = find(to);
         NodeLine* line = one == nullptr || other == nullptr ? nullptr : line_to(from);

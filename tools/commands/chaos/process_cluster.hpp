@@ -38,7 +38,7 @@ public:
     std::vector<chaos::Contact> contact(std::span<const chaos::Pair> pairs) override;
     std::optional<chaos::Usage> usage(const std::string& node) override;
 
-    // Where a node's control socket is; empty: it does not run.
+    // Returns the directory of the node's control socket, or an empty string if the node is not running.
     [[nodiscard]] std::string data_dir(const std::string& node);
 
 private:
@@ -71,7 +71,7 @@ private:
     std::unique_ptr<KernelFaults> kernel_;
     std::vector<Process> processes_;  // As of the last look().
     std::map<std::string, Line> lines_;
-    std::map<std::string, bool> allows_;  // By name and process.
+    std::map<std::string, bool> allows_;  // Whether a node allows faults, by name and process.
     std::optional<Respondent> holding_;   // Closing this makes the supervisor revert our kills and pauses.
     std::vector<std::string> hurt_;       // Nodes with active in-process faults.
 };

@@ -37,7 +37,7 @@ RunEvents::RunEvents(const cli::Parsed& parsed, ExperimentKind kind)
     if (auto supervisor = connect_supervisor(parsed)) supervisor_ = std::move(supervisor->socket);
 }
 
-// The supervisor drops the requests of a client that is gone.
+// Waits for outstanding answers, because the supervisor drops the requests of a client that has disconnected.
 RunEvents::~RunEvents() {
     while (supervisor_ && unanswered_ > 0 && supervisor_->next_line(kReportAnswerMax))
         --unanswered_;

@@ -17,7 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr base::Duration kRound = 5s;
-constexpr base::Duration kDeadline = 10s;                    // Of each message.
+constexpr base::Duration kDeadline = 10s;                    // The deadline of each message.
 constexpr base::Duration kEndMax = kRound + kDeadline + 5s;  // The longest wait for a round's results.
 constexpr base::Duration kPause = 200ms;                     // Before another node is tried.
 

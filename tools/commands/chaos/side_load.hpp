@@ -43,7 +43,7 @@ public:
     SideLoad(const SideLoad&) = delete;
     SideLoad& operator=(const SideLoad&) = delete;
 
-    // Waits for the rounds that are under way. A second call returns the same.
+    // Waits for the rounds in progress and returns the totals. A second call returns the same totals.
     LoadTotals stop();
 
 private:

@@ -12,7 +12,7 @@
 namespace grapevine::apps {
 namespace {
 
-constexpr std::size_t kHookTextMax = 1024;  // Of a value in the environment.
+constexpr std::size_t kHookTextMax = 1024;  // Size limit of a value in the hook's environment.
 
 std::vector<std::string> environment_of(const console::AlertNotice& notice) {
     const auto entry = [](const char* name, std::string_view value) {

@@ -30,7 +30,7 @@ struct AlertHookOptions {
     base::Duration try_again = std::chrono::seconds(5);
 };
 
-// --alert-command, --alert-url. Errors: the URL's rule.
+// The flags --alert-command and --alert-url. alert_options() parses them, and fails for an invalid URL.
 std::vector<cli::Flag> alert_flags();
 base::Result<AlertHookOptions> alert_options(const cli::Parsed& parsed);
 
@@ -39,7 +39,7 @@ public:
     static constexpr std::size_t kWaitingMax = 256;
     static constexpr int kTriesMax = 3;
 
-    // The options were checked by alert_options().
+    // `options` must have been validated by alert_options().
     AlertHook(io::Runtime& runtime, const AlertHookOptions& options);
     // Abandons notices in flight.
     ~AlertHook();

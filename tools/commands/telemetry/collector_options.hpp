@@ -11,7 +11,7 @@
 
 namespace grapevine::apps {
 
-// --listen (with this default), --store (with this help), --max-size, --max-age. Both texts are constants.
+// Returns --listen (default `listen`), --store (help `store_help`), --max-size and --max-age. Pass only constants.
 std::vector<cli::Flag> store_flags(std::string_view listen, std::string_view store_help);
 // `store` is the store's name in the state directory.
 base::Result<console::CollectorConfig> collector_options(const cli::Parsed& parsed, std::string_view listen,

@@ -22,7 +22,7 @@ constexpr std::size_t kAnswerBytesMax = 64U * 1024U * 1024U;
 
 struct Where {
     std::string url;
-    bool named = false;  // By the user, or by a collector that runs.
+    bool named = false;  // The address came from the user or from a running collector.
 };
 
 base::Result<host::HttpServer> parse_url(std::string_view url) {

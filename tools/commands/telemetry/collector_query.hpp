@@ -16,20 +16,20 @@ namespace grapevine::apps {
 // --collector, --timeout, --json.
 std::vector<cli::Flag> collector_flags();
 
-// "http://127.0.0.1:4318": --collector, else GRAPEVINE_COLLECTOR, else the collector of this user on this machine that
-// started last, else 127.0.0.1:4318. Errors: invalid for what is not an http or https URL of a host.
+// Returns the collector's URL: --collector, else GRAPEVINE_COLLECTOR, else that of this user's most recently started
+// local collector, else "http://127.0.0.1:4318". Fails with `invalid` unless it is an http or https URL of a host.
 base::Result<std::string> collector_url(const cli::Parsed& parsed);
 
 // GETs `target` from the collector, passing on its error codes. Also returns not_found if nothing answers, and busy on
 // timeout.
 base::Result<Reply> ask_collector(const cli::Parsed& parsed, const std::string& target);
 
-// "name=value", escaped, with the '?' or '&' that belongs before it; nothing for an empty value.
+// Appends "name=value" to `target`, escaped and preceded by '?' or '&'. Does nothing if the value is empty.
 void append_parameter(std::string& target, std::string_view name, std::string_view value);
-// One segment of a path.
+// Escapes `text` for use as one segment of a URL path.
 std::string path_segment(std::string_view text);
 
-// A time in the past or of a measurement: base::parse_duration() of up to a year.
+// Parses a duration flag with base::parse_duration(), allowing up to a year.
 base::Result<base::Duration> parse_time(std::string_view flag, std::string_view text);
 
 inline constexpr const char* kCollectorCodes =

@@ -93,7 +93,7 @@ std::vector<double> course_of(const std::string& kind, bool monotonic, const std
     return out;
 }
 
-// The value below which `part` of a histogram's items lie, as if each bucket were filled evenly.
+// Estimates a histogram's `part` quantile, assuming that each bucket is filled evenly.
 double quantile(const object& series, double part) {
     const std::vector<double> bounds = numbers_of(series.if_contains("bounds"));
     const std::vector<double> buckets = numbers_of(series.if_contains("buckets"));

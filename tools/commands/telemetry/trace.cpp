@@ -1,5 +1,4 @@
-// `grapevine telemetry traces` and `grapevine telemetry trace`, and `grapevine telemetry boot`: traces as a collector
-// has them.
+// `grapevine telemetry traces`, `trace` and `boot`: show the traces that a collector has stored.
 
 #include <algorithm>
 #include <chrono>
@@ -20,7 +19,7 @@ namespace {
 using boost::json::object;
 
 constexpr std::size_t kTraceIdShown = 8;  // Enough to tell thousands of traces apart.
-constexpr std::size_t kWide = 100;        // Columns from which times have milliseconds.
+constexpr std::size_t kWide = 100;        // From this width on, times show milliseconds.
 constexpr std::size_t kClockSeconds = 8;  // "17:44:01"
 constexpr std::size_t kNameShown = 40;
 

@@ -25,8 +25,8 @@ constexpr std::size_t kNarrow = 60;          // Below this width, the node colum
 constexpr std::size_t kNameColumnsMin = 12;  // Minimum width of a deeply nested name.
 constexpr std::size_t kColumnGap = 2;
 constexpr std::size_t kDepthShown = 12;  // Deeper spans are not indented further.
-constexpr std::size_t kLinksShown = 2;   // Of a span, unless all is asked for.
-constexpr std::size_t kLogsShown = 10;   // Of a trace.
+constexpr std::size_t kLinksShown = 2;   // Links shown per span, unless --verbose is given.
+constexpr std::size_t kLogsShown = 10;   // Log records shown per trace.
 constexpr std::size_t kIdShown = 16;
 // Span times are untrusted. A limit of ten years either way exceeds any real trace, fits in kDurationColumns, and keeps
 // sums from overflowing.
@@ -49,7 +49,7 @@ struct Span {
 
 struct Layout {
     std::size_t label = 0;
-    std::size_t node = 0;  // 0: no such column.
+    std::size_t node = 0;  // 0 if the column is hidden.
     std::size_t bar = 0;
 };
 
@@ -96,7 +96,7 @@ private:
     const object& trace_;
     Attributes attributes_;
     const std::size_t width_ = std::max<std::size_t>(terminal_.columns, 40);
-    std::vector<Span> spans_;  // In the order of lines.
+    std::vector<Span> spans_;  // In display order.
     std::int64_t length_ = 1;
     Layout layout_;
     std::set<std::string> places_;
@@ -144,7 +144,7 @@ void Waterfall::walk(const std::map<std::string, std::vector<std::size_t>>& chil
     struct Step {
         std::size_t span;
         std::size_t depth;
-        std::string before;  // The lines of the parent's later siblings.
+        std::string before;  // The tree lines that continue down to the ancestors' later siblings.
         bool last;
     };
     std::vector<Step> steps{{root, 0, {}, true}};
@@ -226,7 +226,7 @@ std::size_t Waterfall::colour_of(const object& row) {
     return colours_.try_emplace(place_of(row), colours_.size()).first->second;
 }
 
-// From and to in columns. Half a column is the finest that these characters show.
+// `from` and `to` are in columns. These characters have a resolution of half a column.
 std::string Waterfall::drawn_bar(double from, double to) const {
     const auto halves = [&](double columns) { return static_cast<std::size_t>(std::lround(columns * 2)); };
     const std::size_t total = layout_.bar * 2;

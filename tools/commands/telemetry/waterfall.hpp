@@ -18,11 +18,11 @@ namespace grapevine::apps {
 
 enum class Attributes : std::uint8_t { hidden, shown };
 
-// `trace` as the collector gives it (docs/reference/collector.md).
+// `trace` is in the collector's format (docs/reference/collector.md).
 std::vector<std::string> waterfall_lines(const Terminal& terminal, const boost::json::object& trace,
                                          Attributes attributes);
 
-// How much of the root is covered by the union of its children, 0 to 1; negative without a root or without children.
+// Returns the fraction of the root span that its children cover, from 0 to 1. Negative without a root or children.
 double covered_by_children(const boost::json::object& trace);
 
 }  // namespace grapevine::apps

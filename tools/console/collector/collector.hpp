@@ -31,7 +31,7 @@ struct CollectorConfig {
 
 // Extra routes and callbacks for a server that shares the collector's port.
 struct CollectorGuests {
-    std::vector<httpd::HttpRoute> routes{};  // After the collector's own.
+    std::vector<httpd::HttpRoute> routes{};  // Matched after the collector's own.
     httpd::HttpPolicy policy{};
     std::function<void(const otlp::Decoded<otlp::SpanRow>&)> on_spans{};    // Gets the stored spans.
     std::function<void(const otlp::Decoded<otlp::PointRow>&)> on_points{};  // Gets the stored points.
@@ -40,7 +40,8 @@ struct CollectorGuests {
 class Collector {
 public:
     static constexpr base::Duration kMaintainEvery = std::chrono::seconds(30);
-    static constexpr base::Duration kMaintainMore = std::chrono::milliseconds(50);  // While there is more to do.
+    // Maintenance interval while work remains.
+    static constexpr base::Duration kMaintainMore = std::chrono::milliseconds(50);
 
     // Locks the directory, opens the store, listens, and registers the collector. `runtime` outlives it. Fails if
     // another collector has the directory (busy), the store cannot be opened, or the address is in use.
@@ -54,7 +55,7 @@ public:
     Collector& operator=(const Collector&) = delete;
 
     [[nodiscard]] virtual const CollectorRecord& record() const = 0;
-    // Counters by cause, and the store's size: what /api/status says.
+    // Returns the answer to /api/status: counters by cause, and the store's size.
     [[nodiscard]] virtual boost::json::object status() = 0;
     [[nodiscard]] virtual Store& store() = 0;
     // Valid only after listen().

@@ -12,7 +12,7 @@ namespace grapevine::console {
 
 struct CollectorRecord {
     std::string url;    // "http://127.0.0.1:4318"
-    std::string store;  // Its directory, which it has locked.
+    std::string store;  // The store's directory, which the collector has locked.
     std::int64_t pid = 0;
     std::uint64_t started_unix_ms = 0;
     friend bool operator==(const CollectorRecord&, const CollectorRecord&) = default;

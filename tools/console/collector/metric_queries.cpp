@@ -119,7 +119,7 @@ Queries::Answer Queries::metric(std::string_view name, const MetricFilter& filte
     return out;
 }
 
-// The oldest first.
+// Adds a series' history to `out`, oldest first.
 base::Status Queries::add_history(std::int64_t series, const Span& span, std::size_t& room, json::object& out) {
     const auto since = static_cast<std::int64_t>(std::min<std::uint64_t>(span.since_ns, INT64_MAX));
     // Downsample to the last point of each step, so that the row limit does not cut off the start of a long range.

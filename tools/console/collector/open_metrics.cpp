@@ -36,7 +36,7 @@ std::string escaped(std::string_view text) {
     return out;
 }
 
-// The shortest text that reads as the same number.
+// Returns the shortest text that parses back to the same number.
 template <typename... Format>
 std::string shortest(double value, Format... format) {
     std::array<char, 64> buffer{};

@@ -40,8 +40,8 @@ public:
     bool add_histogram(const Family& family, const Labels& labels, std::span<const double> bounds,
                        std::span<const std::uint64_t> buckets, double sum);
 
-    // Sets the author of subsequent samples. Samples from others are dropped if the family is ours. Claim a family in
-    // advance if our own samples come later.
+    // speak_for() sets the author of subsequent samples. Samples from others are dropped if the family is ours. Call
+    // claim() to reserve a family whose samples we add later.
     enum class Author : std::uint8_t { us, others };
     void speak_for(Author author) { author_ = author; }
     void claim(const Family& family);
@@ -55,7 +55,7 @@ private:
         Kind kind = Kind::gauge;
         std::string help;
         Author author = Author::us;
-        std::map<std::string, std::string> samples;  // Their lines, by their labels.
+        std::map<std::string, std::string> samples;  // Each sample's lines, keyed by its labels.
     };
     Lines* lines_of(const Family& family, const std::string& name);
     bool put(const Family& family, const std::string& name, const std::string& labels, std::string lines);

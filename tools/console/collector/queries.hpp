@@ -28,16 +28,16 @@ struct TraceFilter {
 
 struct MetricFilter {
     std::string service{}, mesh{}, node{};
-    std::uint64_t since_unix_ns = 0;  // History from then on.
+    std::uint64_t since_unix_ns = 0;  // The start of the history.
 };
 
 class Queries {
 public:
     static constexpr base::Duration kTimeMax = std::chrono::seconds(2);
     static constexpr std::size_t kRowsMax = 1000;
-    static constexpr std::size_t kHistoryMax = 600;          // Points of one series, over the whole time.
-    static constexpr std::size_t kHistoryTotalMax = 50'000;  // Of one answer.
-    static constexpr std::size_t kDurationsMax = 200'000;    // Newest spans whose durations are looked at.
+    static constexpr std::size_t kHistoryMax = 600;          // Points per series, over the whole range.
+    static constexpr std::size_t kHistoryTotalMax = 50'000;  // Points per answer.
+    static constexpr std::size_t kDurationsMax = 200'000;    // Span durations examined, newest first.
     static constexpr std::int64_t kBaselineWindows = 12;     // See span_names().
     static constexpr std::size_t kSteadyWindows = 3;
 
@@ -50,14 +50,15 @@ public:
     // Returns a trace with its spans and logs, by id or id prefix. Errors: not_found; invalid if the id is malformed or
     // ambiguous.
     Answer trace(std::string_view id);
-    // The newest trace whose root is mesh.node.ready of the node with this name (mesh.node.name, or the root's
-    // attribute node_name) or this id.
+    // Returns a node's newest boot trace, whose root is mesh.node.ready. `name` is the node's id or its name
+    // (mesh.node.name, or the root's attribute node_name).
     Answer boot(std::string_view name);
     // For each span name: its count in the window, p50 and p99 durations, and when it was last seen. A name is "silent"
     // if it appeared in at least kSteadyWindows of the previous kBaselineWindows windows and has now been absent for
     // longer than any gap between them. It is "rare" if it is absent and was never steady.
     Answer span_names(base::WallTime now, base::Duration window);
-    // {"metrics":[..]}, and one metric with its newest point and history per resource and attributes.
+    // metrics() returns {"metrics":[..]}. metric() returns one metric's newest point and history for each combination
+    // of resource and attributes.
     Answer metrics();
     Answer metric(std::string_view name, const MetricFilter& filter);
     // {"logs":[..]}, the newest of all, or those of one trace.

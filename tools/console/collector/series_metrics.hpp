@@ -11,8 +11,8 @@
 
 namespace grapevine::console {
 
-inline constexpr base::Duration kSeriesFresh = std::chrono::minutes(5);  // As long as Prometheus shows a silent series.
-inline constexpr std::int64_t kSeriesMax = 20'000;                       // The newest; the others count as left out.
+inline constexpr base::Duration kSeriesFresh = std::chrono::minutes(5);  // Older series are omitted, as in Prometheus.
+inline constexpr std::int64_t kSeriesMax = 20'000;                       // Only the newest; the rest count as left out.
 
 // Fails if the store cannot be read or the query times out. Series read so far remain in `out`.
 base::Status add_series(OpenMetrics& out, Store& store, base::WallTime now);

@@ -19,7 +19,7 @@ namespace json = boost::json;
 
 struct Calls {
     std::uint64_t errors = 0;
-    std::string reason;  // Of the newest of them.
+    std::string reason;  // The reason of the newest error.
     std::int64_t first_end_ns = INT64_MAX;
     std::vector<std::int64_t> durations_ns;
 };

@@ -17,7 +17,7 @@ namespace json = boost::json;
 
 struct NameFigures {
     std::uint64_t count = 0;                       // In the window.
-    std::map<std::int64_t, std::uint64_t> before;  // By how many windows ago, from 1.
+    std::map<std::int64_t, std::uint64_t> before;  // Counts in earlier windows; key 1 is the previous one.
     std::vector<std::int64_t> durations;
 };
 

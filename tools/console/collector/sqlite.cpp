@@ -12,7 +12,7 @@ namespace grapevine::console {
 namespace {
 
 constexpr int kBusyMilliseconds = 250;
-constexpr int kProgressEvery = 10'000;  // Instructions of SQLite's machine, some 100 us.
+constexpr int kProgressEvery = 10'000;  // SQLite VM instructions between time checks, about 100 us.
 
 std::int64_t monotonic_ns() {
     timespec time{};

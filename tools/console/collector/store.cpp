@@ -73,7 +73,7 @@ base::Result<std::unique_ptr<Store>> Store::open_file(const std::filesystem::pat
             error.message.starts_with(prefix) ? error.message.substr(prefix.size()) : error.message;
         return tl::unexpected(base::Error{error.code, "store '" + path.string() + "': " + rest});
     };
-    // SQLite gives its other files the mode of this one.
+    // Create the file ourselves to set its mode, which SQLite copies to its auxiliary files.
     if (const auto made = io::make_private_file("store", path); !made) return tl::unexpected(made.error());
     auto database = Database::open(path.string());
     if (!database) return failed(database.error());

@@ -70,7 +70,7 @@ public:
     static constexpr std::size_t kResourceAttributesBytesMax = 8U * 1024U;  // Of a resource.
     static constexpr std::size_t kSeriesAttributesBytesMax = 2U * 1024U;
     static constexpr std::size_t kEventBytesMax = 4096;     // Of an event's text.
-    static constexpr std::size_t kEventsLookedAt = 20'000;  // Of one query.
+    static constexpr std::size_t kEventsLookedAt = 20'000;  // Events scanned per query.
     static constexpr base::Duration kSamePointEvery = std::chrono::seconds(60);
     static constexpr base::Duration kCheckMax = std::chrono::seconds(1);  // Limits the integrity check on open.
 
@@ -81,7 +81,7 @@ public:
     Store(const Store&) = delete;
     Store& operator=(const Store&) = delete;
 
-    // Errors: exhausted, busy (another process has locked the file), failed. Nothing was stored then.
+    // Errors: exhausted, busy (another process has locked the file), failed. On error, nothing is stored.
     base::Result<Added> add(const otlp::Decoded<otlp::SpanRow>& spans, base::WallTime now);
     base::Result<Added> add(const otlp::Decoded<otlp::LogRow>& logs, base::WallTime now);
     base::Result<Added> add(const otlp::Decoded<otlp::PointRow>& points, base::WallTime now);
@@ -103,7 +103,7 @@ public:
     std::uint64_t bytes_of_file();
     [[nodiscard]] const StoreLimits& limits() const { return limits_; }
     [[nodiscard]] const StoreCounters& counters() const { return counters_; }
-    // For reading.
+    // Use only for reading.
     [[nodiscard]] Database& database() { return database_; }
 
 private:
@@ -119,7 +119,7 @@ private:
     base::Result<Added> add_rows(const otlp::Decoded<Row>& decoded, base::WallTime now);
     template <typename Row>
     base::Result<Added> try_rows(const otlp::Decoded<Row>& decoded, base::WallTime now);
-    // One item; `resource` is its row's id.
+    // These insert one item. `resource` is the row id of its resource.
     base::Status insert(const otlp::SpanRow& span, std::int64_t resource, Added& out);
     base::Status insert(const otlp::LogRow& log, std::int64_t resource, Added& out);
     base::Status insert(const otlp::PointRow& point, std::int64_t resource, Added& out);

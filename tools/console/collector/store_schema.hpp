@@ -20,8 +20,8 @@ namespace grapevine::console {
 inline constexpr std::int64_t kSchemaVersion = 2;
 inline constexpr std::int64_t kApplicationId = 0x67764f54;  // "gvOT", in the file's header.
 
-// Makes the tables in an empty file, or checks that they are ours and of a version that we know. Errors: invalid for a
-// file of something else, or of a newer version.
+// Creates the tables in an empty file, or checks that the existing ones are ours and of a known version. Fails with
+// `invalid` for another application's file, or a newer version.
 base::Status prepare_schema(Database& database);
 
 }  // namespace grapevine::console

@@ -24,7 +24,7 @@ namespace grapevine::console {
 // An empty field matches everything. `kind` and `mesh` must match exactly. `node` is an id, a name or a part of one,
 // and `text` is a substring.
 struct TimelineFilter {
-    std::uint64_t before_seq = 0;  // Only what came before; 0: up to now.
+    std::uint64_t before_seq = 0;  // Only events before this sequence number; 0: all.
     std::size_t limit = 100;
     std::string kind{}, node{}, mesh{}, text{};
     bool links = true;  // Include overlay link changes, which are the bulk of all events.

@@ -29,7 +29,7 @@ std::uint16_t port_of(Scheme scheme) {
 }
 
 struct HostPort {
-    std::string host;  // An address of IPv6 without its brackets.
+    std::string host;  // An IPv6 address has no brackets here.
     std::optional<std::uint16_t> port;
 };
 
@@ -55,7 +55,7 @@ std::optional<HostPort> split_host(std::string_view text) {
     return out;
 }
 
-// Whether one of the cookies (RFC 6265, section 4.2.1) is ours with this value.
+// Whether `cookies` (RFC 6265, section 4.2.1) include our session cookie with this value.
 bool has_cookie(std::string_view cookies, const std::string& value) {
     bool found = false;
     while (!cookies.empty()) {

@@ -57,7 +57,7 @@ public:
     [[nodiscard]] const Counters& counters() const { return counters_; }
     [[nodiscard]] Access access() const { return access_; }
 
-    // The answer to POST /api/session, once it was admitted.
+    // Returns the response to a POST /api/session that has passed check().
     [[nodiscard]] HttpResponse session() const;
 
     // The headers that every response carries, such as Content-Security-Policy.
@@ -72,7 +72,7 @@ private:
     [[nodiscard]] std::optional<HttpResponse> check_change(const HttpRequest& request, base::TimePoint now);
 
     std::string token_;
-    std::string session_;  // The value of its cookie.
+    std::string session_;  // The value of the session cookie.
     Access access_;
     Scheme scheme_;
     std::vector<std::string> hosts_;  // In lower case.

@@ -11,7 +11,7 @@
 
 namespace grapevine::httpd {
 
-// Errors: invalid (no gzip, damaged, cut short, or bytes after its end), exhausted (more than `bytes_max` inflated).
+// Errors: invalid (not gzip, corrupt, truncated, or trailing bytes), exhausted (inflates to more than `bytes_max`).
 base::Result<std::string> gunzip(std::string_view packed, std::size_t bytes_max);
 
 // For answers and tests.

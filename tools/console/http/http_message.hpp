@@ -22,7 +22,7 @@ struct HttpRequest {
     std::string content_type;  // Lower case, without parameters; empty if absent.
     std::vector<std::pair<std::string, std::string>> parameters;
     std::string body;  // Inflated.
-    // Headers as they came; empty if absent.
+    // The raw header values; empty if absent.
     std::string host{};
     std::string origin{};
     std::string authorization{};
@@ -56,7 +56,7 @@ struct HttpResponse {
     std::function<void(HttpExchange)> stream{};
 };
 HttpResponse json_response(const boost::json::value& body, unsigned status = 200);
-// {"error":{"code":CODE,"message":MESSAGE}}, with "field" if one is to blame.
+// Returns {"error":{"code":CODE,"message":MESSAGE}}, plus "field" if a particular field caused the error.
 HttpResponse http_error(unsigned status, std::string_view message, std::string_view field = {});
 // Like http_error(), with the status and code derived from `error`.
 HttpResponse error_response(const base::Error& error);

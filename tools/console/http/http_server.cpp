@@ -16,8 +16,8 @@ namespace beast = boost::beast;
 using Tcp = asio::ip::tcp;
 using beast::error_code;
 
-constexpr base::Duration kAcceptPause = std::chrono::milliseconds(100);  // When descriptors have run out.
-// A round trip to the far side of the world.
+constexpr base::Duration kAcceptPause = std::chrono::milliseconds(100);  // Pause after running out of descriptors.
+// A handshake that takes longer may be evicted. This is one round trip to the far side of the world.
 constexpr base::Duration kHandshakeStalled = std::chrono::milliseconds(250);
 
 Tcp::endpoint to_endpoint(const base::SocketAddr& address) {
@@ -84,7 +84,7 @@ void HttpServer::Impl::on_accept(const error_code& error, Socket socket) {
     handshakes_.size() < limits_.handshakes_max ? accept() : await_handshakes();
 }
 
-// New clients wait in the kernel's queue.
+// Evicts the oldest handshake if it stalls. Meanwhile, new clients wait in the kernel's queue.
 void HttpServer::Impl::await_handshakes() {
     runtime_.at(runtime_.now() + kHandshakeStalled, base::Duration::zero(),
                 [weak = weak_from_this(), id = handshakes_.front()] {

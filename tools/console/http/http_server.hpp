@@ -39,14 +39,14 @@ namespace grapevine::httpd {
 struct HttpLimits {
     std::size_t connections_max = 128;
     std::size_t header_bytes_max = 16U * 1024U;
-    std::size_t body_bytes_max = 4U * 1024U * 1024U;     // As sent, and again when inflated.
-    std::size_t bodies_bytes_max = 32U * 1024U * 1024U;  // Of all connections, as sent.
+    std::size_t body_bytes_max = 4U * 1024U * 1024U;     // Applies before and after decompression.
+    std::size_t bodies_bytes_max = 32U * 1024U * 1024U;  // Total over all connections, before decompression.
     base::Duration request_time = std::chrono::seconds(10);
     base::Duration idle_time = std::chrono::seconds(75);  // More than an exporter's usual interval of 60 s.
     base::Duration handshake_time = std::chrono::seconds(10);
     std::size_t handshakes_max = 16;
     std::size_t streams_max = 24;
-    std::size_t stream_backlog_max = 2U * 1024U * 1024U;  // Of one stream; the kernel holds some 64 KiB beside.
+    std::size_t stream_backlog_max = 2U * 1024U * 1024U;  // Per stream; the kernel buffers about 64 KiB more.
 };
 
 // Settings that apply to every request.

@@ -48,7 +48,7 @@ public:
     }
     void end_handshake(std::uint64_t id, const Error& error);
     HttpResponse answer(const HttpRequest& request);
-    // Room for a body, until release() is called.
+    // Reserves memory for a body, until release() is called.
     bool reserve(std::size_t bytes);
     void release(std::size_t bytes) { reserved_ -= bytes; }
     std::shared_ptr<Connection> find(HttpExchange exchange);  // Owned as in connections_.
@@ -80,8 +80,8 @@ private:
     bool accepts_ = false;                   // An accept is under way, or will be after a pause.
 };
 
-// One connection, owned by the table and by its pending operation: waits, reads a request, answers, and waits again.
-// One operation is under way at any time, and it keeps the connection alive.
+// One connection. It waits, reads a request, answers, and waits again. It is owned by the server's table and by its
+// pending operation, of which there is always exactly one.
 class HttpServer::Impl::Connection : public std::enable_shared_from_this<Connection> {
 public:
     static constexpr std::size_t kFirstRead = 4096;
@@ -129,7 +129,7 @@ private:
         };
     }
 
-    std::shared_ptr<Impl> server_;  // Owned by HttpServer too; its table lets go of us when we end.
+    std::shared_ptr<Impl> server_;  // Also owned by HttpServer. No cycle remains: it drops us when we end.
     std::uint64_t id_;
     HttpStream stream_;
     boost::beast::flat_buffer buffer_;
@@ -142,7 +142,7 @@ private:
     std::uint64_t request_ = 0;
     std::optional<bool> promised_;  // Set while a deferred response is pending; the value is keep-alive.
     bool streaming_ = false;
-    std::string pending_, in_flight_;  // Of a stream.
+    std::string pending_, in_flight_;  // The output of a streaming response.
 };
 
 }  // namespace grapevine::httpd

@@ -30,7 +30,7 @@ public:
 
     // An empty set of files. Every request gets a 404 that includes `why`.
     static StaticFiles absent(std::string why);
-    // Errors: no directory, no index.html in it, beyond the bounds, a file that cannot be read.
+    // Fails if the directory or its index.html is missing, a limit is exceeded, or a file cannot be read.
     static base::Result<StaticFiles> load(const std::filesystem::path& directory);
 
     [[nodiscard]] HttpResponse answer(std::string_view path) const;

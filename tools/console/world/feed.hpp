@@ -40,7 +40,8 @@ public:
     static constexpr base::Duration kRowsEvery = std::chrono::seconds(1);
     static constexpr base::Duration kRowsIdle = std::chrono::seconds(10);
     static constexpr base::Duration kRefreshEvery = std::chrono::seconds(5);
-    static constexpr base::Duration kLooked = std::chrono::seconds(20);  // More than Live::kAlive.
+    // How long attend() keeps a user counted as watching. Longer than Live::kAlive.
+    static constexpr base::Duration kLooked = std::chrono::seconds(20);
     static constexpr base::Duration kUnheardAfter = std::chrono::seconds(3);
     static constexpr base::Duration kScanDelay = std::chrono::milliseconds(20);
     static constexpr base::Duration kRetryMax = std::chrono::seconds(2);
@@ -54,7 +55,7 @@ public:
     void on_meshes(std::function<void(std::set<std::string>)> listener) { on_meshes_ = std::move(listener); }
     // Starts watching the registry. Fails if it is unavailable.
     base::Status start();
-    // The own node's id.
+    // Sets the id of the console's own node.
     void set_self(const base::EndpointId& self) { self_ = self; }
     // Signals that a user is watching.
     void attend();

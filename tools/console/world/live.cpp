@@ -11,7 +11,7 @@ namespace {
 
 namespace json = boost::json;
 
-// JSON on one line has no newline that could end the event.
+// `data` is serialized on one line, so it has no newline that could end the event early.
 std::string event_text(std::string_view event, Version id, const json::value& data) {
     return "event: " + std::string(event) + "\nid: " + std::to_string(id) + "\ndata: " + json::serialize(data) + "\n\n";
 }

@@ -32,7 +32,7 @@ public:
     static constexpr base::Duration kEvery = std::chrono::milliseconds(100);
     static constexpr base::Duration kAlive = std::chrono::seconds(2);
     static constexpr std::size_t kDeltaMax =
-        1536U * 1024U;  // Three seconds of 10,000 nodes of which 500 change in each.
+        1536U * 1024U;  // Fits three seconds of 10,000 nodes with 500 changes a second.
 
     struct Push {
         httpd::HttpExchange to;
@@ -72,7 +72,7 @@ private:
     const World& world_;
     std::function<ConsoleFacts()> facts_;
     std::map<httpd::HttpExchange, Overlay> browsers_;
-    Version sent_ = 0;  // These four record what all browsers have been sent.
+    Version sent_ = 0;  // This and the next three record what all browsers have been sent.
     std::uint64_t sent_event_ = 0;
     std::uint64_t sent_sample_ = 0;
     std::uint64_t sent_experiment_ = 0;

@@ -21,7 +21,7 @@ public:
     struct Source {
         State state = State::seeking;
         std::optional<base::EndpointId> gateway{};  // The current or last source.
-        std::string text{};                         // Why it is not up.
+        std::string text{};                         // Why the source is not up.
     };
     struct Listener {
         std::function<void()> meshes;                         // The list of meshes changed.
@@ -39,7 +39,7 @@ public:
     virtual void unwatch(const std::string& mesh) = 0;
     // Returns nullopt if the mesh is not watched.
     [[nodiscard]] virtual std::optional<Source> source(const std::string& mesh) const = 0;
-    // Ages count back from `now`.
+    // The rows' ages are relative to `now`.
     [[nodiscard]] virtual std::vector<DirectoryRow> rows(const std::string& mesh, base::TimePoint now) const = 0;
 };
 

@@ -19,7 +19,7 @@ inline constexpr std::size_t kIssuesOfAnswerMax = 128;
 inline constexpr std::size_t kIssueTextMax = 2048;
 inline constexpr std::size_t kIdsOfRowMax = 64;  // Neighbours, accusers or addresses per row; the rest are dropped.
 
-// The answer to {"op":"ls"}, whose ages count back from `now`.
+// Decodes the answer to {"op":"ls"}. The ages in it are relative to `now`.
 base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, base::TimePoint now);
 // The neighbours in the answer to {"op":"status"}.
 base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line);

@@ -15,8 +15,8 @@ namespace grapevine::console {
 // are a lower bound.
 std::vector<MessageSample> messages_in(const otlp::Decoded<otlp::SpanRow>& spans);
 
-// The health issues of each node that exports the gauge `mesh.health.issues`; none if it is healthy. The gauge has only
-// codes and severities, so the text says where the cause can be read.
+// Returns the health issues of each node that exports the gauge `mesh.health.issues`; a healthy node has an empty list.
+// The gauge has only codes and severities, so each issue's text says where to look for the cause.
 std::map<base::EndpointId, std::vector<IssueFact>> issues_in(const otlp::Decoded<otlp::PointRow>& points);
 
 }  // namespace grapevine::console

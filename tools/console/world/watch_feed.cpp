@@ -86,7 +86,7 @@ void WatchFeed::on_source(const std::string& mesh) {
 
 void WatchFeed::on_event(const std::string& mesh, const MeshEvent& event) {
     const auto it = watches_.find(mesh);
-    if (it == watches_.end() || !it->second.viewer) return;  // The rows follow with the source.
+    if (it == watches_.end() || !it->second.viewer) return;  // All rows are read once the source is up.
     world_.on_event(*it->second.viewer, event, moment());
     it->second.dirty = true;
     refresh_later();

@@ -199,7 +199,7 @@ bool World::mesh_known(const std::string& mesh) const {
 
 NodeState World::state_of(const Id& id, const std::string& mesh, const Info& info, std::vector<Id>& accusers) const {
     bool held = false;
-    std::size_t others = 0, others_hold = 0;  // Directories besides its own.
+    std::size_t others = 0, others_hold = 0;  // Directories of other nodes, and those that list this one.
     for (const auto& [viewer, view] : views_) {
         if (!view.known || view.mesh != mesh) continue;
         others += viewer != id ? 1U : 0U;
@@ -212,7 +212,7 @@ NodeState World::state_of(const Id& id, const std::string& mesh, const Info& inf
     std::sort(accusers.begin(), accusers.end());
     accusers.erase(std::unique(accusers.begin(), accusers.end()), accusers.end());
     if (held && (others_hold == 0 || others_hold * 2 < others) && info.removal == Removal::died) {
-        accusers = info.declared_dead_by;  // It may hang, or be cut off.
+        accusers = info.declared_dead_by;  // The node may be hung, or cut off.
         return NodeState::suspected;
     }
     if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;
@@ -322,7 +322,7 @@ bool World::is_over(const std::string& mesh) const {
         }
     });
     const MeshRow* row = meshes_.find(mesh);
-    return any ? all : row != nullptr && row->over;  // Node rows expire after a while.
+    return any ? all : row != nullptr && row->over;  // If all node rows have expired, keep the last answer.
 }
 
 // Recomputes a mesh's row after its viewers change.

@@ -67,7 +67,8 @@ public:
     static constexpr base::Duration kStartMax = std::chrono::seconds(30);  // A slower start raises an alert.
     static constexpr base::Duration kTidyEvery = std::chrono::seconds(30);
     static constexpr base::Duration kAnswerFresh = std::chrono::seconds(15);
-    static constexpr base::Duration kExportFresh = std::chrono::seconds(130);  // Two default export intervals.
+    // How long exported health issues stay valid: two default export intervals.
+    static constexpr base::Duration kExportFresh = std::chrono::seconds(130);
     // Time for a new mesh's directory to arrive.
     static constexpr base::Duration kMeshSettled = std::chrono::seconds(5);
 
@@ -129,7 +130,7 @@ public:
     // Reconstructs a past state. Returns nullopt if the time predates the retained history.
     [[nodiscard]] std::optional<PastWorld> at(std::uint64_t unix_ms) const;
     [[nodiscard]] std::uint64_t past_since_unix_ms() const { return past_.since_unix_ms(); }
-    // Nodes on this machine that are asked for the first time and have not answered yet.
+    // The number of local nodes found at startup that have not answered yet.
     [[nodiscard]] std::size_t unheard() const { return unheard_; }
     // Members whose health is not known.
     [[nodiscard]] std::size_t health_unknown() const { return health_unknown_; }
@@ -152,7 +153,7 @@ private:
         std::string mesh;
         Seat seat = Seat::here;
         bool known = false;
-        std::map<Id, std::vector<Id>> members;  // With their accusers.
+        std::map<Id, std::vector<Id>> members;  // Each member, with its accusers.
         std::optional<std::map<Id, NeighborFact>> neighbors;
         Issues issues;
     };
@@ -250,7 +251,7 @@ private:
     Past past_;
     std::map<Id, View> views_;
     std::map<Id, Info> infos_;
-    std::map<Id, Export> exports_;       // Only of members that cannot be asked.
+    std::map<Id, Export> exports_;       // Only for members that cannot be queried directly.
     std::set<std::pair<Id, Id>> named_;  // (neighbour, reporter) pairs: the reverse index of Info::said.
     std::map<LinkId, Flow> flows_;
     std::optional<base::TimePoint> flows_step_;

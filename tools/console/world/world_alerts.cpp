@@ -1,4 +1,4 @@
-// Alerts: derived from the rows, and gone with their cause.
+// Derives alerts from the rows. An alert ends when its cause does.
 
 #include <algorithm>
 

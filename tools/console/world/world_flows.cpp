@@ -15,7 +15,7 @@ double sum_of(std::span<const std::uint32_t> steps) {
     return std::accumulate(steps.begin(), steps.end(), 0.0);
 }
 
-// Spans arrive in batches, seconds after their end. The limit is for senders whose clock is wrong.
+// Spans arrive in batches, seconds after they end. The age is capped, in case the sender's clock is wrong.
 base::Duration age_of(const MessageSample& message, const Moment& at) {
     const std::uint64_t ended_ms = std::min(message.unix_ms + message.latency_us / 1000, at.wall.unix_ms);
     constexpr auto kMaxMs = static_cast<std::uint64_t>(World::kFlowStep / std::chrono::milliseconds(1));

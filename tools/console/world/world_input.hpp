@@ -79,8 +79,8 @@ struct ProcessFact {
 
 // The supervisor's report about a running fault, soak or test.
 struct ExperimentFact {
-    std::string json;   // {"run":{...},"news":{...}} for browsers, as it came.
-    std::string event;  // Of `news`: "applied", "reverted", ...; empty: only the run has changed.
+    std::string json;   // {"run":{...},"news":{...}}, passed unchanged to browsers.
+    std::string event;  // The event in `news`: "applied", "reverted", ...; empty if only the run has changed.
     std::vector<std::string> faults{}, targets{};  // Set for "applied". Targets are node names or relay URLs.
     bool is_control = false;                       // A negative control: no fault was injected.
     bool is_over = false;
@@ -102,9 +102,9 @@ public:
     // Why a viewer was lost. ended: its process is gone. left: it shut down cleanly.
     enum class Loss : std::uint8_t { silent, ended, left };
     virtual void on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at) = 0;
-    // The whole directory of a viewer.
+    // Reports a viewer's whole directory.
     virtual void on_directory(base::EndpointId viewer, std::span<const DirectoryRow> rows, const Moment& at) = 0;
-    // One row of it, new or changed.
+    // Reports one new or changed row of a viewer's directory.
     virtual void on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) = 0;
     // All overlay neighbours of a viewer.
     virtual void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) = 0;
@@ -115,7 +115,7 @@ public:
     virtual void on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) = 0;
     virtual void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) = 0;
     virtual void on_process(const ProcessFact& process, const Moment& at) = 0;
-    // A message that has its outcome. It counts for a flow, and may become a sample.
+    // Reports a finished message. It is counted in a flow, and may be kept as a sample.
     virtual void on_message(MessageSample sample, const Moment& at) = 0;
     virtual void on_experiment(const ExperimentFact& fact, const Moment& at) = 0;
     // Records a user's action in this console.

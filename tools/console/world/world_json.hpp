@@ -24,7 +24,7 @@ struct ConsoleFacts {
     std::string jaeger{};
 };
 
-// Whether to include overlay links, of which a large fabric has three per node. Links between meshes are always sent.
+// Whether to include overlay links; a large fabric has three per node. Links between meshes are always sent.
 enum class Overlay : std::uint8_t { told, left_out };
 
 boost::json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at,

@@ -7,7 +7,7 @@
 namespace grapevine::console {
 namespace {
 
-// Rates and round trips change all the time, so the past does not keep them. It keeps whether a flow failed.
+// Prepares a row for the history. Rates and round trips change constantly, so it keeps only whether a flow failed.
 LinkRow without_figures(LinkRow row) {
     row.rate = row.rate_from_a = 0;
     row.failed_from_a = row.failed_from_a > 0 ? 1 : 0;

@@ -7,7 +7,7 @@
 namespace grapevine::console {
 namespace {
 
-// The minimum spacing of history points, since a node is also queried whenever its links change.
+// The minimum spacing of history points. It is needed because a node is also queried whenever its links change.
 constexpr base::Duration kLoadEvery = std::chrono::seconds(2);
 
 }  // namespace

@@ -34,7 +34,7 @@ void World::on_process(const ProcessFact& process, const Moment& at) {
     info.ended = process.state == ProcessState::ended ? process.text : std::string();
     info.end_was_asked = is_ending && process.asked;
     if (process.state == ProcessState::starting && info.removal == Removal::left)
-        info.removal = Removal::none;  // It may fail to come back.
+        info.removal = Removal::none;  // Forget that it left, because this start may fail.
     set_process(*id, process.state, at);
     show_unheard(*id, process, at);
     if (nodes_.find(*id) != nullptr) {

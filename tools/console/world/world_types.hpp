@@ -46,7 +46,7 @@ struct Load {
     friend bool operator==(const Load&, const Load&) = default;
 };
 
-// What a node's newest digest says, and when it came.
+// The contents of a node's newest digest, and when it arrived.
 struct Digest {
     std::string name;
     std::string mesh;
@@ -72,7 +72,7 @@ struct NodeRow {
     bool health_known = false;                   // Its health issues, if any, are visible as alerts.
     bool supervised = false;                     // The supervisor can stop and restart it.
     std::string ended;                           // How its process ended; empty while it runs, or where nobody knows.
-    bool end_was_asked = false;                  // By an operator.
+    bool end_was_asked = false;                  // An operator requested the end.
     std::vector<base::EndpointId> suspected_by;  // For a dead node: the nodes that declared it dead.
     std::size_t peers = 0;
     std::uint64_t since_unix_ms = 0;  // When it entered this state.
@@ -91,7 +91,7 @@ struct LoadPoint {
     std::uint64_t sent = 0;      // Total sent.
 };
 
-// a < b.
+// Identifies a link by its ends, with a < b.
 struct LinkId {
     base::EndpointId a, b;
     LinkKind kind = LinkKind::overlay;
@@ -112,7 +112,7 @@ struct LinkRow {
     Eager eager = Eager::unknown;
     double rate = 0;  // Deliveries per second, in both directions.
     double rate_from_a = 0;
-    double failed_from_a = 0;  // The parts of these rates that failed.
+    double failed_from_a = 0;  // Failed deliveries per second, by sender.
     double failed_from_b = 0;
     std::optional<LinkPath> path{};  // Unknown unless an end can be asked.
     friend bool operator==(const LinkRow&, const LinkRow&) = default;
@@ -121,7 +121,7 @@ struct LinkRow {
 struct MeshRow {
     std::size_t members = 0;
     std::size_t suspected = 0;
-    std::size_t viewers = 0;  // Nodes whose directory of it is known.
+    std::size_t viewers = 0;  // Nodes whose directory of this mesh is known.
     bool known = false;       // If false, no directory of this mesh is available.
     bool over = false;        // Its last node has left, so no data is expected.
     bool split = false;       // The directories have disagreed for a while.
@@ -146,7 +146,8 @@ struct AlertRow {
     friend bool operator==(const AlertRow&, const AlertRow&) = default;
 };
 
-// The node that an alert is about: its subject begins with the id. A health issue adds its own subject after a space.
+// Returns the node that an alert is about. An alert's subject begins with the node's id; for a health issue, a space
+// and the issue's own subject follow.
 std::optional<base::EndpointId> node_of(const AlertRow& alert);
 
 struct TimelineEvent {
@@ -163,9 +164,9 @@ struct TimelineEvent {
 struct MessageSample {
     std::uint64_t seq = 0;
     std::uint64_t unix_ms = 0;
-    std::string from;  // Ids; `to` is the node to which it was written last, and empty if it reached none.
+    std::string from;  // Node ids. `to` is the last node that the message was sent to, or empty if none.
     std::string to;
-    std::string name;  // As it was addressed.
+    std::string name;  // The destination name, as the sender gave it.
     std::optional<std::uint64_t> bytes;
     std::string path;
     std::uint64_t latency_us = 0;

@@ -18,7 +18,7 @@ inline constexpr std::size_t kExperimentCommandMax = 4096;  // Bytes.
 inline constexpr std::size_t kNodeNameMax = 256;            // Bytes of a node's name in a request.
 inline constexpr std::size_t kLogLinesMax = 10'000;
 inline constexpr std::size_t kLogLinesDefault = 100;
-inline constexpr std::uint32_t kMillicoresMax = 1'024'000;  // As of the setting cpu_budget_millicores.
+inline constexpr std::uint32_t kMillicoresMax = 1'024'000;  // The maximum of the setting cpu_budget_millicores.
 
 struct Budgets {  // 0: the program's default.
     std::uint32_t cpu_millicores = 0;
@@ -53,7 +53,7 @@ enum class Lasts : std::uint8_t {
 struct ActionRequest {
     Action action = Action::stop;
     std::vector<std::string> nodes;  // Names, ids, or MESH.TYPE; 1 to kChildrenMax.
-    bool is_list = false;            // They came as a list, and so does the answer.
+    bool is_list = false;            // The request had a list of nodes, so the answer has one too.
     Lasts lasts = Lasts::until_undone;
 };
 struct ReleaseRequest {};
@@ -83,7 +83,7 @@ struct ExperimentRequest {
     std::vector<std::string> words{};  // The arguments after "grapevine", without --events and --up.
     bool needs_faults = false;         // The nodes must allow faults.
 };
-// An event of a command that somebody else has started. Nothing of it is executed.
+// Reports an event of a command that was not started by the supervisor. Nothing in it is executed.
 struct ExperimentEventRequest {
     ExperimentKind kind = ExperimentKind::chaos_run;
     std::string command{};

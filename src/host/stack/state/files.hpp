@@ -29,7 +29,7 @@ public:
     // Returns the prefix for messages about the file: "ticket file '/a/ticket'".
     [[nodiscard]] virtual std::string subject(FileName file) const = 0;
     [[nodiscard]] virtual std::vector<std::string> names() const = 0;
-    // Errors: not_found; it is unreadable or too long.
+    // Fails with not_found if the file is missing. Also fails if it is unreadable or longer than `bytes_max`.
     [[nodiscard]] virtual base::Result<std::string> read(FileName file, std::size_t bytes_max) const = 0;
     virtual base::Status write(FileName file, std::string_view content, Survives survives) = 0;
 };

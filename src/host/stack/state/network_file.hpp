@@ -34,8 +34,8 @@ namespace grapevine::stack {
 
 inline constexpr FileName kNetworkFile{"network file", "network"};
 inline constexpr std::size_t kNetworkFileMax = 256U * 1024U;
-inline constexpr std::size_t kListenedMax = 8;   // As many sockets as a host has.
-inline constexpr std::size_t kMachineMax = 128;  // More are left out.
+inline constexpr std::size_t kListenedMax = 8;   // Limit on saved listening addresses: one for each socket of a host.
+inline constexpr std::size_t kMachineMax = 128;  // Limit on saved addresses of this machine; the rest are omitted.
 
 struct NetworkState {
     base::EndpointId node;
@@ -51,7 +51,7 @@ std::string encode(const NetworkState& state, base::WallTime now);
 // Errors begin with `subject`.
 base::Result<NetworkState> decode_network_state(std::string_view subject, std::string_view text, base::WallTime now);
 
-// Errors: not_found; a file that is unreadable, too long, or damaged.
+// Fails with not_found if the file is missing. Also fails if it is unreadable, too long, or damaged.
 base::Result<NetworkState> read_network_file(const Files& files, base::WallTime now);
 // Writes atomically but does not sync, so after a power cut the file may be old or damaged.
 base::Status write_network_file(Files& files, const NetworkState& state, base::WallTime now);

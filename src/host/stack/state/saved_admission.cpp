@@ -22,7 +22,7 @@ namespace {
 constexpr std::size_t kStoredBytesMax = 64U << 20U;
 constexpr FileName kTrustFile{"trust file", "trust"};
 constexpr std::string_view kTicketKind = "ticket file";
-constexpr std::string_view kVisitPrefix = "visit-";  // Before the name of a mesh.
+constexpr std::string_view kVisitPrefix = "visit-";  // Followed by the name of a mesh.
 
 template <typename T>
 std::optional<T> kept_value(base::Result<T> value, const Warn& warn) {

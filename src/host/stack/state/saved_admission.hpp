@@ -28,7 +28,7 @@
 namespace grapevine::stack {
 
 inline constexpr const char* kTicketFile = "ticket";
-inline constexpr std::size_t kAdmissionFileMax = 8192;  // Bytes: the longest record as text, and white space.
+inline constexpr std::size_t kAdmissionFileMax = 8192;  // In bytes. Fits the longest record as text, plus white space.
 
 // The admission options as the user gave them (include/grapevine/node.hpp).
 struct AdmissionSettings {

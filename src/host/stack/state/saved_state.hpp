@@ -35,7 +35,7 @@ public:
     static constexpr base::Duration kWriteAfter = std::chrono::seconds(1);
     static constexpr base::Duration kPauseMax = std::chrono::seconds(60);
 
-    struct Parts {  // All outlive the writer.
+    struct Parts {  // All of these must outlive the writer.
         Files& files;
         const Stack& stack;
         telemetry::HealthBoard& health;
@@ -57,7 +57,7 @@ private:
 
     Parts parts_;
     AdmissionKeeper admission_;
-    NetworkState written_;  // Without ages.
+    NetworkState written_;  // The state last written, with its ages removed.
     base::TimePoint started_, written_at_;
     std::optional<base::TimePoint> due_;
     bool is_closed_ = false;

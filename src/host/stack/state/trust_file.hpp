@@ -12,7 +12,7 @@
 namespace grapevine::stack {
 
 inline constexpr std::size_t kTrustFileMax = 512;  // Bytes: a mesh and four ids.
-inline constexpr std::size_t kAuthoritiesMax = 2;  // A mesh has two while it changes from one to the other.
+inline constexpr std::size_t kAuthoritiesMax = 2;  // A mesh has two during a change of authority.
 
 // The authorities whose tickets are accepted. Without a first authority the mesh is open.
 struct Trust {

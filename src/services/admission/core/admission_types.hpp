@@ -33,9 +33,9 @@ inline constexpr std::uint64_t kTicketEndsMaxS = 14 * 86'400;
 // The mesh's admission policy and this node's own ticket. Can be replaced at run time.
 struct Policy {
     std::string mesh;
-    std::string type;                           // Of this node.
+    std::string type;                           // This node's type.
     std::optional<base::EndpointId> authority;  // Absent: the mesh is open.
-    base::Bytes own_ticket;                     // The envelope; empty in an open mesh, and only there.
+    base::Bytes own_ticket;                     // The signed ticket; empty if and only if the mesh is open.
     // An additional trusted authority, used while the mesh changes authorities.
     std::optional<base::EndpointId> second_authority{};
     friend bool operator==(const Policy&, const Policy&) = default;
@@ -58,7 +58,7 @@ struct Applicant {
     base::EndpointId id;
     Use wanted = Use::member;
     std::string_view type;    // A valid name. For a visitor, it is checked only under a peering.
-    base::ByteView ticket;    // The envelope as it came; empty: none.
+    base::ByteView ticket;    // The signed ticket as received; empty if none.
     std::string_view mesh{};  // The mesh that a visitor claims to belong to.
 };
 

@@ -22,8 +22,8 @@ namespace grapevine::admission {
 base::Result<wire::SignedTicket> make_ticket(const base::SecretKey& authority, wire::AdmissionTicket ticket,
                                              base::WallTime wall);
 
-// Returns when a node's removal may expire: not before every ticket that it voids has expired. `ticket` is the node's
-// newest, or null.
+// Returns the expiry time for a node's removal record, which must outlast every ticket that it voids. `ticket` is the
+// node's newest, or null.
 [[nodiscard]] std::uint64_t removal_expiry(const wire::AdmissionTicket* ticket, base::WallTime wall);
 
 // One labelled line of human-readable output.

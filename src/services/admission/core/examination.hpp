@@ -16,7 +16,7 @@ namespace grapevine::admission {
 struct Rules {
     std::string_view mesh;
     base::EndpointId authority;
-    const Records* records = nullptr;  // Null: none.
+    const Records* records = nullptr;  // May be null.
 };
 
 // Checks, in order: size and format, mesh, id, use, type, expiry, revocation, authority, signature. Each failure has
@@ -24,7 +24,7 @@ struct Rules {
 // visiting. A ticket's types restrict members only.
 tl::expected<wire::SignedTicket, Denial> examine(const Rules& rules, const Applicant& applicant, base::WallTime wall,
                                                  base::VerificationMemo& memo);
-// The same, but a ticket that has expired passes.
+// Like examine(), but accepts an expired ticket.
 tl::expected<wire::SignedTicket, Denial> examine_but_expiry(const Rules& rules, const Applicant& applicant,
                                                             base::VerificationMemo& memo);
 

@@ -194,7 +194,7 @@ void Gatekeeper::say_own_ends(base::WallTime wall, Effects& out) {
 }
 
 base::TimePoint Gatekeeper::recheck_at(std::uint64_t expires_unix_s, base::TimePoint now, base::WallTime wall) const {
-    const std::uint64_t expires_ms = expires_unix_s * 1000;  // No overflow: kExpiryMax.
+    const std::uint64_t expires_ms = expires_unix_s * 1000;  // Cannot overflow, thanks to kExpiryMax.
     if (wall.unix_ms >= expires_ms) return now + config_.recheck_min;
     const auto most = static_cast<std::uint64_t>(config_.recheck_max / std::chrono::milliseconds(1));
     const base::Duration left = std::chrono::milliseconds(std::min(expires_ms - wall.unix_ms, most));

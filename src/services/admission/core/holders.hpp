@@ -24,7 +24,7 @@ struct HolderEntry {
     Grant grant;
     std::string type;
     base::Bytes ticket;  // Kept for rechecking after a policy change; empty if none.
-    std::string mesh{};  // Of a visitor.
+    std::string mesh{};  // Set only for a visitor.
 };
 
 class Holders {

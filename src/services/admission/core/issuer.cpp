@@ -165,7 +165,8 @@ std::optional<wire::SignedRecord> Issuer::prolonged(const wire::SignedRecord& re
         is_peering ? wall.unix_ms / 1000 + kCertificateEndsS : lapse_of_new(wall) + wire::kClockSkewMaxS;
     const std::uint64_t longer = is_peering ? wire::record_expiry_max(limits()) : needed + wire::kClockSkewMaxS;
     if (value.expires_unix_s >= std::min(needed, longer)) return std::nullopt;
-    // Signing a restricted issuer's removal again must not widen the set of tickets that it voids.
+    // An issuer limited to some types can remove only nodes of those types. Re-signing its removal with wider rights
+    // would void more tickets, so do not.
     if (value.certificate && !wire::check_within({limits().rights.types, {}}, value.certificate->value.rights))
         return std::nullopt;
     const wire::Sponsors sponsors = wire::renewed(value.sponsors, wire::signer_of(record), key_.id());

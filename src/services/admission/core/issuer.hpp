@@ -27,11 +27,11 @@ inline constexpr std::uint64_t kCertificateEndsS = 60 * 86'400;
 
 class Issuer {
 public:
-    // `key` belongs to the issuer that the certificate names. Both outlive this object.
+    // `key` belongs to the issuer that the certificate names. Both must outlive this object.
     Issuer(const base::SecretKey& key, const wire::SignedCertificate& certificate)
         : key_(key), certificate_(certificate) {}
 
-    // Errors: the certificate has expired, or the clock is wrong. Every function below checks that.
+    // Fails if the certificate has expired or the clock is wrong. Every function below makes this check.
     [[nodiscard]] base::Status check_valid(base::WallTime wall) const;
 
     // The issuer's own ticket.

@@ -45,7 +45,7 @@ bool revocation_voids(const wire::IssuerRevocation& revocation, const wire::Admi
 
 template <typename Table>
 bool Records::put(Table& table, typename Table::key_type key, KeptRecord kept) {
-    if (const auto known = table.find(key); known != table.end()) {  // Only peerings: other keys include the id.
+    if (const auto known = table.find(key); known != table.end()) {  // Only for peerings; other keys contain the id.
         if (peering_rank(kept) <= peering_rank(known->second)) return false;
         if (kept.record.value.content == known->second.record.value.content) kept.learned = known->second.learned;
         forget(known->second);

@@ -38,7 +38,7 @@ inline constexpr std::size_t kPeeringsMax = 256;
 
 struct KeptRecord {
     wire::SignedRecord record;
-    std::uint64_t id = 0;  // services/admission/wire/admission_messages.hpp
+    std::uint64_t id = 0;  // See OfferRecords in services/admission/wire/admission_messages.hpp.
     base::WallTime learned;
 };
 
@@ -49,7 +49,7 @@ public:
     base::Result<bool> add(wire::SignedRecord record, base::WallTime learned, base::WallTime wall);
     [[nodiscard]] bool has(base::ByteView envelope) const;
     void expire(base::WallTime wall);
-    // Filters peerings first, so that `keeps` can depend on the remaining ones.
+    // Drops the records for which `keeps` is false. Peerings are filtered first, so `keeps` may consult the rest.
     void keep_if(const std::function<bool(const wire::SignedRecord&)>& keeps);
 
     // Returns the record that voids this authority's ticket, or null. Prefers any other record to a replacement.

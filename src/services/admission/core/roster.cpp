@@ -20,7 +20,7 @@ void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
     entry.is_ephemeral = ticket.value.issuance && ticket.value.issuance->is_ephemeral;
 }
 
-// An issuer's unexpired self-signed ticket takes precedence, whatever dates another issuer has signed.
+// An issuer's unexpired self-signed ticket always counts as newer than a ticket that another issuer signed for it.
 bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than, base::WallTime wall) {
     const auto is_own = [&](const auto& one) { return one.is_issuers_own() && !has_expired(one.expires_unix_s, wall); };
     if (is_own(ticket) != is_own(than)) return is_own(ticket);

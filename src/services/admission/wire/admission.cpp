@@ -63,7 +63,7 @@ public:
     Fields(std::string_view what, base::ByteView body) : what_(what), in_(what, body) {}
 
     void read(AdmissionTicket& ticket);
-    // After the last field: the first error, if there is one.
+    // Call after the last field. Returns the first error, if there is one.
     [[nodiscard]] std::optional<AdmissionError> finish();
 
 private:

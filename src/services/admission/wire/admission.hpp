@@ -57,13 +57,13 @@ struct AdmissionTicket {
     std::string mesh;
     base::EndpointId node;
     AdmissionUse use = AdmissionUse::member;
-    std::vector<std::string> types;  // Sorted, without duplicates. Empty: any; always so for a visitor.
+    std::vector<std::string> types;  // Sorted, without duplicates. Empty means any; always empty for a visitor.
     std::uint64_t expires_unix_s = 0;
     std::uint64_t signed_unix_ms = 0;
     std::vector<TopicGrant> topics{};    // At most kPatternsMax.
     std::optional<Issuance> issuance{};  // Absent: the authority has signed it.
     [[nodiscard]] Rights rights() const { return {types, topics}; }
-    // Orders the decisions about a node. A renewal does not change it.
+    // When the node was admitted. It orders tickets and removals of one node, so a renewal does not change it.
     [[nodiscard]] std::uint64_t admitted_unix_ms() const {
         return issuance ? issuance->admitted_unix_ms : signed_unix_ms;
     }

@@ -33,7 +33,7 @@ enum class Verdict : std::uint8_t {
     ask_issuer,  // The ticket has expired, and this node is not an issuer that can renew it.
     removed,     // `evidence` is the record, if a record says so.
     lapsed,      // The ticket's grace period has ended.
-    unknown,     // This node has not made that invitation, or has lost it.
+    unknown,     // The issuer did not make that invitation, or has lost it.
     used_up,
     expired,
     withdrawn,
@@ -75,13 +75,13 @@ using AdmissionMessage = std::variant<RenewTicket, TicketAnswer, ShowTicket, Off
 base::Bytes encode_admission_message(const AdmissionMessage& message);
 base::Result<AdmissionMessage> decode_admission_message(base::ByteView payload);
 
-// Whether the payload's first byte says that it is one of these.
+// Whether the payload's first byte identifies it as one of `Messages`.
 template <typename... Messages>
 [[nodiscard]] bool is_admission_message(base::ByteView payload) {
     return !payload.empty() && ((payload.front() == AdmissionMessage(Messages{}).index()) || ...);
 }
 
-inline constexpr std::uint8_t kAdmissionKind = 0x01;  // Of its ServiceFrames.
+inline constexpr std::uint8_t kAdmissionKind = 0x01;  // The ServiceFrame kind of these messages.
 inline ServiceFrame admission_frame(const AdmissionMessage& message) {
     return {kAdmissionKind, encode_admission_message(message)};
 }

@@ -18,17 +18,17 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::uint8_t kIssuerCertificateKind = 0x12;  // Of an envelope.
-inline constexpr std::size_t kIssuerCertificateMax = 448;     // Bytes. The rest of a ticket has to fit beside it.
+inline constexpr std::uint8_t kIssuerCertificateKind = 0x12;  // The kind byte of its envelope.
+inline constexpr std::size_t kIssuerCertificateMax = 448;     // In bytes. Leaves room for the rest of a ticket.
 inline constexpr std::uint64_t kTicketLifeMinS = 6;
 inline constexpr std::uint64_t kIssuerPeriodMaxS = 3650ULL * 86'400;  // Limits ticket lifetime and grace period.
 
 struct IssuerCertificate {
     std::string mesh;
-    base::EndpointId issuer;  // The node's own id.
+    base::EndpointId issuer;  // The id of the issuing node.
     Rights rights;            // The most that it may grant.
     std::uint64_t signed_unix_s = 0;
-    std::uint64_t expires_unix_s = 0;  // None of its tickets is valid for longer.
+    std::uint64_t expires_unix_s = 0;  // No ticket from this issuer is valid beyond this time.
     std::uint64_t ticket_life_s = 0;
     std::uint64_t grace_s = 0;  // How long after expiry a ticket can still be renewed.
     friend bool operator==(const IssuerCertificate&, const IssuerCertificate&) = default;
@@ -48,14 +48,14 @@ inline constexpr std::size_t kSponsorsMax = 8;
 // Returns the sponsors after `renewer` renews something that `signer` signed. Drops the oldest beyond kSponsorsMax.
 Sponsors renewed(Sponsors sponsors, const base::EndpointId& signer, const base::EndpointId& renewer);
 [[nodiscard]] bool has_sponsor(const Sponsors& sponsors, const base::EndpointId& issuer);
-// A list of eight bytes each.
+// Writes a list with eight bytes per sponsor.
 void write_sponsors(Writer& out, const Sponsors& sponsors);
 Sponsors read_sponsors(Reader& in);
 
 // Reads a length-prefixed certificate inside another message.
 SignedCertificate read_certificate_field(Reader& in);
 
-// "issuer" and the envelope in base32. Parsing checks the signature, too.
+// The text form is "issuer" followed by the envelope in base32. Parsing also verifies the signature.
 inline constexpr std::string_view kCertificatePrefix = "issuer";
 std::string certificate_text(const SignedCertificate& certificate);
 base::Result<SignedCertificate> parse_certificate_text(std::string_view text);

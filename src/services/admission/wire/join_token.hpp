@@ -30,9 +30,9 @@
 namespace grapevine::wire {
 
 inline constexpr std::string_view kJoinTokenPrefix = "gvinvite";
-inline constexpr std::uint8_t kInvitationKind = 0x14;  // Of an envelope.
+inline constexpr std::uint8_t kInvitationKind = 0x14;  // The kind byte of its envelope.
 inline constexpr std::uint8_t kApplicationKind = 0x15;
-inline constexpr std::size_t kInvitationMax = 588;  // Bytes. An application then fits where a ticket does.
+inline constexpr std::size_t kInvitationMax = 588;  // In bytes. Keeps an Application within a ticket's size limit.
 
 using JoinSecret = std::array<std::uint8_t, 16>;  // Random: 128 bits, the strength of Ed25519.
 base::SecretKey invitation_key(const JoinSecret& secret);

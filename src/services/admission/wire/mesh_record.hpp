@@ -28,7 +28,7 @@
 
 namespace grapevine::wire {
 
-inline constexpr std::uint8_t kMeshRecordKind = 0x13;  // Of an envelope, and so of a message on the mesh's topic.
+inline constexpr std::uint8_t kMeshRecordKind = 0x13;  // The envelope's kind byte, which also tags it in mesh gossip.
 inline constexpr std::size_t kMeshRecordMax = 4057;    // Bytes: one gossip message.
 inline constexpr std::size_t kKeptNodesMax = 75;       // Of one IssuerRevocation.
 inline constexpr std::size_t kPeeringGatewaysMax = 3;
@@ -64,7 +64,7 @@ struct IssuerRevocation {
 // Names the authority of another closed mesh, and says which of its members may visit.
 struct Peering {
     std::string mesh;
-    std::uint64_t changed_unix_ms = 0;          // The later one wins.
+    std::uint64_t changed_unix_ms = 0;          // The peering with the later time wins.
     std::optional<base::EndpointId> authority;  // Absent: the peering has ended.
     Rights visitors;
     std::vector<EndpointAddr> gateways;  // Of that mesh.
@@ -85,7 +85,7 @@ using SignedRecord = Signed<MeshRecord>;
 [[nodiscard]] std::uint64_t record_expiry_max(const IssuerCertificate& certificate);
 [[nodiscard]] const base::EndpointId& signer_of(const SignedRecord& record);
 [[nodiscard]] bool is_replacement(const SignedRecord& record);
-// Whether the issuer has signed or sponsored it.
+// Whether the issuer signed or sponsored the record.
 [[nodiscard]] bool rests_on(const SignedRecord& record, const base::EndpointId& issuer);
 [[nodiscard]] bool rests_on(const AdmissionTicket& ticket, const base::EndpointId& issuer);
 

@@ -24,7 +24,7 @@ std::string_view name(TopicRight right);
 
 struct TopicGrant {
     TopicRight right = TopicRight::subscribe;
-    std::string pattern;  // topic_names.hpp
+    std::string pattern;  // See kernel/wire/topic_names.hpp.
     friend auto operator<=>(const TopicGrant&, const TopicGrant&) = default;
 };
 
@@ -48,7 +48,7 @@ base::Status check_expiry(std::uint64_t expires_unix_s);
 class Reader;
 class Writer;
 void write(Writer& out, const Rights& rights);
-// Does not check().
+// Does not validate the rights; call check() for that.
 Rights read_rights(Reader& in);
 
 // A value signed by an authority or an issuer, together with the signed bytes.

@@ -72,7 +72,7 @@ private:
     }
 };
 
-// A mesh's name or a type.
+// Reads and validates a mesh name or a node type.
 inline std::string read_checked_name(Reader& in, std::string_view field) {
     std::string name = base::to_text(in.bytes(field, kNameMax));
     if (!parse_name(field, name)) in.fail(field, "is not a name");

@@ -41,7 +41,7 @@ struct MessageId {
 };
 
 inline constexpr base::Duration kDeadlineDefault = std::chrono::seconds(10);
-// Limits how long a receiver must remember a message id. To wait longer, submit again.
+// The longest deadline. It limits how long a receiver must remember a message id. To wait longer, submit again.
 inline constexpr base::Duration kDeadlineMax = std::chrono::seconds(60);
 
 // Whether a message that may have been handled may be handled again.
@@ -59,7 +59,8 @@ struct Target {
     std::string name;  // As given by the sender; the resolver interprets it.
 };
 
-// A stream has no payload and no ordering. It is `acknowledged` when a handler accepts it; then data can flow.
+// A message to send, or a stream to open. A stream has no payload and no ordering. It is `acknowledged` when a handler
+// accepts it; then data can flow.
 struct Submission {
     Target target;
     MessageKind kind = MessageKind::send;
@@ -167,8 +168,8 @@ struct OutboxConfig {
     std::size_t name_messages_max = 4096;
     std::size_t name_bytes_max = std::size_t{34} << 20U;
     std::size_t large_above = wire::kDeliverPayloadMax;  // Larger payloads have a stream of their own.
-    // Limits on queued and unanswered messages per peer. A name must leave as much room free as it uses. From here on,
-    // bytes are measured in window_cost.
+    // Limits on queued and unanswered messages per peer. One name may queue only as much as it leaves free for others.
+    // From here on, bytes are measured in window_cost.
     std::size_t peer_messages_max = 8192;
     std::size_t peer_bytes_max = std::size_t{16} << 20U;
     std::size_t candidates_max = 64;  // Per lookup result; the rest are ignored.
@@ -176,7 +177,7 @@ struct OutboxConfig {
     // Exponential backoff with "equal jitter" (Brooker 2015), starting at a continental round-trip time.
     base::Duration backoff_first = std::chrono::milliseconds(50);
     base::Duration backoff_max = std::chrono::seconds(2);
-    std::size_t burst_bytes = std::size_t{128} << 10U;  // Written to one peer between two on_writable.
+    std::size_t burst_bytes = std::size_t{128} << 10U;  // Most bytes written to a peer per on_writable.
     // Deficit round robin: the bytes a peer or a name may write per turn. A peer's quantum fits the largest message.
     std::size_t peer_quantum = std::size_t{64} << 10U;
     std::size_t name_quantum = std::size_t{4} << 10U;
@@ -184,7 +185,7 @@ struct OutboxConfig {
 
 struct OutboxCounters {
     GRAPEVINE_COUNTERS(written,
-                       written_again);  // To the same incarnation after a session was lost.
+                       written_again);  // Messages resent to the same incarnation after a session was lost.
     std::array<std::uint64_t, kEndings> ended{};
     std::uint64_t submitted = 0;
     std::uint64_t refused_full = 0;
@@ -218,7 +219,7 @@ struct Handle {
     base::Bytes payload;
     base::Duration time_left{};
     base::TraceContext context{};
-    MessageId message{};  // The sender's.
+    MessageId message{};  // The id that the sender gave it.
     friend bool operator==(const Handle&, const Handle&) = default;
 };
 // Read the announced payload and pass it to Inbox::on_payload. Payload data that was not requested is discarded.
@@ -257,7 +258,7 @@ struct Answer {
 };
 enum class Answered : std::uint8_t { taken, late };
 
-inline constexpr std::string_view kNoHandler = "no handler";  // The text with which the inbox itself refuses.
+inline constexpr std::string_view kNoHandler = "no handler";  // The inbox's own refusal text.
 
 struct Service {
     std::size_t concurrency = 64;  // Messages that the handler works on at once.
@@ -285,7 +286,7 @@ struct InboxConfig {
     // Limits on bytes stored or reserved for replies.
     std::size_t reply_bytes_max = std::size_t{64} << 20U;
     std::size_t sender_reply_bytes_max = std::size_t{32} << 20U;
-    // Payloads that come on streams of their own, from their announcement until their message has its outcome.
+    // Limit on the bytes of payloads with their own streams. Each counts from its announcement until its outcome.
     std::size_t large_bytes_max = std::size_t{128} << 20U;
     std::size_t sender_large_bytes_max = std::size_t{34} << 20U;
     std::size_t senders_max = 4096;  // Peer incarnations tracked.

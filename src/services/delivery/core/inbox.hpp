@@ -120,14 +120,14 @@ private:
     };
     struct Lane {
         std::deque<MessageSequence> line;  // Unanswered, in order; the first is queued or running.
-        MessageSequence last;              // The latest that was taken.
+        MessageSequence last;              // The latest message accepted in this lane.
         std::size_t remembered = 0;
     };
     using Lanes = std::map<std::string, Lane>;
     struct Entry {
         Stage stage = Stage::waiting;
         MessageKind kind = MessageKind::send;
-        wire::OutcomeCode code = wire::OutcomeCode::acknowledged;  // When answered.
+        wire::OutcomeCode code = wire::OutcomeCode::acknowledged;  // Valid once answered.
         base::TimePoint deadline;
         ServiceId service;
         HandleId handle;    // While running.
@@ -163,7 +163,7 @@ private:
         wire::Window granted;
         base::TimePoint last_message;
         bool active = false;
-        bool admitted = false;  // Within sessions_max.
+        bool admitted = false;  // The session has one of the sessions_max slots.
     };
     // Deadline, sender number and sequence. Sequence zero stands for the sender's check_at.
     using Due = std::tuple<base::TimePoint, std::uint64_t, MessageSequence>;

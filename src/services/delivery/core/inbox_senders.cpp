@@ -69,7 +69,8 @@ void Inbox::check_idle(base::TimePoint now, InboxEffects& out) {
     for (auto& [peer, session] : sessions_) {
         if (!session.active) continue;
         base::TimePoint idle_at = session.last_message + config_.idle_after;
-        // Open messages could fill the idle window. The sender could then never send again to get a larger one.
+        // A session with open messages stays active. They could fill the smaller idle window, and the sender could then
+        // not send the message that earns it a larger one.
         const Sender* sender = find_sender(peer, session.incarnation);
         if (idle_at <= now && sender != nullptr && sender->open_messages > 0) idle_at = now + config_.idle_after;
         if (idle_at <= now)

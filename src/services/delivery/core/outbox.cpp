@@ -232,7 +232,7 @@ EndpointId Outbox::draw(const std::vector<Candidate>& candidates, base::TimePoin
     return size_at(best[second]) < size_at(best[first]) ? best[second] : best[first];
 }
 
-// A name must leave as much room free as it uses, so that it cannot starve the others.
+// One name may queue only as much as it leaves free, so that it cannot starve other names.
 bool Outbox::has_room_at(const EndpointId& id, const Message& message) const {
     const auto found = peers_.find(id);
     if (found == peers_.end()) return true;

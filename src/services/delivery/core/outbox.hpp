@@ -95,12 +95,12 @@ public:
 private:
     // A message's stage. Each stage has its own list, except `held` for unordered messages.
     enum class Stage : std::uint8_t {
-        held,       // Ordered: behind another one of its lane.
+        held,       // Ordered, and waiting behind an earlier message of its lane.
         resolving,  // Waits for the answer to its name's query.
         waiting,    // Backs off until `retry_at`.
         queued,     // In its peer's queue, not yet written.
-        written,    // On a session that is up.
-        stranded,   // On a session that was lost, to the last known incarnation of its peer.
+        written,    // Written on a session that is up.
+        stranded,   // Written to the peer's last known incarnation, on a session that was then lost.
     };
     // The node that a message was sent to.
     struct Receiver {

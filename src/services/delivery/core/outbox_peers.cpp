@@ -17,7 +17,7 @@ bool contains(const std::vector<T>& items, const T& item) {
     return std::find(items.begin(), items.end(), item) != items.end();
 }
 
-// `left` is positive and at most kDeadlineMax.
+// `left` must be positive and at most kDeadlineMax.
 std::uint32_t time_left_ms(base::Duration left) {
     return static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(left).count());
 }

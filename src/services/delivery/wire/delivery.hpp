@@ -76,7 +76,7 @@ enum class OutcomeCode : std::uint8_t {
     refused = 2,         // Not handled: the name has no handler here, or the sender is not allowed.
     too_large = 3,       // Not handled: larger than its handler takes.
     busy = 4,            // Not handled: a bound is reached, or the message before it in its lane is not known here.
-    deadline = 5,        // Its time passed before its handler answered.
+    deadline = 5,        // The deadline passed before the handler answered.
     // A retransmission arrived, and the receiver no longer knows whether it handled the original. Unknown codes from
     // later releases also decode as this, with an explanatory text.
     in_doubt = 6,
@@ -129,7 +129,7 @@ using DeliveryFrame = std::variant<Deliver, Outcome, Window, OpenStream, Deliver
 
 // The caller must respect the limits and rules above.
 base::Bytes encode(const DeliveryFrame& frame);
-// One frame's tag and payload.
+// Decodes a frame from its tag and payload.
 base::Result<DeliveryFrame> decode_delivery_frame(std::uint8_t tag, base::ByteView payload);
 
 // Splits a stream into delivery frames, as frame_splitter.hpp says.

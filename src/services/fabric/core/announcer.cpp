@@ -23,7 +23,7 @@ bool same_but_counts(const wire::Summary& a, const wire::Summary& b) {
     return a.gateways == b.gateways && a.authority == b.authority && a.holdings == b.holdings && same_types(a, b);
 }
 
-// For summaries with the same types.
+// Whether any type's count moved by more than the fraction `factor`. Both summaries must list the same types.
 bool counts_moved(const wire::Summary& said, const wire::Summary& current, double factor) {
     const auto is_close = [&](const wire::TypeCount& a, const wire::TypeCount& b) {
         const double before = a.count;
@@ -83,7 +83,7 @@ bool Announcer::on_sibling(const wire::Summary& summary, base::TimePoint now) {
     return true;
 }
 
-// An unchanged summary that comes before the refresh is due must be a greeting.
+// An unchanged summary that is sent before the refresh is due can only be a greeting for a new gateway.
 bool Announcer::is_greeting(const wire::Summary& summary, base::TimePoint now) const {
     return settled_ && same_but_counts(summary, *settled_) && now - settled_at_ < times(config_.refresh, kRefreshMin);
 }

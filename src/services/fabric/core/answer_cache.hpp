@@ -22,7 +22,7 @@ public:
     void put(const std::string& name, const Outcome& outcome, base::TimePoint now);
     // Returns the cached answer with its ages updated to `now`, and marks it as recently used.
     std::optional<Outcome> find(const std::string& name, base::TimePoint now);
-    // <mesh>.<type>.<digits> of a node that an answer names.
+    // Returns the name (<mesh>.<type>.<digits>) of a node that a cached answer lists.
     [[nodiscard]] std::optional<std::string> member(const base::EndpointId& id, base::TimePoint now) const;
     // Returns the last answer with candidates, even if expired, unless it is older than `stale`. Extends it by
     // `negative`, so that unresponsive gateways are not queried for every message.

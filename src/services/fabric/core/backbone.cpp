@@ -61,7 +61,8 @@ bool Backbone::set_pins(std::vector<Pin> pins, base::TimePoint now, Effects& out
         if (pin.mesh == config_.mesh || !table_.remove_contradicting(pin, now)) continue;
         table_.meshes().contains(pin.mesh) ? void(out.emplace_back(MeshChanged{pin.mesh}))
                                            : tell_gone(pin.mesh, GoneCause::displaced, out);
-        // We have refused the real gateways so far. The jump looks like a restart, so they resend their summaries.
+        // Until now we refused this mesh's real gateways. A sequence jump looks like a restart, which makes them resend
+        // their summaries.
         if (on_duty()) announcer_.jump_above(wire::Sequence{announcer_.sequence().value + kSummariesMissedMax}, now);
     }
     seeds_wait_ = config_.seed_retry_min / 2;

@@ -47,7 +47,7 @@ namespace grapevine::fabric {
 
 class Backbone : public Routes {
 public:
-    // Fabric and mesh are valid names.
+    // The fabric and mesh in `config` must be valid names.
     Backbone(BackboneConfig config, const base::SecretKey& key, base::Rng& rng);
     Backbone(const Backbone&) = delete;
     Backbone& operator=(const Backbone&) = delete;
@@ -59,7 +59,7 @@ public:
     // Checks whether a summary may be forwarded. An invalid one is counted as refused.
     [[nodiscard]] Validity validate(base::ByteView envelope);
     void on_summary(const base::EndpointId& from, base::ByteView envelope, base::TimePoint now, Effects& out);
-    // The swarm has a new neighbour.
+    // Call when the backbone's swarm has a new neighbour.
     void on_neighbor_up(const base::EndpointId& peer, base::TimePoint now, Effects& out);
     void on_deadline(base::TimePoint now, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;

@@ -67,7 +67,7 @@ struct BackboneConfig {
     std::string mesh;
     // The start time, used as the first sequence number, like directory::Config::started.
     base::WallTime started;
-    std::vector<wire::EndpointAddr> seeds;  // Of the fabric.
+    std::vector<wire::EndpointAddr> seeds;  // Gateways through which to join the fabric.
     std::vector<Pin> pins;
 
     // Values from docs/design/0002-fabric.md. Summaries are refreshed less often than digests, because they reach all
@@ -94,8 +94,8 @@ struct BackboneConfig {
     // Policy of a full table (mesh_table.hpp); our own choices.
     base::Duration probation = std::chrono::minutes(2);
     base::Duration used_for = std::chrono::minutes(10);
-    // Long enough to make replaying a summary of little use, but short enough not to lock out a gateway that restarts
-    // with a slow clock.
+    // How long a removed gateway's old summaries are refused. Long enough to make replaying one of little use, but
+    // short enough not to lock out a gateway that restarts with a slow clock.
     base::Duration tombstone_life = std::chrono::minutes(10);
     std::size_t meshes_max = 1024;
     std::size_t originators_max = 6;  // Per mesh; enough for both sides of a partition.
@@ -103,7 +103,7 @@ struct BackboneConfig {
     base::RateLimit summaries_per_signer{1, 8};
     base::RateLimit new_originators{50, 2048};  // Global limit; the burst lets a whole fabric greet a newcomer.
 
-    base::VerificationMemo* verified = nullptr;  // Shared, outlives the backbone; null: every signature is verified.
+    base::VerificationMemo* verified = nullptr;  // Optional shared signature cache; must outlive the backbone.
     Contexts* contexts = nullptr;                // Null: no summary carries a context.
     Admits* admits = nullptr;                    // Null: nobody is admitted to a closed mesh.
 };
@@ -116,7 +116,7 @@ struct OwnFacts {
     std::vector<wire::EndpointAddr> gateways;
     std::vector<wire::TypeCount> members;
     std::optional<base::EndpointId> authority;
-    base::Bytes ticket;  // This node's own.
+    base::Bytes ticket;  // This node's admission ticket.
     wire::MeshHoldings holdings{};
     friend bool operator==(const OwnFacts&, const OwnFacts&) = default;
 };
@@ -140,10 +140,10 @@ GRAPEVINE_NAMED_ENUM(GoneCause, stale, displaced, moved);
 struct Broadcast {
     base::Bytes envelope;
     Occasion occasion = Occasion::first;
-    base::TraceContext context{};  // As Contexts gave it.
+    base::TraceContext context{};  // Supplied by Contexts.
     friend bool operator==(const Broadcast&, const Broadcast&) = default;
 };
-// Send these bytes to that neighbour on the swarm, and no further.
+// Send the envelope to this neighbour only. It is not forwarded.
 struct Remind {
     base::EndpointId neighbor;
     base::Bytes envelope;
@@ -203,7 +203,7 @@ struct MeshRow {
     std::vector<Side> sides;
     std::vector<wire::TypeCount> members;  // From the first side's latest summary.
     std::optional<base::EndpointId> authority;
-    base::Duration age{};  // Since it was last heard of.
+    base::Duration age{};  // Time since the mesh's last summary.
     friend bool operator==(const MeshRow&, const MeshRow&) = default;
 };
 

@@ -92,7 +92,7 @@ public:
 
     void note_used(std::string_view mesh, base::TimePoint now);
     [[nodiscard]] std::vector<Side> sides(std::string_view mesh) const;
-    // Whether any summary names it.
+    // Whether any stored summary lists this gateway.
     [[nodiscard]] bool names(const base::EndpointId& gateway) const;
     [[nodiscard]] const std::map<std::string, Mesh, std::less<>>& meshes() const { return meshes_; }
     [[nodiscard]] std::size_t tombstones() const { return tombstones_.size(); }
@@ -126,7 +126,7 @@ private:
     const BackboneConfig& config_;
     Counters& counters_;
     std::map<std::string, Mesh, std::less<>> meshes_;
-    std::map<base::EndpointId, std::string> mesh_of_;  // Of each originator.
+    std::map<base::EndpointId, std::string> mesh_of_;  // The mesh of each originator.
     std::map<base::EndpointId, Tombstone> tombstones_;
     std::set<std::pair<base::TimePoint, base::EndpointId>> stale_;
     std::set<std::pair<base::TimePoint, base::EndpointId>> tombstone_ends_;

@@ -65,7 +65,7 @@ struct Candidate {
     base::EndpointId id;
     wire::Digest digest;
     base::Bytes envelope;
-    base::Duration age{};  // Of the digest, at the time of the outcome.
+    base::Duration age{};  // The digest's age when the query ended.
     base::EndpointId via;  // The gateway that returned it; this node for its own mesh.
     friend bool operator==(const Candidate&, const Candidate&) = default;
 };
@@ -111,9 +111,9 @@ public:
 GRAPEVINE_NAMED_ENUM(Lie,
                      bad_signed_message,  // Not the form of a signed message, or not a digest.
                      bad_signature, other_mesh, other_type, other_digits,
-                     left,          // A node that said goodbye.
-                     too_old,       // By the age that the answer gives.
-                     not_admitted,  // To the closed mesh.
+                     left,          // A node that has left its mesh.
+                     too_old,       // A digest is too old, by the age stated in the answer.
+                     not_admitted,  // A node that is not admitted to its closed mesh.
                      nothing_found, count_);
 inline constexpr std::size_t kLies = static_cast<std::size_t>(Lie::count_);
 
@@ -129,9 +129,9 @@ struct ResolverConfig {
     base::Duration stale = std::chrono::minutes(5);
     base::Duration stale_patience = std::chrono::milliseconds(1800);
 
-    // A gateway of the target mesh answers from memory, so we ask a second one after the time of a handshake with one
-    // lost packet (1 s, RFC 9002, section 6.2.2) plus a round trip. A sibling needs longer, because it forwards the
-    // query. Late answers are accepted until `patience` has passed.
+    // How long to wait before asking the next gateway. A gateway of the target mesh answers from memory, so allow a
+    // handshake with one lost packet (1 s, RFC 9002, section 6.2.2) plus a round trip. A sibling needs longer, because
+    // it forwards the query. Late answers are accepted until `patience` has passed.
     base::Duration per_try = std::chrono::milliseconds(1500);
     base::Duration per_try_by_sibling = std::chrono::milliseconds(3500);
     base::Duration patience = std::chrono::milliseconds(3000);
@@ -147,7 +147,7 @@ struct ResolverConfig {
     base::Duration doubt_of_silent = std::chrono::seconds(30);
 
     std::size_t flights_max = 1024;
-    std::size_t waiters_max = 64;  // Of one query in flight.
+    std::size_t waiters_max = 64;  // Callers that may wait for one lookup in flight.
     std::size_t cache_max = 1024;
     std::size_t doubted_max = 256;
     std::size_t askers_max = 1024;  // Peers whose rate is remembered.
@@ -158,7 +158,7 @@ struct ResolverConfig {
     Admits* admits = nullptr;
 };
 
-// How many gateways a query may pass: one of the own mesh, one of the target's.
+// The most gateways that a query may pass through: one in the asker's mesh, and one in the target's.
 inline constexpr std::uint8_t kHopsMax = 2;
 
 // Send a Resolve to this gateway, and report the result with on_answer or on_failed.
@@ -199,15 +199,15 @@ using ResolverEffects = std::vector<ResolverEffect>;
 // One line of `grapevine debug cache`.
 struct CacheRow {
     std::string asked;                           // The name in question.
-    LookupStatus verdict = LookupStatus::found;  // Without candidates, only `asked` and `as_of` are also set.
+    LookupStatus verdict = LookupStatus::found;  // If none was found, only `asked` and `as_of` are also set.
     std::string member;                          // <mesh>.<type>.<six digits>
     std::string mesh;
     std::string type;
     std::optional<base::EndpointId> id;
     std::vector<wire::TransportAddr> addrs;
-    base::Duration age{};  // Of the digest, now.
+    base::Duration age{};  // The digest's current age.
     std::optional<base::EndpointId> via;
-    base::Duration as_of{};  // Since the answer.
+    base::Duration as_of{};  // Time since the answer arrived.
     friend bool operator==(const CacheRow&, const CacheRow&) = default;
 };
 

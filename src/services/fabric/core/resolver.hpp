@@ -52,7 +52,7 @@ public:
     Resolver(const Resolver&) = delete;
     Resolver& operator=(const Resolver&) = delete;
 
-    // Ends with exactly one Done, at once or by `deadline`.
+    // Starts a lookup. Exactly one Done follows, at once or by `deadline`.
     void ask(QueryId query, std::string_view name, base::TimePoint deadline, base::TimePoint now, ResolverEffects& out);
     // Like ask(), but looks up a node that does not respond at its cached address. Returns false, and emits no Done, if
     // no cached answer lists the node.

@@ -20,7 +20,7 @@ public:
     virtual ~Routes() = default;
     // Whether this node is on the backbone, and so has the full list of meshes.
     [[nodiscard]] virtual bool on_duty() const = 0;
-    // The gateways on duty of the own mesh, without this node.
+    // Returns the on-duty gateways of this node's mesh, excluding this node.
     [[nodiscard]] virtual std::vector<wire::EndpointAddr> siblings() const = 0;
     // Returns another mesh's gateways by partition, or none if it is unknown. Marks the mesh as in use.
     virtual std::vector<Side> route(std::string_view mesh, base::TimePoint now) = 0;

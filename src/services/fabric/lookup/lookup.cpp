@@ -14,8 +14,8 @@ using base::Overloaded;
 
 namespace {
 
-// Batches announcements, which would otherwise be four of five packets on an idle backbone. It is shorter than
-// BackboneConfig::turn.
+// How long gossip announcements are batched. Unbatched, they would be four of five packets on an idle backbone. It is
+// shorter than BackboneConfig::turn.
 constexpr base::Duration kBackboneDispatchMax = std::chrono::milliseconds(800);
 
 // A gateway's summary depends on all members. Other nodes only track the gateways and their addresses.
@@ -25,7 +25,7 @@ bool changes_fabric(const directory::Effect& effect, const directory::Directory&
         return directory.config().type == node::kGatewayType ||
                (entry != nullptr && entry->digest().type == node::kGatewayType);
     };
-    // The own entry changes without an EntryUpdated.
+    // This node's own entry changes without an EntryUpdated effect.
     if (std::holds_alternative<directory::BroadcastSignedMessage>(effect)) return counts(directory.self());
     if (const auto* added = std::get_if<directory::EntryAdded>(&effect)) return counts(added->id);
     if (const auto* updated = std::get_if<directory::EntryUpdated>(&effect))
@@ -62,7 +62,7 @@ void Lookup::on_start() {
         kernel_.learn_address(gateway.addr, paths::AddressSource::remembered);
     fabric_.restore(config_.known.gateways, kernel_.now());
     fabric_.backbone().set_pins(credentials_.pins(), kernel_.now(), backbone_wants_);
-    refresh();  // A gateway is on the backbone also while it is alone in its mesh.
+    refresh();  // A gateway joins the backbone even while it is alone in its mesh.
 }
 
 void Lookup::refresh() {
@@ -193,7 +193,7 @@ void Lookup::carry_out(fabric::ResolverEffects& effects) {
 void Lookup::send(fabric::SendQuery& query) {
     kernel_.learn_address(query.to, paths::AddressSource::directory);
     const auto name = wire::split_name(query.name);
-    if (name && directory_.find(query.to.id) == nullptr)  // Else it is a gateway of ours.
+    if (name && directory_.find(query.to.id) == nullptr)  // Not a gateway of our own mesh.
         credentials_.learn_mesh(query.to.id, name->mesh);
     const node::ExchangeId exchange = work_.next_exchange();
     ours_[exchange] = query.id;
@@ -295,7 +295,7 @@ std::vector<paths::SeedProgress> Lookup::missed_seeds() const {
     return missed;
 }
 
-// There are many causes, so those with a zero count are omitted.
+// Omits the per-cause counters that are zero, because there are many causes.
 void Lookup::add_counters(std::vector<node::NamedCounter>& counters) const {
     counters.push_back({"mesh.queries_served", served_});
     const auto& backbone = fabric_.backbone().counters();

@@ -91,7 +91,7 @@ private:
     node::Outputs<fabric::Effects> backbone_wants_;
     node::Outputs<fabric::ResolverEffects> resolver_wants_;
     std::vector<std::function<void(const fabric::Effects&)>> listeners_;
-    std::map<fabric::QueryId, OnDone> waiting_;  // The resolver limits its open lookups.
+    std::map<fabric::QueryId, OnDone> waiting_;  // Bounded by the resolver's limit on open lookups.
     std::map<node::ExchangeId, fabric::TryId> ours_;
     std::map<fabric::TryId, node::ExchangeId> by_try_;
     std::set<node::ExchangeId> theirs_;  // Peers' queries not yet answered.

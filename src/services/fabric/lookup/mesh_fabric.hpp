@@ -35,7 +35,7 @@ public:
     MeshFabric(const node::MeshConfig& config, const directory::Directory& directory, Credentials& admission,
                const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
 
-    // The directory changed, or may have.
+    // Call whenever the directory may have changed.
     void refresh(base::TimePoint now, fabric::Effects& out);
     void remember_gateways(std::string_view mesh, base::TimePoint now);
 

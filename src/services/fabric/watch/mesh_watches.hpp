@@ -62,7 +62,7 @@ struct WatchKey {
 struct SeekGateways {
     WatchKey watch;
 };
-// on_asked() and on_decided() follow, or on_decided() alone.
+// Open a watch stream. The owner reports back with on_asked() and then on_decided(), or with on_decided() alone.
 struct OpenWatch {
     WatchKey watch;
     base::EndpointId gateway;
@@ -110,7 +110,7 @@ public:
     void on_bytes(delivery::MessageSequence stream, base::ByteView data, base::TimePoint now, WatchEffects& out);
     void on_over(delivery::MessageSequence stream, std::string_view text, base::TimePoint now, WatchEffects& out);
 
-    // All streams are closed, and nothing is watched any more.
+    // Closes all streams and ends all watches.
     void leave(WatchEffects& out);
     void on_deadline(base::TimePoint now, WatchEffects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;

@@ -70,7 +70,7 @@ using ServerEffects = std::vector<ServerEffect>;
 
 class WatchServer final : public directory::Witness {
 public:
-    // The arguments outlive this object, and are not used before on_open().
+    // The arguments must outlive this object. They are not used before on_open().
     WatchServer(const node::MeshConfig& config, const directory::Directory& directory, const Credentials& admission)
         : config_(config), directory_(directory), admission_(admission) {}
 

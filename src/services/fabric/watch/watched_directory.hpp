@@ -39,7 +39,7 @@ namespace grapevine::services {
 
 inline constexpr std::size_t kWatchedEntriesMax = 8192;
 inline constexpr base::RateLimit kWatchedRate{2000,
-                                              2 * kWatchedEntriesMax};  // Frames; the burst is a whole mesh twice.
+                                              2 * kWatchedEntriesMax};  // In frames; the burst fits two snapshots.
 inline constexpr std::size_t kWatchedRetries = 64;
 inline constexpr base::Duration kWatchedFresh = std::chrono::milliseconds(250);
 // The staleness timeout that a mesh reports is clamped to this range.
@@ -55,7 +55,7 @@ struct WatchedCounters {
 
 class WatchedDirectory {
 public:
-    // All outlive this; `admission` and `verified` may be null.
+    // `admission` and `verified` may be null. Otherwise they must outlive this object.
     WatchedDirectory(std::string mesh, directory::Admission* admission, base::VerificationMemo* verified,
                      base::Rng& rng, telemetry::Ledger& ledger);
 
@@ -64,7 +64,7 @@ public:
     // Returns the protocol violation, if any.
     std::optional<std::string> on_frame(const wire::WatchFrame& frame, base::TimePoint now,
                                         std::vector<WatchedChanged>& out);
-    // The stream is over.
+    // Call when the stream has ended.
     void end(std::vector<WatchedChanged>& out);
 
     void on_deadline(base::TimePoint now, std::vector<WatchedChanged>& out);
@@ -84,7 +84,7 @@ private:
     void on(const wire::WatchGone& gone, base::TimePoint now, Changes& out);
     void retry_unadmitted(base::TimePoint now, Changes& out);
     void become_whole(base::TimePoint now, Changes& out);
-    // The fault of a signed message, if the effects show one.
+    // Applies the effects. Returns a fault if they show that the gateway sent a bad signed message.
     Fault apply(const directory::Effects& effects, Changes& out);
     Fault on_refused(const directory::Refused& refused);
     void tell(WatchedChange change, const base::EndpointId& id, std::vector<base::EndpointId> accusers, Changes& out);
@@ -95,7 +95,7 @@ private:
     base::Rng& rng_;
     telemetry::Ledger& ledger_;
     base::SecretKey nobody_;
-    std::unique_ptr<directory::Directory> directory_;  // From the first Begin on.
+    std::unique_ptr<directory::Directory> directory_;  // Null until the first WatchBegin.
     std::optional<base::EndpointId> gateway_;
     bool begun_ = false;
     bool whole_ = false;

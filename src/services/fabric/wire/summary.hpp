@@ -32,10 +32,10 @@
 namespace grapevine::wire {
 
 inline constexpr std::uint8_t kSummaryVersion = 1;
-inline constexpr std::uint8_t kSummaryKind = 1;  // Of an envelope.
+inline constexpr std::uint8_t kSummaryKind = 1;  // The kind byte of its envelope.
 inline constexpr std::size_t kSummaryGatewaysMax = 3;
 inline constexpr std::size_t kSummaryAddrsMax = 4;        // Of one gateway.
-inline constexpr std::size_t kSummaryAddrBytesMax = 128;  // Of one address as written.
+inline constexpr std::size_t kSummaryAddrBytesMax = 128;  // The encoded size of one address.
 inline constexpr std::size_t kSummaryTypesMax = 16;       // Node types with a member count.
 inline constexpr std::size_t kSummaryMax = 3072;          // Bytes of one envelope. Target: 512 with three gateways.
 

@@ -39,7 +39,7 @@ enum class WatchSubject : std::uint8_t { directory, meshes };
 
 // Tag 0x50.
 struct WatchBegin {
-    std::uint8_t version = kWatchVersion;  // A higher one only adds fields and frames.
+    std::uint8_t version = kWatchVersion;  // Later versions only add fields and frames.
     std::string mesh;                      // The gateway's.
     std::uint32_t staleness_ms = 0;        // How long that mesh keeps a silent member.
     friend bool operator==(const WatchBegin&, const WatchBegin&) = default;
@@ -47,7 +47,7 @@ struct WatchBegin {
 // Tag 0x51.
 struct WatchEntry {
     std::uint32_t age_ms = 0;
-    base::Bytes signed_message;  // Unexamined, at most kSignedMessageMax.
+    base::Bytes signed_message;  // Unverified. At most kSignedMessageMax.
     friend bool operator==(const WatchEntry&, const WatchEntry&) = default;
 };
 // Tag 0x52: the end of the initial snapshot.
@@ -81,7 +81,7 @@ using WatchFrame = std::variant<WatchBegin, WatchEntry, WatchWhole, WatchGone, W
 
 // The caller must respect the limits above and pass valid names.
 base::Bytes encode(const WatchFrame& frame);
-// One frame's tag and payload.
+// Decodes a frame from its tag and payload.
 base::Result<WatchFrame> decode_watch_frame(std::uint8_t tag, base::ByteView payload);
 
 // Splits a stream into frames, as frame_splitter.hpp says.

@@ -121,12 +121,13 @@ base::Result<std::vector<BatchEvent>> read_events(const Batch& batch, std::span<
 
 class BatchBuilder {
 public:
-    // The event has passed check_topic() and check_event(). The caller keeps to kBatchEventsMax and kBatchBytesMax.
+    // The event must have passed check_topic() and check_event(). The caller must keep the batch within kBatchEventsMax
+    // and kBatchBytesMax.
     void add(std::string_view topic, const EventHeaders& headers, base::ByteView payload);
     [[nodiscard]] std::uint32_t count() const { return count_; }
     // An upper bound on the encoded size of the events and their sections.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    // `head.count` is count(), or 1 for a restore marker. The builder is empty afterwards.
+    // `head.count` must be count(), or 1 for a restore marker. The builder is empty afterwards.
     [[nodiscard]] base::Bytes seal(const base::SecretKey& key, const BatchHead& head);
 
 private:
@@ -142,7 +143,7 @@ private:
 // The events of a log that a keeper has left out, because their publisher had no grant for them there.
 struct Denied {
     Patterns topics{};  // At most kPatternsMax.
-    Position until{};   // The end of the last one.
+    Position until{};   // The end of the last denied event.
     friend bool operator==(const Denied&, const Denied&) = default;
 };
 

@@ -42,7 +42,7 @@ inline constexpr std::size_t kKnownKeepersMax = 64;
 inline constexpr std::size_t kGapKeepersMax = 4;
 inline constexpr std::size_t kGapLogsMax = 2048;  // Of one keeper.
 inline constexpr std::size_t kSavedLogsMax = 1U << 17U;
-inline constexpr std::size_t kSavedRunsMax = 1U << 22U;  // Of one log; each stands for a file at least.
+inline constexpr std::size_t kSavedRunsMax = 1U << 22U;  // Runs per log. Each run needs at least one file.
 
 struct SegmentName {
     enum class Kind : std::uint8_t { open, sealed, expired };
@@ -72,7 +72,7 @@ void append_record(base::Bytes& out, const LogId& log, RecordKind kind, std::uin
 struct ScannedRecord {
     enum class Kind : std::uint8_t {
         batch,    // `bytes` is its size.
-        ticket,   // Likewise.
+        ticket,   // `bytes` is its size.
         partial,  // `bytes` is how many are needed to continue.
         damaged,  // `bytes` is how many to skip, at least one. A record of another log counts as damaged.
     };
@@ -81,7 +81,7 @@ struct ScannedRecord {
     std::uint64_t stored_ms = 0;
     base::ByteView content{};
 };
-// The record at the beginning of `data`, which is not empty. The file has `file_left` bytes from there on.
+// Scans the record at the start of `data`, which must not be empty. `file_left` counts from there to the file's end.
 [[nodiscard]] ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t file_left);
 
 struct KnownKeeper {
@@ -95,8 +95,8 @@ struct KnownKeeper {
 // The events of one log that a node has stored on disk.
 struct LogInventory {
     RunSet events{};                             // Excludes expired events. No run is coarse.
-    Position floor{};                            // All before it has expired.
-    std::uint64_t oldest_ms = 0, newest_ms = 0;  // When the events were stored; without any, when the last one was.
+    Position floor{};                            // All events before this position have expired.
+    std::uint64_t oldest_ms = 0, newest_ms = 0;  // Storage times. If no event is left, that of the last one.
     Denied denied{};
     Position copied{};  // Own logs only: the highest position any keeper has confirmed.
     // Ranges below the floor of which nothing was ever stored, ascending; at most kSkippedSpansMax.
@@ -132,11 +132,11 @@ base::Result<EventState> decode_event_state(base::ByteView bytes);
 struct JournalEntry {
     std::uint64_t time_ms = 0;
     LogId log;
-    LogInventory change;  // Its events are added. The rest replaces what was known.
+    LogInventory change;  // Its events are added to the inventory; its other fields replace the old values.
     friend bool operator==(const JournalEntry&, const JournalEntry&) = default;
 };
 [[nodiscard]] base::Bytes encode(const JournalEntry& entry);
-// Skips what is damaged.
+// Returns the journal's entries, skipping damaged ones.
 [[nodiscard]] std::vector<JournalEntry> read_journal(base::ByteView file);
 
 }  // namespace grapevine::wire

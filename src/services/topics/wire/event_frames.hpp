@@ -23,7 +23,7 @@ namespace grapevine::wire {
 inline constexpr std::uint8_t kOpenLogsTag = 0x61;  // The others follow in the order of LogFrame.
 inline constexpr std::uint8_t kWakeTag = 0x62;
 inline constexpr std::size_t kListedSpansMax = 64;
-inline constexpr std::size_t kSkippedSpansMax = 8;  // Each confirmation repeats them.
+inline constexpr std::size_t kSkippedSpansMax = 8;  // Small, because every LogKept repeats all of them.
 inline constexpr std::size_t kAwayKeepersMax = 16;
 inline constexpr std::size_t kDescribedMax = 64;  // Topics, and readers, in one frame.
 
@@ -41,7 +41,7 @@ struct ReadStart {
     friend bool operator==(const ReadStart&, const ReadStart&) = default;
 };
 
-// From the reader.
+// Frames that the reader sends.
 struct OpenLogs {
     ReaderRole role = ReaderRole::subscriber;
     Patterns patterns;         // 1 to kPatternsMax.
@@ -50,7 +50,7 @@ struct OpenLogs {
 };
 // Replaces an earlier ReadLog of this log. With a start in place of a span, the answer is ReadBegin and nothing else.
 struct ReadLog {
-    std::uint64_t read = 0;  // A number that the answers repeat.
+    std::uint64_t read = 0;  // Identifies this read in the holder's answers.
     LogId log;
     std::variant<Span, ReadStart> what;
     friend bool operator==(const ReadLog&, const ReadLog&) = default;
@@ -65,8 +65,8 @@ struct Survey {
     std::uint64_t survey = 0;
     friend bool operator==(const Survey&, const Survey&) = default;
 };
-// Confirms that a keeper has on disk every event in this span that the holder has of its own log. Earlier events have
-// expired at the keeper.
+// A keeper tells a publisher that it has on disk every event in this span that the publisher still has. Earlier events
+// have expired at the keeper.
 struct LogKept {
     std::string tenant;
     Span span;
@@ -74,22 +74,22 @@ struct LogKept {
     std::vector<Span> skipped{};  // As in LogInventory.
     friend bool operator==(const LogKept&, const LogKept&) = default;
 };
-// Asks to close the stream, and to be woken when a log changes.
+// The reader asks the holder to close the stream, and to wake the reader when a log changes.
 struct Park {
     friend bool operator==(const Park&, const Park&) = default;
 };
 struct Woken {
     friend bool operator==(const Woken&, const Woken&) = default;
 };
-// Answers Leaving, when the reader has all that the holder has listed.
+// The reader's answer to Leaving, sent once it has everything that the holder has listed.
 struct HandedOver {
     bool has_all = true;  // False if a keeper lacks events, even ones that it confirmed earlier.
     friend bool operator==(const HandedOver&, const HandedOver&) = default;
 };
 
-// From the holder.
+// Frames that the holder sends, and their types.
 enum class CopyState : std::uint8_t {
-    idle,         // Its own log, or a keeper that is not in touch with the publisher.
+    idle,         // The holder's own log, or a copy whose keeper is not in touch with the publisher.
     catching_up,  // A keeper that reads from the publisher.
     current,      // Like catching_up, but it has reached the end.
 };
@@ -112,7 +112,8 @@ struct ListEnd {
     std::vector<base::EndpointId> away{};  // Known keepers of the reader's tenants that are absent.
     friend bool operator==(const ListEnd&, const ListEnd&) = default;
 };
-// A keeper first proves the position by sending the batch that ends there, without its bodies, in a ReadBatch.
+// Tells the reader at which position its ReadStart lies. A keeper first proves the position by sending the batch that
+// ends there, without its bodies, in a ReadBatch.
 struct ReadBegin {
     std::uint64_t read = 0;
     Position position;
@@ -129,7 +130,7 @@ struct ReadTicket {
     base::Bytes ticket;  // Unexamined; all the rest of the frame.
     friend bool operator==(const ReadTicket&, const ReadTicket&) = default;
 };
-// Nothing in this span matches. Only the publisher may say so.
+// No event in this span matches the reader's patterns. Only the publisher may send this.
 struct ReadSkip {
     std::uint64_t read = 0;
     Span span;
@@ -142,7 +143,7 @@ struct ReadEnd {
     friend bool operator==(const ReadEnd&, const ReadEnd&) = default;
 };
 struct Parked {
-    bool will_wake = false;  // Otherwise the reader has to come back by itself.
+    bool will_wake = false;  // If false, the reader must reconnect on its own.
     friend bool operator==(const Parked&, const Parked&) = default;
 };
 // Wakes a parked reader, on a new stream. The reader answers with Woken.

@@ -27,7 +27,7 @@ inline constexpr std::size_t kHoldersPageMax = 400;  // Entries, so that an answ
 struct HoldersQuery {
     enum class Subject : std::uint8_t { meshes, holders };
     Subject subject = Subject::meshes;
-    std::string after{};  // The last name, or id in hex, of the page before.
+    std::string after{};  // The last name, or hex id, of the previous page.
     friend bool operator==(const HoldersQuery&, const HoldersQuery&) = default;
 };
 

@@ -87,8 +87,8 @@ std::vector<Span> RunSet::spans(std::size_t spans_max) const {
     return {first, all.end()};
 }
 
-// A joined span also covers the space between its epochs, where there is usually nothing. So only those holes count in
-// which an event is known to exist.
+// An offered span may cover the space between two epochs, which usually holds no events. So a hole counts only if an
+// event is known to exist in it.
 std::optional<Span> RunSet::first_lacking(std::span<const Span> offered, const RunSet& excluded,
                                           Position needed) const {
     std::vector<Position> existing = missing_ends();

@@ -16,8 +16,8 @@
 
 namespace grapevine::wire {
 
-// A place in a log, before the event with this offset. A publisher begins a new epoch after each start. Offsets go on
-// from one epoch to the next.
+// A position in a log, just before the event with this offset. A publisher begins a new epoch each time it starts.
+// Offsets continue from one epoch to the next.
 struct Position {
     std::uint64_t epoch = 0;
     std::uint64_t offset = 0;
@@ -34,7 +34,7 @@ struct Span {
 // Consecutive events. A run over several epochs is *coarse*: it stands for every position between its ends.
 struct Run {
     Position from, to;
-    std::uint64_t previous_epoch = 0;  // Of the event before `from`. 0: there is none, or it does not matter.
+    std::uint64_t previous_epoch = 0;  // The epoch of the event before `from`; 0 if none or irrelevant.
 
     [[nodiscard]] Position previous_end() const { return {previous_epoch, from.offset}; }
     [[nodiscard]] bool is_coarse() const { return from.epoch != to.epoch; }
@@ -55,12 +55,12 @@ public:
     [[nodiscard]] const std::vector<Run>& runs() const { return runs_; }  // Ascending; they do not touch.
     [[nodiscard]] bool empty() const { return runs_.empty(); }
     [[nodiscard]] Position end() const { return runs_.empty() ? Position() : runs_.back().to; }
-    // The run with the event at `position`, and the one with the event before `end`. Null: there is none.
+    // at() returns the run with the event at `position`, and before() the run with the event before `end`, or null.
     [[nodiscard]] const Run* at(Position position) const;
     [[nodiscard]] const Run* before(Position end) const;
-    // Whether it has the event before `end`, or there is no such event.
+    // Whether the set has the event before `end`. Also true if there is no such event.
     [[nodiscard]] bool reaches(Position end) const { return end.epoch == 0 || before(end) != nullptr; }
-    // Whether it has the event before `end` and all its ancestors from `from` on.
+    // Whether the set has the event before `end`, and all of that event's ancestors back to `from`.
     [[nodiscard]] bool has_chain(Position from, Position end) const;
     // The hole containing `position`, which must not be in a run. The last hole ends at kBeyondAll.
     [[nodiscard]] Span hole_at(Position position) const;
@@ -70,8 +70,8 @@ public:
     // Returns the runs as spans, joining consecutive ones. If there are more than `spans_max`, the first span has
     // holes.
     [[nodiscard]] std::vector<Span> spans(std::size_t spans_max) const;
-    // The first span outside `excluded` in which a holder offering `offered` may have events that this set lacks. It
-    // ends at this set's next run. The event before `needed` is known to exist.
+    // Returns the first span, outside `excluded`, in which the `offered` spans may hold events that this set lacks. The
+    // span ends at this set's next run. `needed` tells it that the event before that position is known to exist.
     [[nodiscard]] std::optional<Span> first_lacking(std::span<const Span> offered, const RunSet& excluded,
                                                     Position needed = {}) const;
     // Counts the offered events that this set lacks. A nonzero result may be inexact if this set has a branch that the
