@@ -43,7 +43,7 @@ void trim_heap();
 void ignore_write_signals();
 // Executes `program`, and returns only on failure. A name without a folder is looked up in PATH.
 base::Error replace_process(const std::filesystem::path& program, char** argv);
-// The first SIGINT or SIGTERM calls `handler` as a signal handler; a second one ends the process.
+// The first SIGINT, SIGTERM or SIGHUP calls `handler` as a signal handler; a second one ends the process.
 void on_first_interrupt(void (*handler)(int));
 // defer_interrupts() keeps termination signals pending. await_interrupt() returns whether one came within `limit`.
 void defer_interrupts();

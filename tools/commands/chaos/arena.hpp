@@ -24,7 +24,7 @@ enum class Faults : std::uint8_t { needed, welcome };
 // running another such command, since they would disturb each other.
 base::Result<Arena> enter(const cli::Parsed& parsed, Faults faults = Faults::needed);
 
-// Nonzero after SIGINT or SIGTERM, once end_on_signals() was called. The command then reverts its faults, reports its
+// Nonzero after a signal to end, once end_on_signals() was called. The command then reverts its faults, reports its
 // results so far, and exits.
 extern volatile std::sig_atomic_t interrupted;
 void end_on_signals();
