@@ -8,6 +8,7 @@
 #include "cli/command.hpp"
 #include "cli/shared/query.hpp"
 #include "host/control/control_request.hpp"
+#include "platform/loop/clock.hpp"
 
 namespace grapevine::apps {
 
@@ -85,9 +86,10 @@ int run_call(const cli::Parsed& parsed) {
     if (!node) return fail_query(node.error());
     if (!parsed.has("--timeout") && std::holds_alternative<services::Operation::Waiting>(operation.run))
         node->timeout = kDeadlineMax + kAnswerSlack;
+    const base::TimePoint give_up_at = io::read_clock() + node->timeout;
     auto line = node->socket.ask(boost::json::serialize(request), node->timeout);
     while (line && line->starts_with(R"({"event":)"))  // Skip progress lines.
-        line = node->socket.next_line(node->timeout);
+        line = node->socket.next_line(parsed.has("--timeout") ? give_up_at - io::read_clock() : node->timeout);
     auto reply = read_reply(line);
     if (!reply) return fail_query(refused_by(node->socket, reply.error(), node->timeout));
     reply->value.erase("ok");

@@ -21,8 +21,12 @@ namespace {
 base::Result<Reply> dial_service(const cli::Parsed& parsed, base::Result<Respondent>& node) {
     if (!node) return tl::unexpected(node.error());
     if (!parsed.has("--timeout")) node->timeout = delivery::kDeadlineDefault + kAnswerSlack;
-    return node->ask(
+    auto reply = node->ask(
         boost::json::serialize(boost::json::object{{"op", "dial"}, {"name", cli::json_text(parsed.positionals[0])}}));
+    if (!reply && reply.error().code == base::ErrorCode::busy)
+        reply.error().message =
+            base::printable(parsed.positionals[0]) + ": not connected in time; see grapevine health";
+    return reply;
 }
 
 // Copies until `from` ends or a write to `to` fails. Returns the read error of `from`, or 0.

@@ -237,7 +237,10 @@ base::Result<Reply> read_reply(const base::Result<std::string>& line) {
     if (!line) return tl::unexpected(line.error());
     auto value = base::parse_json_object("node", *line);
     if (!value) return tl::unexpected(value.error());
-    return is_ok(*value) ? base::Result<Reply>(Reply{*line, std::move(*value)}) : tl::unexpected(error_in(*value));
+    if (is_ok(*value)) return Reply{*line, std::move(*value)};
+    base::Error error = error_in(*value);
+    if (error.code == base::ErrorCode::busy) error.code = base::ErrorCode::failed;  // Only silence is a timeout.
+    return tl::unexpected(std::move(error));
 }
 
 base::Result<Reply> Respondent::ask(std::string_view request) {
