@@ -13,6 +13,7 @@
 #include "host/stack/why.hpp"
 #include "kernel/wire/gossip.hpp"
 #include "kernel/wire/mesh.hpp"
+#include "services/admission/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -244,6 +245,9 @@ std::string obstacle_text(const StackView& view, const Why& why) {
 std::string StackView::why_not_reached(const std::string& name) const {
     const Why why = stack().why(name, now());
     const std::string ending = shorter_ending_of(*this, why);
+    if (!has_neighbor())
+        for (const auto code : {services::kExpelled, services::kTicketExpired, services::kNotAdmitted})
+            if (const auto* issue = health_.find(code)) return issue->text;
     if (!why.id && stack().node().is_joining()) return "this node has not joined its mesh: no seed has answered";
     return ending.empty() ? obstacle_text(*this, why) : ending;
 }

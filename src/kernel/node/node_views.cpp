@@ -5,6 +5,7 @@
 #include "base/encoding.hpp"
 #include "base/overloaded.hpp"
 #include "kernel/node/node.hpp"
+#include "kernel/wire/names.hpp"
 
 namespace grapevine::node {
 
@@ -21,6 +22,9 @@ base::Result<base::EndpointId> Node::resolve(std::string_view name) const {
     const std::string quoted = "'" + base::printable(name) + "'";
     if (!mesh_) return base::fail(base::ErrorCode::not_found, "node " + quoted + ": this endpoint has no mesh");
     const auto& directory = mesh_->directory;
+    if (const auto parts = wire::split_name(name); parts && parts->digits.empty())
+        return base::fail(base::ErrorCode::not_found,
+                          "node " + quoted + ": names a type; give the full name of one node");
     return std::visit(
         base::Overloaded{
             [&](const directory::NoSuchName&) -> base::Result<base::EndpointId> {
