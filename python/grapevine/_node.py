@@ -357,7 +357,8 @@ class Node:
         `grapevine call` lists the operations and their arguments, which are values of JSON. Raises Error, with the
         words that the command line would print. If the call is cancelled, the operation still runs.
         """
-        queue, name, given = self._on_loop(), native.text("operation", operation), json.dumps(arguments).encode()
+        queue, name = self._on_loop(), native.text("operation", operation)
+        given = json.dumps(arguments, allow_nan=False).encode()
         tag, ended = queue.new_tag(), queue.loop.create_future()
 
         def begin() -> int | None:

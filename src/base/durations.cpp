@@ -67,10 +67,9 @@ Result<Duration> parse_duration(std::string_view what, std::string_view text, co
     const auto duration = read(text, range);
     if (duration) return *duration;
     const bool seconds = range.bare == std::chrono::seconds(1);
-    return invalid(
-        std::string(what) + ": '" + printable(text) +
-        "' is not a time: a number with us, ms, s, m, h, d or w (without: " + (seconds ? "seconds" : "milliseconds") +
-        "), from " + written(range.least) + " to " + written(range.most));
+    return invalid(std::string(what) + ": '" + printable(text) + "' is not a time from " + written(range.least) +
+                   " to " + written(range.most) +
+                   ": a number with us, ms, s, m, h, d or w (without: " + (seconds ? "seconds)" : "milliseconds)"));
 }
 
 std::string written(Duration duration) {

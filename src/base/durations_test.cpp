@@ -26,8 +26,8 @@ TEST(Durations, ABareNumberOfAMillisecondSettingStaysInMilliseconds) {
     EXPECT_EQ(parse_duration("--staleness", "30000", range), Duration(30s));
     EXPECT_EQ(parse_duration("--staleness", "30s", range), Duration(30s));
     EXPECT_EQ(parse_duration("--staleness", "40", range).error().message,
-              "--staleness: '40' is not a time: a number with us, ms, s, m, h, d or w (without: milliseconds), from "
-              "50ms to 1h");
+              "--staleness: '40' is not a time from 50ms to 1h: a number with us, ms, s, m, h, d or w (without: "
+              "milliseconds)");
 }
 
 TEST(Durations, OthersAreRefusedWithTheRule) {
@@ -38,7 +38,7 @@ TEST(Durations, OthersAreRefusedWithTheRule) {
         EXPECT_EQ(refused.error().code, ErrorCode::invalid);
         EXPECT_EQ(refused.error().message,
                   "--for: '" + std::string(bad) +
-                      "' is not a time: a number with us, ms, s, m, h, d or w (without: seconds), from 1ms to 1d");
+                      "' is not a time from 1ms to 1d: a number with us, ms, s, m, h, d or w (without: seconds)");
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
 #include <vector>
 #include "base/encoding.hpp"
 
@@ -9,18 +10,26 @@ namespace grapevine::base {
 
 namespace {
 
+// The optimal string alignment distance: swapping two neighbours is one edit.
 std::size_t edit_distance(std::string_view a, std::string_view b) {
-    std::vector<std::size_t> row(b.size() + 1);
-    for (std::size_t j = 0; j <= b.size(); ++j)
-        row[j] = j;
+    std::vector<std::size_t> row(b.size() + 1), above = row, above_that = row;
+    std::iota(row.begin(), row.end(), 0);
     for (std::size_t i = 1; i <= a.size(); ++i) {
-        std::size_t diagonal = std::exchange(row[0], i);
+        above_that = std::exchange(above, row);
+        row[0] = i;
         for (std::size_t j = 1; j <= b.size(); ++j) {
-            const std::size_t substituted = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-            diagonal = std::exchange(row[j], std::min({row[j] + 1, row[j - 1] + 1, substituted}));
+            row[j] = std::min({above[j] + 1, row[j - 1] + 1, above[j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1)});
+            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+                row[j] = std::min(row[j], above_that[j - 2] + 1);
         }
     }
     return row.back();
+}
+
+// True for "pub" and "publish", in either order. Two letters, or the dashes of an option, are not enough.
+bool is_abbreviation(std::string_view a, std::string_view b) {
+    const std::string_view shorter = a.size() < b.size() ? a : b;
+    return shorter.size() >= (shorter.starts_with("--") ? 5U : 3U) && a.starts_with(shorter) && b.starts_with(shorter);
 }
 
 }  // namespace
@@ -62,7 +71,9 @@ std::string_view closest(std::string_view word, std::span<const std::string_view
             best = candidate;
         }
     }
-    return best;
+    const auto begun =
+        std::ranges::find_if(candidates, [&](std::string_view one) { return is_abbreviation(word, one); });
+    return best.empty() && begun != candidates.end() ? *begun : best;
 }
 
 std::string did_you_mean(std::string_view word, std::span<const std::string_view> candidates) {

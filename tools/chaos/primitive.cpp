@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::chaos {
 
@@ -192,23 +193,6 @@ static_assert(is_in_order());
 
 constexpr std::array<std::string_view, kParameters> kParameterNames{"count", "delay", "loss", "up", "down", "offset"};
 
-// Levenshtein's distance, for names of at most some twenty characters.
-std::size_t distance(std::string_view a, std::string_view b) {
-    std::array<std::size_t, 33> row{};
-    for (std::size_t j = 0; j <= b.size(); ++j)
-        row[j] = j;
-    for (std::size_t i = 1; i <= a.size(); ++i) {
-        std::size_t diagonal = row[0];
-        row[0] = i;
-        for (std::size_t j = 1; j <= b.size(); ++j) {
-            const std::size_t changed = diagonal + (a[i - 1] == b[j - 1] ? 0 : 1);
-            diagonal = row[j];
-            row[j] = std::min({changed, row[j] + 1, row[j - 1] + 1});
-        }
-    }
-    return row[b.size()];
-}
-
 }  // namespace
 
 std::span<const PrimitiveSpec, kPrimitives> primitives() {
@@ -233,13 +217,12 @@ const ParameterSpec* find(const PrimitiveSpec& spec, Parameter parameter) {
 base::Result<Primitive> parse_primitive(std::string_view text) {
     const auto same = std::find_if(kTable.begin(), kTable.end(), [&](const auto& one) { return one.name == text; });
     if (same != kTable.end()) return same->primitive;
-    std::string message = "'" + base::printable(text) + "': is not a known fault";
-    const auto near = std::min_element(kTable.begin(), kTable.end(), [&](const auto& a, const auto& b) {
-        return distance(text.substr(0, 32), a.name) < distance(text.substr(0, 32), b.name);
-    });
-    const bool is_near = distance(text.substr(0, 32), near->name) <= 3;
-    return base::invalid(message + (is_near ? "; did you mean " + std::string(near->name) + "?"
-                                            : "; they are listed by grapevine chaos ls"));
+    std::vector<std::string_view> names;
+    for (const PrimitiveSpec& one : kTable)
+        names.push_back(one.name);
+    const std::string hint = base::did_you_mean(text, names);
+    return base::invalid("'" + base::printable(text) + "': is not a known fault" +
+                         (hint.empty() ? "; they are listed by grapevine chaos ls" : hint));
 }
 
 }  // namespace grapevine::chaos

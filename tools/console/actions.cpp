@@ -59,7 +59,7 @@ httpd::HttpResponse Actions::pass_on(const httpd::HttpRequest& request, const st
     // Only the URL path may choose the operation and its node, so reject a body that could override them.
     for (const auto& member : *detail)
         if (!node.empty() || member.key() == "op")
-            return refuse("request: unknown member '" + base::printable(member.key()) + "'");
+            return refuse("request: unknown argument '" + base::printable(member.key()) + "'");
     if (!node.empty()) (*detail)["node"] = node;
     json::object asked = *detail;
     asked["op"] = op;

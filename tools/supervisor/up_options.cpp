@@ -26,7 +26,8 @@ base::Result<TypeCount> parse_type_count(std::string_view item) {
     const auto count = base::parse_number("--per-mesh", equals == std::string_view::npos ? "" : item.substr(equals + 1),
                                           1, kChildrenMax);
     if (!services::is_name(out.type) || !count)
-        return base::invalid("--per-mesh: '" + base::printable(item) + "' is not TYPE=COUNT, as in broker=3");
+        return base::invalid("--per-mesh: '" + base::printable(item) + "' is not TYPE=COUNT with a count from 1 to " +
+                             std::to_string(kChildrenMax) + ", as in broker=3");
     out.count = *count;
     return out;
 }

@@ -31,7 +31,8 @@ TEST(CApi, ABadSettingIsNamed) {
     EXPECT_EQ(start_with({"mesh"}), "2 settings: 'mesh' is not KEY=VALUE");
     EXPECT_EQ(start_with({"mesh=m", "type=\xff"}), "2 settings[1]: is not UTF-8");
     EXPECT_THAT(start_with({"mesh=m", "type=t", "sedes=x"}),
-                HasSubstr("2 sedes: is not a setting; the settings are mesh, type"));
+                HasSubstr("2 sedes: is not a setting; did you mean seeds?"));
+    EXPECT_THAT(start_with({"mesh=m", "type=t", "zzz=x"}), HasSubstr("the settings are mesh, type"));
     EXPECT_THAT(start_with({"mesh=m", "type=t", "seeds=x"}), HasSubstr("2 seeds: "));
     EXPECT_THAT(start_with({"mesh=m", "type=t", "mesh=n"}), HasSubstr("2 mesh: more than 1"));
     EXPECT_EQ(start_with({"mesh=m", "type=t", "serve_relay=yes"}), "2 serve_relay: must be true or false");

@@ -8,6 +8,7 @@
 #include "api/cpp/node_main_settings.hpp"
 #include "api/cpp/node_reload.hpp"
 #include "base/encoding.hpp"
+#include "base/parsing.hpp"
 
 namespace grapevine::capi {
 
@@ -32,8 +33,12 @@ void add(cli::Parsed& flags, const std::string& key, const std::string& value) {
     const auto& table = cli::settings_table();
     const auto setting = std::ranges::find(table, key, &cli::Setting::key);
     if (setting == table.end()) {
-        const std::string keys = base::joined(table, ", ", &cli::Setting::key);
-        refuse(base::printable(key), "is not a setting; the settings are " + keys);
+        std::vector<std::string_view> keys;
+        for (const cli::Setting& one : table)
+            keys.push_back(one.key);
+        const std::string hint = base::did_you_mean(key, keys);
+        refuse(base::printable(key),
+               "is not a setting" + (hint.empty() ? "; the settings are " + base::joined(keys) : hint));
     }
     if (setting->arity == cli::Setting::Arity::none && value == "false") return;
     if (setting->arity == cli::Setting::Arity::none && value != "true") refuse(key, "must be true or false");

@@ -179,12 +179,10 @@ INSTANTIATE_TEST_SUITE_P(
         BadValue{{"--log-format", "xml"}, {}, "--log-format: 'xml' is none of human|json"},
         BadValue{{"--mdns", "yes"}, {}, "--mdns: 'yes' is none of true|false"},
         BadValue{{}, {{"MESH_MDNS_ENABLE", "on"}}, "--mdns: 'on' is none of true|false"},
-        BadValue{
-            {},
-            {{"MESH_STALENESS_MS", "soon"}},
-            "--staleness: 'soon' is not a time: a number with us, ms, s, m, h, d or w (without: milliseconds), from "
-            "50ms to 1d (from "
-            "environment MESH_STALENESS_MS)"},
+        BadValue{{},
+                 {{"MESH_STALENESS_MS", "soon"}},
+                 "--staleness: 'soon' is not a time from 50ms to 1d: a number with us, ms, s, m, h, d or w (without: "
+                 "milliseconds) (from environment MESH_STALENESS_MS)"},
         BadValue{{"--config", "/nonexistent/c.toml"}, {}, "/nonexistent/c.toml: No such file"}));
 
 TEST(Settings, FilesThatSettingsNameAreReadAndBlamed) {

@@ -206,6 +206,7 @@ base::Error unknown_word(const Entry& entry, const std::string& word) {
             if (const std::string_view name = verb.name;
                 name == word || (hint.empty() && !base::closest(word, {&name, 1}).empty()))
                 hint = "; did you mean " + noun.name + ' ' + verb.name + '?';
+    if (word == "version" && !entry.line->version.empty()) hint = "; did you mean --version?";
     if (hint.empty()) hint = "; see " + entry.path + " --help";
     const std::string noun = below_root(entry);
     return invalid((noun.empty() ? "" : noun + " ") + base::printable(word) + ": unknown command" + hint);

@@ -272,9 +272,8 @@ Command sub_command() {
             "command resumes where it stopped; only after kill -9 or a power cut may the last events come again. On a "
             "terminal, control codes are escaped.",
         .codes =
-            "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was "
-            "interrupted, or a "
-            "keeper is away or a holder does not answer, 4 no such node runs, 5 not granted",
+            "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was interrupted, "
+            "or a keeper is away or a holder does not answer, 4 no such node runs, 5 not granted",
         .flags = joined_flags(
             {{"--from", cli::Arity::one, "WHEN", "start, now, how long ago (10m), or a UTC time (2027-01-15T08:00:00Z)",
               "now"},

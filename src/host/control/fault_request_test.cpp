@@ -51,7 +51,7 @@ TEST(FaultRequest, DecodesAllThatCanBeAskedFor) {
 
 TEST(FaultRequest, WhatIsWrongIsNamedWithItsRule) {
     const std::vector<std::pair<std::string, std::string>> bad = {
-        {R"("x":1)", "unknown member 'x'"},
+        {R"("x":1)", "unknown argument 'x'"},
         {R"("seed":1)", "'seed' needs one of"},
         {R"("peers":[")" + kFaultyPeer + "\"]", "'peers' needs one of"},
         {R"("peers":[],"loss":1)", "'peers' must be a list of 1 to 256 ids"},

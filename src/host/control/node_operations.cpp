@@ -93,7 +93,7 @@ std::vector<Parameter> load_parameters() {
         {P::choice("kind", "send by default", {"send", "request"}),
          P::integer("rate", "messages per second; 0: send one for each answer", {0, 1'000'000}, 1000),
          P::integer("duration_ms", "0: until the client disconnects", {0, kLoadMsMax}),
-         P::integer("payload_bytes", "of each message", {0, UINT32_MAX}, 200),
+         P::integer("payload_bytes", "of each message", {0, wire::kDeliverPayloadMax}, 200),
          P::integer("unanswered_max", "how many messages may be under way", {1, 16384}, 2048),
          P::integer("report_ms", "the time between lines of progress on the control socket; 0: none", {0, kLoadMsMax},
                     1000),

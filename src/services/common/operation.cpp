@@ -59,7 +59,7 @@ base::Result<Arguments> Arguments::check(const Operation& operation, boost::json
         names.push_back(parameter.name);
     for (const auto& member : given)
         if (std::ranges::count(names, std::string_view(member.key())) == 0)
-            return base::invalid("request: unknown member '" + base::printable(member.key()) + "'" +
+            return base::invalid("request: unknown argument '" + base::printable(member.key()) + "'" +
                                  base::did_you_mean(member.key(), names));
     for (const Parameter& parameter : operation.parameters) {
         const boost::json::value* value = given.if_contains(parameter.name);

@@ -60,7 +60,7 @@ std::vector<Operation> delivery_operations() {
 std::vector<Parameter> delivery_parameters(const std::vector<Parameter>& more) {
     using P = Parameter;
     std::vector all{P::text("name", "a node (home.db.239dc9), any node of a type (home.db), or an id").required(),
-                    P::integer("deadline_ms", "how long delivery may take", {0, base::in_ms(delivery::kDeadlineMax)},
+                    P::integer("deadline_ms", "how long delivery may take", {1, base::in_ms(delivery::kDeadlineMax)},
                                base::in_ms(delivery::kDeadlineDefault)),
                     P::flag("ordered", "handle it after the earlier ordered messages to this name"),
                     P::flag("idempotent", "it may be handled more than once")};

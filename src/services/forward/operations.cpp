@@ -139,7 +139,7 @@ std::vector<Operation> forward_operations() {
         {"dialled",
          "say how one of the last 256 dials has ended",
          reads,
-         {P::integer("number", "from the result of dial", {0, kExactInJsonMax})},
+         {P::integer("number", "from the result of dial", {0, kExactInJsonMax}).required()},
          "open",
          show_dial},
     };
