@@ -98,7 +98,8 @@ def each_failure_is_a_reset_with_its_reason(home):
             why = app.run("why", f"m.db/{name}")
             assert why[0] == code and words in why[2] and app.counter(f"forward.ended.{outcome}") > 0, why
         assert "works" in app.run("why", "m.db/pg")[1] and "anybody can call itself m.app" in db.errors()
-        assert "in use" in app.run("forward", backend.address, "m.db/pg")[2]
+        code, _, err = app.run("forward", backend.address, "m.db/pg")
+        assert code == 1 and "in use" in err, (code, err)
         assert app.run("expose", "circle", ports["pg"])[0] == 2
         db.proc.send_signal(signal.SIGSTOP)
         assert "no path" in app.run("why", f"{db.id}/pg")[2]

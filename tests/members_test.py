@@ -74,6 +74,7 @@ def a_laptop_that_slept_is_back_unless_it_was_removed(home):
         meet(hub, frozen, off.start("node"), seconds=40)
         cli.wait_until(lambda: {*frozen.issues(), *off.issues()} <= {"loop_lag"}, 10, "no issue is left but that of SIGSTOP")
         cli.wait_until(lambda: "expelled" in stolen.issues(), 10, "it knows that it was removed")
+        assert "expelled" in cli.run(home, "request", hub.name, "x", "--timeout", "1s", "--data-dir", stolen.data_dir)[2]
         assert stolen.id not in hub.known() and hub.members()[stolen.id]["state"] == "removed"
         audit = [json.loads(line) for line in (off.data_dir / "audit.log").read_text().splitlines()]
         assert [(row["what"], row["detail"]["text"][-6:]) for row in audit] in ([("remove", stolen.id[:6])], [("remove", stolen.id[4:10])]), audit

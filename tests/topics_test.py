@@ -284,6 +284,19 @@ def a_cursor_file_has_one_reader_and_a_terminal_gets_no_codes(home):
         assert os.read(screen, 4096).decode() == "\\x1b]52;c;aGk=\\x07\\x9b\u00e4\r\n"
 
 
+def a_hangup_saves_the_cursor(home):
+    with Nodes(home) as nodes:
+        node = nodes.start("writer")
+        words = "sub", "acme/x", "--cursor", home / "cursor"
+        with cli.Program(home, *words, "--json", under=("env", "--default-signal=HUP")) as sub:
+            sub.event("caught_up", 30)
+            pub(node, "acme/x", "once\n")
+            assert "once" in str(sub.line())
+            sub.end(signal.SIGHUP)
+            assert sub.proc.returncode == 0
+        assert node.run(*words, "--until-caught-up")[:2] == (0, "")
+
+
 def an_export_that_is_interrupted_does_not_succeed(home):
     with Nodes(home) as nodes:
         node = nodes.start("writer")
@@ -424,7 +437,7 @@ if __name__ == "__main__":
              the_only_keeper_serves_what_it_no_longer_keeps_and_tells_of_a_wipe, a_hub_that_restarts_alone_has_caught_up,
              a_retry_with_an_id_is_taken_once_and_a_purge_deletes, a_cursor_file_has_one_reader_and_a_terminal_gets_no_codes,
              an_export_that_is_interrupted_does_not_succeed, a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
-             the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern,
+             the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern, a_hangup_saves_the_cursor,
              up_has_a_stream_and_each_event_is_a_trace]
     if os.geteuid() != 0:
         print("skipped a_full_disk_refuses_until_there_is_room: it needs the right to mount")

@@ -9,6 +9,7 @@
 #include "host/control/node_views.hpp"
 #include "kernel/wire/names.hpp"
 #include "services/delivery/operations.hpp"
+#include "services/delivery/wire/delivery.hpp"
 #include "services/fabric/lookup/lookup.hpp"
 
 namespace grapevine::host {
