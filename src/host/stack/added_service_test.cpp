@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "host/stack/cluster_testing.hpp"
+#include "host/stack/modules.hpp"
 #include "services/echo/echo.hpp"
 
 namespace grapevine::stack {
@@ -48,6 +49,7 @@ protected:
     using Reports = std::vector<base::Result<base::Bytes>>;
 
     void SetUp() override {
+        if (std::ranges::count(modules(), "Echo", &services::Module::title) > 0) GTEST_SKIP() << "every node has echo";
         cluster.add("mesh", "node", {});
         for (int more = 0; more < 3; ++more)
             cluster.add("mesh", "node", {0});

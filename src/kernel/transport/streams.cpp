@@ -89,7 +89,8 @@ StreamTable::StreamTable(const node::Context& context, quic::Endpoint& endpoint,
 void StreamTable::add(StreamService& service) {
     for (unsigned next = 0; next <= std::numeric_limits<std::uint8_t>::max(); ++next) {
         const auto takes = [tag = static_cast<std::uint8_t>(next)](const auto* one) { return one->takes_stream(tag); };
-        GRAPEVINE_ASSERT(!takes(&service) || std::ranges::none_of(services_, takes), "two services take one tag");
+        GRAPEVINE_ASSERT(!takes(&service) || std::ranges::none_of(services_, takes),
+                         ("two services take the stream tag " + std::to_string(next)).c_str());
     }
     services_.push_back(&service);
 }

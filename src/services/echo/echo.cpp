@@ -43,10 +43,10 @@ void Echo::on_session_down(const transport::SessionDown& session) {
 
 bool Echo::on_incoming(StreamId id, const transport::Sender& /*from*/, std::uint8_t /*tag*/) {
     if (is_leaving_ || served_.size() >= kServedMax) {
-        ++refused_;
+        ++counters_.refused;
         return false;
     }
-    ++accepted_;
+    ++counters_.served;
     served_[id] = {base::Timeout(kernel_.now(), timeout_)};
     return true;
 }

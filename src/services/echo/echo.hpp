@@ -8,6 +8,7 @@
 #include <map>
 
 #include "kernel/transport/streams.hpp"
+#include "telemetry/counters.hpp"
 
 namespace grapevine::services {
 
@@ -36,6 +37,9 @@ private:
         base::Bytes reply{};
     };
     using Requests = std::list<Request>;
+    struct Counters {
+        GRAPEVINE_COUNTERS(served, refused);
+    };
     struct Served {
         base::Timeout timeout;
         std::size_t bytes_left = 1 + kBytesMax;  // With the tag.
@@ -58,7 +62,7 @@ private:
         fail_if([](const Request&) { return true; }, "this node leaves");
     }
     void add_counters(std::vector<node::NamedCounter>& out) const override {
-        node::append(out, "echo.", {{"served", accepted_}, {"refused", refused_}});
+        telemetry::append(out, "echo.", counters_);
     }
 
     void open_streams();
@@ -79,7 +83,7 @@ private:
     node::Outputs<std::vector<std::pair<Done, base::Result<base::Bytes>>>> results_;
     Requests requests_;
     std::map<StreamId, Served> served_;
-    std::uint64_t accepted_ = 0, refused_ = 0;
+    Counters counters_;
     bool is_leaving_ = false;
 };
 

@@ -33,18 +33,19 @@ void send_echo(const Call& call, const Reply& reply) {
 }  // namespace
 
 Module echo_module() {
-    return {.title = "Echo",
-            .settings = {{"echo_timeout", "--echo-timeout", "MESH_ECHO_TIMEOUT", Setting::Arity::one, "TIME",
-                          "how long an echo may take", check_time<kEchoTimeouts>, "5s"}},
-            .operations = {{"echo",
-                            "have a node write a text back",
-                            Operation::Access::reads,
-                            {Parameter::text("name", "a node of this mesh", kNameArgumentMax).required(),
-                             Parameter::text("text", "what to send")},
-                            "text",
-                            send_echo}},
-            .metrics = {kMetrics, kDrops},
-            .create = create_echo};
+    return {
+        .title = "Echo",
+        .settings = {{"echo_timeout", "--echo-timeout", "MESH_ECHO_TIMEOUT", Setting::Arity::one, "TIME",
+                      "how long an echo may take", check_time<kEchoTimeouts>, "5s"}},
+        .operations = {{"echo",
+                        "have a node write a text back",
+                        Operation::Access::reads,
+                        {Parameter::text("name", "the full name of a node of this mesh", kNameArgumentMax).required(),
+                         Parameter::text("text", "what to send")},
+                        "text",
+                        send_echo}},
+        .metrics = {kMetrics, kDrops},
+        .create = create_echo};
 }
 
 }  // namespace grapevine::services
