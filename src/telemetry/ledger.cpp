@@ -31,7 +31,7 @@ constexpr KindText kKindTexts[] = {
     {"suspicion", "settled in seconds"},
     {"timer", "few per node, 1 per client"},
     {"control_client", "few"},
-    {"gossip_link", "to peers that gossip wants"},
+    {"gossip_link", "only those a swarm needs"},
     {"mesh_session", "two per peer, few others"},
     {"app_connection", "few"},
     {"mesh_exchange", "over in a minute"},

@@ -109,7 +109,7 @@ public:
     [[nodiscard]] std::vector<RelayRow> rows() const;
     [[nodiscard]] RelayLinksCounters counters() const;
 
-    // RelayLinkOwner.
+    // Implements RelayLinkOwner.
     void on_link_datagrams(RelayLink& link, const wire::RelayDatagrams& datagrams) override;
     void on_link_peer_gone(RelayLink& link, const base::EndpointId& peer) override;
     void on_link_changed(RelayLink& link) override;

@@ -31,7 +31,8 @@ namespace grapevine::membership {
 
 // These values are our own choice.
 inline constexpr base::Duration kProtectedAfter = std::chrono::seconds(5);
-inline constexpr base::Duration kProtectedEvictionEvery = std::chrono::seconds(10);  // After a burst of two.
+// Limits the rate at which protected neighbours are evicted: two at once, and then one in this interval.
+inline constexpr base::Duration kProtectedEvictionEvery = std::chrono::seconds(10);
 inline constexpr std::size_t kAnchors = 4;
 inline constexpr base::Duration kAnchorAfter = std::chrono::seconds(30);
 inline constexpr base::RateLimit kUsualEvictions{1, 8};

@@ -175,7 +175,7 @@ public:
     void leave_swarm(const base::SwarmId& swarm, base::TimePoint now);
     base::Status broadcast(const base::SwarmId& swarm, base::ByteView content, base::TimePoint now);
 
-    // Kernel.
+    // Implements Kernel.
     [[nodiscard]] base::Now now() const override { return now_; }
     [[nodiscard]] bool has_left() const override { return left_; }
     void run_queued() override { run(Bound::none); }

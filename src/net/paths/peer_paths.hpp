@@ -16,16 +16,17 @@
 //     that has answered replaces it.
 //  4. A challenge on another path suggests that the peer has a problem, so we probe our own path too. Otherwise only
 //     one direction of a broken path would heal at once.
-//  5. A direct path is preferred to a relay. Among equals, a path must be faster by a fifth and by rtt_gain_min to take
-//     over. A direct path that fails within steady_after is probably poor under load, which probes do not show. The
-//     relay is then kept for seek_first, and four times as long after each further failure, as in route flap damping
-//     (RFC 2439). It is also kept while the direct path is slower by patience_max.
-//  6. A direct path to a relayed peer is sought only for traffic that gains by it (path_search.hpp). A router does not
-//     announce a new address, so each search also asks two directly reached peers where they see us. They are also
-//     asked when a direct path fails and no other one answers.
+//  5. A direct path is preferred to a relay. To replace one of its own kind, a path must be faster by a fifth and by
+//     rtt_gain_min. A direct path that fails within steady_after is probably poor under load, which probes do not show.
+//     The relay then stays active for the time seek_first, and four times as long after each further failure, as in
+//     route flap damping (RFC 2439). It also stays active while the direct path is slower by patience_max.
+//  6. A direct path to a relayed peer is sought only if its traffic is worth it (path_search.hpp). Our NAT's public
+//     address may change without notice, so each search also asks two directly reached peers where they see us. They
+//     are also asked when a direct path fails and no other one answers.
 //  7. An address that has never answered is unverified, and may belong to a third party. It gets kUnverifiedChallenges
-//     each time it is named. config.unverified limits these per IP address or IPv6 /64, and config.unverified_of_peer
-//     per naming peer. Two suffice for hole punching: the first opens our NAT, and the peer's then gets in.
+//     each time a peer offers it. config.unverified limits these per IP address or IPv6 /64, and
+//     config.unverified_of_peer per offering peer. Two suffice for hole punching: our first challenge opens our NAT,
+//     and the peer's challenge then gets in.
 //  8. A direct path carries only packets of a size that was validated (RFC 8899). The size is measured before the first
 //     use, and after each failure at most once in seek_first. A large challenge is followed by a small one. If only the
 //     small one is answered, the next smaller size is tried, so no timeout is needed. A path that cannot carry
@@ -36,7 +37,7 @@
 // 11. Beyond peers_max, a peer just uses the path by which it came. Beyond paths_max, a peer's oldest unvalidated path
 //     is dropped.
 // 12. A *knock* is a challenge with a public, fixed key, whose answer is shorter and carries no information. A peer
-//     that answers a knock but no handshake is probably behind a narrow path. At most kKnocksAnswered are answered.
+//     that answers a knock but no handshake is probably behind a narrow path. kKnocksAnswered limits the answers.
 
 #include <array>
 #include <cstddef>

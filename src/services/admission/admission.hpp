@@ -109,7 +109,7 @@ private:
         base::TimePoint told;
     };
 
-    // Service.
+    // Implements node::Service.
     void on_start() override { state_.start(kernel_.now()); }
     void on_deadline(base::Now now, node::Work&) override { state_.on_deadline(now, wanted_); }
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return state_.next_deadline(); }
@@ -119,7 +119,7 @@ private:
     void on_refused(const base::EndpointId& peer, const wire::Refused& refusal) override;
     void on_directory_changed(const directory::Effects& changes) override;
 
-    // Gate.
+    // Implements node::Gate.
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override {
         return state_.admits(author, digest, now);
     }

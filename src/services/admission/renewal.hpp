@@ -11,7 +11,7 @@
 //     one at a time, at least every 30 s.
 //  4. The new ticket is sent to members in a digest, and to other meshes on their open sessions. No connection is
 //     closed.
-//  5. It is reported when the directory has had no issuer for kIssuerMissedAfter.
+//  5. The node reports it when its directory has had no issuer for kIssuerMissedAfter.
 
 #include <map>
 #include <optional>
@@ -77,7 +77,7 @@ private:
     std::size_t knocks_ = 0;
     std::vector<wire::EndpointAddr> hints_;  // Issuers that a refusal has named.
     std::optional<wire::TicketAnswer> refusal_;
-    std::map<base::EndpointId, std::size_t> hosts_;  // Sessions that this node has dialled to other meshes.
+    std::map<base::EndpointId, std::size_t> hosts_;  // For each peer in another mesh, the sessions dialled to it.
     std::optional<base::TimePoint> report_at_;       // When to report that no issuer is present.
     bool has_reported_ = false;
 };

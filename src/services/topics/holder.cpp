@@ -116,7 +116,7 @@ void Holder::serve(LinkId link, Reader& reader) {
     }
 }
 
-// Frames that arrive after the link's final frame are dropped while it waits to be closed.
+// Once this node has sent its final frame, further frames are dropped until the link closes.
 base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame) {
     if (!reader.open) {
         if (reader.survey) return {};

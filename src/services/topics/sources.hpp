@@ -79,7 +79,7 @@ struct Source {
     bool is_needed = false;  // Dial it even if it would otherwise only be audited.
     bool is_audit = false;
     bool is_given_up = false;
-    std::uint64_t asked = 0, sent = 0, answered = 0;  // Survey numbers.
+    std::uint64_t asked = 0, sent = 0, answered = 0;  // The last survey that was wanted, sent and answered.
     std::uint64_t excused = 0;                        // The last survey before the source timed out.
     std::optional<base::TimePoint> answer_by{}, forget_at{};
     base::TimePoint due_since{}, retry_at{}, audit_at{}, opened_at{}, heard_at{};

@@ -11,12 +11,12 @@
 //     passed since the last one began, in bytes or in time.
 //
 // Expiry (store_expiry.cpp)
-//  4. Whole segments expire, from the beginning of each log. For room, the oldest of the tenant goes. Ages are those of
-//     the running clock (state_file.hpp). A tombstone remembers how far a log has expired.
-//  5. Events of an own log that a keeper waits for, or may, expire only for room, and that is said.
+//  4. Whole segments expire, from the beginning of each log. When a tenant lacks space, its oldest one goes. Ages are
+//     measured by the running clock (state_file.hpp). A tombstone remembers how far a log has expired.
+//  5. Events of this node's own log that a keeper may still need expire only for lack of space, which is reported.
 //
 // Checking (store_check.cpp)
-//  6. At the start, each segment that was left open is scanned and sealed. Others are believed by their names, and the
+//  6. At the start, each segment that was left open is scanned and sealed. The names of the others are trusted, and the
 //     state file tells whether any has gone. A loss is remembered until its events would have expired.
 //  7. A keeper reads all its segments slowly, again and again. One in which a reader or a writer meets damage is read
 //     at once. What is intact stays in use, and the log no longer claims the rest, so the keeper fetches it again.
