@@ -226,7 +226,7 @@ def up_killed_leaves_no_collector(home):
 
 
 def up_starts_a_dead_collector_again(home):
-    with cli.Program(home, *SMALL) as up:
+    with cli.Program(home, *SMALL, "--console", "127.0.0.1:0") as up:  # Another test's `up` could take the usual port.
         url = json.loads(up.line(60))["collector"]
         first = collectors(home)[0]["pid"]
         os.kill(first, signal.SIGKILL)
