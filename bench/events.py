@@ -57,6 +57,7 @@ class Run(contextlib.ExitStack):
     def __init__(self, name, command, count, size, rate=0):
         super().__init__()
         self.command, self.count, self.processes = command, count, []
+        builder.CACHE.mkdir(parents=True, exist_ok=True)
         where = self.enter_context(tempfile.TemporaryDirectory(prefix='grapevine-bench-', dir=builder.CACHE))
         if name == 'zenoh':
             with socket.create_server(('127.0.0.1', 0)) as free:
