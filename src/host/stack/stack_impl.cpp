@@ -259,7 +259,6 @@ void Stack::Impl::set_local_addrs(const std::vector<base::SocketAddr>& addrs, ba
 
 void Stack::Impl::pump(base::TimePoint now) {
     now_ = now;
-    run();
     limit_held_bytes();
     while (auto event = endpoint_.poll_event()) {
         on_event(*event);
@@ -399,6 +398,8 @@ void Stack::Impl::report_heard() {
 // A node that yields to another with the same key goes silent (duplicate_key_silence.hpp). It sends the packets that
 // close its connections, and after that none.
 void Stack::Impl::flush(base::TimePoint now, const std::function<void(const quic::Transmit&)>& sink) {
+    now_ = now;
+    run();
     pump(now);
     if (silence_.begins(node_.duplicate_key(), now)) {
         for (const quic::ConnectionRef connection : endpoint_.connections())
