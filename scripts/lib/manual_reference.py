@@ -34,7 +34,7 @@ def commands():
 
 def settings():
     keys = {row["variable"]: row["key"] for row in json.loads(ask("config", "--json"))["settings"]}
-    options = re.split(r"\n  (?=--)", re.sub(r"\n\n.*", "", ask("node", "--help").partition("Options:")[2].partition("\n\nA flag")[0]))
+    options = re.split(r"\n  (?=--)", re.sub(r"\n\n.*", "", ask("node", "--help").partition("Options:")[2].partition("\n\nOrder of precedence")[0]))
     rows = [(f"`{flag}`<br>`{variable}`<br>`{keys.pop(variable)}`", " ".join(text.split()).replace("*", "\\*")) for option in options
             for flag, text, variable in re.findall(r"^(--\S+(?: \S+)?)\s{2,}(.*)\[(MESH_\w+)\]$", option, re.DOTALL)]
     assert not keys, f"the help of grapevine node lacks {keys}"
