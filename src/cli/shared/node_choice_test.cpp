@@ -49,14 +49,14 @@ TEST(NodeChoice, OfSeveralTheErrorSaysWhatToType) {
 }
 
 TEST(NodeChoice, TwoWithOneKeyAreKnownByTheirDirectories) {
-    std::vector<host::NodeRecord> twins{kRunning[0], kRunning[0]};
-    twins[0].data_dir = "/one";
-    twins[1].data_dir = "/two";
+    std::vector<host::NodeRecord> clones{kRunning[0], kRunning[0]};
+    clones[0].data_dir = "/one";
+    clones[1].data_dir = "/two";
     EXPECT_EQ(
-        chosen({"mesh trust", "mesh1.broker", Of::one_node, {}, "--to"}, twins),
+        chosen({"mesh trust", "mesh1.broker", Of::one_node, {}, "--to"}, clones),
         "'mesh1.broker' matches several running nodes: say which one, as in `grapevine mesh trust --to /one`; there "
         "are /one, /two");
-    EXPECT_EQ(choose_node(twins, {"status", "/two"})->data_dir, "/two");
+    EXPECT_EQ(choose_node(clones, {"status", "/two"})->data_dir, "/two");
 }
 
 TEST(NodeChoice, WhatAnyNodeCanDoIsDoneByTheNearest) {
