@@ -48,7 +48,8 @@ struct MemberFound {
 // The type-erased interface through which the kernel runs a service's queued effects. See Outputs.
 class Lane {
 public:
-    [[nodiscard]] virtual bool close_step() = 0;  // Returns false if there were no effects.
+    [[nodiscard]] virtual bool has_effects() const = 0;
+    virtual void close_step() = 0;
     virtual void run_step() = 0;
 
 protected:
@@ -88,7 +89,10 @@ public:
         if (!directory.empty()) post(DirectoryWork{std::exchange(directory, {}), told_by}, cause);
         told_by.reset();
         for (Lane* lane : lanes_)
-            if (lane->close_step()) post(lane, cause);
+            if (lane->has_effects()) [[unlikely]] {
+                lane->close_step();
+                post(lane, cause);
+            }
     }
     template <typename Step>
     void post(Step step, const Tracer::Cause& cause) {
@@ -126,11 +130,8 @@ public:
 private:
     static constexpr std::size_t kKeptMax = 8;  // The largest vector capacity kept for reuse.
 
-    bool close_step() override {
-        if (wanted_.empty()) return false;
-        steps_.push_back(std::exchange(wanted_, std::exchange(spare_, {})));
-        return true;
-    }
+    [[nodiscard]] bool has_effects() const override { return !wanted_.empty(); }
+    void close_step() override { steps_.push_back(std::exchange(wanted_, std::exchange(spare_, {}))); }
     void run_step() override {
         Wanted step = std::move(steps_.front());
         steps_.pop_front();
