@@ -1,21 +1,23 @@
 #pragma once
 
-// The holders that one subscription knows (its *sources*), its links to them, and what they have listed.
+// Manages the *sources* of one subscription: the publishers and keepers that hold logs that it reads. It opens and
+// closes the links to them, and remembers which logs each has listed. A link is *parked* when it is closed on purpose,
+// to be opened again later.
 //
 // Rules
-//  1. At most kLinksMax are linked at a time. Keepers are dialled first, and get at most half. If others wait, a link
-//     is parked as soon as it has been open for kTurn, or is quiet and can sleep.
-//  2. A link on which nothing has come for kParkAfter is parked, if its holder can wake this node (sleepers.hpp).
-//     The next link lists all logs again, so the wait is as long again for each kLogsPerParkAfter of them.
-//  3. A subscriber does not need the publishers that a keeper follows. It only *audits* them, to notice a keeper that
-//     withholds the newest events: kAuditBurst at first, then one every kAuditEvery, and only if their logs have
-//     changed.
-//  4. A source that has not answered for kAnswerPatience is not waited for. It is dialled again with backoff. A restart
-//     does not extend that time, or a keeper that restarts all the time would hold up every survey.
-//  5. What a source has listed is remembered for kReturnPatience after it was lost, so that a holder that restarts
-//     causes no gap.
+//  1. At most kLinksMax links are open at a time. Keepers are dialled first, and get at most half of them. If other
+//     sources are waiting, a link is parked after kTurn, or earlier if it is idle and its source can wake this node.
+//  2. An idle link is parked after kParkAfter, if its source can wake this node when it has news (sleepers.hpp).
+//     Reopening a link lists all its logs again, so the delay grows by kParkAfter for every kLogsPerParkAfter logs.
+//  3. A subscriber reads from a keeper instead of the publishers that the keeper copies. To detect a keeper that
+//     withholds events, it *audits* those publishers by asking for their listings. It audits kAuditBurst of them at
+//     once, then one every kAuditEvery, and skips those whose logs have not changed.
+//  4. After kAnswerPatience without an answer, the subscription stops waiting for a source, and redials it with
+//     backoff. This time keeps running when the source restarts, so a keeper in a crash loop cannot block a survey.
+//  5. The listing of a lost source is kept for kReturnPatience, so that its restart is not reported as a gap.
 //
-// A *survey* asks sources to bring their listings up to date. Surveys are numbered, and one answers all before it.
+// A *survey* asks sources to update their listings. Surveys are numbered, and the answer to one also answers all
+// earlier ones.
 
 #include <cstdint>
 #include <map>

@@ -1,20 +1,22 @@
 #pragma once
 
-// What the event streams of a node remember beside their logs: its running clock, the keepers that it knows, what it
-// kept, and how much it had.
+// The state that a node saves beside its event logs: its running clock, the keepers that it knows, the patterns that it
+// has kept, and the extent of each log.
 //
 // Rules
-//  1. The *running clock* advances only while the node runs, so no wall clock can make an event seem older than it is.
-//     It is saved each kClockSavedEvery while the node holds events, and when it stops. A crash sets it back a little.
-//  2. It begins at a random time. So the times in files of another node are recognised, and count as the present.
-//  3. A keeper stays known while it is away, until it is removed from the mesh, purged, or has handed over all.
-//     Beyond wire::kKnownKeepersMax, further ones are used but not remembered.
-//  4. The names of the files are the only index, so one that is deleted might leave no trace.
-//     Each save therefore has an *inventory* of the logs, with about 90 bytes for each. The file is beside their
-//     folder, so it also tells if all of that is deleted, or its disk is not mounted. Each write to a log adds a record
-//     to the *journal*, which is not synced. A save empties it.
-//  5. Between saves, kNewStateFile holds as many zeros, so that a full disk has room for the next one.
-//  6. Patterns that the node keeps no more are *retired*. It serves their copies for as long as it has any.
+//  1. The *running clock* advances only while the node runs. Retention uses it, so a wrong wall clock cannot expire
+//     events. It is saved every kClockSavedEvery while the node holds events, and at shutdown. After a crash it resumes
+//     from the last save.
+//  2. The clock starts at a random value. So times in files that were copied from another node are out of range, and
+//     are treated as the present.
+//  3. An offline keeper stays known until it is removed from the mesh, is purged, or has handed over all its events.
+//     At most wire::kKnownKeepersMax are saved; further ones are used only while they are online.
+//  4. Logs have no index besides their file names, so a deleted file could go unnoticed. Each save therefore contains
+//     an *inventory* of the logs, about 90 bytes for each. The state file lies outside the logs' folder, so it also
+//     reveals that the whole folder was deleted or is not mounted. Between saves, each write to a log appends a record
+//     to the *journal*, which is not synced. A save empties the journal.
+//  5. Between saves, kNewStateFile is filled with zeros. This reserves room for the next save on a full disk.
+//  6. A pattern that the node no longer keeps is *retired*. The node serves its copies until they have expired.
 
 #include <chrono>
 #include <cstdint>

@@ -1,28 +1,29 @@
 #pragma once
 
-// Reads all logs that match some patterns, each from the best of its holders, and passes their batches to a Sink: once,
-// in order, and with a gap in place of what nobody has. Subscribers and keepers both read like this. subscription.cpp
-// handles listings, subscription_batches.cpp the batches, and subscription_choice.cpp chooses the holders.
+// Reads all logs that match some patterns, and passes their batches to a Sink, once and in order. Events that no source
+// has are reported as a gap. Subscribers and keepers both use it. subscription.cpp handles listings,
+// subscription_batches.cpp the batches, and subscription_choice.cpp chooses the source of each log (sources.hpp).
 //
 // Rules
-//  1. A holder is believed only as far as its grants go: for its own log if it may publish there, and for others if it
-//     may keep them. A batch from anybody but its publisher is verified, and so is each that a keeper stores. It needs
-//     a ticket that grants its topics. A source that breaks a rule is shunned for kShunFor. One that has forged a
-//     batch will do so again, and each try wastes all else that it has sent, so it is shunned for kShunMax.
-//     A publisher that has lost its grant is still asked for a log that the cursor has read, to report what is denied.
-//  2. A log is read from the source that has the first event that is not done, or will get it. A subscriber prefers a
-//     keeper, so that a publisher sends each event once. A keeper prefers the publisher. One that keeps only
-//     some of the topics is read where nobody else has the events, up to the first batch of which it lacks something.
-//  3. If nothing comes for kStall although another source lists more, the source is avoided for kShunFor. The wait
-//     doubles until something comes.
-//  4. Before a hole is passed, all sources of the log are surveyed, and none of them may have any of it. Before an
-//     epoch is left, the keepers are: they may have a tail that the publisher has lost.
-//  5. Events that turn up after that come late, out of order. If a restore marker follows a position within a coarse
-//     run, and not in its last epoch, the cursor cannot tell what it has read before it, and reads all of that again.
-//  6. The subscription has caught up when it has read all that its sources listed. That is reported once, and again
-//     after a source has appeared with more. A keeper that is known to be away counts as unreachable.
-//  7. Of the logs that nobody lists, a cursor remembers about kDormantLogsMax, those that were listed last. One that it
-//     has forgotten is read again from its oldest event if it returns.
+//  1. A source may serve its own log if it may publish those topics, and other logs if it may keep them. The
+//     signature and ticket of a batch are verified, unless a subscriber gets the batch from its publisher.
+//     A source that breaks a rule is *shunned*, which means not used, for kShunFor. One that sends a forged batch is
+//     shunned for kShunMax, because each forgery also discards the rest of what it has sent.
+//     If a publisher loses its grant, a log that was partly read is still requested, so that the denial is reported.
+//  2. A log is read from a source that has the next unread event, or will get it. A subscriber prefers a keeper, so
+//     that the publisher sends each event only once. A keeper prefers the publisher. A keeper of only some topics is
+//     the last choice, and is read only up to the first batch that it has incompletely.
+//  3. If a source sends nothing for kStall while another lists more events, it is shunned for kShunFor. The timeout
+//     doubles each time, until an event arrives.
+//  4. A gap is reported only after a survey has shown that no source has any of the missing events. Before moving on
+//     to a log's next epoch, the keepers are surveyed, because they may have events that the publisher has lost.
+//  5. Events that are found after their gap was reported are delivered out of order. A cursor merges old epochs into
+//     *coarse runs* (wire/event_cursor.hpp). If a publisher is restored to a position inside such a run, before its
+//     last epoch, the cursor cannot tell which earlier events it has read, so they are all read again.
+//  6. The subscription has *caught up* when it has read everything that its sources have listed. This is reported
+//     once, and again after a new source has listed more. A known keeper that is offline is reported as unreachable.
+//  7. A cursor remembers about kDormantLogsMax logs that no source lists any more, the most recently listed ones. If a
+//     forgotten log appears again, it is read from its oldest event.
 
 #include <cstdint>
 #include <map>
