@@ -65,6 +65,9 @@ def a_laptop_that_slept_is_back_unless_it_was_removed(home):
         hub = hosts.init("home", *SHORT)
         frozen, off, stolen = (hosts.join(hub, kind) for kind in ("frozen", "off", "stolen"))
         frozen.program.proc.send_signal(signal.SIGSTOP)
+        assert frozen.run("call", "status", "--timeout", "200ms")[0] == 124
+        code, _, err = frozen.run("dial", "home.hub/ssh", "--timeout", "200ms")
+        assert code == 124 and "not connected in time" in err, (code, err)
         for host in (off, stolen):
             host.program.end()
         assert hub.say("remove", "home.stolen") == f"removed {stolen.name}"
@@ -75,6 +78,11 @@ def a_laptop_that_slept_is_back_unless_it_was_removed(home):
         cli.wait_until(lambda: {*frozen.issues(), *off.issues()} <= {"loop_lag"}, 10, "no issue is left but that of SIGSTOP")
         cli.wait_until(lambda: "expelled" in stolen.issues(), 10, "it knows that it was removed")
         assert "expelled" in cli.run(home, "request", hub.name, "x", "--timeout", "1s", "--data-dir", stolen.data_dir)[2]
+        assert "expelled" in stolen.say("why", hub.name)
+        code, _, err = stolen.run("dial", "home.hub/ssh")
+        assert code == 5 and "expelled" in err, (code, err)
+        code, _, err = stolen.run("pub", "a/b", "x")
+        assert code == 0 and "stay on this host" in err, (code, err)
         assert stolen.id not in hub.known() and hub.members()[stolen.id]["state"] == "removed"
         audit = [json.loads(line) for line in (off.data_dir / "audit.log").read_text().splitlines()]
         assert [(row["what"], row["detail"]["text"][-6:]) for row in audit] in ([("remove", stolen.id[:6])], [("remove", stolen.id[4:10])]), audit

@@ -190,7 +190,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
 
 base::Result<std::string> read_token(const std::string& given) {
     std::error_code ignored;
-    const bool is_file = given == "-" || given.find('/') != std::string::npos || fs::exists(given, ignored);
+    const bool is_file = given == "-" || given.find_first_of("/.") != std::string::npos || fs::exists(given, ignored);
     if (given.empty() || !is_file || base::trimmed(given).starts_with(wire::kJoinTokenPrefix)) return given;
     auto text = io::read_file("token file", given == "-" ? "/dev/stdin" : given, kTokenFileMax, io::Privacy::anyone);
     if (text && base::trimmed(*text).empty())

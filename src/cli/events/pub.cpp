@@ -137,6 +137,9 @@ int run_pub(const cli::Parsed& parsed) {
     auto node = connect_any(parsed);
     const auto begun = node ? node->ask(*request) : tl::unexpected(node.error());
     if (!begun) return fail_query(begun.error());
+    if (begun->value.contains("shut_out"))
+        cli::complain("warning: the events stay on this host until the node is admitted again: " +
+                      text_in(begun->value, "shut_out"));
     Publishing publishing(*node);
     if (*event) {
         publishing.add(**event);

@@ -44,7 +44,9 @@ void EventClients::add(io::Fd socket, std::variant<services::PubRequest, service
     client.socket = std::move(socket);
     client.request = std::move(request);
     client.watch = std::move(*watch);
-    say(client, boost::json::serialize(boost::json::object{{"ok", true}, {"node", host_.stack().node().own_name()}}));
+    boost::json::object begun{{"node", host_.stack().node().own_name()}};
+    if (const std::string why = host_.view().why_shut_out(); !why.empty()) begun["shut_out"] = why;
+    say(client, services::encode_control_answer(begun));
     schedule(id, client);
 }
 

@@ -36,7 +36,7 @@ base::Result<DataDir> DataDir::open(const std::filesystem::path& path, telemetry
     auto lock = io::take_lock(subject, path / kLockName, kind);
     if (!lock && lock.error().code == base::ErrorCode::busy) {
         const std::int64_t pid = data_dir_holder(path).value_or(0);
-        lock.error().message += " by another node" + (pid == 0 ? "" : ", process " + std::to_string(pid));
+        lock.error().message += pid == 0 ? " by another process" : " by process " + std::to_string(pid);
     }
     if (!lock) return tl::unexpected(lock.error());
     io::remove_file(path / kRecordName);  // Left by a crashed node.

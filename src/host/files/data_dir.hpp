@@ -31,7 +31,7 @@ struct NodeRecord;
 class DataDir {
 public:
     // Creates the directory with mode 0700 if needed, and locks it. Errors: not a directory, wrong owner, not writable,
-    // disk full, or busy (held by another node, whose pid is given). `kind` is how the ledger counts the lock; a lock
+    // disk full, or busy (held by another process, whose pid is given). `kind` is how the ledger counts the lock; a lock
     // that does not belong to a node counts as a plain descriptor.
     static base::Result<DataDir> open(const std::filesystem::path& path,
                                       telemetry::Kind kind = telemetry::Kind::data_dir);

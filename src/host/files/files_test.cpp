@@ -165,7 +165,7 @@ TEST(DataDir, IsPrivateAndLockedByOne) {
     ASSERT_FALSE(second);
     EXPECT_EQ(second.error().code, base::ErrorCode::busy);
     EXPECT_EQ(second.error().message,
-              "data directory '" + path.string() + "': in use by another node, process " + std::to_string(::getpid()));
+              "data directory '" + path.string() + "': in use by process " + std::to_string(::getpid()));
     {
         const DataDir gone = std::move(*first);
     }

@@ -82,7 +82,7 @@ TEST_F(DuplicateKeyInAPairTest, BothAreTold) {
 }
 
 // Their digests then count alike, so that neither is newer than the other.
-TEST(TwinsThatStartTogether, AreToldAndStayTold) {
+TEST(ClonesThatStartTogether, AreToldAndStayTold) {
     for (std::uint64_t offset_ms = 3; offset_ms <= 60; offset_ms += 3) {
         TestCluster cluster{97 + offset_ms};
         cluster.add("mesh1", "broker", {});

@@ -2,6 +2,7 @@
 
 #include "host/stack/services.hpp"
 #include "kernel/wire/names.hpp"
+#include "services/admission/health_codes.hpp"
 
 namespace grapevine::stack {
 
@@ -29,6 +30,13 @@ std::string StackView::name_of(const base::EndpointId& id) const {
         }
     }
     return known;
+}
+
+std::string StackView::why_shut_out() const {
+    if (has_neighbor()) return {};
+    for (const auto code : {services::kExpelled, services::kTicketExpired, services::kNotAdmitted})
+        if (const auto* issue = health_.find(code)) return issue->text;
+    return {};
 }
 
 std::string StackView::why_isolated() const {

@@ -28,6 +28,7 @@ public:
     [[nodiscard]] const node::Node& node() const override { return stack_.node(); }
     [[nodiscard]] wire::EndpointAddr addr() const override { return stack_.addr(); }
     [[nodiscard]] bool has_neighbor() const override { return stack_.has_neighbor(); }
+    [[nodiscard]] std::string why_shut_out() const override;
     [[nodiscard]] std::string why_isolated() const override;
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const override;
     [[nodiscard]] services::Caller caller_of(const base::EndpointId& peer) const override {

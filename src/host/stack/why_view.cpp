@@ -13,7 +13,6 @@
 #include "host/stack/why.hpp"
 #include "kernel/wire/gossip.hpp"
 #include "kernel/wire/mesh.hpp"
-#include "services/admission/health_codes.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -245,9 +244,7 @@ std::string obstacle_text(const StackView& view, const Why& why) {
 std::string StackView::why_not_reached(const std::string& name) const {
     const Why why = stack().why(name, now());
     const std::string ending = shorter_ending_of(*this, why);
-    if (!has_neighbor())
-        for (const auto code : {services::kExpelled, services::kTicketExpired, services::kNotAdmitted})
-            if (const auto* issue = health_.find(code)) return issue->text;
+    if (std::string own = why_shut_out(); !own.empty()) return own;
     if (!why.id && stack().node().is_joining()) return "this node has not joined its mesh: no seed has answered";
     return ending.empty() ? obstacle_text(*this, why) : ending;
 }
@@ -266,7 +263,8 @@ json::object StackView::why(const std::string& name) const {
     answer["by"] = stack().node().own_name();
     answer["asked"] = base::printable(name);
     answer["acquaintance"] = stack::name(why.acquaintance);
-    answer["verdict"] = with_obstacle(verdict_of(*this, why), why);
+    const std::string own = why_shut_out();
+    answer["verdict"] = own.empty() ? with_obstacle(verdict_of(*this, why), why) : own;
     answer["obstacle"] = stack::name(why.obstacle.kind);
     answer["name"] = base::printable(why.name);
     if (why.id) answer["id"] = why.id->hex();

@@ -17,6 +17,8 @@ public:
     [[nodiscard]] virtual const node::Node& node() const = 0;
     [[nodiscard]] virtual wire::EndpointAddr addr() const = 0;
     [[nodiscard]] virtual bool has_neighbor() const = 0;
+    // Why this node's own mesh refuses it: it was removed, or its ticket is not accepted. Empty if it is admitted.
+    [[nodiscard]] virtual std::string why_shut_out() const = 0;
     // Why this node has no neighbour. Empty if it has one, or expects none.
     [[nodiscard]] virtual std::string why_isolated() const = 0;
 

@@ -20,6 +20,8 @@ std::pair<ForwardEnd, std::string> cause_of_failure(const NodeView& view, const 
     const std::string said = base::printable(base::as_text(finished.payload), wire::kOutcomeTextMax);
     const std::string why = view.why_not_delivered(finished);
     const std::string more = why.empty() ? "" : ": " + why;
+    if (const std::string own = view.why_shut_out(); said.empty() && !own.empty())
+        return {ForwardEnd::not_allowed, std::string(kNotAllowed) + ": " + own};
     if (const std::string own = view.why_isolated(); said.empty() && !own.empty())
         return {ForwardEnd::no_path, "no path: " + own};
     if (finished.ending == deadline && finished.attempts > 0)

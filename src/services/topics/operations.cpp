@@ -129,7 +129,7 @@ std::vector<Operation> topics_operations() {
           {"headers", "of all events", P::Type::text_map},
           P::integer("copies", "how many keepers must have an event", {0, topics::kCopiesMax}),
           P::text("id", "the id of the first event; the N-th gets ID:N")},
-         "node",
+         "node, shut_out",
          begin_publishing,
          "publish"},
         {"sub",
@@ -141,7 +141,7 @@ std::vector<Operation> topics_operations() {
           P::integer("from_ago_ms", "begin this many milliseconds ago", {0, kExactInJsonMax}),
           P::integer("count", "end after this many events", {0, kExactInJsonMax}),
           P::flag("cursor", "the client sends a cursor, and gets new ones")},
-         "node",
+         "node, shut_out",
          begin_subscribing,
          "subscribe"},
     };
