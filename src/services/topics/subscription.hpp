@@ -18,7 +18,7 @@
 //  4. A gap is reported only after a survey has shown that no source has any of the missing events. Before moving on
 //     to a log's next epoch, the keepers are surveyed, because they may have events that the publisher has lost.
 //  5. Events that are found after their gap was reported are delivered out of order. A cursor merges old epochs into
-//     *coarse runs* (wire/event_cursor.hpp). If a publisher is restored to a position inside such a run, before its
+//     *coarse runs*. If a publisher is restored to a position inside such a run, before its
 //     last epoch, the cursor cannot tell which earlier events it has read, so they are all read again.
 //  6. The subscription has *caught up* when it has read everything that its sources have listed. This is reported
 //     once, and again after a new source has listed more. A known keeper that is offline is reported as unreachable.
