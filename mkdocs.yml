@@ -19,14 +19,17 @@ nav:
       - tutorials/tutorial.md
       - tutorials/embedding.md
   - Guides:
+      - guides/service.md
+      - guides/ssh.md
+      - guides/web.md
       - guides/database.md
       - guides/sensor.md
+      - guides/backup.md
       - guides/workers.md
       - guides/relayed.md
       - guides/stolen.md
       - guides/peering.md
       - guides/clusters.md
-      - guides/service.md
       - guides/containers.md
       - guides/monitoring.md
   - Concepts:

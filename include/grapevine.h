@@ -169,6 +169,9 @@ typedef struct grapevine_serve_options {
     uint32_t concurrency; /* Unanswered messages at a time; default 64. */
     uint32_t queue_max; /* Messages queued beyond that; default 1,024. Further ones are answered as busy. */
     uint64_t payload_max; /* In bytes; default 16 MiB. */
+    /* Who may call, up to a NULL: host names, ids, "mesh.type", "mesh", or "*" for all. The default is everybody in an
+     * open mesh, and no other node in a closed one. */
+    const char* const* allow;
 } grapevine_serve_options;
 
 typedef struct grapevine_publish_options {
@@ -268,8 +271,9 @@ grapevine_error* grapevine_connect(grapevine_node node, uint64_t tag, const char
                                    const grapevine_send_options* options);
 
 /* From now on, the queue gets a GRAPEVINE_STREAM with this tag for each stream to `name`, named as in
- * grapevine_serve(). */
-grapevine_error* grapevine_listen(grapevine_node node, uint64_t tag, const char* name, grapevine_handle* listener);
+ * grapevine_serve(). Of the options, only `allow` is used. */
+grapevine_error* grapevine_listen(grapevine_node node, uint64_t tag, const char* name,
+                                  const grapevine_serve_options* options, grapevine_handle* listener);
 
 /* Of a stream: DONE has the next bytes, or none if the peer has finished. Of a subscription: one or more items of the
  * kinds EVENT, GAP, CAUGHT_UP and NOTE come with this tag, and then DONE. Unread data stays with its sender. */

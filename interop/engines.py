@@ -152,7 +152,7 @@ def ssh(grapevine, programs, _seed, _form):
                         f"AuthorizedKeysFile={key}.pub", "-o", "StrictModes=no")
         login = client, "-F", "/dev/null", "-i", str(key), "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null"
         wait_for(lambda: all(sites.run(2, *login, f"127.0.1.{k}", "echo") for k in (1, 3)), 30, "a login")
-        (settings := sites.folder / "config").write_text(example("~/.ssh/config").replace("grapevine", grapevine))
+        (settings := sites.folder / "config").write_text(example(".ssh/config", guide="ssh").replace("home.", "m.").replace("grapevine", grapevine))
         session = sites.start(2, "timeout", 180, *login, "-F", settings, "m.site3",
                               "echo before; cat", stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         session.stdout.readline()

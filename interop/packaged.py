@@ -30,7 +30,8 @@ def debian(number):
         root = bare_debian(f"bare-{number}", CODENAMES[number], "systemd,dbus")
         must("cp", *packages, root / "tmp")
         must("chroot", root, "apt-get", "update")
-        must("chroot", root, "apt-get", "install", "-y", "--download-only", "python3-venv", *(f"/tmp/{file.name}" for file in packages))
+        must("chroot", root, "apt-get", "install", "-y", "--download-only", "python3-venv", "sudo", "openssh-server", "postgresql",
+             *(f"/tmp/{file.name}" for file in packages))
         for file in packages:
             (root / "tmp" / file.name).unlink()
         return {"RELEASE": release(), "BARE_ROOT": root}
@@ -63,7 +64,7 @@ def cases(script, *names):
 
 
 SCENARIOS = {
-    **{f"packaged-debian-{number}": (cases("tests/packaged.py", "installs", "serves_and_upgrades", "joins_behind_routers"), debian(number))
+    **{f"packaged-debian-{number}": (cases("tests/packaged.py", "installs", "a_home_is_kept", "joins_behind_routers"), debian(number))
        for number in CODENAMES},
     "packaged-containers": (cases("tests/packaged.py", "containers"), containers),
     "packaged-arm64": (cases("tests/packaged.py", "arm64"), arm64),

@@ -22,9 +22,9 @@ from nat_lab.nodes import Node  # noqa: E402
 ROUTERS = {1: "port-restricted", 2: "symmetric", 3: "no-udp"}
 
 
-def example(title, k=1):
+def example(title, k=1, guide="clusters"):
     """A block of the guide. It is for site 1, so sites 1 and k change places."""
-    page = (Path(__file__).resolve().parent.parent / "docs/guides/clusters.md").read_text()
+    page = (Path(__file__).resolve().parent.parent / f"docs/guides/{guide}.md").read_text()
     text = re.search(rf'^```\w+ title="{re.escape(title)}"\n(.*?)^```', page, re.MULTILINE | re.DOTALL)[1]
     other = {"1": str(k), str(k): "1"}
     return re.sub(r"(?<=127\.0\.1\.)\d|(?<=site)\d|(?<=id=)\d|\d(?=@)", lambda digit: other.get(digit[0], digit[0]), text)

@@ -143,7 +143,7 @@ def an_issuer_with_a_full_disk_admits_nobody_and_loses_no_token(home):
 def an_ephemeral_node_is_forgotten(home):
     with Hosts(home) as hosts:
         hub = hosts.init()
-        job, lasting = hosts.join(hub, "job", "--ephemeral"), hosts.join(hub, "laptop")
+        job, lasting = hosts.join(hub, "job", grants=["--ephemeral"]), hosts.join(hub, "laptop")
         assert hub.members()[job.id]["is_ephemeral"]
         assert job.program.end() == lasting.program.end() == 0
         cli.wait_until(lambda: {row["type"]: row["state"] for row in hub.members().values()} == {"hub": "present", "laptop": "away"},

@@ -5,7 +5,8 @@
 
 A line that ends with `# keeps running` stays in the background. One that ends with `# prints: TEXT` is repeated until it
 prints that, with any exit code. `gvinvite...` and the like stand for the last such word that a command has printed. An
-HTML comment `<!-- test: VERB HOST WORDS -->` does what the page asks of its reader in words; see Reader.
+HTML comment `<!-- test: VERB HOST WORDS -->` does what the page asks of its reader in words; see Reader. The verb `given` types what
+the page assumes, and `result` a line that shows what the page has achieved, which must hold after every host has restarted.
 """
 
 import contextlib
@@ -26,15 +27,17 @@ SECONDS = 60
 
 
 class Reader(contextlib.ExitStack):
-    """`host_named` gives a host: its `home` folder, and `popen(command, **options)`, which starts a program there."""
+    """`host_named` gives a host: its `home` folder; `popen(command, **options)`, which starts a program there; and
+    `switch_off()` and `switch_on()`. If the hosts `are_prepared`, they have already what pages assume."""
 
-    def __init__(self, host_named):
+    def __init__(self, host_named, are_prepared=False):
         super().__init__()
+        self.are_prepared, self.results, self.off = are_prepared, [], {}
         self.host_named, self.hosts, self.files = host_named, {}, {}
         self.running, self.printed, self.replaced = [], "", {}
 
-    def follow(self, page, leave_out=()):
-        steps = STEP.findall((ROOT / page).read_text())
+    def follow(self, page, leave_out=(), part=lambda text: text):
+        steps = STEP.findall(part((ROOT / page).read_text()))
         assert steps, f"{page} has no example"
         for language, title, text, request in steps:
             if request:
@@ -60,6 +63,7 @@ class Reader(contextlib.ExitStack):
 
     def start(self, host, line):
         for name, text in self.files.items():
+            (host.home / name).parent.mkdir(exist_ok=True)
             (host.home / name).write_text(text)
         output = self.enter_context(tempfile.NamedTemporaryFile("a+"))
         process = host.popen(["bash", "-o", "pipefail", "-c", self.filled(line)], cwd=host.home, stdin=subprocess.DEVNULL,
@@ -97,6 +101,44 @@ class Reader(contextlib.ExitStack):
 
     def do_type(self, host, line):
         self.type(host, line)
+
+    def do_given(self, host, line):
+        if not self.are_prepared:
+            self.type(host, line)
+
+    def do_result(self, host, line):
+        self.results.append((host, line))
+        self.type(host, line)
+
+    def check_results(self):
+        for host, line in self.results:
+            self.type(host, line)
+
+    def do_switch_off(self, host):
+        """A power cut."""
+        self.off[host] = [line for at, line, _ in self.running if at is host]
+        for entry in [entry for entry in self.running if entry[0] is host]:
+            self.running.remove(entry)
+            end(entry[2], signal.SIGKILL)
+        host.switch_off()
+
+    def do_switch_on(self, host):
+        """Starts again what was running. Nobody types the options of `init` or `join` again."""
+        host.switch_on()
+        for line in self.off.pop(host):
+            self.type(host, re.sub(r"^grapevine (init|join) [^#]*", "grapevine node ", line))
+
+    def do_reboot(self, host):
+        self.do_switch_off(host)
+        self.do_switch_on(host)
+
+    def restart_all(self):
+        hosts = list(dict.fromkeys(self.hosts.values()))
+        for host in hosts:
+            if host not in self.off:
+                self.do_switch_off(host)
+        for host in hosts:
+            self.do_switch_on(host)
 
     def do_interrupt(self, host, word=""):
         """Ctrl-C for the first program on the host whose line has this word."""

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The README, the tutorials and the guides, typed from their own text on hosts behind routers (manual_support.py).
+Then every host is restarted, and the result of the page must still hold.
 
 Usage: manual_test.py [PAGE...]     For one page, it shows what the commands have printed.
 """
@@ -14,12 +15,12 @@ import nat_lab
 from manual_support import ROOT, STEP, Reader
 
 HERE = ["README.md", "docs/tutorials/demo.md", "docs/tutorials/tutorial.md", "docs/tutorials/embedding.md", "python/README.md",
-        *(f"docs/guides/{name}.md" for name in ("sensor", "workers", "relayed", "stolen", "peering"))]
+        *(f"docs/guides/{name}.md" for name in ("web", "sensor", "workers", "relayed", "stolen", "peering"))]
 # These need a release or other servers. `scripts/interop` with this scenario runs them.
-ELSEWHERE = {"docs/tutorials/install.md": "packaged", "docs/guides/service.md": "packaged", "docs/guides/containers.md": "packaged",
+ELSEWHERE = {"docs/tutorials/install.md": "packaged", **{f"docs/guides/{name}.md": "packaged" for name in ("service", "ssh", "backup", "containers")},
              "docs/guides/database.md": "manual", "docs/guides/monitoring.md": "manual", "docs/guides/clusters.md": "engine"}
 BY_CI = {"In the sources"}  # scripts/up and scripts/test
-ROUTERS = {"server": None, "cloud": None, "office": "no-udp"}  # Each other host is in a home of its own.
+ROUTERS = {"server": None, "spare": None, "cloud": None, "office": "no-udp"}  # Each other host is in a home of its own.
 LIB = cli.BIN.parent.resolve() / "lib"
 
 
@@ -41,12 +42,21 @@ class Host:
     def popen(self, command, **options):
         return self.host.popen(command, env=self.env, **options)
 
+    def switch_off(self):
+        """It has no programs but those of the reader."""
+
+    switch_on = switch_off
+
 
 def case_of(page):
     def case(home):
         env = environment(home)
         with nat_lab.Lab() as lab, Reader(lambda name: Host(lab, name, env)) as reader:
             reader.follow(page, BY_CI)
+            assert reader.results or "guides" not in page, "the guide names no result"
+            if reader.results:
+                reader.restart_all()
+                reader.check_results()
             if len(sys.argv) == 2:
                 print(reader.printed)
     case.__name__ = page

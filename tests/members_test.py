@@ -17,9 +17,9 @@ def expiry(host):
     return host.members()[host.id]["expires_unix_s"]
 
 
-def outlive_tickets(*hosts):
-    end = max(map(expiry, hosts))
-    cli.wait_until(lambda: time.time() > end + 2, 20, "the present tickets have ended", look_ms=200)
+def outlive_tickets(*hosts, witness=None):
+    end = max((witness or host).members()[host.id]["expires_unix_s"] for host in hosts)
+    cli.wait_until(lambda: time.time() > end + 2, 20, "their tickets have ended", look_ms=200)
 
 
 def tunnel(client, name, backend):
@@ -70,8 +70,8 @@ def a_laptop_that_slept_is_back_unless_it_was_removed(home):
         assert code == 124 and "not connected in time" in err, (code, err)
         for host in (off, stolen):
             host.program.end()
-        assert hub.say("remove", "home.stolen") == f"removed {stolen.name}"
-        outlive_tickets(hub)
+        assert hub.say("remove", "home.stolen").startswith(f"removed {stolen.name}")
+        outlive_tickets(frozen, off, stolen, witness=hub)
         frozen.program.proc.send_signal(signal.SIGCONT)
         stolen.start("node")
         meet(hub, frozen, off.start("node"), seconds=40)

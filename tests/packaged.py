@@ -10,8 +10,11 @@ import json
 import os
 import shutil
 import signal
+import socket
+import struct
 import subprocess
 import sys
+import threading
 from pathlib import Path
 
 import cli_support as cli
@@ -41,34 +44,55 @@ def copy_release(folder):
 
 
 class Machine:
-    """A bare Debian whose systemd runs, on a host of the lab. Its home folder has the release; all else is in memory."""
+    """A bare Debian whose systemd runs, on a host of the lab. Its user's home folder has the release. A user other than root
+    has sudo."""
 
-    def __init__(self, stack, lab, name):
-        host = Host(lab, name, {"SYSTEMD_NSPAWN_LOCK": "0"})
-        self.home = host.home
+    def __init__(self, stack, lab, name, user="root", dns=None):
+        self.host, self.user = Host(lab, name, {"SYSTEMD_NSPAWN_LOCK": "0"}), "root"
+        self.home, self.unplug, self.plug = self.host.home, self.host.unplug, self.host.plug
+        self.folder = "/root" if user == "root" else f"/home/{user}"
+        self.name, self.disk = f"{lab.folder.name.replace('_', '')}-{name}", lab.folder / f"{name}-disk"
         copy_release(self.home)
-        self.nspawn = host.popen(["systemd-nspawn", "--directory", os.environ["BARE_ROOT"], "--volatile=overlay", f"--bind={self.home}:/root",
-                                  f"--machine={lab.folder.name.replace('_', '')}-{name}", "--boot", "--register=no", "--keep-unit", "--quiet"],
-                                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        stack.callback(self.power_off)
+        for folder in ("upper/etc", "work", "root"):
+            (self.disk / folder).mkdir(parents=True)
+        (self.disk / "upper/etc/hostname").write_text(f"{name}\n")
+        (self.disk / "upper/etc/hosts").write_text(f"127.0.0.1 localhost\n127.0.1.1 {name}\n")
+        (self.disk / "upper/etc/resolv.conf").write_text(f"nameserver {dns or '127.0.0.1'}\n")
+        stack.callback(self.switch_off)
+        self.switch_on()
+        if user != "root":
+            self.say(f"apt-get install -y sudo && useradd -s /bin/bash {user} && chown -R {user}: . && "
+                     f"echo '{user} ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/user")
+            self.user = user
+
+    def switch_on(self):
+        layers = f"lowerdir={os.environ['BARE_ROOT']},upperdir=upper,workdir=work"
+        self.nspawn = self.host.popen(["unshare", "--mount", "sh", "-c", f'mount -t overlay -o {layers} none root && exec "$@"', "-",
+                                       "systemd-nspawn", "--directory", self.disk / "root", f"--bind={self.home}:{self.folder}", "--resolv-conf=off",
+                                       f"--machine={self.name}", "--boot", "--register=no", "--keep-unit", "--quiet"],
+                                      cwd=self.disk, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         cli.wait_until(self.first_process, 30, "systemd-nspawn starts")
-        cli.wait_until(lambda: self.run("systemctl is-system-running")[1].strip() in ("running", "degraded"), 60, "it has booted", 300)
+        # The boot is not complete while a node waits for its mesh.
+        cli.wait_until(lambda: self.run("test -S /run/systemd/private && systemctl is-active basic.target")[0] == 0, 60, "it has booted", 300)
 
     def first_process(self):
+        if self.nspawn.poll() is not None:
+            return None
         for pid in Path(f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split():
             with contextlib.suppress(OSError):
                 if Path(f"/proc/{pid}/comm").read_text() == "systemd\n":
                     return int(pid)
         return None
 
-    def power_off(self):
+    def switch_off(self):
         if pid := self.first_process():
             os.kill(pid, signal.SIGKILL)
         self.nspawn.wait(30)
 
     def popen(self, command, cwd=None, **options):  # That is always the home folder.
-        return subprocess.Popen(["nsenter", f"--target={self.first_process()}", "--all", "--root", "env", "-i", "-C", "/root",
-                                 "HOME=/root", f"PATH={PATH}", *command], **options)
+        return subprocess.Popen(["nsenter", f"--target={self.first_process()}", "--all", "--root",
+                                 "setpriv", f"--reuid={self.user}", f"--regid={self.user}", "--init-groups", "env", "-i", "-C", self.folder,
+                                 f"HOME={self.folder}", f"USER={self.user}", f"PATH={PATH}", *command], **options)
 
     def run(self, line):
         process = self.popen(["bash", "-c", line], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -97,23 +121,84 @@ def installs(_home):
         machines["Python"].say("""venv/bin/python -c 'import grapevine.blocking as b; b.Node(mesh="m", type="t").__enter__()'""")
 
 
-def serves_and_upgrades(home):
-    """Until there is an earlier release, the package before is this one with a lower version."""
+class NameServer:
+    """Answers each query for an IPv4 address with `address`, and all others with no record."""
+
+    def __init__(self, host):
+        self.socket, self.address = host.socket(port=53), None
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self):
+        while True:
+            query, client = self.socket.recvfrom(512)
+            question = query[12:query.index(0, 12) + 5]
+            record = b"\xc0\x0c" + struct.pack("!HHIH", 1, 1, 1, 4) + socket.inet_aton(self.address) if question.endswith(b"\0\1\0\1") else b""
+            self.socket.sendto(query[:2] + struct.pack("!5H", 0x8180, 1, bool(record), 0, 0) + question + record, client)
+
+
+class Owner(Reader):
+    def __init__(self, machines, dns):
+        super().__init__(machines.get, are_prepared=True)
+        self.dns = dns
+
+    def do_replace_host(self, host, name):
+        """The host is destroyed, and another takes its DNS name."""
+        host.switch_off()
+        shutil.rmtree(host.disk)
+        self.dns.address = self.host(name).host.host.address
+        self.results = [(self.host(name) if at is host else at, line) for at, line in self.results]
+
+
+def prepare_home(nas, laptop):
+    """What the guides assume: sshd with the user's key, and a PostgreSQL."""
+    laptop.say("sudo apt-get install -y openssh-client postgresql-client && ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && "
+               "echo StrictHostKeyChecking accept-new | sudo tee /etc/ssh/ssh_config.d/new.conf")
+    nas.say(f"sudo apt-get install -y openssh-server postgresql && mkdir .ssh && echo {laptop.say('cat .ssh/*.pub').strip()} >.ssh/authorized_keys && "
+            "sudo sed -i s/scram-sha-256$/trust/ /etc/postgresql/*/main/pg_hba.conf && sudo systemctl restart postgresql")
+
+
+def a_home_is_kept(home):
+    """A user with sudo follows the guides on three hosts. Then the hosts reboot, the package is upgraded, the hub is destroyed and
+    restored elsewhere, and the laptop is removed. Until there is an earlier release, the package before is this one with a lower version."""
     output("dpkg-deb", "--raw-extract", file("grapevine_*_amd64.deb"), home / "before")
     output("sed", "-i", "s/^Version: .*/&~before/", home / "before/DEBIAN/control")
     output("dpkg-deb", "-Znone", "--build", home / "before", home / "before.deb")
     with nat_lab.Lab() as lab, contextlib.ExitStack() as stack:
-        machines = {name: Machine(stack, lab, name) for name in ("server", "home")}
-        for machine in machines.values():
+        dns = NameServer(resolver := lab.host("dns"))
+        server, spare, nas, laptop = machines = [Machine(stack, lab, name, "anna", resolver.address) for name in ("server", "spare", "nas", "laptop")]
+        dns.address = server.host.host.address
+        for machine in machines:
             shutil.copy(home / "before.deb", machine.home)
-            machine.say("apt-get install -y ./before.deb")
-        with Reader(machines.get) as reader:
-            reader.follow("docs/guides/service.md")
-            names = {word.rstrip(":") for word in reader.printed.split() if word.startswith("home.hub.")}
-            assert len(names) == 1, f"the upgrade has changed the name: {names}"
-        assert "before" not in machines["server"].say("dpkg-query -W grapevine")
-        machines["home"].say("apt-get remove -y grapevine && ! systemctl is-active grapevine@default && "
-                             "! ls /etc/systemd/system/*.wants/grapevine* && ls /var/lib/grapevine/default/key")
+            machine.say("sudo apt-get install -y " + ("./grapevine_*_amd64.deb" if machine is spare else "./before.deb"))
+        prepare_home(nas, laptop)
+        with Owner({"server": server, "spare": spare, "NAS": nas, "laptop": laptop, "sensor": laptop}, dns) as owner:
+            owner.follow("docs/guides/service.md", part=lambda text: text.partition("## Upgrade")[0])
+            for guide in ("ssh", "database", "sensor"):
+                owner.follow(f"docs/guides/{guide}.md")
+            owner.do_switch_on(laptop)
+            owner.check_results()
+            for machine in (nas, server, laptop):
+                owner.do_reboot(machine)
+                owner.check_results()
+            owner.restart_all()
+            owner.check_results()
+
+            owner.follow("docs/guides/service.md", part=lambda text: text.partition("## Upgrade")[2])
+            upgrade = "sudo apt-get install -y ./grapevine_*_amd64.deb && sudo systemctl restart --no-block grapevine@default"
+            laptop.say(upgrade)
+            owner.type(laptop, f"ssh home.nas '{upgrade} && dpkg-query -W grapevine'    # prints: grapevine\t")
+            owner.check_results()
+            assert not any("before" in machine.say("dpkg-query -W grapevine") for machine in machines)
+
+            owner.follow("docs/guides/backup.md")
+            owner.check_results()
+            owner.type(spare, "grapevine remove laptop")
+            owner.type(laptop, "grapevine health                # prints: expelled")
+            assert laptop.run("ssh home.nas hostname")[0] != 0
+            owner.type(spare, "grapevine request nas hello      # prints: hello")
+            owner.type(nas, "grapevine health                   # prints: healthy")
+        nas.say("sudo apt-get remove -y grapevine && ! systemctl is-active grapevine@default && "
+                "! ls /etc/systemd/system/*.wants/grapevine* && sudo ls /var/lib/grapevine/default/key")
 
 
 def joins_behind_routers(home):

@@ -14,7 +14,7 @@ ROOT = Path(os.environ.get("GRAPEVINE_SOURCE_DIR", "."))
 START = """set -e
 mount --make-rprivate /
 mount -t proc proc /proc
-for folder in /run /var/lib; do mount -t tmpfs -o mode=755 none $folder; done
+for folder in /run /var/lib /etc/systemd/system; do mount -t tmpfs -o mode=755 none $folder; done
 mkdir /run/programs
 mount --bind "$1" /run/programs
 for file in passwd group; do grep -v ^grapevine: /etc/$file >/run/$file; done

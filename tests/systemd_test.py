@@ -6,6 +6,7 @@ import sys
 
 import cli_support as cli
 import systemd_support
+from join_support import LOOPBACK, Hosts
 
 NODE = "MESH_ID=m1\nMESH_NODE_TYPE=broker\nMESH_BIND_ADDR=127.0.0.1:0\n"
 
@@ -46,19 +47,43 @@ def nodes_are_services(home):
         cli.wait_until(lambda: first["id"] in listed(), 20, "the same node is back")
 
 
-def the_node_of_init_is_the_default_service(home):
+def init_leaves_a_service_that_its_group_can_use(home):
     with systemd_support.Systemd(home) as system:
-        as_root = "env", "-i", "HOME=/root", "XDG_RUNTIME_DIR=/run/programs-root", "/run/programs/grapevine"
-        system.run("mkdir", "-m", "700", "/run/programs-root")
-        # It is ended as soon as it has printed its line.
-        code, out, err = system.run("bash", "-c", 'coproc "$@"; pid=$COPROC_PID; read -r line <&"${COPROC[0]}"; echo "$line"; kill $pid; wait $pid',
-                                    "bash", *as_root, "init", "home", "--bind", "127.0.0.1:0")
-        assert code == 0, err
-        started(system, "grapevine@default")
-        code, listed, err = system.run(*as_root, "members")
-        assert code == 0 and json.loads(out)["name"] in listed, (listed, err)
-        assert system.run(*as_root, "invite")[1].startswith("gvinvite")
-        assert system.run(*as_root, "health")[0] == 0
+        program = "env", "-i", "HOME=/root", "/run/programs/grapevine"
+        code, out, err = system.run(*program, "init", "home", "--bind", "127.0.0.1:0")
+        assert code == 0 and "runs as the service" in out, (out, err)
+        assert system.run("test", "-L", "/etc/systemd/system/multi-user.target.wants/grapevine@default.service")[0] == 0
+        assert out.split()[0] in system.run(*program, "members")[1]
+
+        def as_anna(groups, *words):
+            return system.run("setpriv", "--reuid=61000", "--regid=61000", groups, "env", "-i", "HOME=/run/anna", program[-1], *words)
+        system.run("install", "-d", "-o", "61000", "/run/anna")
+        code, _, err = as_anna("--clear-groups", "status")
+        assert code == 5 and "usermod -aG grapevine" in err, (code, err)
+        assert as_anna("--groups=61999", "invite")[1].startswith("gvinvite")
+        assert as_anna("--groups=61999", "health")[0] == 0
+        assert as_anna("--groups=61999", "backup", "--data-dir", "/var/lib/grapevine/default", "/run/anna/key")[0] == 5
+
+
+def join_leaves_a_service_also_if_it_fails_later(home):
+    with systemd_support.Systemd(home) as system, Hosts(home) as hosts:
+        hub, program = hosts.init(), ("env", "-i", "HOME=/root", "/run/programs/grapevine")
+        for kind in ("guest", "admin"):
+            code, out, err = system.run(*program, "join", hub.say("invite", "--type", kind), *LOOPBACK)
+            assert code == 0 and out.startswith(f"home.{kind}."), (out, err)
+        withdrawn = hub.ask("invite")
+        hub.say("invites", "--withdraw", withdrawn["id"])
+        assert system.run(*program, "join", withdrawn["token"])[0] == 14
+        cli.wait_until(lambda: hub.run("request", "home.admin", "hello")[0] == 0, 30, "the service runs again")
+
+
+def a_service_joins_by_its_settings(home):
+    with systemd_support.Systemd(home) as system, Hosts(home) as hosts:
+        hub = hosts.init()
+        (system.settings / "default.env").write_text(f"MESH_TOKEN={hub.say('invite')}\nMESH_BIND_ADDR=127.0.0.1:0\n")
+        for _ in range(2):
+            assert system.ctl("restart", "grapevine@default")[0] == 0
+            cli.wait_until(lambda: hub.run("request", "home.node", "hello")[0] == 0, 30, "it answers")
 
 
 def the_console_sees_them(home):
@@ -105,5 +130,6 @@ if __name__ == "__main__":
     if not systemd_support.usable():
         print("skipped: needs root, systemd and namespaces of its own")
         sys.exit(77)
-    sys.exit(cli.main([nodes_are_services, the_node_of_init_is_the_default_service, the_console_sees_them, one_that_hangs_is_started_again,
+    sys.exit(cli.main([nodes_are_services, init_leaves_a_service_that_its_group_can_use, join_leaves_a_service_also_if_it_fails_later,
+                       a_service_joins_by_its_settings, the_console_sees_them, one_that_hangs_is_started_again,
                        a_wrong_setting_is_not_tried_for_ever]))

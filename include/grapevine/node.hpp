@@ -26,11 +26,13 @@ namespace grapevine {
 /// not raise the limit of its process.
 struct ForwardingOptions {
     std::vector<std::string> expose{};  ///< "pg=127.0.0.1:5432": offers the service `pg`, with this backend.
-    /// "pg=mesh1.app": allows an id, a "mesh.type" or a "mesh" to use the service. All others are denied.
+    /// "pg=mesh1.app": allows a host name, an id, a "mesh.type" or a "mesh" to use the service. All others are denied.
     std::vector<std::string> allow{};
     /// "pg": sends the caller's identity to the backend (PROXY protocol v2).
     std::vector<std::string> proxy_protocol{};
     std::vector<std::string> forward{};  ///< "15432=mesh1.db/pg": listens there, and connects clients to the service.
+    /// "1080": listens there as a SOCKS5 and HTTP proxy, which leads to "SERVICE.NAME.MESH.internal".
+    std::vector<std::string> proxy{};
 };
 
 struct NodeOptions {
@@ -46,7 +48,8 @@ struct NodeOptions {
         fabric_seeds{};               ///< Gateways of any mesh of the fabric, as `seeds`; only gateways use them.
     std::vector<std::string> bind{};  ///< As EndpointOptions::bind.
     /// Addresses to advertise instead of this machine's: "<ip:port>", or "<ip>" to use the bound port. Useful with port
-    /// forwarding, or to choose among many addresses.
+    /// forwarding, or to choose among many addresses. One entry may be a DNS name, "<host>" or "<host:port>". It is
+    /// announced beside the addresses, and members of a closed mesh find an issuer by it after that has moved.
     std::vector<std::string> advertise{};
     /// Relay URLs ("https://relay.example/"). The node stays connected to the nearest, so that peers without a direct
     /// path can reach it. If empty, the node picks a relay that the mesh uses, if any.
@@ -115,19 +118,20 @@ struct NodeOptions {
     /// `alpns`.
     bool dumbpipe = false;
     ForwardingOptions forwarding{};
+    /// How long forwarded connections may go on after shutdown() was called: 0 to 1 h.
+    std::chrono::milliseconds drain{5000};
+    /// Lets the users in the group of `data_dir` use the control socket, with all the rights of its owner.
+    bool group_access = false;
     EventLogOptions events{};
     /// Joins a closed mesh, as `grapevine invite` prints it (docs/concepts/closed-meshes.md). It gives mesh, type,
-    /// authority and a seed. Unless `data_dir` has a ticket already, Node::start() waits for the issuer's answer, and
-    /// no other node on its loop runs meanwhile. Without `data_dir`, each start uses the token again. It is a secret,
-    /// and is never logged.
+    /// authority and a seed. Unless the node of `data_dir` has used this token already, Node::start() waits for the
+    /// issuer's answer, and no other node on its loop runs meanwhile. Without `data_dir`, each start uses the token
+    /// again. It is a secret, and is never logged.
     ///
     /// Errors of Node::start(): invalid (cut short, mistyped, or for another mesh or type), denied (used up, expired or
     /// withdrawn), failed (no answer), busy (another node uses `data_dir`).
     std::string token{};
     std::chrono::milliseconds join_timeout{30000};
-    /// With `token`: the mesh forgets this node when it leaves, and does not renew its ticket once it has expired. A
-    /// node without `data_dir` is always ephemeral.
-    bool ephemeral = false;
     /// The settings of services that were added to this build (HACKING.md), by key, as in the configuration file.
     std::map<std::string, std::vector<std::string>, std::less<>> service_settings{};
 };
@@ -308,6 +312,9 @@ struct ServiceOptions {
     std::size_t payload_max = std::size_t{16} << 20U;
     std::uint32_t concurrency = 64;  ///< Messages that the handler has not answered yet; at least 1.
     std::uint32_t queue_max = 1024;  ///< Messages waiting for the handler.
+    /// Who may call the handler, as in ForwardingOptions::allow; "*" is everybody who can reach the node. If empty:
+    /// everybody in an open mesh, and only this node itself in a closed one.
+    std::vector<std::string> allow{};
 };
 /// Answers a request with its own payload and acknowledges everything else: for trying things.
 Handler echo_handler();
@@ -392,8 +399,8 @@ public:
     void ping(std::string_view name, std::function<void(Result<std::chrono::nanoseconds>)> done);
 
     /// Delivers up to 16 MiB (over 60 KiB on a separate stream) to a node ("mesh1.broker.239dc9"), any node of a type
-    /// ("mesh1.broker"), or an id. `done` is called exactly once with the outcome, unless an error is returned:
-    /// exhausted (too much is pending; retry after a message completes) or invalid (name, size, deadline).
+    /// ("mesh1.broker"), a host name ("nas"), or an id. `done` is called exactly once with the outcome, unless an error
+    /// is returned: exhausted (too much is pending; retry after a message completes) or invalid (name, size, deadline).
     Result<MessageId> send(std::string_view name, std::span<const std::uint8_t> payload, const DeliveryOptions& options,
                            std::function<void(const Delivery&)> done);
     /// The same with a reply of up to 60 KiB.
@@ -403,11 +410,12 @@ public:
     /// a handler may still see it: check Delivery::handled.
     void cancel(const MessageId& message);
     /// Handles messages addressed to exactly this name. The empty name matches all other messages. Messages without a
-    /// handler are refused. If a handler throws, its message fails. An empty handler removes the present one.
+    /// handler are refused. If a handler throws, its message fails, and only this node's log says why. An empty handler
+    /// removes the present one.
     ///
     /// A name such as "/pg" offers the service `pg` ([a-z0-9][a-z0-9-]{0,62}; 256 characters for all of a node's). The
     /// directory shows it, and others reach it as "mesh1.db/pg" or "mesh1.db.239dc9/pg". Such names go to no other
-    /// handler. Everybody who can send to this node can call it: check Incoming::caller.
+    /// handler.
     Status serve(std::string_view name, Handler handler, const ServiceOptions& options = {});
 
     /// Appends an event of up to 16 MiB to this node's log for the event's tenant (events.hpp). Once a position is
@@ -429,9 +437,10 @@ public:
     Result<std::unique_ptr<Subscription>> subscribe(std::string_view pattern, const SubscribeOptions& options,
                                                     std::function<void(Subscription&)> readable);
 
-    /// Leaves the mesh. First it hands over its own events, for up to 7 s: to the reachable keepers, or else to its
-    /// subscribers. The goodbye takes up to 2 s more. `done` gets an error if events were not handed over; it says
-    /// whether they stay on this node's disk. The node must stay alive until then.
+    /// Leaves the mesh. Forwarded connections get NodeOptions::drain to finish. Then it hands over its own events, for
+    /// up to 7 s: to the reachable keepers, or else to its subscribers. The goodbye takes up to 2 s more. `done` gets
+    /// an error if events were not handed over; it says whether they stay on this node's disk. The node must stay alive
+    /// until then.
     void shutdown(std::function<void(const Status&)> done);
     using Endpoint::shutdown;  ///< The same, but only logs the error.
 
@@ -447,10 +456,11 @@ public:
     Result<MessageId> open_stream(std::string_view name, std::chrono::milliseconds deadline,
                                   std::unique_ptr<StreamListener> listener, std::function<void(const Delivery&)> done);
     /// Accepts streams addressed to exactly this name. The empty name matches all other streams. "/pg" and an empty
-    /// handler work as in serve().
-    Status serve_streams(std::string_view name, StreamHandler handler);
+    /// handler work as in serve(), and `allow` as ServiceOptions::allow.
+    Status serve_streams(std::string_view name, StreamHandler handler, const std::vector<std::string>& allow = {});
     /// Replaces NodeOptions::forwarding. Open connections continue if the new rules permit them. If a rule is invalid,
-    /// nothing changes. If listening on an address fails, all other rules still take effect.
+    /// nothing changes. If listening on an address fails, all other rules still take effect, and that one is tried
+    /// again.
     Status set_forwarding(const ForwardingOptions& options);
 
 private:

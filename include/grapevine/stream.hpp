@@ -78,8 +78,8 @@ struct Caller {
     std::string name;  ///< "mesh1.app.239dc9"
     std::string mesh;  ///< This and the type are empty if the caller's connection has ended since.
     std::string type;
-    /// True if the receiver's mesh is closed and its authority admitted the caller as a member of this type. Otherwise,
-    /// including for visitors from other meshes, the fields above are unverified claims.
+    /// True if the receiver's mesh is closed and it, or a mesh that it has peered with, admitted the caller as a member
+    /// of this type. Otherwise the fields above are unverified claims.
     bool is_vouched = false;
 };
 

@@ -28,7 +28,13 @@ class SendOptions(ctypes.Structure):
 
 
 class ServeOptions(ctypes.Structure):
-    _fields_ = [("size", c_size_t), ("concurrency", c_uint32), ("queue_max", c_uint32), ("payload_max", c_uint64)]
+    _fields_ = [
+        ("size", c_size_t),
+        ("concurrency", c_uint32),
+        ("queue_max", c_uint32),
+        ("payload_max", c_uint64),
+        ("allow", POINTER(c_char_p)),
+    ]
 
 
 class PublishOptions(ctypes.Structure):
@@ -72,7 +78,7 @@ cancel = _function(_QUICK, "cancel", _NUMBER, _NUMBER)
 serve = _function(_WAITING, "serve", _NUMBER, _NUMBER, c_char_p, POINTER(ServeOptions), POINTER(_NUMBER))
 answer = _function(_QUICK, "answer", _NUMBER, _NUMBER, c_uint32, *_DATA)
 connect = _function(_QUICK, "connect", _NUMBER, _NUMBER, c_char_p, POINTER(SendOptions))
-listen = _function(_WAITING, "listen", _NUMBER, _NUMBER, c_char_p, POINTER(_NUMBER))
+listen = _function(_WAITING, "listen", _NUMBER, _NUMBER, c_char_p, POINTER(ServeOptions), POINTER(_NUMBER))
 read = _function(_QUICK, "read", _NUMBER, _NUMBER, _NUMBER)
 write = _function(_QUICK, "write", _NUMBER, _NUMBER, _NUMBER, *_DATA)
 finish = _function(_QUICK, "finish", _NUMBER, _NUMBER)
@@ -176,6 +182,11 @@ def text(argument: str, value: object) -> bytes:
     if "\0" in value:
         raise InvalidError(f"{argument}: has a NUL character", code="invalid")
     return value.encode("utf-8", "surrogatepass")  # The library refuses surrogates.
+
+
+def serve_options(allow: str | Iterable[str], concurrency: int = 0, backlog: int = 0) -> ServeOptions:
+    callers = [text("allow", who) for who in ([allow] if isinstance(allow, str) else allow)]
+    return ServeOptions(ctypes.sizeof(ServeOptions), concurrency, backlog, 0, (c_char_p * (len(callers) + 1))(*callers))
 
 
 def served_name(name: str) -> bytes:

@@ -165,7 +165,7 @@ class Node:
 
     mesh, type: its name is "MESH.TYPE.HEX". Both are of a-z, 0-9 and "-".
     token: joins a closed mesh, in place of mesh, type and seeds: the text from `grapevine invite`, or a file with it.
-        With `data_dir` it is used once; without, at each start, and the mesh forgets the node when it leaves.
+        With `data_dir` it is used once; without, at each start, so use a token made with --ephemeral.
     seeds: tickets of nodes to join through (`Node.ticket`, or from `grapevine status`). The first node has none.
     data_dir: keeps its key and its events, and lets the `grapevine` command find it. Without one, it is a new node
         after each start, and its events are only in memory and go with it.
@@ -397,22 +397,32 @@ class Node:
         """As `request`, without a reply. It returns when the receiver's handler has returned."""
         await self._deliver(native.send, name, _sized(data), timeout, _flags(idempotent, ordered))
 
-    def serve(self, handler: Handler, name: str = "", *, concurrency: int = 64, backlog: int = 1024) -> Resource:
+    def serve(
+        self,
+        handler: Handler,
+        name: str = "",
+        *,
+        allow: str | Iterable[str] = (),
+        concurrency: int = 64,
+        backlog: int = 1024,
+    ) -> Resource:
         """From now on calls `async def handler(message: Message)` for each message, in a task of its own.
 
         The handler returns the reply, up to 60 KiB, or None; larger results need a stream or a message back.
-        If it raises, the traceback is logged, and the sender gets
-        "handler_failed" with the exception's text. It is cancelled at the message's deadline. Anybody who can send to
-        this node can call it; `Message` says who did.
+        If it raises, the traceback is logged, and the sender gets "handler_failed", without the exception's text.
+        It is cancelled at the message's deadline. `Message` says who has called.
 
         name: "" takes all that is sent to this node or its type. "/thumbs" offers a service, which others reach as
             "MESH.TYPE/thumbs". Raises Error with the code "busy" if it is served already.
+        allow: who may call, as for `expose`; "*" is all who can reach this node. The default is everybody in an open
+            mesh, and no other node in a closed one.
         concurrency: how many handlers run at a time.
         backlog: how many messages wait for them. Further ones go to other nodes of the type, or end as "peer_busy".
 
         Closing the result stops it; running handlers go on.
         """
-        return Service(self._on_loop(), handler, name, concurrency, backlog)
+        limits = native.number("concurrency", concurrency, 1, 16384), native.number("backlog", backlog, 1, 16384)
+        return Service(self._on_loop(), handler, name, native.serve_options(allow, *limits))
 
     async def open_connection(
         self, name: str, *, timeout: float = 10, limit: int = 2**16
@@ -425,19 +435,22 @@ class Node:
         native.number("limit", limit, 1, 2**62)
         return connected(self._on_loop(), await self._deliver(native.connect, name, (), timeout, 0), name, limit)
 
-    def serve_streams(self, handler: StreamHandler, name: str = "", *, limit: int = 2**16) -> Resource:
+    def serve_streams(
+        self, handler: StreamHandler, name: str = "", *, allow: str | Iterable[str] = (), limit: int = 2**16
+    ) -> Resource:
         """From now on calls `async def handler(reader, writer)` for each stream, in a task of its own.
 
-        `name` is as for `serve`. The stream is closed when the handler returns, and reset if it raises.
+        `name` and `allow` are as for `serve`. The stream is closed when the handler returns, and reset if it raises.
         `writer.get_extra_info` knows "peername", "peer_id" and "is_vouched", as `Message` describes them.
         """
-        return Listener(self._on_loop(), handler, name, native.number("limit", limit, 1, 2**62))
+        native.number("limit", limit, 1, 2**62)
+        return Listener(self._on_loop(), handler, name, limit, native.serve_options(allow))
 
     def expose(self, service: str, address: str | int, *, allow: str | Iterable[str]) -> Forwarding:
         """Offers a TCP server as the service "MESH.TYPE/service". Its bytes do not pass through Python.
 
         address: PORT at 127.0.0.1, "HOST:PORT" or "/PATH".
-        allow: who may use it, as ids, "MESH.TYPE" or "MESH". Unless the mesh is closed, only ids are proven.
+        allow: who may use it, as host names, ids, "MESH.TYPE" or "MESH". In an open mesh, only ids are proven.
         """
         allowed = [f"{service}={who}" for who in ([allow] if isinstance(allow, str) else allow)]
         return Forwarding(self._on_loop(), self._rules, [("expose", f"{service}={address}"), ("allow", allowed)])

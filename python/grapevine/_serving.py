@@ -2,7 +2,6 @@
 
 import asyncio
 import contextvars
-import ctypes
 import functools
 import inspect
 from collections.abc import Awaitable, Callable
@@ -14,20 +13,13 @@ from ._queue import Queue, Resource, log
 from ._types import Message
 
 Handler = Callable[[Message], Awaitable[Buffer | None]]
-_TEXT_MAX = 256  # In bytes, of what the sender is told.
 
 
 class Service(Resource):
-    def __init__(self, queue: Queue, handler: Handler, name: str, concurrency: int, backlog: int) -> None:
+    def __init__(self, queue: Queue, handler: Handler, name: str, options: native.ServeOptions) -> None:
         super().__init__(queue)
         if not callable(handler):
             raise TypeError(f"handler: must be a coroutine function, not {type(handler).__name__}")
-        options = native.ServeOptions(
-            ctypes.sizeof(native.ServeOptions),
-            native.number("concurrency", concurrency, 1, 16384),
-            native.number("backlog", backlog, 1, 16384),
-            0,
-        )
         self._context = contextvars.copy_context()
         self._tag = queue.new_tag()
         self._handle = native.opened(native.serve, queue.node, self._tag, native.served_name(name), options)
@@ -60,10 +52,9 @@ class Service(Resource):
                 raise TypeError("handler: must be a coroutine function (async def)")
             reply = await work
             self._answer(handle, native.OK, b"" if reply is None else native.data("the handler's result", reply))
-        except Exception as error:
+        except Exception:
             log.exception("the handler of a message to %s has failed", name)
-            text = f"{type(error).__name__}: {error}".encode(errors="replace")
-            self._answer(handle, native.HANDLER_FAILED, text[:_TEXT_MAX])
+            self._answer(handle, native.HANDLER_FAILED, b"the handler has failed; its node's log says why")
         except asyncio.CancelledError:
             if self._queue.loop.time() < timer.when() - 0.001:  # Otherwise its sender's own deadline tells.
                 self._answer(handle, native.HANDLER_FAILED, b"the handler was cancelled")

@@ -160,13 +160,15 @@ def connected(queue: Queue, item: Item, name: str, limit: int) -> tuple[asyncio.
 
 
 class Listener(Resource):
-    def __init__(self, queue: Queue, handler: StreamHandler, name: str, limit: int) -> None:
+    def __init__(
+        self, queue: Queue, handler: StreamHandler, name: str, limit: int, options: native.ServeOptions
+    ) -> None:
         super().__init__(queue)
         if not callable(handler):
             raise TypeError(f"handler: must be a coroutine function, not {type(handler).__name__}")
         self._handler, self._limit = handler, limit
         self._tag = queue.new_tag()
-        self._handle = native.opened(native.listen, queue.node, self._tag, native.served_name(name))
+        self._handle = native.opened(native.listen, queue.node, self._tag, native.served_name(name), options)
         queue.receivers[self._tag] = self._on_stream
 
     def _on_stream(self, item: Item) -> None:

@@ -184,6 +184,7 @@ class Node:
         handler: Callable[[grapevine.Message], Buffer | None],
         name: str = "",
         *,
+        allow: str | Iterable[str] = (),
         concurrency: int = 8,
         backlog: int = 1024,
     ) -> Resource:
@@ -194,7 +195,9 @@ class Node:
         if not callable(handler) or inspect.iscoroutinefunction(handler):
             raise TypeError("handler: must be a plain function; coroutine functions are for grapevine.Node")
         threads = OnThreads(handler, native.number("concurrency", concurrency, 1, 1024))
-        return self._open(lambda: self._node.serve(threads, name, concurrency=concurrency, backlog=backlog))
+        return self._open(
+            lambda: self._node.serve(threads, name, allow=allow, concurrency=concurrency, backlog=backlog)
+        )
 
     def _open(self, make: Callable[[], grapevine.Resource]) -> Resource:
         return Resource(self._runner, self._runner.call(make))

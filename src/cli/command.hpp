@@ -45,6 +45,9 @@ Command invite_command();
 Command invites_command();  // In invite.cpp.
 Command members_command();
 Command remove_command();
+Command set_command();
+Command backup_command();
+Command restore_command();
 Command peer_command();
 Command peers_command();  // In peer.cpp.
 Command node_command();
@@ -61,6 +64,7 @@ Command topics_command();
 Command purge_command();
 Command expose_command();
 Command forward_command();
+Command proxy_command();
 Command services_command();
 Command connections_command();  // This and the three above are in forward.cpp.
 Command dial_command();

@@ -48,8 +48,9 @@ std::string as_table(const cli::Settings& settings) {
 }
 
 int run_config(const cli::Parsed& parsed) {
-    const auto settings = cli::Settings::load(parsed, [](const char* name) { return std::getenv(name); }, {});
+    auto settings = cli::Settings::load(parsed, [](const char* name) { return std::getenv(name); }, {});
     if (!settings) return cli::fail_with(settings.error());
+    settings->add_saved_state();
     for (const std::string& name : cli::unknown_variables(io::environment_entries()))
         cli::complain("warning: " + name + ": no such setting, ignored");
     return print(parsed.has("--json") ? as_json(*settings) : as_table(*settings));
@@ -60,7 +61,9 @@ int run_config(const cli::Parsed& parsed) {
 Command config_command() {
     return {.name = "config",
             .summary = "show each setting of a node and where its value comes from",
-            .details = "Takes the flags of `grapevine node`, so that a command line can be checked before it is run.",
+            .details =
+                "Takes the flags of `grapevine node`, so that a command line can be checked before it is run. Of a "
+                "setting and a command such as `grapevine expose`, the later change to a service or address wins.",
             .codes = "0 shown, 1 failed, 2 a value breaks its rule, 4 no such configuration file",
             .flags = joined_flags(cli::node_flags(""), {kJsonFlag}),
             .run = run_config};

@@ -26,12 +26,13 @@ constexpr std::string_view kClosing =
 // Grouped by task, with everyday commands first.
 std::vector<cli::HelpSection> help_sections() {
     return {
-        {"Start a mesh", {"init", "invite", "join", "node", "ls", "members", "remove", "up"}},
-        {"Use it", {"expose", "forward", "dial", "services", "pub", "sub", "topics", "request"}},
+        {"Start a mesh", {"init", "invite", "join", "node", "ls", "members", "set", "remove", "up"}},
+        {"Use it", {"expose", "forward", "proxy", "dial", "services", "pub", "sub", "topics", "request"}},
         {"Find out what is wrong", {"status", "health", "why", "console"}},
         {"Groups of commands", {"mesh", "debug", "telemetry", "lab", "chaos", "test", "iroh", "key"}, true},
         {"Less often",
-         {"call", "config", "invites", "peer", "peers", "purge", "relay", "send", "serve", "top", "completion"},
+         {"backup", "restore", "call", "config", "invites", "peer", "peers", "purge", "relay", "send", "serve", "top",
+          "completion"},
          true},
     };
 }
@@ -90,10 +91,11 @@ std::vector<cli::Flag> joined_flags(std::vector<cli::Flag> own, const std::vecto
 namespace {
 
 std::vector<Command> closed_mesh_commands() {
-    return {init_command(),        invite_command(),     join_command(),          members_command(),
-            invites_command(),     remove_command(),     peer_command(),          peers_command(),
-            mesh_create_command(), mesh_admit_command(), mesh_delegate_command(), mesh_revoke_command(),
-            mesh_give_command(),   mesh_trust_command(), mesh_distrust_command(), mesh_show_command()};
+    return {init_command(),       invite_command(),        join_command(),        members_command(),
+            invites_command(),    remove_command(),        set_command(),         backup_command(),
+            restore_command(),    peer_command(),          peers_command(),       mesh_create_command(),
+            mesh_admit_command(), mesh_delegate_command(), mesh_revoke_command(), mesh_give_command(),
+            mesh_trust_command(), mesh_distrust_command(), mesh_show_command()};
 }
 
 // An entry with only a name and a summary is a command of grapevine-tools (tools/program.cpp).
@@ -122,6 +124,7 @@ std::vector<Command> other_commands() {
         purge_command(),
         expose_command(),
         forward_command(),
+        proxy_command(),
         dial_command(),
         services_command(),
         connections_command(),

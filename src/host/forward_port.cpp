@@ -86,7 +86,7 @@ forward::SocketPtr forwarded_socket(io::Runtime& runtime, io::Fd socket) {
 ForwardPort::ForwardPort(Host& host, const HostConfig& config)
     : host_(host),
       forwarder_({*this, host.stack().id(), host.view(), host.stack().services()->delivery,
-                  host.stack().services()->streams, host.stack().services()->admission, host.stack()},
+                  host.stack().services()->streams, host.stack().services()->admission, host.stack(), host.health()},
                  {config.stack.quic.limits.stream_memory_bytes, io::seeded_rng().next() >> 16U, config.dumbpipe,
                   config.telemetry != nullptr ? &config.telemetry->recorder() : nullptr}) {}
 
@@ -112,7 +112,7 @@ std::unique_ptr<forward::Pending> ForwardPort::after(base::Duration delay, std::
     if (delay == base::Duration())
         pending->task.defer(host_.runtime(), std::move(work));
     else
-        pending->task.after(host_.runtime(), delay, delay, std::move(work));
+        pending->task.after(host_.runtime(), delay, delay / 8, std::move(work));
     return pending;
 }
 

@@ -59,7 +59,7 @@ base::Result<std::unique_ptr<Host>> Host::start(io::Runtime& runtime, const Host
     std::unique_ptr<Host> host(new Host(runtime, config, listener));
     if (auto created = host->create_endpoint(config, key); !created) return tl::unexpected(created.error());
     if (auto watched = host->watch_sockets(config.boot); !watched) return tl::unexpected(watched.error());
-    host->begin(config.boot);
+    host->begin(config);
     return host;
 }
 
@@ -73,7 +73,8 @@ Host::Host(io::Runtime& runtime, const HostConfig& config, HostListener& listene
       rng_(io::seeded_rng()),
       side_sockets_(runtime, [this](io::UdpSocket& socket) { on_readable(socket, SocketRole::side); }),
       advertise_(config.advertise),
-      events_(std::make_unique<EventDriver>(*this, *share_, config.events_dir)) {
+      events_(std::make_unique<EventDriver>(*this, *share_, config.events_dir)),
+      drain_(config.drain) {
     if (config.stack.mesh) {
         wire::Load budget;
         budget.cpu_budget_millicores = config.stack.mesh->cpu_budget_millicores;
@@ -107,7 +108,7 @@ base::Status Host::create_endpoint(const HostConfig& config, const base::SecretK
         relays_ = std::make_unique<NodeRelays>(
             runtime_, key, ledger_, *stack_, config.relays, std::move(relay), relays_on_loopback(bound()),
             NodeRelays::RelayedPath{[this](const auto& came) { take(came); }, [this] { touch(); }});
-        if (config.serve_relay) opened = relays_->serve(bound());
+        if (config.serve_relay) serve_relay();
         span.set("bind_addr", sockets_.front().udp->local().text());
     }
     if (!opened) span.fail(opened.error().message);
@@ -135,9 +136,25 @@ base::Status Host::watch_sockets(telemetry::Steps* boot) {
     return {};
 }
 
-void Host::begin(telemetry::Steps* boot) {
+// The node runs without its relay while another program has the TCP port.
+void Host::serve_relay() {
+    const base::Status serving = relays_->serve(bound());
+    if (serving) return void(health_.clear(telemetry::kRelayNotServed));
+    health_.raise(telemetry::kRelayNotServed, "", serving.error().message + "; it is tried again", now());
+    relay_retry_.after(runtime_, forward::Forwarder::kRetryEvery, {}, [this] {
+        serve_relay();
+        if (relays_->serves()) relays_->set_addrs(relay_addrs());
+    });
+}
+
+void Host::begin(const HostConfig& config) {
+    telemetry::Steps* boot = config.boot;
     telemetry::OpenSpan span = begin_step(boot, telemetry::spans::kGossipStarted);
     find_addrs();
+    if (auto name = config.dns_name) {
+        if (name->port == 0) name->port = bound().front().port;
+        stack_->set_dns_name(*name, now());
+    }
     stack_->start(announced_, now());
     open_event_logs();
     relays_->set_addrs(relay_addrs());
@@ -163,10 +180,13 @@ void Host::touch() {
 }
 
 void Host::leave() {
-    is_leaving_ = true;
-    if (port_mapping_) port_mapping_->end();
-    stack_->leave(now());
-    touch();
+    const auto leave_mesh = [this] {
+        is_leaving_ = true;
+        if (port_mapping_) port_mapping_->end();
+        stack_->leave(now());
+        touch();
+    };
+    forwarding_ ? forwarder().drain(drain_, leave_mesh) : leave_mesh();
 }
 
 void Host::on_readable(io::UdpSocket& socket, SocketRole role) {

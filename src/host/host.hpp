@@ -34,6 +34,7 @@
 #include "host/stack/stack_view.hpp"
 #include "host/telemetry/leak_watch.hpp"
 #include "host/telemetry/node_telemetry.hpp"
+#include "net/wire/dns_addr.hpp"
 #include "platform/loop/task.hpp"
 #include "platform/net/interfaces.hpp"
 #include "platform/net/send_health.hpp"
@@ -61,6 +62,9 @@ struct HostConfig {
     std::vector<base::SocketAddr> former;
     // Announced in place of the addresses that this machine has (announced_addrs.hpp); port 0: the bound one.
     std::vector<base::SocketAddr> advertise;
+    // Announced beside the addresses, so that peers find this node after it has moved. Port 0: the bound one.
+    std::optional<wire::DnsAddr> dns_name;
+    base::Duration drain{};  // How long forwarded connections may go on after leave().
     // The nearest of these becomes the home relay. If empty, a node behind a NAT picks a relay that its mesh uses.
     std::vector<wire::RelayUrl> relays;
     RelayLinksConfig relay;
@@ -103,8 +107,10 @@ public:
     [[nodiscard]] const stack::Stack& stack() const { return *stack_; }
     [[nodiscard]] stack::StackView& view() const { return *view_; }
     void touch();
-    // Calls stack().leave() and removes the port mapping. A Left event follows.
+    // Lets forwarded connections finish for at most drain(), then calls stack().leave() and removes the port mapping. A
+    // Left event follows.
     void leave();
+    [[nodiscard]] base::Duration drain() const { return drain_; }
 
     [[nodiscard]] io::Runtime& runtime() { return runtime_; }
     [[nodiscard]] base::TimePoint now() const { return runtime_.now(); }
@@ -152,7 +158,8 @@ private:
     Host(io::Runtime& runtime, const HostConfig& config, HostListener& listener);
     base::Status create_endpoint(const HostConfig& config, const base::SecretKey& key);
     base::Status watch_sockets(telemetry::Steps* boot);
-    void begin(telemetry::Steps* boot);
+    void begin(const HostConfig& config);
+    void serve_relay();
     void open_event_logs();
     base::Status open_sockets(const HostConfig& config);
     base::Status open_default_sockets(const HostConfig& config);
@@ -211,6 +218,8 @@ private:
     bool owes_left_ = false;  // The stack's Left event has not reached the listener yet.
     std::unique_ptr<io::InterfaceWatch> interfaces_;
     base::TimePoint load_due_{};
+    base::Duration drain_;
+    io::Task relay_retry_;
     io::Task turn_task_;
     io::Task finish_task_;
     io::Task timer_;

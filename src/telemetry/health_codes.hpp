@@ -27,6 +27,7 @@ inline constexpr HealthCode kPeerDemanding{
 inline constexpr HealthCode kRelayUnreachable{"relay_unreachable"};  // Subject: the relay's URL.
 inline constexpr HealthCode kCertificateExpiring{
     "certificate_expiring"};  // Subject: the relay's URL; empty for this server's own certificate.
+inline constexpr HealthCode kRelayNotServed{"relay_not_served"};
 inline constexpr HealthCode kOverloaded{"overloaded"};
 inline constexpr HealthCode kLoopLag{"loop_lag"};
 inline constexpr HealthCode kNotPublished{"not_published"};
@@ -36,6 +37,6 @@ inline constexpr HealthCode kNodeHealthCodes[] = {
     kNoNeighbor,  kMeshLost,     kMeshCutOff,   kSeedSilent,    kSeedWrongKey,     kSeedRefused,
     kNoRelay,     kNotReachable, kCannotSend,   kDuplicateKey,  kInvariantBroken,  kPeerBehind,
     kNetworkFile, kStrangers,    kUpkeepHigh,   kPeerDemanding, kRelayUnreachable, kCertificateExpiring,
-    kOverloaded,  kLoopLag,      kNotPublished, kFaultInjected};
+    kOverloaded,  kLoopLag,      kNotPublished, kFaultInjected, kRelayNotServed};
 
 }  // namespace grapevine::telemetry

@@ -133,7 +133,7 @@ void guess_token(HostilePeer& peer, HostileLink& link) {
                                                          {peer.address},
                                                          wire::invitation_key(token.secret).id()});
     std::ranges::copy(link.node.bytes, token.invitation.envelope.begin() + 1);
-    const base::Bytes application = wire::sign_application(token, peer.key.id(), wire::Lifetime::lasting);
+    const base::Bytes application = wire::sign_application(token, peer.key.id());
     peer.ask(link, wire::encode(wire::Hello{1, peer.campaign.mesh, "stranger", 1, application}));
 }
 

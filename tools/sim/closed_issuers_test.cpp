@@ -54,7 +54,7 @@ TEST_F(Issuers, TicketsAreRenewedAtDifferentTimesAndNoLinkNotices) {
     for (hour = 1; hour <= 13; ++hour, w.run_for(2s))
         world.skip(1h);
     world.on_event({});
-    EXPECT_EQ(renewals, 9);
+    EXPECT_EQ(renewals, 8) << "all but the issuer";
     EXPECT_EQ(disturbances, 0);
     EXPECT_GE(*hours.begin(), 8);
     EXPECT_GE(hours.size(), 3U);

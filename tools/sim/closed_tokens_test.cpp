@@ -126,14 +126,13 @@ TEST_F(Tokens, ARemovedNodeNeedsOneThatWasMadeAfterwards) {
     w.disk(node).contents.erase(stack::kTicketFile);
     restart(node);
     EXPECT_EQ(verdict(node), wire::Verdict::removed);
-    world.installed(node).application =
-        wire::sign_application(w.invite(hub, {"db"}), id(node), wire::Lifetime::lasting);
+    world.installed(node).application = wire::sign_application(w.invite(hub, {"db"}), id(node));
     restart(node);
     EXPECT_TRUE(meet(node, hub, 40s));
 }
 
 TEST_F(Tokens, AnEphemeralNodeIsForgottenAndHasNoGrace) {
-    const std::size_t node = w.join(w.invite(hub, {"job", {}, 3600, 1, wire::Lifetime::ephemeral}));
+    const std::size_t node = w.join(w.invite(hub, {"job", {}, 3600, 1, admission::Lifetime::ephemeral}));
     ASSERT_TRUE(meet(node, hub, kSoon));
     EXPECT_NE(w.services(hub).issuing.roster().find(id(node)), nullptr);
     world.leave(node);

@@ -107,7 +107,7 @@ ForwardedPrograms::ForwardedPrograms(Workload& workload, std::size_t node)
       node_(node),
       forwarder_({*this, workload.stack(node).id(), workload.world().process(node).view,
                   workload.owner().services(node).delivery, workload.owner().services(node).streams,
-                  workload.owner().services(node).admission, workload.stack(node)},
+                  workload.owner().services(node).admission, workload.stack(node), workload.world().health(node)},
                  {quic::Limits().stream_memory_bytes}) {}
 
 void ForwardedPrograms::expose(const std::vector<std::string>& allowed) {
@@ -119,7 +119,8 @@ void ForwardedPrograms::expose(const std::vector<std::string>& allowed) {
 
 void ForwardedPrograms::connect_client(const std::string& target, std::size_t bytes) {
     const auto rules = forward::parse_forward_rules({.forward = {"1007=" + target + "/tcp"}});
-    if (!rules || !forwarder_.add(*rules)) return find("it cannot forward to " + target);
+    if (!rules || !forwarder_.add(*rules, forward::Forwarder::Lasts::until_stopped))
+        return find("it cannot forward to " + target);
     base::Rng rng(workload_.new_content());
     base::Bytes request{static_cast<std::uint8_t>(node_)};
     std::generate_n(std::back_inserter(request), bytes, [&] { return static_cast<std::uint8_t>(rng.next()); });

@@ -41,7 +41,7 @@ void Operator::install(std::size_t node, const wire::JoinToken& token) {
     Installation& own = world_.installed(node);
     if (!own.disk) own.disk.emplace();
     own.admission.authority = token.invitation.value.authority.hex();
-    own.application = wire::sign_application(token, world_.id(node), wire::Lifetime::lasting);
+    own.application = wire::sign_application(token, world_.id(node));
     own.seeds = {{token.invitation.issuer, token.invitation.value.addrs}};
 }
 

@@ -140,7 +140,7 @@ void StackWorld::send_batch(std::size_t node, const quic::Transmit& batch) {
     if (paths::is_relayed(batch.remote)) {
         const paths::RelayedPeer* to = stack(node).relayed_peer(batch.remote);
         return for_each_datagram(batch, [&](base::ByteView bytes) {
-            if (to == nullptr) return lose(node, bytes.size());
+            if (to == nullptr || !processes_[node]->plan.may_use(to->relay, to->peer)) return lose(node, bytes.size());
             send_relayed(node, processes_[node]->plan.link_of(to->relay), to->peer, {bytes.begin(), bytes.end()});
         });
     }

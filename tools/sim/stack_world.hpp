@@ -53,6 +53,7 @@ public:
     // Direct access to the node's stack.
     [[nodiscard]] stack::Stack& stack(std::size_t node) { return processes_[node]->stack; }
     [[nodiscard]] const HostProcess& process(std::size_t node) const { return *processes_[node]; }
+    [[nodiscard]] telemetry::HealthBoard& health(std::size_t node) { return processes_[node]->health; }
     [[nodiscard]] Installation& installed(std::size_t node) { return installations_[node]; }
     // Call after using a stack directly.
     void turn(std::size_t node);

@@ -118,6 +118,7 @@ void StackWorld::settle(std::size_t node) {
     HostProcess& process = *processes_[node];
     const std::uint64_t sent = machine(node).counters.sent;
     if (process.state) process.state->on_deadline(now());
+    if (process.admission_health) process.admission_health->forget_old_refusal();
     if (spec(node).mesh) process.mesh_health.check(process.stack, process.health, now());
     for (; !process.early_events.empty(); process.early_events.pop_front())
         on_stack_event(node, process.early_events.front());

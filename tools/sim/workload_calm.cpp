@@ -110,6 +110,7 @@ void Workload::end_faults() {
             judge_.find(to_text(life(node)) + " does not start: " + error);
     }
     if (judge_.findings().empty()) finish_joins();
+    repeat_lost_decisions();
     // Tell each node its current addresses, in case it has moved.
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_member(node)) continue;
@@ -138,10 +139,10 @@ void Workload::calm() {
     }
     report_.healed = now() - began;
     judge_.on_well(now());
-    for (const auto check :
-         {&Workload::check_siege, &Workload::check_rest, &Workload::check_health, &Workload::check_service,
-          &Workload::check_removed, &Workload::check_events, &Workload::check_watch, &Workload::check_forwarding,
-          &Workload::check_lost_acknowledgements, &Workload::end_all, &Workload::check_keepers})
+    for (const auto check : {&Workload::check_siege, &Workload::check_rest, &Workload::check_health,
+                             &Workload::check_service, &Workload::check_removed, &Workload::check_names,
+                             &Workload::check_events, &Workload::check_watch, &Workload::check_forwarding,
+                             &Workload::check_lost_acknowledgements, &Workload::end_all, &Workload::check_keepers})
         if (judge_.findings().empty()) (this->*check)();
 }
 

@@ -99,6 +99,14 @@ struct Member {
     App app;
 };
 
+// A removal or peering that an issuer has signed.
+struct Decision {
+    std::size_t issuer = 0;
+    bool was_saved = true;  // Otherwise the command has failed.
+    std::function<bool(const admission::Records&)> is_in;
+    std::function<base::Status(stack::Services&, base::TimePoint)> make;
+};
+
 // How an attack is made.
 struct Assault {
     const Attack* attack = nullptr;
@@ -153,6 +161,7 @@ public:
     // workload_members.cpp. Gives the node a token of this issuer, and starts it anew.
     base::Status admit(std::size_t node, std::size_t issuer);
     void on_peered(const std::string& mesh) { peered_.insert(mesh); }
+    base::Status decide(Decision decision);
     // workload_wear.cpp
     void restart(std::size_t node, const std::function<void()>& while_off);
     void pass_days(std::chrono::days days);
@@ -193,6 +202,8 @@ private:
     // workload_members.cpp
     void install(std::size_t node);
     void finish_joins();
+    void repeat_lost_decisions();
+    void check_names();
     void check_removed();
 
     // workload_wear.cpp
@@ -275,6 +286,7 @@ private:
     std::uint64_t serials_ = 0;
     std::uint64_t contents_ = 0;
     std::map<EventId, PublishedEvent> published_;
+    std::vector<Decision> decisions_;
     std::set<std::string> peered_;  // Token meshes that have peered with the other one.
     std::chrono::days days_passed_{};
     std::size_t doing_ = 0;

@@ -1,9 +1,17 @@
-// Operations of a workload's operators: installing, inviting and removing nodes, creating issuers, and peering.
+// Operations of a workload's operators: installing, inviting, changing and removing nodes, creating issuers, peering.
 
 #include "tools/sim/workload_impl.hpp"
 #include "tools/sim/workload_operations_impl.hpp"
 
 namespace grapevine::sim {
+
+namespace {
+
+bool was_broadcast(const base::Status& status) {
+    return status || status.error().message.starts_with("the record was broadcast");
+}
+
+}  // namespace
 
 void Workload::install(std::size_t node) {
     const Member& own = members_[node];
@@ -46,6 +54,40 @@ void Workload::finish_joins() {
         if (!is_member(node) || world_.installed(node).application.empty()) continue;
         if (const auto admitted = admit(node, first_of(members_[node].mesh)); !admitted)
             judge_.find("after the faults, no token can be made: " + admitted.error().message);
+    }
+}
+
+base::Status Workload::decide(Decision decision) {
+    const base::Status made = owner_.on(decision.issuer, decision.make);
+    decision.was_saved = made.has_value();
+    if (was_broadcast(made)) decisions_.push_back(std::move(decision));
+    return made;
+}
+
+// An issuer that is cut off has the only copy of its decision, and the command warns of that. If its disk then loses
+// the copy, nothing can bring it back, and the operator has to decide again.
+void Workload::repeat_lost_decisions() {
+    for (const Decision& decision : decisions_) {
+        const Member& issuer = members_[decision.issuer];
+        bool is_lost = !decision.was_saved || issuer.has_lost_data;
+        for (std::size_t node = 0; node < size() && is_lost; ++node)
+            if (is_member(node) && members_[node].mesh == issuer.mesh)
+                is_lost = !decision.is_in(owner_.services(node).admission.state().gatekeeper().records());
+        if (is_lost) (void)owner_.on(first_of(issuer.mesh), decision.make);
+    }
+}
+
+// All members of a mesh must know each member by the host name that is in its own ticket.
+void Workload::check_names() {
+    for (std::size_t node = 0; node < size(); ++node) {
+        if (!is_member(node) || !members_[node].has_token_mesh) continue;
+        const std::string own = wire::read_ticket(owner_.services(node).admission.own_ticket())->value.host();
+        for (std::size_t other = 0; other < size(); ++other) {
+            if (!is_member(other) || members_[other].mesh != members_[node].mesh) continue;
+            if (const std::string known = owner_.services(other).admission.host_of(world_.id(node)); known != own)
+                return judge_.find("after the faults, node " + std::to_string(other) + " calls node " +
+                                   std::to_string(node) + " '" + known + "', and not '" + own + "'");
+        }
     }
 }
 
@@ -99,11 +141,31 @@ std::string invite(Workload& w, std::size_t node, base::Rng& rng) {
 std::string remove(Workload& w, std::size_t node, base::Rng& rng) {
     const auto issuer = issuer_for(w, node, rng);
     if (!issuer || w.member(node).is_issuer || !w.is_member(node)) return "";
-    const auto removed =
-        w.owner().on(*issuer, [&](auto& all, auto now) { return all.issuing.remove(w.world().id(node), now); });
-    if (removed || removed.error().message.starts_with("the record was broadcast"))
-        w.member(node).standing = Standing::removed;
+    const base::EndpointId id = w.world().id(node);
+    const auto removed = w.decide({.issuer = *issuer,
+                                   .is_in =
+                                       [id](const auto& records) {
+                                           return !std::ranges::all_of(records.removals_of(id), [](const auto* kept) {
+                                               return wire::is_replacement(kept->record);
+                                           });
+                                       },
+                                   .make = [id](auto& all, auto now) { return all.issuing.remove(id, now); }});
+    if (was_broadcast(removed)) w.member(node).standing = Standing::removed;
     return outcome_of(removed, "by node " + std::to_string(*issuer));
+}
+
+// Renames a member. Half of the time it also gives it only the topics that it needs, or all again.
+std::string amend(Workload& w, std::size_t node, base::Rng& rng) {
+    const auto issuer = issuer_for(w, node, rng);
+    if (!issuer || !w.is_member(node)) return "";
+    services::Issuing::Amendment amendment{"host-" + std::to_string(w.new_content())};
+    using enum wire::TopicRight;
+    const std::vector<wire::TopicGrant> needed{{publish, "test/**"}, {subscribe, "test/**"}, {keep, "test/**"}};
+    if (rng.index(2) == 0) amendment.topics = rng.index(2) == 0 ? needed : wire::all_topics();
+    return outcome_of(
+        w.owner().on(*issuer,
+                     [&](auto& all, auto now) { return all.issuing.amend(w.world().id(node), amendment, now); }),
+        "by node " + std::to_string(*issuer) + (amendment.topics == needed ? ", with fewer topics" : ""));
 }
 
 std::string delegate(Workload& w, std::size_t node, base::Rng&) {
@@ -120,7 +182,9 @@ std::string peer(Workload& w, std::size_t node, base::Rng& rng) {
     if (!issuer || gateway == w.size()) return "";
     const wire::Peering peering{
         mesh, 0, w.owner().authority_of(gateway).id(), {{}, wire::all_topics()}, {w.world().addr(gateway)}};
-    const auto peered = w.owner().on(*issuer, [&](auto& all, auto now) { return all.issuing.peer(peering, now); });
+    const auto peered = w.decide({.issuer = *issuer,
+                                  .is_in = [mesh](const auto& records) { return records.peering(mesh) != nullptr; },
+                                  .make = [peering](auto& all, auto now) { return all.issuing.peer(peering, now); }});
     if (peered) w.on_peered(w.member(node).mesh);
     return outcome_of(peered, "with " + mesh);
 }

@@ -30,6 +30,7 @@ std::string lie(Workload& w, std::size_t node, base::Rng& rng);
 // workload_members.cpp
 std::string invite(Workload& w, std::size_t node, base::Rng& rng);
 std::string remove(Workload& w, std::size_t node, base::Rng& rng);
+std::string amend(Workload& w, std::size_t node, base::Rng& rng);
 std::string delegate(Workload& w, std::size_t node, base::Rng& rng);
 std::string peer(Workload& w, std::size_t node, base::Rng& rng);
 

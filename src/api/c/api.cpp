@@ -205,10 +205,11 @@ grapevine_error* grapevine_connect(grapevine_node node, uint64_t tag, const char
     return sending(node, tag, Worker::Sending::connect, name, nullptr, 0, options);
 }
 
-grapevine_error* grapevine_listen(grapevine_node node, uint64_t tag, const char* name, grapevine_handle* listener) {
+grapevine_error* grapevine_listen(grapevine_node node, uint64_t tag, const char* name,
+                                  const grapevine_serve_options* options, grapevine_handle* listener) {
     return returning("listener", listener, [&] {
-        return find_node(node)->call(
-            [tag, served = text_of("name", name)](Worker& worker) { return worker.listen(tag, served); });
+        return find_node(node)->call([tag, served = text_of("name", name), allow = options_of(options).allow](
+                                         Worker& worker) { return worker.listen(tag, served, allow); });
     });
 }
 

@@ -69,8 +69,10 @@ DeliveryOptions options_of(const grapevine_send_options* given) {
 }
 
 ServiceOptions options_of(const grapevine_serve_options* given) {
-    const auto [size, concurrency, queue_max, payload_max] = copy_of(given);
+    const auto [size, concurrency, queue_max, payload_max, allow] = copy_of(given);
     ServiceOptions options;
+    for (const char* const* who = allow; who != nullptr && *who != nullptr; ++who)
+        options.allow.push_back(text_of("options.allow", *who));
     if (concurrency != 0) options.concurrency = concurrency;
     if (queue_max != 0) options.queue_max = queue_max;
     if (payload_max != 0) options.payload_max = std::min<std::uint64_t>(payload_max, options.payload_max);

@@ -128,13 +128,14 @@ private:
     }
 
     void call_opening() {
-        grapevine_serve_options serve{0, byte() % 4U, byte() % 4U, byte()};
+        const char* const allowed[] = {byte() < 200 ? nullptr : text(), nullptr};
+        grapevine_serve_options serve{0, byte() % 4U, byte() % 4U, byte(), allowed};
         grapevine_subscribe_options subscribe{0, byte() % 4 - 1, byte() < 240 ? nullptr : text(), byte() % 3U};
         grapevine_handle opened = 0;
         const std::uint8_t choice = byte() % 4;
         const char* name = text();
         if (choice == 0) succeeds(grapevine_serve(node_, 0, name, maybe(serve), &opened));
-        if (choice == 1) succeeds(grapevine_listen(node_, 0, name, &opened));
+        if (choice == 1) succeeds(grapevine_listen(node_, 0, name, maybe(serve), &opened));
         if (choice == 2) succeeds(grapevine_subscribe(node_, name, maybe(subscribe), &opened));
         if (choice == 3) succeeds(grapevine_watch(node_, 0, GRAPEVINE_MEMBER + byte() % 3U, &opened));
         (choice == 2 ? slot_->streams : slot_->others).add(opened);

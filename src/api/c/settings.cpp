@@ -92,8 +92,9 @@ ForwardingOptions read_forwarding(const char* const* rules) {
                      : key == "allow"          ? &options.allow
                      : key == "proxy_protocol" ? &options.proxy_protocol
                      : key == "forward"        ? &options.forward
+                     : key == "proxy"          ? &options.proxy
                                                : nullptr;
-        if (list == nullptr) refuse(base::printable(key), "must be expose, allow, proxy_protocol or forward");
+        if (list == nullptr) refuse(base::printable(key), "must be expose, allow, proxy_protocol, forward or proxy");
         list->push_back(value);
     }
     return options;

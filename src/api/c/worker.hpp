@@ -60,7 +60,7 @@ public:
               const DeliveryOptions& options);
     void cancel(std::uint64_t tag);
     [[nodiscard]] Handle serve(std::uint64_t tag, const std::string& name, const ServiceOptions& options);
-    [[nodiscard]] Handle listen(std::uint64_t tag, const std::string& name);
+    [[nodiscard]] Handle listen(std::uint64_t tag, const std::string& name, const std::vector<std::string>& allow);
 
     [[nodiscard]] StreamBuffer& stream(Handle handle) { return *streams_.at(handle); }
     void read(const OperationPtr& operation, Handle source);

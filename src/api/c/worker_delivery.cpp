@@ -107,21 +107,24 @@ Handle Worker::serve(std::uint64_t tag, const std::string& name, const ServiceOp
     });
 }
 
-Handle Worker::listen(std::uint64_t tag, const std::string& name) {
+Handle Worker::listen(std::uint64_t tag, const std::string& name, const std::vector<std::string>& allow) {
     check_unused(listened_, name);
-    value_of(node().serve_streams(name, [this, tag](const IncomingStream& incoming) -> std::unique_ptr<StreamListener> {
-        if (!reporter_.mailbox().has_room(Lane::accepted)) return nullptr;
-        return StreamBuffer::listener([this, tag, incoming](StreamBuffer::Ptr stream) {
-            reporter_.add({.kind = GRAPEVINE_STREAM,
-                           .tag = tag,
-                           .handle = open(std::move(stream)),
-                           .flags = flags_of(incoming.caller),
-                           .name = incoming.name,
-                           .peer = incoming.from_id,
-                           .peer_name = incoming.caller.name,
-                           .charge = {Lane::accepted}});
-        });
-    }));
+    value_of(node().serve_streams(
+        name,
+        [this, tag](const IncomingStream& incoming) -> std::unique_ptr<StreamListener> {
+            if (!reporter_.mailbox().has_room(Lane::accepted)) return nullptr;
+            return StreamBuffer::listener([this, tag, incoming](StreamBuffer::Ptr stream) {
+                reporter_.add({.kind = GRAPEVINE_STREAM,
+                               .tag = tag,
+                               .handle = open(std::move(stream)),
+                               .flags = flags_of(incoming.caller),
+                               .name = incoming.name,
+                               .peer = incoming.from_id,
+                               .peer_name = incoming.caller.name,
+                               .charge = {Lane::accepted}});
+            });
+        },
+        allow));
     listened_.insert(name);
     return open([this, name] {
         listened_.erase(name);

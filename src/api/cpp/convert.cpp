@@ -8,27 +8,16 @@
 #include "base/parsing.hpp"
 #include "host/host.hpp"
 #include "host/http/tls_stream.hpp"
+#include "net/wire/dns_addr.hpp"
 
 namespace grapevine {
 
 namespace {
 
-constexpr std::size_t kHostBytesMax = 253;
-
-bool is_host_name(std::string_view text) {
-    const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
-    const auto is_other = [](char c) { return (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.'; };
-    return text.size() <= kHostBytesMax && std::any_of(text.begin(), text.end(), is_letter) &&
-           std::all_of(text.begin(), text.end(), [&](char c) { return is_letter(c) || is_other(c); });
-}
-
 // Splits "<host>:<port>". Returns nullopt for any other form.
-std::optional<std::pair<std::string_view, std::uint16_t>> split_host(std::string_view text) {
-    const std::size_t colon = text.rfind(':');
-    if (colon == std::string_view::npos || !is_host_name(text.substr(0, colon))) return std::nullopt;
-    const std::uint16_t port = base::to_number<std::uint16_t>(text.substr(colon + 1)).value_or(0);
-    if (port == 0) return std::nullopt;
-    return std::pair(text.substr(0, colon), port);
+std::optional<wire::DnsAddr> split_host(std::string_view text) {
+    const auto name = wire::DnsAddr::parse(text);
+    return name && name->port != 0 ? name : std::nullopt;
 }
 
 }  // namespace
@@ -38,14 +27,14 @@ base::Result<SeedText> parse_seed(std::string_view text) {
     const auto id = base::EndpointId::parse(text.substr(0, at));
     if (id && at == std::string_view::npos) return SeedText{{*id, {}}};
     const auto host = id ? split_host(text.substr(at + 1)) : std::nullopt;
-    if (host) return SeedText{{*id, {}}, std::string(host->first), host->second};
+    if (host) return SeedText{{*id, {}}, host->host, host->port};
     auto addr = wire::parse_peer(text);
     if (!addr) return tl::unexpected(addr.error());
     return SeedText{std::move(*addr)};
 }
 
 base::Result<io::HostPort> parse_host_port(std::string_view text) {
-    if (const auto host = split_host(text)) return io::HostPort{std::string(host->first), host->second};
+    if (const auto host = split_host(text)) return io::HostPort{host->host, host->port};
     const auto addr = base::SocketAddr::parse(text);
     if (addr && addr->port != 0 && addr->family == base::IpFamily::v4)
         return io::HostPort{std::string(text.substr(0, text.rfind(':'))), addr->port};
@@ -57,7 +46,7 @@ base::Result<base::SocketAddr> parse_advertised(std::string_view text) {
     auto addr = base::parse_ip(text);
     const bool has_port = !addr;
     if (has_port) addr = base::SocketAddr::parse(text);
-    if (!addr) return base::invalid(subject + "must be an IP address, IPV4:PORT or [IPV6]:PORT");
+    if (!addr) return base::invalid(subject + "must be a DNS name, an IP address, IPV4:PORT or [IPV6]:PORT");
     if (has_port && addr->port == 0)
         return base::invalid(subject + "nobody can be reached at port 0; without a port, the bound one is announced");
     if (addr->is_unspecified())

@@ -237,10 +237,11 @@ void Endpoint::Impl::shutdown(std::function<void()> done) {
         stopping_.set("node_id", stack().id().hex()).set("reason", "asked");
     }
     if (tap_) tap_->on_leaving();
-    shutdown_task_.at(runtime_, now() + services::topics::kHandOverMax + kLeaveLimit, {}, [this] {
-        stopping_.fail("leaving the mesh timed out");
-        finish_leaving();
-    });
+    shutdown_task_.at(runtime_, now() + host_->drain() * 9 / 8 + services::topics::kHandOverMax + kLeaveLimit, {},
+                      [this] {
+                          stopping_.fail("leaving the mesh timed out");
+                          finish_leaving();
+                      });
     host_->leave();
 }
 

@@ -7,12 +7,15 @@
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
 #include "base/wire/postcard.hpp"
+#include "host/discovery/discovery.hpp"
 #include "host/files/admission_files.hpp"
 #include "host/files/directory_files.hpp"
 #include "host/stack/services.hpp"
 #include "platform/files/files.hpp"
 #include "platform/loop/task.hpp"
+#include "platform/process/process.hpp"
 #include "services/admission/core/calendar.hpp"
+#include "services/forward/saved_rules.hpp"
 
 namespace grapevine {
 
@@ -37,6 +40,7 @@ std::vector<fs::path> entries_of(const fs::path& directory) {
 bool is_made_by_node(const fs::path& entry) {
     const std::string name = entry.filename().string();
     return std::ranges::count(services::kStores, name) > 0 || name.starts_with("events.state") ||
+           name == services::forward::kRulesFile ||
            std::ranges::count(
                std::array<std::string_view, 6>{"key", "lock", "network", "events", "audit.log", stack::kTicketFile},
                name) > 0;
@@ -52,7 +56,8 @@ tl::unexpected<JoinError> token_is_refused(const wire::TicketAnswer& answer, con
         case wire::Verdict::expired:
             return refuse("has expired, at " + admission::utc_text(invitation.expires_unix_s), JoinFault::expired);
         case wire::Verdict::withdrawn: return refuse("was withdrawn", JoinFault::withdrawn);
-        case wire::Verdict::removed: return refuse("is older than this node's removal from the mesh", JoinFault::other);
+        case wire::Verdict::removed:
+            return refuse("is older than this node's removal, or than the last change of its rights", JoinFault::other);
         case wire::Verdict::unknown:
             return refuse("is not known to its issuer, which may have been restored from a backup", JoinFault::other);
         default: return join_fails({base::ErrorCode::failed, "token: gave no ticket: " + answer.text});
@@ -70,6 +75,7 @@ public:
         auto host = config ? host::Host::start(runtime_, *config, key, *this) : tl::unexpected(config.error());
         if (!host) return join_fails(host.error());
         host_ = std::move(*host);
+        discovery_.emplace(*host_, key, host::DiscoveryConfig{options.mesh});
         const bool has_expired = admission::has_expired(invitation.expires_unix_s, runtime_.wall_now());
         const base::Duration wait =
             std::min<base::Duration>(options.join_timeout, has_expired ? kExpiredTokenWait : base::Duration::max());
@@ -92,6 +98,7 @@ private:
         auto config = host_config(options, runtime_.wall_now().unix_ms);
         if (!config) return config;
         config->serve_relay = false;
+        config->dns_name.reset();
         config->events_dir.clear();
         config->stack.topics = {};
         stack::MeshConfig& mesh = *config->stack.mesh;
@@ -99,9 +106,7 @@ private:
         mesh.fabric_seeds.clear();
         mesh.started_unix_ms += static_cast<std::uint64_t>(options.clock_offset.count());
         mesh.admission.authority = token.invitation.value.authority;
-        const bool is_ephemeral = options.ephemeral || options.data_dir.empty();
-        mesh.admission.application =
-            wire::sign_application(token, key.id(), is_ephemeral ? wire::Lifetime::ephemeral : wire::Lifetime::lasting);
+        mesh.admission.application = wire::sign_application(token, key.id(), services::host_name_from(io::host_name()));
         return config;
     }
 
@@ -110,6 +115,7 @@ private:
     // Leaves gracefully, so that the issuer need not wait for the connections to time out.
     void on_event(stack::Event& event) override {
         if (std::holds_alternative<stack::Left>(event)) return runtime_.stop();
+        if (discovery_) discovery_->on_event(event);
         if (host_ && (!services().admission.own_ticket().empty() || services().renewal.refusal())) host_->leave();
     }
 
@@ -124,6 +130,7 @@ private:
 
     io::Runtime runtime_;
     std::unique_ptr<host::Host> host_;
+    std::optional<host::Discovery> discovery_;  // Resolves the issuer's DNS name.
 };
 
 // Whether this node needs a new token to rejoin its mesh.
@@ -136,7 +143,8 @@ bool is_shut_out(const fs::path& data_dir, const wire::SignedTicket& ticket) {
     admission::Records records;
     for (const auto& [learned, envelope] : stored.value_or(services::StoredRecords{}))
         if (auto record = wire::read_record(envelope)) (void)records.add(std::move(*record), learned, now);
-    return records.voiding(ticket.authority, ticket.value) != nullptr;
+    const wire::SignedRecord* record = records.voiding(ticket.authority, ticket.value);
+    return record != nullptr && !wire::is_replacement(*record);
 }
 
 base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvitation& signed_invitation) {
@@ -156,15 +164,16 @@ base::Result<NodeOptions> options_by(NodeOptions options, const wire::SignedInvi
     return options;
 }
 
-tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const wire::JoinToken& token) {
-    const fs::path& path = given.data_dir;
+tl::expected<Joined, JoinError> join_in_data_dir(NodeOptions given, const wire::JoinToken& token) {
+    const fs::path path = given.data_dir;
     const wire::Invitation& invitation = token.invitation.value;
     const auto kept = host::read_ticket_file(path / stack::kTicketFile);
     const bool is_this_token =
         kept && kept->value.issuance && kept->value.issuance->invitation == wire::first_eight(invitation.key.view());
-    const bool is_this_node = kept && kept->value.mesh == invitation.mesh && kept->authority == invitation.authority &&
-                              kept->value.types == std::vector{invitation.type};
-    if (is_inhabited(path) && !is_this_token && !is_this_node) return join_fails(is_data_dir_in_use(path));
+    const bool is_of_this_mesh = kept ? kept->value.mesh == invitation.mesh && kept->authority == invitation.authority
+                                      : given.authority == invitation.authority.hex();
+    if (is_inhabited(path) && !is_this_token && !is_of_this_mesh) return join_fails(is_data_dir_in_use(path));
+    if (is_inhabited(path)) given.type.clear();  // The token may change it.
     auto options = options_by(given, token.invitation);
     if (!options) return join_fails(options.error());
     std::optional<DataDirDraft> draft(path);
@@ -174,16 +183,19 @@ tl::expected<Joined, JoinError> join_in_data_dir(const NodeOptions& given, const
     const auto key = data_dir ? data_dir->load_or_mint_key() : tl::unexpected(data_dir.error());
     if (!key) return join_fails(key.error());
     if (kept) draft->keep();
-    if (kept && !is_shut_out(path, *kept))
-        return Joined{is_this_token ? Joined::When::with_this_token : Joined::When::with_another_token,
-                      std::move(*options), *key};
+    if (kept && kept->value.is_issuers_own())
+        return join_fails(
+            {base::ErrorCode::denied, "token: this node is an issuer, and needs none; 'grapevine node' starts it"});
+    if (is_this_token && !is_shut_out(path, *kept)) return Joined{std::move(*options), *key, false};
     const auto ticket = Applicant().run(*options, token, *key);
     if (ticket || ticket.error().fault == JoinFault::no_answer) draft->keep();
     draft.reset();  // Roll back while the directory is still locked.
     if (!ticket) return tl::unexpected(ticket.error());
+    if (kept && !ticket->value.is_issuers_own() && ticket->value.decided_unix_ms() < kept->value.decided_unix_ms())
+        return token_is_refused({wire::Verdict::removed}, invitation);
     if (const auto written = host::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
         return join_fails(written.error());
-    return Joined{Joined::When::now, std::move(*options), *key};
+    return Joined{std::move(*options), *key, true, ticket->value.is_issuers_own()};
 }
 
 }  // namespace
@@ -211,7 +223,7 @@ tl::expected<Joined, JoinError> join_mesh(const NodeOptions& given) {
     const auto ticket = Applicant().run(*options, *token, key);
     if (!ticket) return tl::unexpected(ticket.error());
     options->tickets.push_back(wire::admission_text(*ticket));
-    return Joined{Joined::When::now, std::move(*options), key};
+    return Joined{std::move(*options), key};
 }
 
 bool is_inhabited(const fs::path& data_dir) {

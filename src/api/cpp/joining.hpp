@@ -6,8 +6,8 @@
 // Rules
 //  1. The key is saved before the issuer is asked. So if the answer is lost, the same node can ask again.
 //  2. If the token is refused, all files created in the data directory are removed.
-//  3. A data directory with a ticket needs no token, unless that ticket has lapsed or was revoked. A data directory of
-//     another mesh is never changed.
+//  3. A token that the node has used is not used again, unless its ticket has lapsed or was revoked. Any other token is
+//     used, and replaces the node's type and rights. A data directory of another mesh is never changed.
 
 #include <cstdint>
 #include <filesystem>
@@ -27,10 +27,10 @@ struct JoinError {
 };
 
 struct Joined {
-    enum class When : std::uint8_t { now, with_this_token, with_another_token };
-    When when = When::now;
     NodeOptions options;  // With the token's settings applied. Includes the ticket if there is no data directory.
     base::SecretKey key;
+    bool is_new = true;      // False if the node had used the token before.
+    bool is_issuer = false;  // The token has just made it one.
 };
 
 // `given` is the token itself, a file with it, or "-" for stdin.

@@ -5,9 +5,12 @@
 #include "api/cpp/joining.hpp"
 #include "api/cpp/node_main_settings.hpp"
 #include "base/encoding.hpp"
+#include "host/files/admission_files.hpp"
 #include "host/files/data_dir.hpp"
+#include "host/stack/state/saved_admission.hpp"
 #include "platform/files/files.hpp"
 #include "platform/process/process.hpp"
+#include "services/forward/saved_rules.hpp"
 
 namespace grapevine::cli {
 
@@ -31,8 +34,7 @@ std::string kept_item(std::string_view key, const std::string& item) {
 
 std::filesystem::path default_node_dir(const Environment& environment) {
     const std::filesystem::path state = default_state_dir(environment);
-    if (io::is_superuser() && (state.empty() || state == "/root/.local/state/grapevine"))
-        return "/var/lib/grapevine/default";
+    if (io::is_superuser() && (state.empty() || state == "/root/.local/state/grapevine")) return kHostNodeDir;
     return state.empty() ? state : state / "default";
 }
 
@@ -71,6 +73,26 @@ std::string Settings::kept_text() const {
                 '\n';
     }
     return text;
+}
+
+void Settings::add_saved_state() {
+    namespace forward = services::forward;
+    const std::filesystem::path data_dir = at("data_dir").text();
+    if (data_dir.empty()) return;
+    const auto ticket = host::read_ticket_file(data_dir / stack::kTicketFile);
+    if (ticket && ticket->value.issuance && ticket->value.types != at("type").items)
+        values_["type"] = {ticket->value.types, "the node's ticket"};
+    const std::filesystem::path path = data_dir / forward::kRulesFile;
+    const auto saved = forward::decode_saved_rules(
+        "", io::read_file("", path, forward::kRulesFileMax, io::Privacy::anyone).value_or(""));
+    const ForwardingOptions given = forwarding();
+    const auto settings =
+        forward::parse_forward_rules({given.expose, given.allow, given.proxy_protocol, given.forward, given.proxy});
+    if (!saved || !settings) return;
+    const forward::ForwardTexts before = texts_of(*settings),
+                                after = texts_of(merged(saved->rules, saved->settings, *settings));
+    for (const auto& [key, list] : forward::kRuleLists)
+        if (before.*list != after.*list) values_[key] = {after.*list, "changed since, kept in " + path.string()};
 }
 
 base::Result<std::string> Settings::token() const {

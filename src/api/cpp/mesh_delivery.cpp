@@ -9,6 +9,7 @@
 #include "host/stack/services.hpp"
 #include "host/stack/stack_view.hpp"
 #include "kernel/wire/names.hpp"
+#include "services/common/access_rules.hpp"
 #include "services/common/caller.hpp"
 #include "services/delivery/operations.hpp"
 #include "services/forward/forwarder.hpp"
@@ -32,9 +33,35 @@ Handler echo_handler() {
     };
 }
 
-Answer MeshPart::failure_of(const std::string& thrown) {
-    const std::string text = base::printable(thrown).substr(0, wire::kOutcomeTextMax);
-    return {Answer::Disposition::failed, {text.begin(), text.end()}};
+Answer MeshPart::failure() {
+    return {Answer::Disposition::failed, base::to_bytes("the handler has failed; its node's log says why")};
+}
+
+Result<std::vector<std::string>> MeshPart::access_rule(const std::string& name, const std::vector<std::string>& allow) {
+    const services::Credentials& credentials = host_.stack().services()->admission;
+    const std::string subject = "serve '" + base::printable(name) + "': ";
+    std::vector<std::string> allowed;
+    for (const std::string& who : allow) {
+        auto entry = services::parse_allowed(who);
+        if (!entry) return base::invalid(subject + "'" + base::printable(who) + "': " + entry.error().message);
+        allowed.push_back(std::move(*entry));
+    }
+    services::pin_names(allowed, credentials, services::Credentials::Hosts::any);
+    if (allowed.empty() && credentials.authority())
+        host_.runtime().log().write(io::LogLevel::warn, "node.serve",
+                                    "%sno other node may call it; name the callers that are allowed", subject.c_str());
+    return allowed;
+}
+
+std::optional<Answer> MeshPart::refusal_for(const base::EndpointId& peer, std::vector<std::string>& allowed) {
+    const services::Credentials& credentials = host_.stack().services()->admission;
+    const bool is_for_all = allowed.empty() ? !credentials.authority() : allowed.front() == services::kAnybody;
+    if (is_for_all || peer == host_.stack().id()) return std::nullopt;
+    const services::Caller caller = stack::caller_of(host_.stack(), peer);
+    if (!caller.is_among(allowed)) services::pin_names(allowed, credentials, services::Credentials::Hosts::older);
+    const std::string refusal = services::refusal_of(caller, allowed, credentials);
+    if (refusal.empty()) return std::nullopt;
+    return Answer{Answer::Disposition::refused, base::to_bytes(refusal)};
 }
 
 Result<MessageId> MeshPart::submit(delivery::Submission submission, DeliveryDone done,
@@ -82,8 +109,9 @@ Status MeshPart::serve(const std::string& name, Handler handler, const ServiceOp
     service.payload_max = options.payload_max;
     service.concurrency = options.concurrency;
     service.queue_max = options.queue_max;
-    if (auto status = serve(name, service); !status) return status;
-    handlers_[name] = std::move(handler);
+    auto allowed = access_rule(name, options.allow);
+    if (auto status = allowed ? serve(name, service) : tl::unexpected(allowed.error()); !status) return status;
+    handlers_[name] = {std::move(handler), std::move(*allowed)};
     return {};
 }
 
@@ -134,6 +162,7 @@ void MeshPart::handle(delivery::Handle& message) {
     };
     const auto handler = wire::find_handler(handlers_, message.name);
     if (handler == handlers_.end()) return answer({Answer::Disposition::refused, {}});
+    if (auto refusal = refusal_for(message.from, handler->second.allowed)) return answer(std::move(*refusal));
     Incoming incoming;
     incoming.from_id = message.from.hex();
     incoming.caller = caller_of(message.from);
@@ -143,9 +172,8 @@ void MeshPart::handle(delivery::Handle& message) {
     incoming.time_left = message.time_left;
     incoming.message = {message.message.incarnation.value, message.message.sequence.value};
     if (message.context.is_valid()) incoming.traceparent = message.context.traceparent();
-    const Handler chosen = handler->second;  // Copied, because the handler may replace itself.
-    if (const auto thrown = run_user_code(host_.runtime(), "a handler", [&] { chosen(incoming, answer); }))
-        answer(failure_of(*thrown));
+    const Handler chosen = handler->second.handler;  // Copied, because the handler may replace itself.
+    if (run_user_code(host_.runtime(), "a handler", [&] { chosen(incoming, answer); })) answer(failure());
 }
 
 }  // namespace grapevine

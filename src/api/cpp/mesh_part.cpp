@@ -11,6 +11,7 @@
 #include "platform/log/audit_log.hpp"
 #include "platform/process/process.hpp"
 #include "services/admission/wire/admission.hpp"
+#include "services/forward/forwarder.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine {
@@ -18,8 +19,8 @@ namespace grapevine {
 MeshPart::MeshPart(host::Host& host, const NodeOptions& options, std::optional<host::DataDir> data_dir)
     : host_(host),
       mesh_(options.mesh),
-      type_(options.type),
       allows_faults_(options.allow_faults),
+      has_group_access_(options.group_access),
       started_unix_ms_(host.runtime().wall_now().unix_ms),
       data_dir_(std::move(data_dir)),
       admission_health_(host.stack().services()->admission, host.view(), host.health(), options.mesh),
@@ -38,7 +39,7 @@ host::NodeRecord MeshPart::make_record() const {
     record.name = host_.stack().node().own_name();
     record.id = host_.stack().id().hex();
     record.mesh = mesh_;
-    record.type = type_;
+    record.type = host_.stack().node().type();
     record.ticket = wire::ticket_text(host_.stack().addr());
     for (const base::SocketAddr& addr : host_.addrs())
         record.addresses.push_back(addr.text());
@@ -54,10 +55,17 @@ host::NodeRecord MeshPart::make_record() const {
 
 void MeshPart::publish() {
     if (!data_dir_) return;
+    if (has_group_access_) {
+        data_dir_->open_to_group();
+        control().open_to_group();
+    }
     record_ = make_record();
     published_at_ = host_.addrs();
     stay_published();
-    upkeep_.emplace(host_.runtime(), [this] { stay_published(); });
+    upkeep_.emplace(host_.runtime(), [this] {
+        stay_published();
+        admission_health_.forget_old_refusal();
+    });
 }
 
 host::NodeControl& MeshPart::control() {
@@ -122,10 +130,12 @@ void MeshPart::on_event(stack::Event& event) {
     if (const auto* stream = std::get_if<stack::ByteStreamEvent>(&event)) return on_stream_event(*stream);
     if (const auto* report = std::get_if<stack::WatchReport>(&event)) return take_watch(*report);
     if (const auto* report = std::get_if<stack::FabricReport>(&event)) take_fabric(*report);
-    // This node's name gets longer when another node of its type has the same six id digits.
+    // This node's name gets longer when another node of its type has the same six id digits, and a new ticket may
+    // change its type.
     const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
-    const bool is_renamed = changed != nullptr && changed->change != stack::EntryChange::updated && data_dir_ &&
-                            record_.name != host_.stack().node().own_name();
+    const bool is_renamed = ((changed != nullptr && changed->change != stack::EntryChange::updated) ||
+                             std::holds_alternative<stack::TicketReplaced>(event)) &&
+                            data_dir_ && record_.name != host_.stack().node().own_name();
     if (is_renamed) refresh_record();
     if (discovery_) discovery_->on_event(event);
     if (state_) save(event);
@@ -142,6 +152,11 @@ void MeshPart::save_state(const stack::AdmissionSettings& settings, const stack:
     stack::StateWriter::Parts parts{files_.emplace(data_dir_->path()), host_.stack(), host_.health(),
                                     [this] { return host_.bound(); }};
     state_.emplace(std::move(parts), settings, loaded, host_.now());
+    static constexpr stack::FileName kRules{"file", services::forward::kRulesFile};
+    host_.forwarder().restore(files_->subject(kRules), files_->read(kRules, services::forward::kRulesFileMax),
+                              [files = *files_](std::string_view text) mutable {
+                                  return files.write(kRules, text, stack::Survives::power_cut);
+                              });
     schedule_saving();
 }
 

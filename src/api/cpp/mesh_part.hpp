@@ -26,6 +26,7 @@
 #include "platform/loop/task.hpp"
 #include "platform/loop/upkeep.hpp"
 #include "services/admission/admission_health.hpp"
+#include "services/forward/forward_rules.hpp"
 
 namespace grapevine {
 
@@ -88,8 +89,9 @@ public:
     void await_publish_room();
 
     // mesh_streams.cpp
-    Status serve_streams(const std::string& name, StreamHandler handler);
-    base::Status set_forwarding(const ForwardingOptions& options);
+    Status serve_streams(const std::string& name, StreamHandler handler, const std::vector<std::string>& allow);
+    // Returns the parsed rules. An address that cannot be bound is not an error here.
+    base::Result<services::forward::ForwardRules> set_forwarding(const ForwardingOptions& options);
     Result<std::size_t> write(const ByteStream& stream, std::span<const std::uint8_t> data, node::Last last);
     void pause(const ByteStream& stream);
     void resume(const ByteStream& stream);
@@ -115,8 +117,11 @@ private:
     void stop_serving_if_unused(const std::string& name);
     delivery::Answered answer(delivery::HandleId handle, Answer given);
     [[nodiscard]] Caller caller_of(const base::EndpointId& peer);
-    // The answer sent when a handler throws.
-    static Answer failure_of(const std::string& thrown);
+    // The answer sent when a handler throws. An exception's text may contain secrets, so it goes only into the log.
+    static Answer failure();
+    Result<std::vector<std::string>> access_rule(const std::string& name, const std::vector<std::string>& allow);
+    // Returns the answer for a caller that the handler's rule refuses.
+    std::optional<Answer> refusal_for(const base::EndpointId& peer, std::vector<std::string>& allowed);
     void open(const stack::ByteStreamRef& ref, std::unique_ptr<StreamListener> listener);
     void take_stream(const delivery::Handle& handle);
     void on_stream_event(const stack::ByteStreamEvent& event);
@@ -136,8 +141,7 @@ private:
 
     host::Host& host_;
     std::string mesh_;
-    std::string type_;
-    bool allows_faults_;
+    bool allows_faults_, has_group_access_;
     std::uint64_t started_unix_ms_;
     std::optional<host::DataDir> data_dir_;
     io::Task saving_;
@@ -161,8 +165,13 @@ private:
     };
     std::map<delivery::MessageSequence, Submitted> deliveries_;  // Bounded by the outbox's capacity.
     delivery::Incarnation incarnation_;                          // Known once the first message is submitted.
-    std::map<std::string, Handler, std::less<>> handlers_;
-    std::map<std::string, StreamHandler, std::less<>> stream_handlers_;
+    template <typename Function>
+    struct Guarded {
+        Function handler;
+        std::vector<std::string> allowed;
+    };
+    std::map<std::string, Guarded<Handler>, std::less<>> handlers_;
+    std::map<std::string, Guarded<StreamHandler>, std::less<>> stream_handlers_;
     std::map<stack::ByteStreamRef, OpenStream> streams_;  // Bounded by the stack's limit on streams.
     std::shared_ptr<NodeGate> gate_;                      // Owned here and by handles and answerers.
     std::shared_ptr<MeshPart*> self_;  // Owned here and, weakly, by answerers and streams, which may outlive the node.

@@ -132,34 +132,39 @@ void MeshPart::open(const stack::ByteStreamRef& ref, std::unique_ptr<StreamListe
     run_user_code(host_.runtime(), "StreamListener::on_open", [&] { opened.on_open(value_of(ref)); });
 }
 
-Status MeshPart::serve_streams(const std::string& name, StreamHandler handler) {
+Status MeshPart::serve_streams(const std::string& name, StreamHandler handler, const std::vector<std::string>& allow) {
     if (!handler) {
         if (stream_handlers_.erase(name) > 0) stop_serving_if_unused(name);
         return {};
     }
+    auto allowed = access_rule(name, allow);
+    if (!allowed) return tl::unexpected(allowed.error());
     if (!handlers_.contains(name)) {  // Otherwise the message handler's limits apply to the name.
         if (auto status = serve(name, delivery::Service{}); !status) return status;
     }
-    stream_handlers_[name] = std::move(handler);
+    stream_handlers_[name] = {std::move(handler), std::move(*allowed)};
     return {};
 }
 
-base::Status MeshPart::set_forwarding(const ForwardingOptions& options) {
+base::Result<services::forward::ForwardRules> MeshPart::set_forwarding(const ForwardingOptions& options) {
     auto rules = services::forward::parse_forward_rules(
-        {options.expose, options.allow, options.proxy_protocol, options.forward});
-    if (!rules) return tl::unexpected(rules.error());
-    return host_.forwarder().configure(std::move(*rules));
+        {options.expose, options.allow, options.proxy_protocol, options.forward, options.proxy});
+    const base::Status set = rules ? host_.forwarder().configure(*rules) : base::Status();
+    return set ? rules : tl::unexpected(set.error());
 }
 
 void MeshPart::take_stream(const delivery::Handle& asked) {
     const auto handler = wire::find_handler(stream_handlers_, asked.name);
+    const bool is_served = handler != stream_handlers_.end();
+    if (auto refusal = is_served ? refusal_for(asked.from, handler->second.allowed) : std::nullopt)
+        return void(answer(asked.handle, std::move(*refusal)));
     std::unique_ptr<StreamListener> listener;
-    const StreamHandler chosen = handler == stream_handlers_.end() ? nullptr : handler->second;
+    const StreamHandler chosen = is_served ? handler->second.handler : nullptr;
     const auto thrown = run_user_code(host_.runtime(), "a stream handler", [&] {
         listener = chosen ? chosen({asked.from.hex(), asked.name, asked.time_left, caller_of(asked.from)}) : nullptr;
     });
     if (thrown || !listener) {
-        answer(asked.handle, thrown ? failure_of(*thrown) : Answer{Answer::Disposition::refused});
+        answer(asked.handle, thrown ? failure() : Answer{Answer::Disposition::refused});
         return;
     }
     if (answer(asked.handle, {Answer::Disposition::done, {}}) == delivery::Answered::late) return;

@@ -11,6 +11,7 @@
 #include "host/control/node_views.hpp"
 #include "host/stack/services.hpp"
 #include "services/admission/wire/admission.hpp"
+#include "services/forward/forwarder.hpp"
 
 namespace grapevine {
 
@@ -186,11 +187,12 @@ Result<MessageId> Node::open_stream(std::string_view name, std::chrono::millisec
 }
 
 Status Node::set_forwarding(const ForwardingOptions& options) {
-    return impl().touched(mesh_of(impl()).set_forwarding(options));
+    const auto rules = mesh_of(impl()).set_forwarding(options);
+    return impl().touched(rules ? impl().host().forwarder().check_listening(*rules) : tl::unexpected(rules.error()));
 }
 
-Status Node::serve_streams(std::string_view name, StreamHandler handler) {
-    return mesh_of(impl()).serve_streams(std::string(name), std::move(handler));
+Status Node::serve_streams(std::string_view name, StreamHandler handler, const std::vector<std::string>& allow) {
+    return mesh_of(impl()).serve_streams(std::string(name), std::move(handler), allow);
 }
 
 }  // namespace grapevine

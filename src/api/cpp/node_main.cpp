@@ -173,7 +173,7 @@ private:
         if (std::exchange(leaving_, true)) std::_Exit(cli::exit_code(Exit::failed));
         report_.stopping();
         node_->shutdown([this] { loop_.stop(); });
-        loop_.after(kLeaveLimit, [this] { loop_.stop(); });
+        loop_.after(NodeStart::host_of(*node_).drain() * 9 / 8 + kLeaveLimit, [this] { loop_.stop(); });
     }
 
     Loop& loop_;
@@ -263,46 +263,55 @@ bool has_kept_settings(const std::filesystem::path& data_dir) {
     return std::filesystem::exists(data_dir / cli::kKeptSettingsFile, ignored);
 }
 
-enum class OtherToken : std::uint8_t { ignore, refuse };
+// `join` was typed for the sake of its token. `node` may only have one left over in its settings.
+enum class Command : std::uint8_t { node, join };
 
-int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settings& settings, OtherToken other_token) {
+// A hub serves a relay and keeps events, as the node of `init` does.
+void add_what_token_gave(const Joined& joined, const cli::Settings& settings, cli::Parsed& parsed) {
+    const auto is_default = [&](std::string_view key) { return settings.at(key).origin == "default"; };
+    parsed.values["--mesh"] = {joined.options.mesh};
+    parsed.values["--type"] = {joined.options.type};
+    parsed.values["--authority"] = {joined.options.authority};
+    if (!joined.options.second_authority.empty())
+        parsed.values["--authority"].push_back(joined.options.second_authority);
+    parsed.values["--seed"] = joined.options.seeds;
+    if (joined.is_issuer && is_default("relays") && is_default("serve_relay")) parsed.values["--serve-relay"];
+    if (joined.is_issuer && is_default("keep")) parsed.values["--keep"] = {"**"};
+}
+
+int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settings& settings, Command command,
+                 cli::Launcher* launcher) {
     auto options = settings.node_options();
     if (!options) return cli::fail_with(options.error());
     TemporaryDataDir temporary;
-    const auto data_dir = !options->data_dir.empty() ? options->data_dir
-                          : options->ephemeral       ? temporary.make()
-                                                     : cli::default_node_dir(environment_of);
+    const auto data_dir = !options->data_dir.empty()    ? options->data_dir
+                          : settings.is_on("ephemeral") ? temporary.make()
+                                                        : cli::default_node_dir(environment_of);
     if (!data_dir) return cli::fail_with(data_dir.error());
     if (data_dir->empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
     const auto token = settings.token();
     forget_token_variable();
     parsed.values.erase("--token");
     parsed.values["--data-dir"] = {data_dir->string()};
-    const bool is_kept = has_kept_settings(*data_dir);
-    // The token's file may have been deleted after the first join.
-    if (!token)
-        return is_kept && token.error().code == base::ErrorCode::not_found ? run_plain(preset, parsed)
-                                                                           : cli::fail_with(token.error());
+    const bool may_do_without = command == Command::node && has_kept_settings(*data_dir);
+    if (!token && !(may_do_without && token.error().code == base::ErrorCode::not_found))
+        return cli::fail_with(token.error());
+    const auto stopped = launcher != nullptr && wire::parse_token(*token) ? launcher->stop() : base::Status();
+    if (!stopped) return cli::fail_with(stopped.error());
+    cli::act_as_service_user(*data_dir);
+    if (!token) return run_plain(preset, parsed);  // The token's file may have been deleted after the first join.
     options->data_dir = *data_dir;
     options->token = *token;
     const auto joined = join_mesh(*options);
-    if (!joined) return exit_code_of(joined.error());
-    if (joined->when == Joined::When::with_another_token && other_token == OtherToken::refuse)
-        return cli::fail_with(is_data_dir_in_use(*data_dir));
-    if (joined->when != Joined::When::now && is_kept) {
-        if (other_token == OtherToken::refuse)
-            cli::complain("this node has joined before, so options apply only to this run; to keep one, edit '" +
-                          (*data_dir / cli::kKeptSettingsFile).string() + "'");
-        return run_plain(preset, parsed);
-    }
-    parsed.values["--mesh"] = {joined->options.mesh};
-    parsed.values["--type"] = {joined->options.type};
-    parsed.values["--authority"] = {joined->options.authority};
-    parsed.values["--seed"] = joined->options.seeds;
-    return cli::run_and_keep(preset, parsed);
+    if (!joined && (!may_do_without || joined.error().error.code == base::ErrorCode::busy))
+        return exit_code_of(joined.error());
+    if (!joined) cli::complain("warning: " + joined.error().error.message + "; the node starts as it was");
+    if (!joined || (may_do_without && !joined->is_new)) return run_plain(preset, parsed);
+    add_what_token_gave(*joined, settings, parsed);
+    return cli::run_and_keep(preset, parsed, launcher);
 }
 
-int run_any(const NodePreset& preset, const cli::Parsed& parsed, OtherToken other_token) {
+int run_any(const NodePreset& preset, const cli::Parsed& parsed, Command command, cli::Launcher* launcher) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
     io::ignore_write_signals();
     const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
@@ -310,9 +319,10 @@ int run_any(const NodePreset& preset, const cli::Parsed& parsed, OtherToken othe
     if (!settings) return cli::fail_with(settings.error());
     for (const std::string& name : cli::unknown_variables(io::environment_entries()))
         cli::complain("warning: " + name + ": no such setting, ignored");
-    if (!settings->at("token").items.empty()) return join_and_run(preset, parsed, *settings, other_token);
-    if (other_token == OtherToken::refuse)
+    if (!settings->at("token").items.empty()) return join_and_run(preset, parsed, *settings, command, launcher);
+    if (command == Command::join)
         return cli::fail_usage("TOKEN: is required (or MESH_TOKEN); 'grapevine invite' prints one");
+    cli::act_as_service_user(settings->at("data_dir").text());
     return run_settings(*settings, preset, began, load);
 }
 
@@ -325,7 +335,8 @@ cli::CommandLine cli::node_command_line(const NodePreset& preset, std::string na
     line.summary = preset.type.empty() ? "run one node of a mesh" : "run one " + preset.type + " of a mesh";
     line.details =
         "Prints one JSON line on stdout when it listens. Behind a NAT, a second line has a ticket that works from "
-        "other networks. On SIGTERM or SIGINT the node leaves the mesh within 2 s; a second signal ends it at once. On "
+        "other networks. On SIGTERM or SIGINT the node lets open connections finish (--drain), and leaves the mesh; a "
+        "second signal ends it at once. On "
         "SIGHUP it leaves if it has a terminal, and otherwise reloads its settings. After `grapevine init` or `join` "
         "it needs no option.";
     line.closing =
@@ -337,15 +348,20 @@ cli::CommandLine cli::node_command_line(const NodePreset& preset, std::string na
 }
 
 int cli::run_node(const NodePreset& preset, const Parsed& parsed) {
-    return run_any(preset, parsed, OtherToken::ignore);
+    return run_any(preset, parsed, Command::node, nullptr);
 }
 
-int cli::run_join(const NodePreset& preset, const Parsed& parsed) {
-    return run_any(preset, parsed, OtherToken::refuse);
+int cli::run_join(const NodePreset& preset, const Parsed& parsed, Launcher* launcher) {
+    return run_any(preset, parsed, Command::join, launcher);
+}
+
+void cli::act_as_service_user(const std::filesystem::path& data_dir) {
+    if (data_dir == kHostNodeDir && io::act_as_owner_of(data_dir))
+        io::unset_variable("XDG_RUNTIME_DIR");  // That is root's.
 }
 
 // The settings are saved before the node starts, so that a crash cannot lose them.
-int cli::run_and_keep(const NodePreset& preset, const Parsed& parsed) {
+int cli::run_and_keep(const NodePreset& preset, const Parsed& parsed, Launcher* launcher) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
     const auto load = [&] { return Settings::load(parsed, environment_of, preset); };
     const auto settings = load();
@@ -355,6 +371,7 @@ int cli::run_and_keep(const NodePreset& preset, const Parsed& parsed) {
     const auto written = io::write_file_atomically("settings", data_dir / kKeptSettingsFile, settings->kept_text(),
                                                    0600, io::Durability::synced);
     if (!written) return fail_with(written.error());
+    if (launcher != nullptr) return launcher->start();
     const int code = run_settings(*settings, preset, began, load, [&] { stays = true; });
     if (std::error_code ignored; !stays) std::filesystem::remove(data_dir / kKeptSettingsFile, ignored);
     return code;

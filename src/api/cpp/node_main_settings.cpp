@@ -153,14 +153,15 @@ base::Status Settings::check() const {
             }
         }
     }
-    const auto [expose, allow, proxy_protocol, forward] = forwarding();
-    if (const auto rules = services::forward::parse_forward_rules({expose, allow, proxy_protocol, forward}); !rules)
+    const auto [expose, allow, proxy_protocol, forward, proxy] = forwarding();
+    if (const auto rules = services::forward::parse_forward_rules({expose, allow, proxy_protocol, forward, proxy});
+        !rules)
         return base::invalid("--" + rules.error().message);
     return {};
 }
 
 ForwardingOptions Settings::forwarding() const {
-    return {at("expose").items, at("allow").items, at("proxy_protocol").items, at("forward").items};
+    return {at("expose").items, at("allow").items, at("proxy_protocol").items, at("forward").items, at("proxy").items};
 }
 
 std::uint64_t Settings::number(std::string_view key) const {
@@ -237,7 +238,8 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.relay_ca = at("relay_ca").text();
     options.serve_relay = is_on("serve_relay");
     options.allow_faults = is_on("allow_faults");
-    options.ephemeral = is_on("ephemeral");
+    options.drain = std::chrono::duration_cast<milliseconds>(time("drain"));
+    options.group_access = is_on("group_access");
     options.join_timeout = std::chrono::duration_cast<milliseconds>(time("join_timeout"));
     options.dumbpipe = is_on("dumbpipe");
     options.data_dir = at("data_dir").text();

@@ -45,6 +45,8 @@ struct SettingValue {
     [[nodiscard]] std::string text() const;  // Items joined by commas.
 };
 
+// The data directory of the host's own node, which the service grapevine@default runs.
+inline constexpr const char* kHostNodeDir = "/var/lib/grapevine/default";
 inline constexpr const char* kKeptSettingsFile = "settings.toml";
 
 using Environment = std::function<const char*(const char* name)>;
@@ -59,6 +61,7 @@ public:
                                        Home home = Home::default_node_dir);
 
     [[nodiscard]] const SettingValue& at(std::string_view key) const { return values_.at(key); }
+    [[nodiscard]] bool is_on(std::string_view key) const { return at(key).text() == "true" || at(key).text() == "1"; }
     // The configuration file that was read, empty if there is none.
     [[nodiscard]] const std::filesystem::path& file() const { return file_; }
     // Builds the node's options, reading any files that the settings name. Fails if the mesh or type is missing, if
@@ -70,6 +73,9 @@ public:
     [[nodiscard]] base::Result<std::string> token() const;
     // The text that `init` and `join` save: values from flags, variables and earlier saves. Never includes the token.
     [[nodiscard]] std::string kept_text() const;
+    // For display: replaces the forwarding rules and the type by those with which the node of the data directory
+    // starts.
+    void add_saved_state();
 
 private:
     base::Result<FileValues> read_file(const Parsed& flags, const Environment& environment);
@@ -82,7 +88,6 @@ private:
     [[nodiscard]] std::uint64_t size(std::string_view key) const {
         return base::parse_size("", at(key).text()).value_or(0);
     }
-    [[nodiscard]] bool is_on(std::string_view key) const { return at(key).text() == "true" || at(key).text() == "1"; }
     [[nodiscard]] base::Duration time(std::string_view key) const;
     base::Status read_admission(NodeOptions& options) const;
 
@@ -103,7 +108,7 @@ std::filesystem::path default_config_file(const Environment& environment);
 // ~/.local/state. Empty if there is no home directory.
 std::filesystem::path default_state_dir(const Environment& environment);
 // The data directory of `init` and `join`: "default" in default_state_dir(). For root with its usual home or no home,
-// it is /var/lib/grapevine/default, which the service grapevine@default uses.
+// it is kHostNodeDir.
 std::filesystem::path default_node_dir(const Environment& environment);
 
 }  // namespace cli

@@ -65,13 +65,14 @@ TEST(Settings, AnAdvertisedAddressIsOneAtWhichSomebodyCanBeReached) {
         words.push_back(address);
         return load(words);
     };
-    for (const char* good : {"203.0.113.5", "203.0.113.5:4000", "2001:db8::5", "[2001:db8::5]:4000"}) {
+    for (const char* good :
+         {"203.0.113.5", "203.0.113.5:4000", "2001:db8::5", "[2001:db8::5]:4000", "example.org:4000"}) {
         const auto settings = with(good);
         ASSERT_TRUE(settings) << settings.error().message;
         EXPECT_EQ(settings->node_options()->advertise, (std::vector<std::string>{good}));
     }
-    EXPECT_EQ(error_of(with("example.org:4000")),
-              "--advertise: address 'example.org:4000': must be an IP address, IPV4:PORT or [IPV6]:PORT");
+    EXPECT_EQ(error_of(with("example.org/")),
+              "--advertise: address 'example.org/': must be a DNS name, an IP address, IPV4:PORT or [IPV6]:PORT");
     const std::pair<const char*, const char*> bad[] = {
         {"10.0.0.1:0", "port 0"}, {"10.0.0.1:70000", "must be"},   {"0.0.0.0:4000", "wildcard"},
         {"::", "wildcard"},       {"224.0.0.1:4000", "multicast"}, {"ff02::1", "multicast"},

@@ -12,7 +12,8 @@ namespace grapevine {
 namespace {
 
 constexpr const char* kSite = "node.reload";
-constexpr std::string_view kAtOnce[] = {"log", "log_format", "ticket", "expose", "allow", "proxy_protocol", "forward"};
+constexpr std::string_view kAtOnce[] = {"log",   "log_format",     "ticket",  "expose",
+                                        "allow", "proxy_protocol", "forward", "proxy"};
 
 bool is_file(const std::string& path) {
     std::error_code error;

@@ -122,14 +122,23 @@ base::Result<host::HostConfig> host_config(const NodeOptions& options, std::uint
     if (!mesh) return tl::unexpected(mesh.error());
     auto bind = parse_all(options.bind, wire::parse_bind);
     if (!bind) return tl::unexpected(bind.error());
-    auto advertise = parse_all(options.advertise, parse_advertised);
+    host::HostConfig config;
+    std::vector<std::string> addresses;
+    for (const std::string& text : options.advertise) {
+        const auto name = wire::DnsAddr::parse(text);
+        if (name && config.dns_name) return base::invalid("advertise: takes only one DNS name");
+        name ? void(config.dns_name = name) : addresses.push_back(text);
+    }
+    auto advertise = parse_all(addresses, parse_advertised);
     if (!advertise) return tl::unexpected(advertise.error());
     for (const std::string& name : options.open) {
         const auto swarm = base::SwarmId::parse(name);
         if (std::ranges::count(options.alpns, name) == 0 && (!swarm || swarm->hex() != name))
             return base::invalid("open '" + base::printable(name) + "': is neither one of the ALPNs nor a swarm");
     }
-    host::HostConfig config;
+    if (options.drain.count() < 0 || options.drain > std::chrono::hours(1))
+        return base::invalid("drain: must be 0 to 1 h");
+    config.drain = options.drain;
     if (const auto set = set_relays(config, options.relays, options.relay_ca.string()); !set)
         return tl::unexpected(set.error());
     config.serve_relay = options.serve_relay;
@@ -288,7 +297,7 @@ base::Status NodeStart::load_state(host::HostConfig& config) {
 }
 
 telemetry::Resource NodeStart::resource() const {
-    return {{{"service.name", options_.type},
+    return {{{"service.name", impl_->stack().node().type()},
              {"service.namespace", "grapevine"},
              {"service.instance.id", impl_->stack().id().hex()},
              {"service.version", cli::version_number()},
@@ -311,7 +320,7 @@ void NodeStart::warn_if_open() {
 void NodeStart::describe_root() {
     root_.set("node_id", impl_->stack().id().hex())
         .set("node_name", impl_->stack().node().own_name())
-        .set("node_type", options_.type)
+        .set("node_type", impl_->stack().node().type())
         .set("mesh_id", options_.mesh)
         .set("version", cli::version_number());
     if (const auto addrs = impl_->host().addrs(); !addrs.empty()) root_.set("bind_addr", addrs.front().text());

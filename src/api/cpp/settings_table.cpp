@@ -5,6 +5,7 @@
 #include "host/discovery/pkarr_finder.hpp"
 #include "host/stack/modules.hpp"
 #include "net/wire/dns.hpp"
+#include "net/wire/dns_addr.hpp"
 #include "telemetry/filter.hpp"
 
 namespace grapevine::cli {
@@ -28,6 +29,10 @@ base::Status check_offset(const Setting& setting, const std::string& text) {
     return services::check_time<kUpToADay>(setting, text.substr(text.starts_with('-') ? 1 : 0));
 }
 
+base::Status check_advertised(const Setting& setting, const std::string& text) {
+    return wire::DnsAddr::parse(text) ? base::Status() : setting.blame(parse_advertised(text));
+}
+
 std::vector<Setting> identity_settings() {
     using enum Setting::Arity;
     return {{"mesh", "--mesh", "MESH_ID", one, "NAME", "the mesh to belong to; required", services::check_name},
@@ -37,25 +42,28 @@ std::vector<Setting> identity_settings() {
              "a node to join through, as ticket, ID@IP:PORT or ID@HOST:PORT", services::check_by<parse_seed>},
             {"data_dir", "--data-dir", "MESH_DATA_DIR", one, "DIR",
              "identity, lock and control socket (default: the first free one under $XDG_STATE_HOME/grapevine/MESH)",
-             services::check_given}};
+             services::check_given},
+            {"group_access", "--group-access", "MESH_GROUP_ACCESS", none, "",
+             "let the users in the data directory's group use and control this node", services::check_switch, "false"}};
 }
 
 std::vector<Setting> network_settings() {
     using enum Setting::Arity;
-    return {{"bind", "--bind", "MESH_BIND_ADDR", many, "ADDR", "IP:PORT or [IP6]:PORT to listen at; port 0 chooses one",
-             services::check_by<wire::parse_bind>, "0.0.0.0:0,[::]:0"},
-            {"advertise", "--advertise", "MESH_ADVERTISE", many, "ADDR",
-             "tell others this address, IP or IP:PORT, in place of this machine's own",
-             services::check_by<parse_advertised>},
-            {"relays", "--relay", "MESH_RELAY_URLS", many, "URL",
-             "a relay through which others reach this node if there is no direct path",
-             services::check_by<wire::RelayUrl::parse>},
-            {"relay_ca", "--relay-ca", "MESH_RELAY_CA", one, "FILE",
-             "trust relays that these authorities certify (PEM), in place of the system's authorities",
-             services::check_given},
-            {"serve_relay", "--serve-relay", "MESH_SERVE_RELAY", none, "",
-             "be a relay for others, over TCP at the same port; for a node that everybody can reach",
-             services::check_switch, "false"}};
+    return {
+        {"bind", "--bind", "MESH_BIND_ADDR", many, "ADDR", "IP:PORT or [IP6]:PORT to listen at; port 0 chooses one",
+         services::check_by<wire::parse_bind>, "0.0.0.0:0,[::]:0"},
+        {"advertise", "--advertise", "MESH_ADVERTISE", many, "ADDR",
+         "tell others this address, IP or IP:PORT, in place of this machine's own; or a DNS name that members follow",
+         check_advertised},
+        {"relays", "--relay", "MESH_RELAY_URLS", many, "URL",
+         "a relay through which others reach this node if there is no direct path",
+         services::check_by<wire::RelayUrl::parse>},
+        {"relay_ca", "--relay-ca", "MESH_RELAY_CA", one, "FILE",
+         "trust relays that these authorities certify (PEM), in place of the system's authorities",
+         services::check_given},
+        {"serve_relay", "--serve-relay", "MESH_SERVE_RELAY", none, "",
+         "be a relay for others, over TCP at the same port; for a node that everybody can reach",
+         services::check_switch, "false"}};
 }
 
 std::vector<Setting> discovery_settings() {

@@ -115,7 +115,8 @@ TEST(NodeStreams, ThatAreRefusedOrFailedNeverOpen) {
     loop.run();
     ASSERT_EQ(ends.size(), 2U);
     EXPECT_EQ(ends[0].ending, Delivery::Ending::handler_failed);
-    EXPECT_EQ(std::string(ends[0].payload.begin(), ends[0].payload.end()), "out of order");
+    EXPECT_EQ(std::string(ends[0].payload.begin(), ends[0].payload.end()),
+              "the handler has failed; its node's log says why");
     EXPECT_EQ(ends[1].ending, Delivery::Ending::refused);
     EXPECT_EQ(seen.opened, 0);
 }

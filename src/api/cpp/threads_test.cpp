@@ -202,7 +202,8 @@ TEST(Exceptions, EndTheirCallbackAndNothingElse) {
     }));
     drive(loop, [&] { return ended.has_value(); });
     EXPECT_EQ(ended->ending, Delivery::Ending::handler_failed);
-    EXPECT_EQ(std::string(ended->payload.begin(), ended->payload.end()), "no such file");
+    EXPECT_EQ(std::string(ended->payload.begin(), ended->payload.end()),
+              "the handler has failed; its node's log says why");
     EXPECT_GT(events, 0);
     EXPECT_EQ(loop.runtime().exceptions(), static_cast<std::uint64_t>(events) + 4);
 }

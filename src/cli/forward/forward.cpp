@@ -1,14 +1,16 @@
-// `grapevine expose`, `forward`, `services` and `connections`.
+// `grapevine expose`, `forward`, `proxy`, `services` and `connections`.
 
 #include <boost/json.hpp>
 
 #include "api/toolkit/json.hpp"
+#include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
 #include "cli/shared/terminal.hpp"
 #include "platform/process/standard_streams.hpp"
+#include "services/forward/forward_rules.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -19,9 +21,16 @@ using Rows = std::vector<std::vector<Cell>>;
 
 constexpr cli::Flag kRemoveFlag{"--remove", cli::Arity::none, "", "remove the rule, and end its connections"};
 
+constexpr cli::Flag kTemporaryFlag{"--temporary", cli::Arity::none, "", "make the change only until the node stops"};
+
 std::string table_or(std::string_view nothing, std::vector<Column> columns, Rows rows) {
     if (rows.empty()) return std::string(nothing) + '\n';
     return table_text(inspect_terminal(io::kStdout), std::move(columns), std::move(rows));
+}
+
+void print_warnings(const object& row) {
+    for (const std::string& warning : texts_in(row, "warnings"))
+        cli::complain("warning: " + warning);
 }
 
 std::string exposed_table(const object& answer) {
@@ -29,32 +38,42 @@ std::string exposed_table(const object& answer) {
     for_each_row(answer, "exposed", [&](const object& row) {
         rows.push_back({{text_in(row, "service")},
                         {text_in(row, "backend") + (flag_in(row, "proxy_protocol") ? " (PROXY)" : "")},
-                        {joined(texts_in(row, "allow"))}});
-        for (const std::string& warning : texts_in(row, "warnings"))
-            cli::complain("warning: " + warning);
+                        {joined(texts_in(row, "allow_names"))},
+                        {text_in(row, "origin"), Tint::dim}});
+        print_warnings(row);
     });
-    return table_or("nothing is exposed", {{"SERVICE"}, {"BACKEND"}, {"ALLOWED"}}, std::move(rows));
+    return table_or("nothing is exposed", {{"SERVICE"}, {"BACKEND"}, {"ALLOWED"}, {"RULE"}}, std::move(rows));
 }
 
 std::string forwards_table(const object& answer) {
+    const std::string node = text_in(answer, "node");
     Rows rows;
-    for_each_row(answer, "forwards",
-                 [&](const object& row) { rows.push_back({{text_in(row, "listen")}, {text_in(row, "name")}}); });
-    return table_or("nothing is forwarded", {{"LISTENS AT"}, {"FORWARDS TO"}}, std::move(rows));
+    for_each_row(answer, "forwards", [&](const object& row) {
+        const bool is_proxy = text_in(row, "name") == services::forward::kAnyService;
+        rows.push_back({{text_in(row, "listen")},
+                        {is_proxy ? "proxy to SERVICE.NAME." + node.substr(0, node.find('.')) + ".internal"
+                                  : text_in(row, "name")},
+                        {text_in(row, "origin"), Tint::dim}});
+        print_warnings(row);
+    });
+    return table_or("nothing is forwarded", {{"LISTENS AT"}, {"FORWARDS TO"}, {"RULE"}}, std::move(rows));
 }
 
-// Both `expose` and `forward`.
+// Runs `expose`, `forward` and `proxy`.
 int run_rule(const cli::Parsed& parsed) {
     const bool exposes = parsed.command == "expose";
     const std::vector<std::string>& words = parsed.positionals;
+    const std::size_t whole = parsed.command == "proxy" ? 1 : 2;
     const bool has_details = parsed.has("--allow") || parsed.has("--proxy-protocol");
-    if (parsed.has("--remove") != (words.size() == 1) || (has_details && words.size() != 2))
-        return cli::fail_with(
-            {base::ErrorCode::invalid, parsed.command + ": takes two arguments, or the first and --remove, or none"});
-    object request{{"op", "forwarding"}};
-    if (words.size() == 1) request[exposes ? "remove_service" : "remove_forward"] = cli::json_text(words[0]);
-    if (words.size() == 2) {
-        request[parsed.command].emplace_array().emplace_back(cli::json_text(words[0] + '=' + words[1]));
+    const bool adds = !parsed.has("--remove") && words.size() == whole;
+    if (!adds && (has_details || words.size() != (parsed.has("--remove") ? 1 : 0)))
+        return cli::fail_usage(parsed.command + (whole == 1
+                                                     ? ": --remove needs the address"
+                                                     : ": takes two arguments, or the first and --remove, or none"));
+    object request{{"op", "forwarding"}, {"temporary", parsed.has("--temporary")}};
+    if (parsed.has("--remove")) request[exposes ? "remove_service" : "remove_forward"] = cli::json_text(words[0]);
+    if (adds) {
+        request[parsed.command].emplace_array().emplace_back(cli::json_text(base::joined(words, "=")));
         array& allowed = request["allow"].emplace_array();
         for (const std::string& who : parsed.list("--allow"))
             allowed.emplace_back(cli::json_text(words[0] + '=' + who));
@@ -73,8 +92,13 @@ int run_services(const cli::Parsed& parsed) {
     for_each_row(reply->value, "nodes", [&](const object& node) {
         for (const std::string& service : texts_in(node, "services")) {
             const std::string name = text_in(node, "mesh") + '.' + text_in(node, "type") + '/' + service;
-            services.push_back(object{{"name", name}, {"node", text_in(node, "name")}, {"id", text_in(node, "id")}});
-            rows.push_back({{name}, {text_in(node, "name")}});
+            services.push_back(object{{"name", name},
+                                      {"node", text_in(node, "name")},
+                                      {"host", text_in(node, "host")},
+                                      {"id", text_in(node, "id")}});
+            rows.push_back(
+                {{name},
+                 {text_in(node, "name") + (text_in(node, "host").empty() ? "" : " (" + text_in(node, "host") + ")")}});
         }
     });
     if (parsed.has("--json")) return print(boost::json::serialize(object{{"ok", true}, {"services", services}}) + '\n');
@@ -117,13 +141,14 @@ Command expose_command() {
         .summary = "offer a local server as a service",
         .details =
             "As in `grapevine expose pg 127.0.0.1:5432 --allow home.laptop`. ADDR is PORT, HOST:PORT or the path of "
-            "a Unix socket. The rule replaces an earlier one for SERVICE, and lasts until the node stops; for a "
-            "permanent one, start the node with --expose. Without arguments, the rules are listed.",
+            "a Unix socket. The rule replaces an earlier one for SERVICE, and is kept over restarts. Without "
+            "arguments, the rules are listed.",
         .codes = kQueryCodes,
         .flags = joined_flags(
-            {{"--allow", cli::Arity::many, "WHO", "an id, MESH.TYPE or MESH that may use it; nobody else may"},
+            {{"--allow", cli::Arity::many, "WHO", "a host, an id, MESH.TYPE or MESH that may use it; nobody else may"},
              {"--proxy-protocol", cli::Arity::none, "", "send the caller's identity to the server (PROXY protocol v2)"},
              kRemoveFlag,
+             kTemporaryFlag,
              kJsonFlag},
             query_flags()),
         .run = run_rule};
@@ -135,12 +160,26 @@ Command forward_command() {
             .summary = "connect a local port to a service",
             .details =
                 "As in `grapevine forward 15432 home.db/pg`. ADDR is PORT (at 127.0.0.1), IP:PORT or the path of a "
-                "Unix socket. The rule lasts until the node stops; for a permanent one, start the node with --forward. "
-                "Without arguments, the "
-                "rules are listed.",
+                "Unix socket. The rule is kept over restarts. Without arguments, the rules are listed.",
             .codes = kQueryCodes,
-            .flags = joined_flags({kRemoveFlag, kJsonFlag}, query_flags()),
+            .flags = joined_flags({kRemoveFlag, kTemporaryFlag, kJsonFlag}, query_flags()),
             .run = run_rule};
+}
+
+Command proxy_command() {
+    return {
+        .name = "proxy",
+        .arguments = {"[ADDR]", 0, 1},
+        .summary = "reach all services by name through one local port",
+        .details =
+            "After `grapevine proxy 1080`, that port is a SOCKS5 and HTTP proxy, and the service photos of the host "
+            "nas "
+            "is http://photos.nas.home.internal. Set ALL_PROXY=socks5h://127.0.0.1:1080 for programs, and give a "
+            "browser "
+            "the configuration URL http://127.0.0.1:1080/proxy.pac. It leads only to services that allow this node.",
+        .codes = kQueryCodes,
+        .flags = joined_flags({kRemoveFlag, kTemporaryFlag, kJsonFlag}, query_flags()),
+        .run = run_rule};
 }
 
 Command services_command() {

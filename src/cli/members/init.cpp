@@ -1,4 +1,4 @@
-// `grapevine init` and `join`: make this host's node of a closed mesh, and run it.
+// `grapevine init`, `join` and `restore` make this host's node of a closed mesh, and run it. `backup` saves it.
 
 #include <cstdlib>
 #include <filesystem>
@@ -7,12 +7,19 @@
 #include "api/cpp/node_main.hpp"
 #include "api/cpp/node_main_settings.hpp"
 #include "cli/command.hpp"
+#include "cli/members/host_service.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/node_types/presets.hpp"
+#include "cli/shared/query.hpp"
+#include "host/files/backup_file.hpp"
 #include "host/files/data_dir.hpp"
 #include "host/files/directory_files.hpp"
 #include "host/stack/state/saved_admission.hpp"
+#include "kernel/wire/mesh.hpp"
 #include "platform/files/files.hpp"
+#include "platform/process/process.hpp"
+#include "platform/process/standard_streams.hpp"
+#include "services/admission/host_names.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -22,9 +29,9 @@ namespace fs = std::filesystem;
 constexpr std::string_view kFirstType = "hub";
 constexpr std::string_view kKeptDetails =
     " The options are kept in settings.toml of the data directory, which by default is "
-    "$XDG_STATE_HOME/grapevine/default, and for root /var/lib/grapevine/default. Afterwards `grapevine node` is "
-    "enough, "
-    "or for root `systemctl enable --now grapevine@default`.";
+    "$XDG_STATE_HOME/grapevine/default, and for root /var/lib/grapevine/default. For root on a host with the systemd "
+    "service, the command enables and starts that, and returns. Otherwise it keeps running, and `grapevine node` "
+    "starts the same node again.";
 
 std::vector<cli::Flag> node_flags_without(std::initializer_list<std::string_view> names) {
     std::vector<cli::Flag> flags = cli::node_flags("");
@@ -33,12 +40,28 @@ std::vector<cli::Flag> node_flags_without(std::initializer_list<std::string_view
         if (flag.name == "--type") flag.help = "the node's type, for example broker (default: hub)";
         if (flag.name == "--data-dir") flag.help = "identity, ticket and settings of the node (default: see above)";
     }
+    flags.insert(flags.begin(), kForegroundFlag);
     return flags;
+}
+
+const char* variable_of(const char* name) {
+    return std::getenv(name);
+}
+
+// The data directory that the options name, or else the default one.
+base::Result<fs::path> data_dir_of(const cli::Parsed& parsed) {
+    const auto settings = cli::Settings::load(parsed, variable_of, {}, cli::Settings::Home::none);
+    if (!settings) return tl::unexpected(settings.error());
+    const fs::path given = settings->at("data_dir").text();
+    if (settings->is_on("ephemeral")) return given;
+    const fs::path data_dir = given.empty() ? cli::default_node_dir(variable_of) : given;
+    return data_dir.empty() ? base::invalid("--data-dir: is required where HOME is not set")
+                            : base::Result<fs::path>(data_dir);
 }
 
 // Writes the authority file last, so its presence means that setup is complete.
 base::Status make_first_node(const fs::path& data_dir, const fs::path& authority_file, const host::Authority& authority,
-                             const std::string& type, wire::IssuerCertificate limits) {
+                             const std::string& type, const std::string& name, wire::IssuerCertificate limits) {
     const auto locked = host::DataDir::open(data_dir);
     const auto key = locked ? locked->load_or_mint_key() : tl::unexpected(locked.error());
     if (!key) return tl::unexpected(key.error());
@@ -47,33 +70,34 @@ base::Status make_first_node(const fs::path& data_dir, const fs::path& authority
     const auto certificate = wire::sign_certificate(authority.key, std::move(limits));
     if (!certificate) return tl::unexpected(certificate.error());
     host::DirectoryFiles files(data_dir);
-    if (auto done = stack::save_first_issuer(files, *key, *certificate, type, wall_now()); !done) return done;
+    if (auto done = stack::save_first_issuer(files, *key, *certificate, type, wall_now(), name); !done) return done;
     if (auto done = io::make_folder_of("authority file", authority_file); !done) return done;
     return host::create_authority_file(authority_file, authority);
 }
 
-void say_what_is_next(const Node& node, const fs::path& authority_file) {
+void say_what_is_next(const fs::path& authority_file) {
     cli::complain(
-        node.name() +
-        " is the first node of a closed mesh, and its issuer; 'grapevine invite' prints a token for the next");
+        "this is the first node of a closed mesh, and its issuer; 'grapevine invite' prints a token for the next");
     cli::complain("put away '" + authority_file.string() +
                   "': move it to a safe place off this host. It is needed only to make, prolong or remove an issuer");
 }
 
 int run_init(const cli::Parsed& given) {
-    const auto environment = [](const char* name) -> const char* { return std::getenv(name); };
     const host::Authority authority{given.positionals[0], base::SecretKey::generate()};
     if (const auto name = wire::parse_name("MESH", authority.mesh); !name) return cli::fail_with(name.error());
     cli::Parsed parsed = given;
     parsed.values["--mesh"] = {authority.mesh};
     parsed.values["--authority"] = {authority.key.id().hex()};
-    const auto settings = cli::Settings::load(parsed, environment, {});
+    const auto settings = cli::Settings::load(parsed, variable_of, {});
     const auto limits = certificate_of(parsed, "--issuer-for");
     if (!settings || !limits) return cli::fail_with(settings ? limits.error() : settings.error());
     const auto is_default = [&](std::string_view key) { return settings->at(key).origin == "default"; };
-    const fs::path data_dir =
-        is_default("data_dir") ? cli::default_node_dir(environment) : fs::path(settings->at("data_dir").text());
-    if (data_dir.empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
+    const auto chosen = data_dir_of(parsed);
+    if (!chosen) return cli::fail_with(chosen.error());
+    const fs::path& data_dir = *chosen;
+    std::string name = parsed.text("--name", services::host_name_from(io::host_name()));
+    if (name == authority.mesh && parsed.has("--name")) return cli::fail_usage("--name: is the name of the mesh");
+    if (name == authority.mesh) name += "-hub";
     if (is_inhabited(data_dir) || host::data_dir_holder(data_dir)) return cli::fail_with(is_data_dir_in_use(data_dir));
     const std::string type = is_default("type") ? std::string(kFirstType) : settings->at("type").text();
     parsed.values["--data-dir"] = {data_dir.string()};
@@ -82,8 +106,10 @@ int run_init(const cli::Parsed& given) {
     if (is_default("keep") && !parsed.has("--no-keep")) parsed.values["--keep"] = {"**"};
     const fs::path authority_file =
         parsed.text("--authority-file", (data_dir / (authority.mesh + ".authority")).string());
+    const auto service = HostService::find(parsed, data_dir);
+    cli::act_as_service_user(data_dir);
     DataDirDraft draft(data_dir);
-    if (const auto made = make_first_node(data_dir, authority_file, authority, type, *limits); !made) {
+    if (const auto made = make_first_node(data_dir, authority_file, authority, type, name, *limits); !made) {
         if (made.error().code == base::ErrorCode::busy) draft.keep();  // Another process uses the directory.
         return cli::fail_with(made.error());
     }
@@ -92,19 +118,92 @@ int run_init(const cli::Parsed& given) {
     preset.on_start = [&](Node& node) {
         has_started = true;
         draft.keep();
-        say_what_is_next(node, authority_file);
+        say_what_is_next(authority_file);
         return serve_echo(node);
     };
-    const int code = cli::run_and_keep(preset, parsed);
-    if (std::error_code ignored; !has_started) fs::remove(authority_file, ignored);
+    const int code = cli::run_and_keep(preset, parsed, service.get());
+    if (service && service->has_started()) {
+        draft.keep();
+        say_what_is_next(authority_file);
+    } else if (std::error_code ignored; !has_started) {
+        fs::remove(authority_file, ignored);
+    }
     return code;
 }
 
 int run_join_command(cli::Parsed parsed) {
     if (!parsed.positionals.empty()) parsed.values["--token"] = parsed.positionals;
-    NodePreset preset;
-    preset.on_start = serve_echo;
-    return cli::run_join(preset, parsed);
+    const auto data_dir = data_dir_of(parsed);
+    if (!data_dir) return cli::fail_with(data_dir.error());
+    return cli::run_join({.type = "", .on_start = serve_echo}, parsed, HostService::find(parsed, *data_dir).get());
+}
+
+int run_backup(const cli::Parsed& parsed) {
+    const fs::path data_dir = parsed.text("--data-dir", cli::default_node_dir(variable_of).string());
+    const fs::path file = parsed.positionals[0];
+    cli::act_as_service_user(data_dir);
+    const auto backup = host::make_backup(data_dir);
+    io::act_as_superuser();
+    if (!backup) return cli::fail_with(backup.error());
+    const std::string bytes = host::encode_backup(*backup);
+    if (file == "-")
+        return io::is_terminal(io::kStdout) ? cli::fail_usage("FILE: '-' needs a pipe or a redirection") : print(bytes);
+    if (const auto written = io::write_file_atomically("backup", file, bytes, 0600, io::Durability::synced); !written)
+        return cli::fail_with(written.error());
+    const bool has_authority =
+        std::ranges::any_of(backup->files, [](const auto& one) { return one.first.ends_with(".authority"); });
+    cli::complain(io::file_subject("backup", file) + ": has the key of node " + backup->node.id.short_hex() +
+                  (has_authority ? " and the mesh's authority" : "") + "; keep it secret, and off this host");
+    return 0;
+}
+
+// Whether a node with the backup's key completes a handshake at its last addresses.
+bool is_still_running(const wire::EndpointAddr& node) {
+    struct Witness final : Protocol {
+        void on_connected(Connection, std::string_view, bool) override { finish(true); }
+        void on_closed(Connection, const Closing&) override { finish(false); }
+        std::function<void(bool)> finish;
+    } witness;
+    Loop loop;
+    bool has_answered = false;
+    witness.finish = [&](bool answered) {
+        has_answered = has_answered || answered;
+        loop.stop();
+    };
+    const std::string alpn(wire::kMeshAlpn);
+    const auto endpoint = Endpoint::create(loop, {});
+    if (!endpoint || !(*endpoint)->connect(wire::ticket_text(node), alpn, witness)) return false;
+    loop.after(kAnswerSlack, [&] { loop.stop(); });
+    loop.run();
+    return has_answered;
+}
+
+int run_restore(cli::Parsed parsed) {
+    const std::string file = parsed.positionals[0];
+    const auto bytes = file == "-" ? read_stdin(host::kBackupMax)
+                                   : io::read_file("backup", file, host::kBackupMax, io::Privacy::anyone);
+    const auto backup =
+        bytes ? host::decode_backup(io::file_subject("backup", file), *bytes) : tl::unexpected(bytes.error());
+    const auto data_dir = backup ? data_dir_of(parsed) : tl::unexpected(backup.error());
+    if (!data_dir) return cli::fail_with(data_dir.error());
+    if (std::error_code ignored; is_inhabited(*data_dir) || fs::exists(*data_dir / "key", ignored))
+        return cli::fail_with(is_data_dir_in_use(*data_dir));
+    if (is_still_running(backup->node))
+        return cli::fail_with({base::ErrorCode::busy,
+                               "node " + backup->node.id.short_hex() +
+                                   " still answers at its old address; stop it for good first. Nothing was changed"});
+    const auto service = HostService::find(parsed, *data_dir);
+    cli::act_as_service_user(*data_dir);
+    if (DataDirDraft draft(*data_dir); const auto locked = host::DataDir::open(*data_dir)) {
+        if (const auto restored = host::restore_backup(*backup, *data_dir); !restored)
+            return cli::fail_with(restored.error());
+        draft.keep();
+    } else {
+        draft.keep();
+        return cli::fail_with(locked.error());
+    }
+    parsed.values["--data-dir"] = {data_dir->string()};
+    return cli::run_and_keep({.type = "", .on_start = serve_echo}, parsed, service.get());
 }
 
 }  // namespace
@@ -112,6 +211,7 @@ int run_join_command(cli::Parsed parsed) {
 Command init_command() {
     std::vector<cli::Flag> flags = certificate_flags();
     flags.push_back({"--issuer-for", cli::Arity::one, "TIME", "how long this node may admit others", kCertificateLife});
+    flags.push_back({"--name", cli::Arity::one, "NAME", "this node's host name (default: the name of its machine)"});
     flags.push_back({"--no-keep", cli::Arity::none, "", "keep no events of other nodes"});
     flags.push_back({"--authority-file", cli::Arity::one, "FILE",
                      "write the authority's secret here (default: MESH.authority in the data directory)"});
@@ -138,12 +238,40 @@ Command join_command() {
         .details =
             "The token is from `grapevine invite`: its text, a file with it, '-' for stdin, or MESH_TOKEN. It "
             "determines the mesh and the type. "
-            "The same command again starts the same node." +
+            "The same command again starts the same node. A new token gives that node its type and topics." +
             std::string(kKeptDetails),
         .codes = "0 stopped on request, 1 failed or the data directory has another node, 2 usage, 4 no such file, " +
                  std::string(cli::kTokenCodes),
         .flags = node_flags_without({"--mesh", "--type", "--authority", "--token"}),
         .run = run_join_command};
+}
+
+Command backup_command() {
+    return {.name = "backup",
+            .arguments = {"FILE", 1, 1},
+            .summary = "save this host's node in one small file",
+            .details =
+                "The node may be running. The file has its key, settings, rules and what it knows of the mesh, and the "
+                "authority if "
+                "that is still in the data directory. It has no events and no tokens. '-' is stdout.",
+            .codes = "0 saved, 1 failed, 2 usage, 4 no such node, 5 denied",
+            .flags = {{"--data-dir", cli::Arity::one, "DIR", "save the node of this directory"}},
+            .run = run_backup};
+}
+
+Command restore_command() {
+    return {
+        .name = "restore",
+        .arguments = {"FILE", 1, 1},
+        .summary = "bring a node back from its backup, and run it",
+        .details =
+            "FILE is from `grapevine backup`; '-' is stdin. Options replace the saved settings, such as --bind. "
+            "Members find a hub "
+            "at a new address only if it has a DNS name (--advertise), or if they can be reached themselves." +
+            std::string(kKeptDetails),
+        .codes = "0 stopped on request, 1 failed or the node still runs, 2 usage or a damaged backup, 4 no such file",
+        .flags = node_flags_without({"--mesh", "--type", "--authority", "--token", "--join-timeout", "--ephemeral"}),
+        .run = run_restore};
 }
 
 }  // namespace grapevine::apps

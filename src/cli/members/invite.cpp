@@ -2,6 +2,7 @@
 
 #include "api/toolkit/json.hpp"
 #include "base/durations.hpp"
+#include "base/encoding.hpp"
 #include "base/parsing.hpp"
 #include "cli/command.hpp"
 #include "cli/members/member_text.hpp"
@@ -17,9 +18,9 @@ namespace {
 std::string token_line(const boost::json::object& answer) {
     const std::uint64_t uses = number_in(answer, "uses");
     cli::complain("token " + text_in(answer, "id") + " admits " + std::to_string(uses) +
-                  (uses == 1 ? " node" : " nodes") + " of type " + text_in(answer, "type") + " to mesh " +
-                  text_in(answer, "mesh") + ", and ends " + when_cell(answer, "expires_unix_s") +
-                  "; topics: " + topics_cell(answer));
+                  (uses == 1 ? " node" : " nodes") + " of type " + text_in(answer, "type") +
+                  (flag_in(answer, "is_hub") ? ", as an issuer," : "") + " to mesh " + text_in(answer, "mesh") +
+                  ", and ends " + when_cell(answer, "expires_unix_s") + "; topics: " + topics_cell(answer));
     if (!flag_in(answer, "leads_from_outside"))
         cli::complain("it works only in this host's network; for other hosts, " + text_in(answer, "node") +
                       " needs --advertise with a public address, or --relay");
@@ -32,12 +33,20 @@ int run_invite(const cli::Parsed& parsed) {
     const auto uses = base::parse_number("--uses", parsed.text("--uses", "1"), 1, 1'000'000);
     if (!life || !uses) return cli::fail_with(life ? uses.error() : life.error());
     boost::json::object request{{"op", "invite"},
-                                {"type", cli::json_text(parsed.text("--type", "node"))},
+                                {"type", cli::json_text(parsed.text("--type", parsed.has("--hub") ? "hub" : "node"))},
                                 {"uses", *uses},
                                 {"for_s", *life / std::chrono::seconds(1)},
                                 {"ephemeral", parsed.has("--ephemeral")},
                                 {"no_topics", parsed.has("--no-topics")}};
     add_topic_grants(parsed, request);
+    if (parsed.has("--name")) request["host"] = cli::json_text(parsed.text("--name"));
+    if (parsed.has("--hub") != parsed.has("--authority"))
+        return cli::fail_usage("--hub, --authority: each needs the other");
+    if (parsed.has("--hub")) {
+        const auto authority = authority_of(parsed);
+        if (!authority) return cli::fail_with(authority.error());
+        request["authority_secret"] = base::hex_encode(authority->key.seed());
+    }
     const int code = show_reply(parsed, ask_issuer(parsed, request), token_line);
     if (code == 0 && parsed.has("--keep") && !parsed.has("--json"))
         cli::complain(
@@ -88,27 +97,32 @@ int run_invites(const cli::Parsed& parsed) {
 }  // namespace
 
 Command invite_command() {
-    return {.name = "invite",
-            .summary = "print a token with which a node can join this closed mesh",
-            .details =
-                "Run it on the host of an issuer, such as the node of `grapevine init`. Only this issuer accepts the "
-                "token, so it must be running when the token is used. The token is a secret, and is shown only now. "
-                "Without --publish, --subscribe, "
-                "--keep or --no-topics, "
-                "the node may use all topics.",
-            .codes = kIssuerCodes,
-            .flags =
-                joined_flags({{"--type", cli::Arity::one, "NAME", "the type of the new node", "node"},
-                              {"--uses", cli::Arity::one, "N", "how many nodes it admits", "1"},
-                              {"--for", cli::Arity::one, "TIME", "how long it can be used: 10m, 12h, 30d", "1h"},
-                              {"--ephemeral", cli::Arity::none, "", "its nodes are forgotten when they leave"},
-                              {"--publish", cli::Arity::many, "PATTERN", "topics that the node may publish: 'acme/**'"},
-                              {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to"},
-                              {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others"},
-                              {"--no-topics", cli::Arity::none, "", "it may use no topics"},
-                              kJsonFlag},
-                             query_flags()),
-            .run = run_invite};
+    return {
+        .name = "invite",
+        .summary = "print a token with which a node can join this closed mesh",
+        .details =
+            "Run it on the host of an issuer, such as the node of `grapevine init`. Only this issuer accepts the "
+            "token, so it must be running when the token is used. The token is a secret, and is shown only now. "
+            "Without --publish, --subscribe, "
+            "--keep or --no-topics, "
+            "the node may use all topics.",
+        .codes = kIssuerCodes,
+        .flags = joined_flags(
+            {{"--type", cli::Arity::one, "NAME", "the type of the new node", "node"},
+             {"--name", cli::Arity::one, "NAME", "its host name (default: the name of its machine)"},
+             {"--hub", cli::Arity::none, "", "it becomes a second hub: issuer, relay and keeper; needs --authority"},
+             {"--authority", cli::Arity::one, "FILE",
+              "the mesh's authority, which the node holds in memory until the token is used"},
+             {"--uses", cli::Arity::one, "N", "how many nodes it admits", "1"},
+             {"--for", cli::Arity::one, "TIME", "how long it can be used: 10m, 12h, 30d", "1h"},
+             {"--ephemeral", cli::Arity::none, "", "its nodes are forgotten when they leave"},
+             {"--publish", cli::Arity::many, "PATTERN", "topics that the node may publish: 'acme/**'"},
+             {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to"},
+             {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others"},
+             {"--no-topics", cli::Arity::none, "", "it may use no topics"},
+             kJsonFlag},
+            query_flags()),
+        .run = run_invite};
 }
 
 Command invites_command() {

@@ -20,6 +20,7 @@ std::string roster_text(const boost::json::object& answer) {
     for (const boost::json::object* row : objects_in(answer, "members")) {
         const std::string state = text_in(*row, "state");
         rows.push_back({{text_in(*row, "name")},
+                        {text_or_dash(*row, "host")},
                         {state, state == "present"   ? Tint::good
                                 : state == "removed" ? Tint::bad
                                                      : Tint::dim},
@@ -33,6 +34,7 @@ std::string roster_text(const boost::json::object& answer) {
     std::ranges::sort(rows, {}, [](const std::vector<Cell>& row) { return row.front().text; });
     return table_text(inspect_terminal(1),
                       {{"NAME"},
+                       {"HOST"},
                        {"STATE"},
                        {"ROLE"},
                        {"FIRST SEEN", Align::left, 2},

@@ -219,7 +219,8 @@ int run_remove(const cli::Parsed& parsed) {
         if (flag_in(answer, "was_keeper"))
             cli::complain(
                 "it was a keeper: events of which it had the only copy cannot be read, unless it is invited again");
-        return "removed " + text_in(answer, "name") + '\n';
+        const std::string host = text_in(answer, "host");
+        return "removed " + text_in(answer, "name") + (host.empty() ? "" : " (" + host + ")") + '\n';
     });
 }
 

@@ -89,6 +89,19 @@ void add_silent(std::map<std::string, std::vector<Cell>>& rows, const object& no
     cells[kStateColumn] = {base::printable(text_in(node, "error")), Tint::bad};
 }
 
+// Only members of closed meshes have host names.
+void add_host_column(const object& directory, std::vector<Column>& columns, std::vector<std::vector<Cell>>& rows) {
+    std::map<std::string, std::string> hosts;
+    for_each_row(directory, "nodes", [&](const object& row) {
+        if (!text_in(row, "host").empty()) hosts[text_in(row, "name")] = text_in(row, "host");
+    });
+    if (hosts.empty()) return;
+    columns.insert(columns.begin() + 1, Column{"HOST"});
+    for (std::vector<Cell>& cells : rows)
+        cells.insert(cells.begin() + 1,
+                     Cell{hosts.contains(cells[0].text) ? base::printable(hosts[cells[0].text]) : "-"});
+}
+
 // Formats one or several merged {"op":"ls"} answers (fabric_view.hpp): one row per node, sorted by name.
 std::vector<std::string> directory_lines(const Terminal& terminal, const object& directory) {
     std::map<std::string, std::vector<Cell>> by_id;
@@ -99,17 +112,17 @@ std::vector<std::string> directory_lines(const Terminal& terminal, const object&
     for (auto& [id, cells] : by_id)
         rows.push_back(std::move(cells));
     std::sort(rows.begin(), rows.end(), [](const auto& a, const auto& b) { return a[0].text < b[0].text; });
-    return table_lines(terminal,
-                       {{"NAME"},
-                        {"ID", Align::left, 4},
-                        {"ADDRESS", Align::left, 2},
-                        {"PEERS", Align::right, 1},
-                        {"CPU %", Align::right, 3},
-                        {"MEMORY", Align::right, 3},
-                        {"AGE", Align::right},
-                        {"VIA", Align::left, 5},
-                        {"STATE"}},
-                       std::move(rows));
+    std::vector<Column> columns{{"NAME"},
+                                {"ID", Align::left, 4},
+                                {"ADDRESS", Align::left, 2},
+                                {"PEERS", Align::right, 1},
+                                {"CPU %", Align::right, 3},
+                                {"MEMORY", Align::right, 3},
+                                {"AGE", Align::right},
+                                {"VIA", Align::left, 5},
+                                {"STATE"}};
+    add_host_column(directory, columns, rows);
+    return table_lines(terminal, std::move(columns), std::move(rows));
 }
 
 constexpr base::Duration kEvery = std::chrono::seconds(1);

@@ -104,6 +104,9 @@ base::Status read_service(const cli::Parsed& parsed, ServeOptions& options) {
                                             options.exec ? kExecAtOnceMax : kAtOnceMax);
     if (!at_once) return tl::unexpected(at_once.error());
     options.service.concurrency = static_cast<std::uint32_t>(*at_once);
+    options.service.allow = parsed.list("--callers");
+    const bool only_echoes = !options.exec && !parsed.has("--record") && !parsed.has("--count");
+    if (only_echoes && options.service.allow.empty()) options.service.allow = {"*"};
     if (options.exec) options.exec->jobs_max = *at_once;
     return {};
 }
@@ -149,6 +152,8 @@ Command serve_command() {
             {{"--echo", cli::Arity::none, "", "answer a request with its own payload, acknowledge the rest"},
              {"--exec", cli::Arity::one, "CMD", "answer each message by running this command in /bin/sh"},
              {"--exec-timeout", cli::Arity::one, "TIME", "kill a command that takes longer", "10s"},
+             {"--callers", cli::Arity::many, "WHO",
+              "who may call, as for --allow (default: all with --echo or in an open mesh, else nobody)"},
              {"--at-once", cli::Arity::one, "N", "messages handled concurrently (default 64, with --exec 4)"},
              {"--delay", cli::Arity::one, "TIME", "wait this long before each answer: a slow consumer"},
              {"--record", cli::Arity::one, "FILE", "append a line for each message: sender, incarnation, sequence"},

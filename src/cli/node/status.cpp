@@ -98,6 +98,7 @@ std::string ledger_table(const Terminal& terminal, const object& answer) {
 std::string status_text(const object& answer) {
     const Terminal terminal = inspect_terminal(io::kStdout);
     std::string out = field(terminal, "name", tinted(terminal, Tint::bold, text_or_dash(answer, "name")));
+    if (!text_in(answer, "host").empty()) out += field(terminal, "host name", text_in(answer, "host"));
     out +=
         field(terminal, "id", text_or_dash(answer, "id")) + field(terminal, "ticket", text_or_dash(answer, "ticket"));
     out += field(terminal, "addresses", joined(texts_in(answer, "addrs"), " "));

@@ -31,8 +31,8 @@ inline constexpr std::array<NodeType, 4> kNodeTypes{{{"broker", 500, 256 * 1024}
 
 // Sends back requests and streams, so that users can try their mesh, and `grapevine test` can, too.
 inline Status serve_echo(Node& node) {
-    if (auto served = node.serve("", echo_handler()); !served) return served;
-    return node.serve_streams("", echo_streams());
+    if (auto served = node.serve("", echo_handler(), {.allow = {"*"}}); !served) return served;
+    return node.serve_streams("", echo_streams(), {"*"});
 }
 
 // A type that is not in kNodeTypes gets no budgets.

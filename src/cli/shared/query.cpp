@@ -1,6 +1,7 @@
 #include "cli/shared/query.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <ctime>
 
@@ -17,6 +18,7 @@
 #include "cli/shared/terminal.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "host/files/data_dir.hpp"
+#include "kernel/wire/digest.hpp"
 #include "kernel/wire/names.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/process/process.hpp"
@@ -55,12 +57,30 @@ base::Status check_choice(const cli::Parsed& parsed) {
     return {};
 }
 
+// The data directories in which `init` and `join` make a node: the user's own, and then the host's.
+std::array<std::filesystem::path, 2> own_node_dirs() {
+    return {cli::default_node_dir([](const char* name) { return std::getenv(name); }), cli::kHostNodeDir};
+}
+
+// Keeps only the node of `init` or `join`, if it runs, unless the target is in the mesh of another local node.
+void prefer_own_node(std::vector<host::NodeRecord>& running, const std::string& target) {
+    for (const std::filesystem::path& data_dir : own_node_dirs()) {
+        const auto own = std::ranges::find(running, data_dir.string(), &host::NodeRecord::data_dir);
+        if (own == running.end()) continue;
+        const std::string mesh = target.substr(0, target.find('.'));
+        if (mesh == own->mesh || std::ranges::count(running, mesh, &host::NodeRecord::mesh) == 0)
+            running = {host::NodeRecord(*own)};
+        return;
+    }
+}
+
 base::Result<Respondent> connect_chosen(const cli::Parsed& parsed, const NodeSelector& selector) {
     const auto timeout = query_timeout(parsed);
     if (!timeout) return tl::unexpected(timeout.error());
     if (const auto clear = check_choice(parsed); !clear) return tl::unexpected(clear.error());
     if (parsed.has("--data-dir")) return connect_to(parsed.text("--data-dir"), *timeout);
     auto running = running_nodes();
+    if (running && selector.node.empty()) prefer_own_node(*running, selector.about);
     const auto chosen = running ? choose_nodes(std::move(*running), selector) : running;
     if (!chosen) return tl::unexpected(chosen.error());
     return connect_fit(*chosen, *timeout);
@@ -86,11 +106,19 @@ base::Result<std::vector<host::NodeRecord>> running_nodes() {
     if (!dir) return tl::unexpected(dir.error());
     std::vector<host::NodeRecord> running = host::NodeRegistry(*dir).list();
     // A node created by `init` or `join` may run as a service, and is then in another user's registry.
-    const auto home = cli::default_node_dir([](const char* name) { return std::getenv(name); });
-    const auto text = io::read_file("state file", home / "node.json", host::kRecordBytesMax, io::Privacy::anyone);
-    const auto own = text && !home.empty() ? host::decode_record<host::NodeRecord>(*text) : base::invalid("");
-    if (own && host::is_held_by(home, own->pid) && std::ranges::count(running, own->id, &host::NodeRecord::id) == 0)
-        running.push_back(*own);
+    for (const std::filesystem::path& data_dir : own_node_dirs()) {
+        const auto text =
+            io::read_file("state file", data_dir / "node.json", host::kRecordBytesMax, io::Privacy::anyone);
+        if (!text && text.error().code == base::ErrorCode::denied && running.empty() && data_dir == cli::kHostNodeDir)
+            return base::fail(
+                base::ErrorCode::denied,
+                "this host's node belongs to a service; use sudo, or join its group with 'sudo usermod -aG "
+                "grapevine $USER' and log in again");
+        const auto own = text && !data_dir.empty() ? host::decode_record<host::NodeRecord>(*text) : base::invalid("");
+        if (own && host::is_held_by(data_dir, own->pid) &&
+            std::ranges::count(running, own->id, &host::NodeRecord::id) == 0)
+            running.push_back(*own);
+    }
     return running;
 }
 
@@ -153,17 +181,12 @@ base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target targe
 base::Status check_target(std::string_view name, Target target) {
     if (target == Target::nodes) name = wire::split_service(name).node;
     const auto parts = wire::split_name(name);
-    const bool is_node = base::EndpointId::parse(name) || (parts && !parts->digits.empty());
+    const bool is_node = base::EndpointId::parse(name) || parts || wire::parse_name("", name);
     const bool is_word =
         !name.empty() && std::all_of(name.begin(), name.end(), [](char c) { return c > ' ' && c < '\x7f'; });
-    if (is_node || (target != Target::node && parts) || (target == Target::any && is_word)) return {};
-    const std::string subject = "NAME: '" + base::printable(name) + "' ";
-    if (parts) {
-        return base::invalid(subject + "may be several nodes; give the full name of one, as in " + std::string(name) +
-                             ".239dc9, or its id");
-    }
-    return base::invalid(subject + "is not a name; a name looks like home.db.239dc9" +
-                         (target == Target::node ? "" : " or home.db") + ", or an id");
+    if (is_node || (target == Target::any && is_word)) return {};
+    return base::invalid("NAME: '" + base::printable(name) +
+                         "' is not a name; a name looks like nas, home.db or home.db.239dc9, or is an id");
 }
 
 base::Result<std::vector<host::NodeRecord>> asked_nodes(const cli::Parsed& parsed) {

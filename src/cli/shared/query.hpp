@@ -62,7 +62,8 @@ int show_reply(const cli::Parsed& parsed, const base::Result<Reply>& reply,
 int show_replies(const cli::Parsed& parsed, base::Duration every, const std::function<base::Result<Reply>()>& ask,
                  const std::function<std::vector<std::string>(const boost::json::object&)>& lines);
 
-// Connects to the node given by --data-dir or --node, or else to this user's only running node (node_choice.hpp).
+// Connects to the node given by --data-dir or --node, or else to the node of `init` or `join`, or to this user's only
+// running node (node_choice.hpp).
 // Errors: not_found, or invalid if several match.
 base::Result<Respondent> connect_node(const cli::Parsed& parsed);
 // Like connect_node(), but also accepts the positional argument [NODE].
@@ -75,8 +76,8 @@ base::Result<Respondent> connect_any(const cli::Parsed& parsed);
 base::Result<Respondent> connect_any_mesh(const cli::Parsed& parsed);
 // The nodes that a NAME on the command line may refer to.
 enum class Target : std::uint8_t {
-    node,   // One: home.db.239dc9, or its id.
-    nodes,  // One node, or any node of a type: home.db.
+    node,   // A name or an id.
+    nodes,  // The same, with an optional service.
     any,    // Any printable word: a message's destination, a mesh, or an id prefix.
 };
 // Fails with `invalid` if `name` is not of a form that `target` allows.

@@ -52,7 +52,14 @@ base::Status ControlServer::stay_reachable() {
     file_ = {};
     auto begun = begin();
     if (begun) file_ = io::socket_file(path_);
+    if (is_open_to_group_) open_to_group();
     return begun;
+}
+
+// The kernel then decides who may connect, by the file's mode.
+void ControlServer::open_to_group() {
+    is_open_to_group_ = true;
+    io::set_mode(path_, 0660);
 }
 
 ControlServer::~ControlServer() {
@@ -89,7 +96,7 @@ void ControlServer::on_acceptable() {
 }
 
 void ControlServer::admit(io::Fd socket) {
-    if (!io::is_own_user(socket.get())) {
+    if (!is_open_to_group_ && !io::is_own_user(socket.get())) {
         ++counters_.refused_user;
         return;
     }

@@ -79,6 +79,8 @@ public:
     // Listens again if the socket's file was removed or replaced. The caller must still hold the directory's lock.
     // Clients stay connected.
     base::Status stay_reachable();
+    // Also serves the members of the socket file's group.
+    void open_to_group();
 
     // Sends one line, given without its newline. An answer above kControlAnswerMax becomes an error. Does nothing if
     // the client has disconnected.
@@ -141,6 +143,7 @@ private:
     std::filesystem::path path_;
     io::SocketFile file_;
     io::ControlPeer peer_;
+    bool is_open_to_group_ = false;
     io::FdWatch watch_;
     io::Task retry_;
     std::uint64_t last_id_ = 0;

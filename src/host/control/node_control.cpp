@@ -42,6 +42,7 @@ base::Status NodeControl::listen() {
     auto server = ControlServer::listen(host_.runtime(), record_.data_dir, *this, host_.ledger());
     if (!server) return tl::unexpected(server.error());
     server_ = std::move(*server);
+    if (is_open_to_group_) server_->open_to_group();
     return {};
 }
 

@@ -37,6 +37,7 @@ public:
 
     // Opens the control socket in the record's data directory. Reopens it if its file was removed.
     base::Status listen();
+    void open_to_group() { is_open_to_group_ = true; }  // Call before listen().
     void allow_faults() { faults_.emplace(host_); }
     // Name and addresses can change while the node runs.
     void set_record(NodeRecord record) { record_ = std::move(record); }
@@ -76,6 +77,7 @@ private:
     std::shared_ptr<NodeControl*> self_ = std::make_shared<NodeControl*>(this);
     Host& host_;
     NodeRecord record_;
+    bool is_open_to_group_ = false;
     LoadRunner& loads_;
     std::function<void()> stop_;
     services::Components components_;

@@ -119,7 +119,8 @@ std::vector<Operation> inspecting_operations() {
          "show this node, its neighbours and its counters",
          reads,
          {},
-         "name, id, mesh, type, version, ticket, addrs[], pid, data_dir, started_unix_ms, uptime_ms, directory_size, "
+         "name, id, mesh, type, host, version, ticket, addrs[], pid, data_dir, started_unix_ms, uptime_ms, "
+         "directory_size, "
          "neighbors[], load, health, allows_faults, faults[], counters, ledger, control",
          show_status},
         {"health",

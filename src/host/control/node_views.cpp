@@ -191,8 +191,13 @@ void fill(json::object& out, const stack::WatchLied& event) {
 }  // namespace
 
 json::object directory_result(const Host& host) {
+    const auto with_host = [&](const stack::DirectoryRow& row) {
+        json::object object = row_object(row);
+        object["host"] = host.stack().services()->admission.host_of(row.id);
+        return object;
+    };
     return {{"name", host.stack().node().own_name()},
-            {"nodes", base::array_of(host.stack().node().directory(host.now()), row_object)},
+            {"nodes", base::array_of(host.stack().node().directory(host.now()), with_host)},
             {"health", health_object(host)}};
 }
 
@@ -205,7 +210,8 @@ json::object status_result(Host& host, const NodeRecord& record, const ControlSe
     return {{"name", host.stack().node().own_name()},
             {"id", record.id},
             {"mesh", record.mesh},
-            {"type", record.type},
+            {"type", host.stack().node().type()},
+            {"host", host.stack().services()->admission.host_of(host.stack().id())},
             {"version", record.version},
             {"ticket", wire::ticket_text(host.stack().addr())},
             {"addrs", base::array_of(host.addrs(), &base::SocketAddr::text)},

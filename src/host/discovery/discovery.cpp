@@ -4,19 +4,24 @@
 
 #include "host/discovery/dns_finder.hpp"
 #include "host/discovery/mdns_finder.hpp"
+#include "host/stack/services.hpp"
 #include "kernel/node/node.hpp"
+#include "net/paths/relay_addrs.hpp"
 #include "platform/net/announced_addrs.hpp"
 
 namespace grapevine::host {
 
 Discovery::Discovery(Host& host, const base::SecretKey& key, const DiscoveryConfig& config)
-    : host_(host), lookup_(host.stack().id(), paths::AddressLookupConfig{}, mesh_view()) {
-    if (!config.named_seeds.empty()) {
-        named_.emplace(host.runtime(), config.named_seeds, [this](const wire::EndpointAddr& seed) {
-            host_.stack().set_seed(seed, host_.now());
-            host_.touch();
-        });
-    }
+    : host_(host),
+      lookup_(host.stack().id(), paths::AddressLookupConfig{}, mesh_view()),
+      named_(host.runtime(), config.named_seeds, [this](const wire::EndpointAddr& seed) {
+          host_.stack().set_seed(seed, host_.now());
+          host_.touch();
+      }) {
+    for (const paths::SeedProgress& seed : host.stack().node().seeds())
+        follow_dns_name(seed.addr);
+    for (const wire::EndpointAddr& issuer : host.stack().services()->issuing.issuers())
+        follow_dns_name(issuer);
     if (config.mdns == Mdns::on) open_mdns(config.mesh);
     if (config.dns_origin) finders_.push_back(std::make_unique<DnsFinder>(host.runtime(), *config.dns_origin, found()));
     if (config.pkarr) {
@@ -32,6 +37,17 @@ Discovery::Discovery(Host& host, const base::SecretKey& key, const DiscoveryConf
     publish();
     review_seeds();
     run();
+}
+
+// Makes a node with a DNS name a seed, which is looked up again whenever it is missed.
+void Discovery::follow_dns_name(const wire::EndpointAddr& node) {
+    const auto name = wire::DnsAddr::find_in(node.addrs);
+    if (!name) return;
+    const bool serves_relay = std::ranges::any_of(node.addrs, [](const wire::TransportAddr& addr) {
+        const auto* url = std::get_if<wire::RelayUrl>(&addr);
+        return url != nullptr && paths::address_of(*url);
+    });
+    named_.add({node.id, name->host, name->port, node.addrs, serves_relay});
 }
 
 // If a discovery mechanism fails to start, the node runs without it.
@@ -75,8 +91,12 @@ void Discovery::publish() {
 }
 
 void Discovery::on_event(const stack::Event& event) {
-    if (const auto* retry = std::get_if<stack::SeedRetry>(&event); retry != nullptr && named_)
-        named_->resolve(retry->seed);
+    if (const auto* retry = std::get_if<stack::SeedRetry>(&event)) named_.resolve(retry->seed);
+    if (const auto* changed = std::get_if<stack::DirectoryChanged>(&event);
+        changed != nullptr && changed->id != host_.stack().id()) {
+        const admission::RosterEntry* member = host_.stack().services()->issuing.roster().find(changed->id);
+        if (member != nullptr && member->is_issuer) follow_dns_name({changed->id, member->addrs});
+    }
     if (finders_.empty()) return;
     if (std::holds_alternative<stack::MeshNeighborChanged>(event)) {
         review_connectivity();

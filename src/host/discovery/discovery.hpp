@@ -44,6 +44,7 @@ public:
     [[nodiscard]] const paths::AddressLookup& lookup() const { return lookup_; }
 
 private:
+    void follow_dns_name(const wire::EndpointAddr& node);
     void open_mdns(const std::string& mesh);
     void open_dht(const std::vector<io::HostPort>& bootstrap, const base::SecretKey& key);
     template <typename Kind>
@@ -60,7 +61,7 @@ private:
     Host& host_;
     paths::AddressLookup lookup_;
     std::vector<std::unique_ptr<Finder>> finders_;
-    std::optional<NamedSeeds> named_;
+    NamedSeeds named_;
     std::unique_ptr<io::InterfaceWatch> interfaces_;
     std::vector<base::SocketAddr> published_;
     paths::Connectivity connectivity_ = paths::Connectivity::isolated;

@@ -1,7 +1,8 @@
 #pragma once
 
-// Resolves seeds that are given by host name ("<id>@seed.example:7421"). A name is resolved at the start and before
-// each retry of the seed, at most once in kPause. If that fails, the previous addresses stay in use.
+// Resolves seeds that are given by host name ("<id>@seed.example:7421"), or announce one (net/wire/dns_addr.hpp). A
+// name is resolved at the start and before each retry of the seed, at most once in kPause. If that fails, the previous
+// addresses stay in use.
 
 #include <cstdint>
 #include <functional>
@@ -21,6 +22,8 @@ struct NamedSeed {
     base::EndpointId id;
     std::string host;
     std::uint16_t port = 0;
+    std::vector<wire::TransportAddr> also{};  // Tried beside the resolved addresses.
+    bool serves_relay = false;                // At the same address and port.
     friend bool operator==(const NamedSeed&, const NamedSeed&) = default;
 };
 
@@ -34,6 +37,8 @@ public:
     NamedSeeds(io::Runtime& runtime, const std::vector<NamedSeed>& seeds, Resolved resolved,
                io::ResolverOptions options = {});
 
+    // Adds a seed, or changes its name.
+    void add(const NamedSeed& seed);
     // Does nothing for a seed without a host name.
     void resolve(const base::EndpointId& id);
 
@@ -48,7 +53,8 @@ private:
 
     io::Runtime& runtime_;
     Resolved resolved_;
-    std::map<base::EndpointId, Seed> seeds_;  // Bounded by the configuration.
+    io::ResolverOptions options_;
+    std::map<base::EndpointId, Seed> seeds_;  // Bounded by the configuration, and by the number of issuers.
 };
 
 }  // namespace grapevine::host

@@ -52,8 +52,14 @@ base::Result<base::SecretKey> DataDir::load_or_mint_key() const {
 }
 
 base::Status DataDir::write_record(const NodeRecord& record) const {
-    return io::write_file_atomically("state file", path_ / kRecordName, encode_record(record) + '\n', 0600,
-                                     io::Durability::process);
+    return io::write_file_atomically("state file", path_ / kRecordName, encode_record(record) + '\n',
+                                     is_open_to_group_ ? 0640 : 0600, io::Durability::process);
+}
+
+void DataDir::open_to_group() {
+    is_open_to_group_ = true;
+    io::set_mode(path_, 0710);
+    io::set_mode(path_ / kLockName, 0640);
 }
 
 bool DataDir::has_record() const {

@@ -5,6 +5,7 @@
 //   key           the identity (platform/files/key_file.hpp)
 //   network       its ports and known peers (host/stack/state/network_file.hpp)
 //   events/       its event logs (services/topics/wire/event_files.hpp)
+//   forwarding    the rules that commands have set (services/forward/saved_rules.hpp)
 //   lock          held by the running node; contains its process id
 //   node.json     describes the running node (host/control/node_registry.hpp); removed at a clean exit
 //   control.sock  the control socket
@@ -31,8 +32,8 @@ struct NodeRecord;
 class DataDir {
 public:
     // Creates the directory with mode 0700 if needed, and locks it. Errors: not a directory, wrong owner, not writable,
-    // disk full, or busy (held by another process, whose pid is given). `kind` is how the ledger counts the lock; a lock
-    // that does not belong to a node counts as a plain descriptor.
+    // disk full, or busy (held by another process, whose pid is given). `kind` is how the ledger counts the lock; a
+    // lock that does not belong to a node counts as a plain descriptor.
     static base::Result<DataDir> open(const std::filesystem::path& path,
                                       telemetry::Kind kind = telemetry::Kind::data_dir);
 
@@ -44,6 +45,8 @@ public:
     [[nodiscard]] base::Result<base::SecretKey> load_or_mint_key() const;
     [[nodiscard]] base::Status write_record(const NodeRecord& record) const;
     [[nodiscard]] bool has_record() const;
+    // Lets the directory's group find the node: it may enter the directory, and read the lock and later records.
+    void open_to_group();
     // Whether the directory's lock is still the one that this process holds.
     [[nodiscard]] bool is_ours() const;
 
@@ -51,6 +54,7 @@ private:
     DataDir(std::filesystem::path path, io::Fd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
     std::filesystem::path path_;
     io::Fd lock_;
+    bool is_open_to_group_ = false;
 };
 
 // Fails if the file "format" exists and is not 1. A future release with an incompatible layout will write 2 or higher.

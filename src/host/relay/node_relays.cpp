@@ -87,6 +87,7 @@ void NodeRelays::send(const quic::Transmit& batch) {
         ++unknown_;
         return;
     }
+    if (!plan_.may_use(to->relay, to->peer)) return void(++unvouched_);
     links().send(RelayedBatch{plan_.link_of(to->relay), to->peer, batch.ecn, batch.segment_bytes, batch.payload});
 }
 
@@ -122,7 +123,7 @@ std::vector<stack::NamedCounter> NodeRelays::named_counters() const {
     const RelayLinksCounters links = links_ ? links_->counters() : RelayLinksCounters();
     std::vector<stack::NamedCounter> all{
         {"relay.dropped_links_full", links.dropped_links_full},
-        {"relay.dropped_refused", links.dropped_refused},
+        {"relay.dropped_refused", links.dropped_refused + unvouched_},
         {"relay.dropped_candidates", links.candidates_ignored},
         {"relay.dropped_tries", links.tries_refused},
         {"relay.dropped_unknown_peer", unknown_},

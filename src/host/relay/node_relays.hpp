@@ -80,6 +80,7 @@ private:
     std::tuple<std::optional<base::EndpointId>, std::uint64_t, std::int64_t> judged_by_;
     std::uint64_t bytes_offered_ = 0;  // Bytes passed to send(), including those queued or dropped.
     std::uint64_t unknown_ = 0;        // Batches for an address that no longer maps to a peer.
+    std::uint64_t unvouched_ = 0;      // Batches for a relay that the plan does not allow.
 };
 
 }  // namespace grapevine::host

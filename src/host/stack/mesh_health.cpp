@@ -244,6 +244,10 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
 }
 
 void MeshHealth::judge_seeds(const std::vector<SeedRow>& seeds, HealthBoard& board, base::TimePoint now) const {
+    for (const telemetry::HealthIssue& issue : board.issues())  // A removed issuer is no seed any more.
+        if (const auto id = base::EndpointId::parse(issue.subject);
+            id && std::ranges::count(seeds, *id, &SeedRow::id) == 0)
+            clear_seed(*id, board);
     for (const SeedRow& seed : seeds) {
         const auto found = std::find_if(kSeedCodes.begin(), kSeedCodes.end(),
                                         [&](const auto& entry) { return entry.first == seed.state; });

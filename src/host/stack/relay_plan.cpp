@@ -7,6 +7,7 @@
 #include "host/stack/services.hpp"
 #include "net/paths/likelihood.hpp"
 #include "net/paths/relay_addrs.hpp"
+#include "net/wire/relay.hpp"
 
 namespace grapevine::stack {
 
@@ -14,6 +15,10 @@ namespace {
 
 void add_url(std::vector<wire::RelayUrl>& urls, const wire::RelayUrl& url) {
     if (std::ranges::find(urls, url) == urls.end()) urls.push_back(url);
+}
+
+bool is_internal(const base::SocketAddr& addr) {
+    return paths::is_private(addr) || addr.is_loopback();
 }
 
 }  // namespace
@@ -51,10 +56,54 @@ void RelayPlan::choose_served_urls() {
         add_url(served_urls_, paths::relay_at(addr));
 }
 
+void RelayPlan::find_vouched(base::TimePoint now) {
+    const Services& services = *stack_.services();
+    vouched_ = {named_.begin(), named_.end()};
+    vouched_.insert(served_urls_.begin(), served_urls_.end());
+    for (const wire::RelayUrl& link : reached_at_)
+        vouched_.insert(relay_of(link));
+    std::vector<wire::EndpointAddr> trusted = services.issuing.issuers();
+    for (const fabric::Pin& pin : services.admission.pins())
+        std::ranges::copy(services.admission.peering(pin.mesh)->gateways, std::back_inserter(trusted));
+    for (const paths::SeedProgress& seed : services.lookup.missed_seeds())
+        trusted.push_back(seed.addr);
+    for (const wire::EndpointAddr& node : trusted)
+        for (const wire::TransportAddr& addr : node.addrs)
+            if (const auto* url = std::get_if<wire::RelayUrl>(&addr)) vouched_.insert(*url);
+    for (const node::KnownRelay& relay : services.lookup.relays_of_others())
+        vouched_.insert(relay.url);
+    for (const node::KnownRelay& relay : stack_.node().known_relays().relays) {
+        const auto at = paths::address_of(relay.url);
+        const auto serves = [&](const NeighborRow& row) { return row.id == relay.server && row.remote == at; };
+        const bool holds = vouched_.contains(relay.url) || (at && relay.users > 1 && !is_internal(*at)) ||
+                           (relay.server && (stack_.node().is_seed(*relay.server) ||
+                                             std::ranges::any_of(stack_.neighbors(now), serves)));
+        if (holds) vouched_.insert(relay.url);
+    }
+}
+
+bool RelayPlan::is_vouched(const wire::RelayUrl& relay) const {
+    if (stack_.services() == nullptr || !stack_.services()->admission.authority() || vouched_.contains(relay))
+        return true;
+    const auto at = paths::address_of(relay);
+    if (wire::relay_place(relay).https && !(at && is_internal(*at))) return true;
+    return std::ranges::any_of(stack_.node().seeds(), [&](const paths::SeedProgress& seed) {
+        return std::ranges::count(seed.addr.addrs, wire::TransportAddr(relay)) > 0;
+    });
+}
+
+// A node of another mesh is called only because this node's user has named it, or because it was admitted as a visitor.
+bool RelayPlan::may_use(const wire::RelayUrl& relay, const base::EndpointId& peer) const {
+    if (is_vouched(relay) || stack_.node().is_seed(peer)) return true;
+    const Services& services = *stack_.services();
+    return services.admission.mesh_of(peer) != nullptr && services.issuing.roster().find(peer) == nullptr;
+}
+
 std::vector<node::KnownRelay> RelayPlan::learned() const {
     if (!named_.empty()) return {};
     const node::Node& node = stack_.node();
     std::vector<node::KnownRelay> relays = node.known_relays().relays;
+    std::erase_if(relays, [this](const auto& relay) { return !is_vouched(relay.url); });
     const bool is_served = std::ranges::any_of(relays, [](const auto& relay) { return relay.server.has_value(); });
     if (!is_served || node.observed().is_behind_nat()) {
         const std::vector<node::KnownRelay> others = stack_.services() != nullptr
@@ -89,6 +138,7 @@ void RelayPlan::find_shortcuts(base::TimePoint now) {
 
 void RelayPlan::refresh(base::TimePoint now) {
     if (own_link_) choose_served_urls();
+    if (stack_.services() != nullptr && stack_.services()->admission.authority()) find_vouched(now);
     std::vector<node::KnownRelay> relays = learned();
     const bool keeps_last = relays.empty() && !own_link_ && needs_relay();
     if (!keeps_last && relays != learned_) {

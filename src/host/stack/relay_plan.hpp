@@ -20,9 +20,13 @@
 //     announced URL. A node connects to its own relay locally, and to the relay of a neighbour in the same private
 //     network at that neighbour's private address.
 //  6. A client presents its admission tickets as its token. They are not secret: they are valid only with its key.
+//  7. Connecting to a relay sends an HTTP request to its address. So in a closed mesh, one member's word is not enough
+//     for a relay without TLS, or at a private address. It must be configured here, or be named by a seed or an issuer,
+//     or be at the address of a neighbour that serves it, or have a public address that several members use.
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,6 +58,8 @@ public:
 
     // The links from which the home and spare relays are chosen, best first.
     [[nodiscard]] const std::vector<wire::RelayUrl>& candidate_links() const { return links_; }
+    // Whether datagrams for `peer` may be sent through this relay.
+    [[nodiscard]] bool may_use(const wire::RelayUrl& relay, const base::EndpointId& peer) const;
     [[nodiscard]] const wire::RelayUrl& link_of(const wire::RelayUrl& relay) const;
     [[nodiscard]] const wire::RelayUrl& relay_of(const wire::RelayUrl& link) const;
     // All URLs by which clients may know the served relay.
@@ -69,6 +75,8 @@ public:
 
 private:
     void choose_served_urls();
+    void find_vouched(base::TimePoint now);
+    [[nodiscard]] bool is_vouched(const wire::RelayUrl& relay) const;
     [[nodiscard]] std::vector<node::KnownRelay> learned() const;
     void find_shortcuts(base::TimePoint now);
     void announce(base::TimePoint now);
@@ -81,6 +89,7 @@ private:
     std::vector<wire::RelayUrl> served_urls_;
     std::vector<node::KnownRelay> learned_;
     std::map<wire::RelayUrl, wire::RelayUrl> shortcuts_;  // Maps relays in learned_ to their links.
+    std::set<wire::RelayUrl> vouched_;                    // Closed meshes only.
     std::vector<wire::RelayUrl> links_;
     std::vector<wire::RelayUrl> reached_at_;  // The links from on_reached_at().
     std::vector<wire::RelayUrl> announced_;

@@ -163,7 +163,7 @@ Format samples(std::vector<base::Bytes> all, std::function<Again(base::ByteView)
 // Readers compare these with their own encoding.
 Format signed_by_issuers() {
     std::vector<base::Bytes> all{sign_ticket(key_of(100), testing::sample_issued_ticket()).envelope,
-                                 sign_application(testing::sample_token(), key_of(1).id(), Lifetime::lasting),
+                                 sign_application(testing::sample_token(), key_of(1).id(), "nas"),
                                  base::to_bytes(token_text(testing::sample_token()))};
     for (const SignedRecord& record : testing::sample_records())
         all.push_back(record.envelope);

@@ -25,9 +25,9 @@ Services::Services(node::Node& node, transport::StreamTable& table, services::De
       watch(node.context(), admission, lookup, delivery, streams, unpacking(report)),
       records(node.context(), node.overlay(), admission, lookup, unpacking(report)),
       issuing(node.context(), admission, records, unpacking(report)),
+      timekeeping(node.context(), admission, unpacking(report)),
       renewal(node.context(), node.overlay(), admission, issuing, unpacking(report)) {
-    for (node::Service* service : std::initializer_list<node::Service*>{&admission, &records, &issuing, &renewal,
-                                                                        &lookup, &delivery, &streams, &topics, &watch})
+    for (node::Service* service : all())
         node.add(*service);
     table.add(streams);
     table.add(topics);

@@ -2,6 +2,7 @@
 
 // Creates the services that every mesh node has, and connects them to the kernel and to each other.
 
+#include <array>
 #include <functional>
 
 #include "host/stack/stack_types.hpp"
@@ -11,6 +12,7 @@
 #include "services/admission/issuing.hpp"
 #include "services/admission/record_exchange.hpp"
 #include "services/admission/renewal.hpp"
+#include "services/admission/timekeeping.hpp"
 #include "services/common/delivery_spans.hpp"
 #include "services/delivery/carriers.hpp"
 #include "services/delivery/delivery.hpp"
@@ -34,7 +36,13 @@ struct Services {
     services::Watch watch;
     services::RecordExchange records;
     services::Issuing issuing;
+    services::Timekeeping timekeeping;
     services::Renewal renewal;
+
+    // In the order in which the node calls them.
+    [[nodiscard]] std::array<node::Service*, 10> all() {
+        return {&admission, &timekeeping, &records, &issuing, &renewal, &lookup, &delivery, &streams, &topics, &watch};
+    }
 };
 
 }  // namespace grapevine::stack

@@ -146,6 +146,9 @@ void Stack::add_components(services::Components& components) {
 }
 
 void Stack::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
+    if (impl_->services_)
+        for (const node::Service* service : impl_->services_->all())
+            service->check_health(board, now);
     for (const auto& service : impl_->added_)
         service->check_health(board, now);
 }
@@ -183,7 +186,7 @@ base::Status Stack::broadcast(const base::SwarmId& swarm, base::ByteView content
 base::Result<quic::ConnectionRef> Stack::connect(const wire::EndpointAddr& peer, std::string_view alpn,
                                                  base::TimePoint now) {
     impl_->ledger_.set_now(now);
-    if (alpn == wire::kMeshAlpn || alpn == wire::kGossipAlpn)
+    if ((alpn == wire::kMeshAlpn && impl_->services_) || alpn == wire::kGossipAlpn)
         return base::invalid("ALPN '" + std::string(alpn) + "': belongs to the node itself");
     if (impl_->app_.size() >= kAppConnectionsMax)
         return base::fail(base::ErrorCode::exhausted, "connect: too many connections are open");

@@ -25,6 +25,7 @@
 #include "kernel/node/node.hpp"
 #include "kernel/transport/streams.hpp"
 #include "net/quic/quic_types.hpp"
+#include "net/wire/dns_addr.hpp"
 #include "services/common/connections.hpp"
 #include "telemetry/ledger.hpp"
 
@@ -53,6 +54,7 @@ public:
     // Sets the relays through which this node is reachable, best first. The first node::kRelaysAnnouncedMax are
     // announced.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
+    void set_dns_name(const wire::DnsAddr& name, base::TimePoint now);
     // Call when a relay connection comes up. Peers that did not answer are retried immediately.
     void on_relay_up(base::TimePoint now);
     // Reports the queueing delay to and from the home relay. Call every few seconds while the delay lasts.

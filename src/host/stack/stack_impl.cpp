@@ -113,7 +113,10 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
                                           peer, hello.mesh + '.' + hello.type + '.' + peer.hex().substr(0, 6));
                                   return node_.greet(peer, hello, caller, now);
                               },
-                              [this](const base::EndpointId& peer) { return services_->admission.ticket_for(peer); }});
+                              [this](const base::EndpointId& peer, wire::Hello& own) {
+                                  own.type = node_.type();
+                                  own.ticket = services_->admission.ticket_for(peer);
+                              }});
     streams_.emplace(node_.context(), endpoint_, *sessions_, wants_.sessions);
     services_ = std::make_unique<Services>(node_, *streams_, delivery_spans_, incarnation_, config.topics,
                                            [this](Event event) { emit(std::move(event)); });

@@ -423,6 +423,10 @@ void Stack::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now) 
     impl_->drive(now, [&] { impl_->node_.set_relays(std::move(relays), now); });
 }
 
+void Stack::set_dns_name(const wire::DnsAddr& name, base::TimePoint now) {
+    impl_->drive(now, [&] { impl_->node_.set_dns_name(name, now); });
+}
+
 void Stack::on_relay_up(base::TimePoint now) {
     impl_->drive(now, [&] {
         impl_->endpoint_.dial_again(now);

@@ -11,11 +11,16 @@ services::Caller caller_of(const Stack& stack, const base::EndpointId& peer) {
     if (peer == stack.id()) {
         const std::string name = stack.node().own_name();
         const wire::NameParts own = wire::split_name(name).value_or(wire::NameParts{});
-        return {peer, std::string(own.mesh), std::string(own.type), is_closed};
+        return {peer, std::string(own.mesh), std::string(own.type), is_closed, is_closed};
     }
     const transport::Sender* sender = stack.services()->streams.sender(peer);
-    if (sender == nullptr) return {peer};
-    return {peer, sender->mesh, sender->type, is_closed && sender->standing == node::PeerRole::member};
+    if (sender == nullptr) return {peer, {}, {}, false, is_closed};
+    const services::Admission& admission = stack.services()->admission;
+    const auto* visitor = admission.state().gatekeeper().holders().find({peer, admission::Use::visitor});
+    const bool is_of_peered_mesh = visitor != nullptr && visitor->mesh == sender->mesh &&
+                                   visitor->type == sender->type && admission.peering(visitor->mesh) != nullptr;
+    return {peer, sender->mesh, sender->type,
+            is_closed && (sender->standing == node::PeerRole::member || is_of_peered_mesh), is_closed};
 }
 
 std::string StackView::name_of(const base::EndpointId& id) const {
@@ -44,6 +49,12 @@ std::string StackView::why_isolated() const {
     for (const telemetry::HealthIssue& issue : health_.issues())
         if (issue.code.severity == telemetry::Severity::critical) return issue.text;
     return "this node has no neighbour; see grapevine health";
+}
+
+std::string StackView::suggestion_for(const std::string& name) const {
+    const services::HostNames& names = stack_.services()->admission.names();
+    return names.meaning_of(name, services::Credentials::Hosts::any_dotted) ? std::string()
+                                                                            : names.suggestion_for(name);
 }
 
 bool StackView::is_keeper(const base::EndpointId& id) const {

@@ -38,6 +38,9 @@ public:
     [[nodiscard]] bool was_member(std::string_view name) const override;
     [[nodiscard]] std::string path_to(const base::EndpointId& peer) const override;
 
+    // "; did you mean X?" for a name that no member has, or an empty string.
+    [[nodiscard]] std::string suggestion_for(const std::string& name) const;
+
     // why_view.cpp
     [[nodiscard]] std::string why_not_delivered(const delivery::Finished& finished) const override;
     // Explains why messages to a name do not arrive: "it died 12 s ago", or what was tried. Empty if no cause is known.

@@ -110,18 +110,26 @@ void Stack::Impl::identify(Why& why, base::TimePoint now) const {
         why.id = *member;
         return;
     }
+    const std::string full = node_.full_name(why.asked).value_or(why.asked);
+    const auto parts = wire::split_name(full);
+    if (const auto away = base::EndpointId::parse(parts ? parts->digits : "");
+        away && peer_history_.of(*away) != nullptr) {
+        why.id = *away;
+        return;
+    }
     const auto cached = services_ ? services_->lookup.cache(now) : std::vector<fabric::CacheRow>{};
     why.cache = row_called(cached, why.asked);
     const bool is_start = is_start_of_id(why.asked);
     for (const DirectoryRow& row : node_.directory(now))
-        if (row.name.starts_with(why.asked + ".") || (is_start && row.id.hex().starts_with(why.asked)))
+        if (row.name.starts_with(why.asked + ".") || row.name.starts_with(full + ".") ||
+            (is_start && row.id.hex().starts_with(why.asked)))
             why.fits.push_back(row.id);
     for (const fabric::CacheRow& row : cached)
         if (row.id && (row.asked == why.asked || row.member == why.asked)) add_once(why.fits, *row.id);
-    if (why.fits.empty()) why.fits = peer_history_.called(why.asked);
+    if (why.fits.empty()) why.fits = peer_history_.called(full);
     if (why.fits.empty() && is_start) why.fits = peer_history_.beginning_with(why.asked);
     if (why.fits.empty())
-        if (const auto last = peer_history_.last_gone_of(why.asked)) why.fits.push_back(*last);
+        if (const auto last = peer_history_.last_gone_of(full)) why.fits.push_back(*last);
     if (why.fits.size() > 1) {
         why.acquaintance = Acquaintance::several;
     } else if (!why.fits.empty()) {

@@ -121,7 +121,10 @@ std::string verdict_of(const StackView& view, const Why& why) {
         std::replace(verdict.begin(), verdict.end(), '_', ' ');
         return "not known here; a lookup of it ended " + seconds_text(why.cache->as_of) + " ago: " + verdict;
     }
-    return why.history ? "not known here, but messages were addressed to it" : "not heard of since this node's start";
+    if (const auto full = view.node().full_name(why.asked); !full) return full.error().message;
+    return (why.history ? "not known here, but messages were addressed to it"
+                        : "not heard of since this node's start") +
+           view.suggestion_for(why.asked);
 }
 
 json::object connection_object(const WhyConnection& row, base::TimePoint now) {
@@ -246,13 +249,17 @@ std::string StackView::why_not_reached(const std::string& name) const {
     const std::string ending = shorter_ending_of(*this, why);
     if (std::string own = why_shut_out(); !own.empty()) return own;
     if (!why.id && stack().node().is_joining()) return "this node has not joined its mesh: no seed has answered";
+    if (const auto full = node().full_name(why.asked); !full) return full.error().message;
+    const std::string suggestion = why.id || !why.fits.empty() ? "" : suggestion_for(why.asked);
+    if (!suggestion.empty()) return "no member has this name" + suggestion;
     return ending.empty() ? obstacle_text(*this, why) : ending;
 }
 
 std::string StackView::why_not_delivered(const delivery::Finished& finished) const {
     const bool is_unsent = finished.ending == delivery::Ending::deadline && finished.attempts == 0;
-    const bool is_nowhere =
-        finished.ending == delivery::Ending::no_such_node || finished.ending == delivery::Ending::unreachable;
+    const bool is_nowhere = finished.ending == delivery::Ending::no_such_node ||
+                            finished.ending == delivery::Ending::ambiguous ||
+                            finished.ending == delivery::Ending::unreachable;
     if (!is_unsent && !is_nowhere) return {};
     return why_not_reached(finished.peer ? finished.peer->hex() : finished.name);
 }

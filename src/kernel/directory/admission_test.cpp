@@ -84,7 +84,7 @@ TEST(Admission, IsAskedOnlyAboutWhatIsSigned) {
     EXPECT_EQ(mesh.list.asked, 0);
 }
 
-TEST(Admission, ExpellingEndsAnEntryAndOldWordsDoNotBringItBack) {
+TEST(Admission, ExpellingEndsAnEntryAndOnlyAnAdmittedDigestBringsItBack) {
     Closed mesh;
     mesh.list.members = {id(1)};
     mesh.node.hear(mesh.said(1, 10), at(1s));
@@ -94,10 +94,12 @@ TEST(Admission, ExpellingEndsAnEntryAndOldWordsDoNotBringItBack) {
     mesh.node.directory.expel(id(7), at(2s), out);
     ASSERT_EQ(out.size(), 1U) << "neither oneself nor strangers";
     EXPECT_EQ(std::get<EntryRemoved>(out.front()).cause, RemovalCause::expelled);
+    mesh.list.good = {4};
     mesh.node.hear(mesh.said(1, 10), at(3s));
-    EXPECT_EQ(mesh.node.refused(Refusal::after_removal), 1U);
-    mesh.node.hear(mesh.said(1, 11), at(3s));
-    EXPECT_NE(mesh.node.directory.find(id(1)), nullptr) << "admitted anew";
+    EXPECT_EQ(mesh.node.directory.find(id(1)), nullptr);
+    mesh.ticket = mesh.list.good;
+    mesh.node.hear(mesh.said(1, 9), at(3s));
+    EXPECT_NE(mesh.node.directory.find(id(1)), nullptr) << "admitted anew, though a clone had a higher number";
     EXPECT_EQ(mesh.node.directory.counters().expelled, 1U);
 }
 

@@ -81,6 +81,8 @@ public:
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
     // Sets the admission ticket in this node's digest; empty for none.
     void set_ticket(base::Bytes ticket, base::TimePoint now, Effects& out);
+    // Changes this node's type. It is announced with the next ticket.
+    void set_type(std::string type) { config_.type = std::move(type); }
     void set_services(std::vector<std::string> services, base::TimePoint now, Effects& out);
     void set_holdings(const wire::Holdings& holdings, base::TimePoint now, Effects& out);
     // Removes a member that is no longer admitted. Does nothing for this node's own id.

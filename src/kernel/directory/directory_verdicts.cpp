@@ -57,7 +57,10 @@ void Directory::die(const base::EndpointId& id, base::TimePoint now, Effects& ou
 }
 
 void Directory::expel(const base::EndpointId& id, base::TimePoint now, Effects& out) {
-    if (id != self_) remove(id, RemovalCause::expelled, {}, now, out);
+    if (id == self_ || table_.find(id) == nullptr) return;
+    remove(id, RemovalCause::expelled, {}, now, out);
+    // Admission keeps its old digests out. One that is admitted must count, even with a lower number than a clone's.
+    if (Tombstone* tombstone = table_.tombstone(id)) tombstone->sequence = {};
 }
 
 void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vector<Accuser> accusers,

@@ -146,6 +146,7 @@ void OwnDigest::set_counters(std::uint64_t messages_sent, std::uint64_t messages
 void OwnDigest::set_ticket(base::Bytes ticket) {
     if (ticket == digest_.ticket) return;
     digest_.ticket = std::move(ticket);
+    digest_.type = config_.type;
     urgent_ = true;
 }
 

@@ -48,7 +48,7 @@ public:
     void set_upkeep(wire::Upkeep upkeep, base::TimePoint now);
     void set_counters(std::uint64_t messages_sent, std::uint64_t messages_received);
     // Triggers an urgent digest, because peers without the new ticket may expel this node.
-    void set_ticket(base::Bytes ticket);
+    void set_ticket(base::Bytes ticket);  // Also takes the type from the configuration.
     void set_services(std::vector<std::string> services);
     void set_holdings(const wire::Holdings& holdings);
 

@@ -44,6 +44,9 @@ public:
     [[nodiscard]] virtual bool has_left() const = 0;
     // Carries out all queued work at once. Only for a function that holds the outermost Input.
     virtual void run_queued() = 0;
+    // Expands a name that leaves out the mesh, or that is a host name, to "mesh.type" or "mesh.type.digits". Returns
+    // all other names as they are. Fails with `invalid` if it may mean several things.
+    [[nodiscard]] virtual base::Result<std::string> full_name(std::string_view name) const = 0;
     // Counts one frame against the peer's rate limit. Returns false if the peer is over the limit.
     [[nodiscard]] virtual bool is_within_rate(const base::EndpointId& peer, FrameClass frames) = 0;
     // Records the address of a peer that is not in the directory.
@@ -82,6 +85,9 @@ public:
     [[nodiscard]] virtual bool is_closed() const = 0;
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
+    [[nodiscard]] virtual base::Result<std::string> full_name(std::string_view name) const = 0;  // See Kernel.
+    // Whether the peer can never be admitted again.
+    [[nodiscard]] virtual bool is_banned(const base::EndpointId& peer) const = 0;
     [[nodiscard]] virtual Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, Caller caller) = 0;
     // Returns false if the gossip message must be dropped.
     [[nodiscard]] virtual bool may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
@@ -121,7 +127,9 @@ public:
 
     // The methods below are meant for a Gate.
     virtual void set_gate(Gate& gate) = 0;
-    virtual void set_ticket(base::Bytes ticket) = 0;
+    // Sets this node's admission ticket, and the type that it grants.
+    virtual void set_ticket(base::Bytes ticket, const std::string& type) = 0;
+    virtual void drop_seed(const base::EndpointId& seed) = 0;
     // Exchanges hellos with the peer. Gate::on_introduced() follows.
     virtual void introduce(const base::EndpointId& peer) = 0;
     // Reports the peer as lost in these swarms. If it is a seed, it is retried later.

@@ -45,6 +45,7 @@
 #include "net/paths/observed_addresses.hpp"
 #include "net/paths/remembered.hpp"
 #include "net/paths/seeds.hpp"
+#include "net/wire/dns_addr.hpp"
 #include "telemetry/metrics.hpp"
 #include "telemetry/recorder.hpp"
 
@@ -110,6 +111,8 @@ public:
     void set_local_addrs(const std::vector<base::SocketAddr>& addrs);
     // Sets this node's relays, best first. Only the first kRelaysAnnouncedMax are announced.
     void set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now);
+    // Announces a DNS name beside the addresses.
+    void set_dns_name(const wire::DnsAddr& name, base::TimePoint now);
     // Called when this machine gains an address or a relay.
     void on_new_address(base::TimePoint now);
     // Records the address at which a peer sees this node (net/paths/observed_addresses.hpp).
@@ -210,6 +213,8 @@ public:
     [[nodiscard]] const paths::ObservedAddresses& observed() const { return observed_; }
 
     // The directory (node_views.cpp). Without a mesh it is empty.
+    [[nodiscard]] const std::string& type() const { return mesh_->config.type; }  // Mesh nodes only.
+    [[nodiscard]] base::Result<std::string> full_name(std::string_view name) const override;
     [[nodiscard]] std::string own_name() const;
     [[nodiscard]] std::string name_of(const base::EndpointId& id) const;  // Short hex for strangers.
     // Resolves a name (`mesh1.broker.239dc9`) or a hex id. Fails with not_found, or invalid if several nodes match.
@@ -346,7 +351,8 @@ private:
     // node_mesh.cpp
     void start_mesh();
     void mesh_deadline();
-    void set_ticket(base::Bytes ticket) override;
+    void set_ticket(base::Bytes ticket, const std::string& type) override;
+    void drop_seed(const base::EndpointId& seed) override { mesh_->seeds.remove_seed(seed); }
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override;
     void accepted(const base::EndpointId& about, base::ByteView envelope, base::TimePoint now) override;
     // Returns the service for a message on the mesh's swarm, or null if the message is for the directory.
@@ -398,6 +404,7 @@ private:
     Gate* gate_ = nullptr;
     std::vector<base::SocketAddr> addrs_;  // This machine's addresses, as they are announced.
     std::vector<wire::RelayUrl> relays_;   // This node's relays, best first.
+    std::optional<wire::CustomAddr> dns_name_;
     paths::ObservedAddresses observed_{
         [this](const auto& id) { return mesh_ && (gate_ == nullptr || gate_->is_member(id)); }};
     std::set<base::EndpointId> dialled_;              // Peers with a link that this node dialled.

@@ -77,7 +77,7 @@ void Node::start_mesh() {
         const Within step(*this, tracer_.subscribing(mesh_->swarm, mesh_->config.mesh));
         (void)gossip_.subscribe(mesh_->swarm, {}, now_, work_.gossip);
     }
-    if (gate_ != nullptr) set_ticket(gate_->own_ticket());
+    if (gate_ != nullptr) set_ticket(gate_->own_ticket(), mesh_->config.type);
     mesh_->directory.start(now_, work_.directory);
     // Restore saved addresses before dialling the seeds, because they may be newer than those in a seed's ticket.
     const KnownPeers& known = mesh_->config.known;
@@ -98,7 +98,8 @@ void Node::set_load(const wire::Load& load, base::TimePoint now) {
     mesh_->directory.set_load(load, now, work_.directory);
 }
 
-void Node::set_ticket(base::Bytes ticket) {
+void Node::set_ticket(base::Bytes ticket, const std::string& type) {
+    mesh_->directory.set_type(mesh_->config.type = type);
     mesh_->directory.set_ticket(std::move(ticket), now_, work_.directory);
 }
 
@@ -286,7 +287,7 @@ void Node::give_up_found(const base::EndpointId& peer, base::TimePoint now) {
 }
 
 void Node::set_seed(const wire::EndpointAddr& seed, base::TimePoint now) {
-    if (!mesh_ || left_) return;
+    if (!mesh_ || left_ || (gate_ != nullptr && gate_->is_banned(seed.id))) return;
     const Input input(*this, now);
     paths::SeedEffects joins;
     (void)mesh_->seeds.add_seed(seed, now_, joins);

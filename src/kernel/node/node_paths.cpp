@@ -16,6 +16,7 @@ constexpr std::size_t kWitnessGateways = 2;  // How many of the kWitnessesMax wi
 void Node::announce_addrs() {
     std::vector<wire::TransportAddr> all;
     all.insert(all.end(), relays_.begin(), relays_.end());
+    if (dns_name_) all.emplace_back(*dns_name_);
     // Every address change is broadcast, so omit unstable ports if peers can learn them on demand through a relay.
     for (const auto& addr : observed_.to_announce())
         if (relays_.empty() || !observed_.is_unsteady(addr)) all.emplace_back(addr);
@@ -40,6 +41,12 @@ void Node::set_relays(std::vector<wire::RelayUrl> relays, base::TimePoint now) {
     if (relays.size() > kRelaysAnnouncedMax) relays.resize(kRelaysAnnouncedMax);
     if (!relays.empty() && !known_relays_version_) known_relays_version_ = 0;
     relays_ = std::move(relays);
+    announce_addrs();
+}
+
+void Node::set_dns_name(const wire::DnsAddr& name, base::TimePoint now) {
+    const Input input(*this, now);
+    dns_name_ = name.encode();
     announce_addrs();
 }
 

@@ -18,11 +18,19 @@ std::string Node::name_of(const base::EndpointId& id) const {
     return known.empty() ? id.short_hex() : known;
 }
 
-base::Result<base::EndpointId> Node::resolve(std::string_view name) const {
-    const std::string quoted = "'" + base::printable(name) + "'";
+base::Result<std::string> Node::full_name(std::string_view name) const {
+    return gate_ != nullptr ? gate_->full_name(name) : std::string(name);
+}
+
+base::Result<base::EndpointId> Node::resolve(std::string_view given) const {
+    const auto full = full_name(given);
+    if (!full) return tl::unexpected(full.error());
+    const std::string_view name = *full;
+    const std::string quoted = "'" + base::printable(given) + "'";
     if (!mesh_) return base::fail(base::ErrorCode::not_found, "node " + quoted + ": this endpoint has no mesh");
     const auto& directory = mesh_->directory;
-    if (const auto parts = wire::split_name(name); parts && parts->digits.empty())
+    if (const auto parts = wire::split_name(name);
+        parts && parts->digits.empty() && (name == given || !directory.of_type(parts->type).empty()))
         return base::fail(base::ErrorCode::not_found,
                           "node " + quoted + ": names a type; give the full name of one node");
     return std::visit(

@@ -125,7 +125,7 @@ void MeshSessions::on_connected(const quic::Connected& event, base::TimePoint no
     exchange.is_greeting = true;
     exchange.deadline = now + kHelloMax;
     wire::Hello own = own_;
-    own.ticket = policy_.ticket_for(event.peer);
+    policy_.introduce(event.peer, own);
     const wire::Hello hello = spans_.hello(own, event.connection);
     session.hello_sent_unix_ns = hello.context.sent_unix_ns;
     write(event.connection, *stream, exchange, hello, Last::yes);
@@ -187,7 +187,7 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
         Exchange& exchange = session.exchanges.at(stream);
         exchange.is_greeting = true;
         wire::Hello own = own_;
-        own.ticket = policy_.ticket_for(session.peer);
+        policy_.introduce(session.peer, own);
         write(connection, stream, exchange, spans_.hello_back(own, hello, span), Last::yes);
     }
     // Report the new session before ending the old ones, because a peer with no session is forgotten.

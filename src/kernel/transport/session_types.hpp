@@ -41,7 +41,8 @@ using node::PeerRole;
 // The node's admission callbacks.
 struct PeerPolicy {
     std::function<node::Judgement(const base::EndpointId&, const wire::Hello&, node::Caller, base::TimePoint)> judge;
-    std::function<base::Bytes(const base::EndpointId&)> ticket_for;  // Returns the admission ticket for our hello.
+    // Fills in the type and the admission ticket of our hello to a peer.
+    std::function<void(const base::EndpointId&, wire::Hello&)> introduce;
 };
 // Hellos were exchanged on an incoming or outgoing session.
 struct SessionBegan {

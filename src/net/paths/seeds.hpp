@@ -83,6 +83,8 @@ public:
     // `no` when the seed is this node itself or seeds_max is reached; both are counted.
     base::Admitted add_seed(const wire::EndpointAddr& seed, base::TimePoint now, SeedEffects& out);
 
+    void remove_seed(const base::EndpointId& id) { seeds_.erase(id); }
+
     void on_seed_live(const base::EndpointId& id);
     void on_seed_lost(const base::EndpointId& id, std::string reason, base::TimePoint now, SeedEffects& out);
     void on_attempt_failed(const base::EndpointId& id, std::string reason, base::TimePoint now, SeedEffects& out);

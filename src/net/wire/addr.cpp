@@ -6,6 +6,7 @@
 #include "base/overloaded.hpp"
 #include "base/wire/postcard.hpp"
 #include "net/wire/addr_codec.hpp"
+#include "net/wire/dns_addr.hpp"
 
 namespace grapevine::wire {
 
@@ -166,7 +167,10 @@ base::Result<AddrInfo> decode_addr_info(base::ByteView bytes) {
 std::string addr_text(const TransportAddr& addr) {
     return std::visit(base::Overloaded{[](const RelayUrl& relay) { return relay.text; },
                                        [](const base::SocketAddr& direct) { return direct.text(); },
-                                       [](const CustomAddr& custom) { return "custom:" + std::to_string(custom.id); }},
+                                       [](const CustomAddr& custom) {
+                                           const auto name = DnsAddr::find_in({custom});
+                                           return name ? name->text() : "custom:" + std::to_string(custom.id);
+                                       }},
                       addr);
 }
 

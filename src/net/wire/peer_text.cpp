@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "base/encoding.hpp"
+#include "net/wire/dns_addr.hpp"
 
 namespace grapevine::wire {
 
@@ -30,7 +31,9 @@ base::Result<EndpointAddr> parse_peer(std::string_view text) {
 
 base::Result<EndpointAddr> parse_dialable_ticket(std::string_view text) {
     auto addr = parse_ticket(text);
-    const auto can_be_dialled = [](const TransportAddr& one) { return !std::holds_alternative<CustomAddr>(one); };
+    const auto can_be_dialled = [](const TransportAddr& one) {
+        return !std::holds_alternative<CustomAddr>(one) || DnsAddr::find_in({one});
+    };
     if (!addr || std::any_of(addr->addrs.begin(), addr->addrs.end(), can_be_dialled)) return addr;
     const std::string subject = "ticket '" + base::printable(text, kTicketShown) + "': ";
     if (addr->addrs.empty()) {

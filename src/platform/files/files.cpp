@@ -180,6 +180,10 @@ base::Status make_folder_of(std::string_view what, const std::filesystem::path& 
     return make_private_dir("folder of " + std::string(what), folder);
 }
 
+void set_mode(const std::filesystem::path& path, mode_t mode) {
+    ::chmod(path.c_str(), mode);
+}
+
 void remove_file(const std::filesystem::path& path) {
     ::unlink(path.c_str());
 }

@@ -49,6 +49,9 @@ base::Status make_private_dir(std::string_view what, const std::filesystem::path
 // checked.
 base::Status make_folder_of(std::string_view what, const std::filesystem::path& file);
 
+// Sets the permission bits. Errors are ignored: access then stays as narrow as it was.
+void set_mode(const std::filesystem::path& path, mode_t mode);
+
 // Errors are ignored.
 void remove_file(const std::filesystem::path& path);
 

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <cerrno>
 #include <csignal>
@@ -119,6 +120,16 @@ void set_variable(const char* name, const char* value) {
 
 void unset_variable(const char* name) {
     ::unsetenv(name);
+}
+
+bool act_as_owner_of(const std::filesystem::path& path) {
+    struct stat info{};
+    if (!is_superuser() || ::stat(path.c_str(), &info) != 0 || info.st_uid == 0) return false;
+    return ::setegid(info.st_gid) == 0 && ::seteuid(info.st_uid) == 0;
+}
+
+void act_as_superuser() {
+    if (::seteuid(::getuid()) == 0) (void)!::setegid(::getgid());
 }
 
 void trim_heap() {

@@ -37,6 +37,10 @@ void request_termination();
 // These change the environment. They are for programs, not for library code.
 void set_variable(const char* name, const char* value);
 void unset_variable(const char* name);
+// act_as_owner_of() makes a process of root use files as the owner of `path`, until act_as_superuser(). It returns
+// whether it has changed the user.
+bool act_as_owner_of(const std::filesystem::path& path);
+void act_as_superuser();
 // Returns free memory to the system.
 void trim_heap();
 // Makes a write to a closed pipe, or beyond the file size limit, fail instead of killing the process.

@@ -7,6 +7,7 @@
 
 #include "base/overloaded.hpp"
 #include "services/admission/core/calendar.hpp"
+#include "services/admission/store.hpp"
 #include "services/admission/wire/join_token.hpp"
 
 namespace grapevine::services {
@@ -24,6 +25,11 @@ bool is_goodbye(const wire::SwarmMessage& message) {
     return membership != nullptr && std::holds_alternative<wire::Disconnect>(*membership);
 }
 
+bool was_restored(const node::AdmissionConfig& config) {
+    const auto mark = config.kept.find(kRestoredStore);
+    return config.authority && mark != config.kept.end() && !mark->second.empty();
+}
+
 }  // namespace
 
 Admission::Admission(const node::Context& context, node::Overlay& overlay, std::function<void(AdmissionReport)> report)
@@ -34,6 +40,7 @@ Admission::Admission(const node::Context& context, node::Overlay& overlay, std::
       overlay_(overlay),
       report_(std::move(report)),
       state_(context.key.id(), context.config),
+      is_catching_up_(was_restored(context.config.admission)),
       wanted_(context.work, [this](admission::Effects& effects) { carry_out(effects); }) {
     overlay.set_gate(*this);
 }
@@ -170,6 +177,8 @@ void Admission::on_record_taken(base::ByteView envelope) {
     for (const auto& listener : record_listeners_)
         listener(*record);
     if (std::holds_alternative<wire::Removal>(record->value.content)) return;
+    const auto* revocation = std::get_if<wire::IssuerRevocation>(&record->value.content);
+    if (revocation != nullptr && is_banned(revocation->issuer)) overlay_.drop_seed(revocation->issuer);
     for (const auto& listener : listeners_)
         listener();
 }
@@ -208,15 +217,19 @@ void Admission::carry_out(admission::Effects& effects) {
                            report_(AdmissionNews{AdmissionEvent::ticket_ends, directory_.self(),
                                                  "own ticket: expires " + admission::utc_text(e.expires_unix_s)});
                        },
-                       [&](const admission::OwnTicketLost& e) {
-                           const bool revoked = e.cause == admission::Cause::revoked;
-                           report_(AdmissionNews{revoked ? AdmissionEvent::own_revoked : AdmissionEvent::own_expired,
-                                                 directory_.self(),
-                                                 "own ticket: " + std::string(admission::name(e.cause)) +
-                                                     "; others refuse this node until it has a new one"});
-                       },
+                       [&](const admission::OwnTicketLost& e) { on_own_ticket_lost(e.cause); },
                    },
                    effect);
+}
+
+void Admission::on_own_ticket_lost(admission::Cause cause) {
+    const bool is_revoked = cause == admission::Cause::revoked;
+    const auto successor = is_revoked ? state_.gatekeeper().successor_of(directory_.self()) : std::nullopt;
+    if (successor && take_ticket(*successor, kernel_.now())) return;
+    if (!state_.gatekeeper().has_lost_own()) return;  // A new ticket has come meanwhile.
+    report_(AdmissionNews{
+        is_revoked ? AdmissionEvent::own_revoked : AdmissionEvent::own_expired, directory_.self(),
+        "own ticket: " + std::string(admission::name(cause)) + "; others refuse this node until it has a new one"});
 }
 
 // Expels a holder whose grant the gatekeeper has already dropped.
@@ -258,7 +271,8 @@ base::Status Admission::set_policy(admission::Policy policy) {
     if (after.authority != before.authority || after.second_authority != before.second_authority)
         report_(AuthoritiesChanged{after.authority, after.second_authority});
     if (after.own_ticket != before.own_ticket) report_(TicketReplaced{after.own_ticket});
-    overlay_.set_ticket(state_.own_ticket());
+    overlay_.set_ticket(state_.own_ticket(), after.type);
+    if (after.type != before.type) work_.tell(node::CloseSessions{});  // Their hellos named the former type.
     if (!was_closed && state_.closed()) expel_unadmitted();
     kernel_.run_queued();  // Listeners may query the directory, so bring it up to date.
     for (const auto& listener : listeners_)
@@ -277,6 +291,7 @@ base::Status Admission::take_ticket(const wire::SignedTicket& ticket, base::Time
     if (!policy.authority) return base::invalid("ticket: this node's mesh is open; give an authority to close it");
     if (ticket.authority == policy.second_authority) std::swap(policy.authority, policy.second_authority);
     policy.own_ticket = ticket.envelope;
+    if (ticket.value.issuance && ticket.value.types.size() == 1) policy.type = ticket.value.types.front();
     return set_policy(std::move(policy));
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/token_bucket.hpp"
 #include "kernel/node/kernel.hpp"
+#include "services/admission/host_names.hpp"
 #include "services/admission/mesh_admission.hpp"
 #include "services/admission/wire/admission.hpp"
 #include "services/admission/wire/admission_messages.hpp"
@@ -26,7 +27,8 @@ public:
     // opens the mesh. Fails without changing anything if the ticket is unusable.
     base::Status set_admission(const std::optional<base::EndpointId>& authority, base::Bytes ticket,
                                base::TimePoint now);
-    // Installs a member or visitor ticket for this node. Fails if the ticket is invalid or this node's mesh is open.
+    // Installs a member or visitor ticket for this node, which takes the type that an issuer's ticket names. Fails
+    // if the ticket is invalid or this node's mesh is open.
     base::Status take_ticket(const wire::SignedTicket& ticket, base::TimePoint now);
     // These rotate the mesh's authority. They fail if the mesh is open, if a third authority would be trusted, or if
     // the authority behind this node's ticket would be distrusted.
@@ -54,6 +56,9 @@ public:
                                                base::TimePoint now);
 
     // For the other services of this folder.
+    [[nodiscard]] admission::Roster& roster() { return roster_; }
+    [[nodiscard]] const HostNames& names() const { return names_; }
+    void set_caught_up() { is_catching_up_ = false; }
     [[nodiscard]] MeshAdmission& state() { return present(); }
     [[nodiscard]] const MeshAdmission& state() const { return state_; }
     // Like Gatekeeper::take_record(). If `learned` is set, the record is restored from before a restart, and is not
@@ -82,6 +87,11 @@ public:
     [[nodiscard]] bool trusts(const base::EndpointId& authority) const override {
         return state_.gatekeeper().trusts(authority);
     }
+    [[nodiscard]] std::string host_of(const base::EndpointId& member) const override { return names_.host_of(member); }
+    [[nodiscard]] base::Result<std::string> meaning_of(const std::string& who, Hosts hosts) const override {
+        return names_.meaning_of(who, hosts);
+    }
+    [[nodiscard]] bool is_catching_up() const override { return is_catching_up_; }
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const override { return state_.visit_tickets(); }
     fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,
                                      const base::EndpointId& authority) override {
@@ -123,6 +133,12 @@ private:
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override {
         return state_.admits(author, digest, now);
     }
+    [[nodiscard]] base::Result<std::string> full_name(std::string_view name) const override {
+        return names_.full_name(name);
+    }
+    [[nodiscard]] bool is_banned(const base::EndpointId& peer) const override {
+        return state_.closed() && state_.gatekeeper().records().is_revoked(*authority(), peer);
+    }
     [[nodiscard]] bool is_closed() const override { return state_.closed(); }
     node::Judgement greet(const base::EndpointId& peer, const wire::Hello& hello, node::Caller caller) override;
     bool may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
@@ -143,6 +159,7 @@ private:
     void put_out(const admission::Holder& holder, std::string_view why);
     void expel_expired(const admission::Holder& holder);
     void expel_unadmitted();
+    void on_own_ticket_lost(admission::Cause cause);
     void on_record_taken(base::ByteView envelope);
     // Sends the full message to revoked neighbours, which would be disconnected before they could request it.
     void tell_revoked(const admission::Effects& effects, const base::Bytes& message);
@@ -155,6 +172,9 @@ private:
     node::Overlay& overlay_;
     std::function<void(AdmissionReport)> report_;
     MeshAdmission state_;
+    admission::Roster roster_;  // Issuing keeps it up to date.
+    HostNames names_{roster_, state_.gatekeeper(), directory_};
+    bool is_catching_up_;
     node::Outputs<admission::Effects> wanted_;
     std::vector<std::function<void()>> listeners_;
     std::vector<std::function<void(const wire::SignedRecord&)>> record_listeners_;

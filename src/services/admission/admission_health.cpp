@@ -14,6 +14,8 @@ namespace {
 using telemetry::HealthCode;
 
 constexpr std::size_t kPeerTextMax = 200;
+// A node that is still refused hears so at least every 30 s, when it retries a seed.
+constexpr base::Duration kRefusalShown = std::chrono::minutes(2);
 constexpr base::Duration kReasonWithin = std::chrono::seconds(10);
 
 }  // namespace
@@ -30,8 +32,9 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
         case AdmissionEvent::not_kept: on_issuer_news(news); break;
         case AdmissionEvent::refused:
             // One member's clock may be wrong, so ignore a refusal while this node has neighbours.
-            if (!view_.has_neighbor() && board_.find(kExpelled) == nullptr && !may_read_why_soon(news))
-                board_.raise(kNotAdmitted, "", refusal_text(news), view_.now());
+            if (view_.has_neighbor() || board_.find(kExpelled) != nullptr || may_read_why_soon(news)) break;
+            board_.raise(kNotAdmitted, "", refusal_text(news), view_.now());
+            last_refusal_ = view_.now();
             break;
         case AdmissionEvent::ticket_ends:
             board_.raise(kTicketExpiresSoon, "", ticket + " expires soon: " + news.text + how_to_renew(), view_.now());
@@ -47,7 +50,7 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
             board_.raise(kExpelled, "",
                          "this node was expelled from mesh " + mesh_ +
                              ": its ticket is revoked; if that is a mistake, " +
-                             (is_renewable() ? "stop it, and give it a new token (grapevine invite, grapevine join)"
+                             (is_renewable() ? "give it a new token (grapevine invite, grapevine join)"
                                              : "have it admitted again (grapevine mesh admit)"),
                          view_.now());
             break;
@@ -110,7 +113,13 @@ std::string AdmissionHealth::refusal_text(const AdmissionNews& news) const {
     }
     return text + "This node shows a ticket of authority " + ticket->authority.short_hex() + " until " +
            admission::utc_text(ticket->value.expires_unix_s) + ", and its own clock says " +
-           admission::utc_text(admission_.state().wall(view_.now()).unix_ms / 1000);
+           admission::utc_text(admission_.state().reading(view_.now()).system.unix_ms / 1000);
+}
+
+void AdmissionHealth::forget_old_refusal() {
+    if (!last_refusal_ || view_.now() - *last_refusal_ < kRefusalShown) return;
+    last_refusal_.reset();
+    board_.clear(kNotAdmitted);
 }
 
 void AdmissionHealth::on_neighbor_up() {

@@ -22,11 +22,15 @@ public:
     // `event` is the variant of all node events.
     template <typename Event>
     void on_event(const Event& event) {
+        forget_old_refusal();
         if (const auto* news = std::get_if<AdmissionNews>(&event)) on_news(*news);
         if (const auto* replaced = std::get_if<TicketReplaced>(&event)) on_ticket(*replaced);
         const auto* neighbor = std::get_if<node::MeshNeighborChanged>(&event);
         if (neighbor != nullptr && neighbor->change == node::NeighborChange::up) on_neighbor_up();
     }
+
+    // Call regularly, for a node without events. Ends the report of a refusal that has not been repeated.
+    void forget_old_refusal();
 
 private:
     void on_neighbor_up();
@@ -43,6 +47,7 @@ private:
     telemetry::HealthBoard& board_;
     std::string mesh_;
     std::optional<base::TimePoint> refused_at_;  // The first refusal that gave no reason.
+    std::optional<base::TimePoint> last_refusal_;
 };
 
 }  // namespace grapevine::services

@@ -37,11 +37,12 @@ constexpr base::DurationRange kJoinTimeouts{std::chrono::milliseconds(100), std:
 std::vector<Setting> admission_settings() {
     using enum Setting::Arity;
     return {{"token", "--token", "MESH_TOKEN", one, "TOKEN|FILE",
-             "a token from grapevine invite, to join a closed mesh; ignored once joined", check_given},
+             "a token from grapevine invite, to join a closed mesh or to get other rights; each is used only once",
+             check_given},
             {"join_timeout", "--join-timeout", "MESH_JOIN_TIMEOUT", one, "TIME",
              "with a token: how long to wait for its issuer", check_time<kJoinTimeouts>, "30s"},
-            {"ephemeral", "--ephemeral", "MESH_EPHEMERAL", none, "",
-             "with a token: keep nothing, and be forgotten after leaving", check_switch, "false"},
+            {"ephemeral", "--ephemeral", "MESH_EPHEMERAL", none, "", "with a token: keep nothing on disk", check_switch,
+             "false"},
             {"authority", "--authority", "MESH_AUTHORITY", many, "ID",
              "the public id of a closed mesh's authority; needs a ticket. Give two while changing the authority",
              check_by<base::EndpointId::parse>},
@@ -52,12 +53,12 @@ std::vector<Setting> admission_settings() {
 }  // namespace
 
 Module admission_module() {
-    return {
-        "Closed meshes",
-        admission_settings(),
-        admission_operations(),
-        {kMetrics, kDrops},
-        {kAdmissionFile, kNotAdmitted, kTicketExpiresSoon, kTicketExpired, kExpelled, kNoIssuer, kIssuerExpiresSoon}};
+    return {"Closed meshes",
+            admission_settings(),
+            admission_operations(),
+            {kMetrics, kDrops},
+            {kAdmissionFile, kNotAdmitted, kTicketExpiresSoon, kTicketExpired, kExpelled, kNoIssuer, kIssuerExpiresSoon,
+             kClockWrong, kDuplicateName, kCatchingUp}};
 }
 
 }  // namespace grapevine::services

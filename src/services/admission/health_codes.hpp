@@ -13,5 +13,8 @@ inline constexpr telemetry::HealthCode kTicketExpired{"ticket_expired", telemetr
 inline constexpr telemetry::HealthCode kExpelled{"expelled", telemetry::Severity::critical};
 inline constexpr telemetry::HealthCode kNoIssuer{"no_issuer"};
 inline constexpr telemetry::HealthCode kIssuerExpiresSoon{"issuer_expires_soon"};
+inline constexpr telemetry::HealthCode kClockWrong{"clock_wrong"};
+inline constexpr telemetry::HealthCode kDuplicateName{"duplicate_name"};
+inline constexpr telemetry::HealthCode kCatchingUp{"catching_up"};
 
 }  // namespace grapevine::services

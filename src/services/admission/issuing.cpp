@@ -6,6 +6,7 @@
 
 #include "base/overloaded.hpp"
 #include "services/admission/core/calendar.hpp"
+#include "services/admission/health_codes.hpp"
 
 namespace grapevine::services {
 
@@ -14,7 +15,14 @@ namespace {
 constexpr base::Duration kUpkeepEvery = std::chrono::minutes(1);
 // Roster saves are delayed, so that a mass join causes few writes and renewals do not wear out flash storage.
 constexpr base::Duration kRosterChangeWithin = std::chrono::seconds(5);
+constexpr base::Duration kIssuersChangeWithin = std::chrono::milliseconds(100);  // It may have the only copy.
 constexpr base::Duration kRosterRefreshWithin = std::chrono::hours(6);
+
+base::Result<wire::SignedCertificate> read_genuine_certificate(base::ByteView envelope) {
+    auto certificate = wire::read_certificate(envelope);
+    return !certificate || wire::signature_holds(*certificate) ? certificate
+                                                               : base::invalid("its signature is invalid");
+}
 
 std::string grants_text(const std::vector<wire::TopicGrant>& topics) {
     if (topics == wire::all_topics()) return "all topics";
@@ -36,17 +44,31 @@ Issuing::Issuing(const node::Context& context, Admission& admission, RecordExcha
       report_(std::move(report)),
       stored_certificate_(kCertificateStore, config_.admission, report_),
       stored_invitations_(kInvitationsStore, config_.admission, report_),
-      stored_roster_(kRosterStore, config_.admission, report_) {
+      stored_roster_(kRosterStore, config_.admission, report_),
+      roster_(admission.roster()) {
     admission.set_second_chance([this](const auto& peer, auto shown) { return on_refused_hello(peer, shown); });
     admission.on_change([this] { note(key_.id()); });
     admission.on_record([this](const wire::SignedRecord& record) { on_record(record); });
 }
 
 void Issuing::on_start() {
-    certificate_ = stored_certificate_.load(wire::read_certificate);
-    invitations_ = stored_invitations_.load(admission::decode_invitations).value_or(admission::Invitations{});
-    roster_ = stored_roster_.load(admission::Roster::decode).value_or(admission::Roster{});
+    const base::TimePoint now = kernel_.now();
+    invitations_ = stored_invitations_.load(admission::decode_invitations, now).value_or(admission::Invitations{});
+    roster_ = stored_roster_.load(admission::Roster::decode, now).value_or(admission::Roster{});
+    load_certificate();
     note(key_.id());
+}
+
+// An issuer's ticket contains its certificate, and the certificate signs the ticket. So either file restores the other.
+void Issuing::load_certificate() {
+    certificate_ = stored_certificate_.load(read_genuine_certificate, kernel_.now());
+    const auto own = wire::read_ticket(admission_.own_ticket());
+    if (!certificate_ && own && own->value.is_issuers_own()) {
+        certificate_ = own->value.issuance->certificate;
+        if (!stored_certificate_.due()) (void)stored_certificate_.save(certificate_->envelope, kernel_.now());
+    }
+    if (own || !certificate_ || !check_certificate(*certificate_)) return;
+    if (const auto ticket = own_ticket_by(*certificate_)) (void)admission_.take_ticket(*ticket, kernel_.now());
 }
 
 base::Status Issuing::check_certificate(const wire::SignedCertificate& certificate) const {
@@ -82,7 +104,8 @@ base::Result<wire::SignedTicket> Issuing::own_ticket_by(const wire::SignedCertif
     wire::Rights rights{{config_.type}, own ? own->value.topics : certificate.value.rights.topics};
     if (!wire::check_within({rights.types, rights.topics}, certificate.value.rights))
         rights.topics = certificate.value.rights.topics;
-    return admission::Issuer(key_, certificate).admit_self(std::move(rights), wall());
+    return admission::Issuer(key_, certificate)
+        .admit_self(std::move(rights), wall(), own ? own->value.host() : admission_.host_of(key_.id()));
 }
 
 base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate, base::TimePoint now) {
@@ -103,11 +126,6 @@ base::Status Issuing::set_certificate(const wire::SignedCertificate& certificate
     return admission_.take_ticket(*ticket, now);
 }
 
-std::optional<wire::SignedTicket> Issuing::renew_own(std::uint64_t expires_unix_s) {
-    auto ticket = issuer() ? own_ticket_by(*certificate_) : base::invalid("");
-    return ticket && ticket->value.expires_unix_s > expires_unix_s ? std::optional(std::move(*ticket)) : std::nullopt;
-}
-
 // Saves the invitations. On failure, restores the entry for `key` to `before`.
 base::Status Issuing::change_invitations(const base::EndpointId& key,
                                          const std::optional<admission::InvitationState>& before) {
@@ -118,15 +136,22 @@ base::Status Issuing::change_invitations(const base::EndpointId& key,
 
 base::Result<wire::SignedInvitation> Issuing::invite(const base::EndpointId& key,
                                                      const admission::InvitationTerms& terms,
-                                                     std::vector<wire::TransportAddr> addrs, base::TimePoint now) {
+                                                     std::vector<wire::TransportAddr> addrs, base::TimePoint now,
+                                                     const base::SecretKey* authority) {
     const node::Kernel::Input input(kernel_, now);
     const auto self = issuer();
     if (!self) return tl::unexpected(self.error());
+    if (const auto free = admission_.names().check_free({}, terms.type, terms.host); !free)
+        return tl::unexpected(free.error());
+    if (terms.makes_issuer && (authority == nullptr || authority->id() != certificate_->authority))
+        return base::fail(base::ErrorCode::denied, "authority: is not the one that has certified this issuer");
     auto invitation = self->invite(invitations_, key, terms, std::move(addrs), wall());
     if (!invitation) return invitation;
     if (const auto saved = change_invitations(key, std::nullopt); !saved) return tl::unexpected(saved.error());
+    if (terms.makes_issuer) authorities_.emplace(key, *authority);
     audit("invite", key_.id(),
-          "token " + key.short_hex() + " admits " + std::to_string(terms.uses) + " of type " + terms.type + " until " +
+          "token " + key.short_hex() + " admits " + std::to_string(terms.uses) + " of type " + terms.type +
+              (terms.makes_issuer ? " as an issuer" : "") + " until " +
               admission::utc_text(invitation->value.expires_unix_s) + ", with " +
               grants_text(invitations_.at(key).terms.topics));
     return invitation;
@@ -139,6 +164,7 @@ base::Status Issuing::withdraw(const base::EndpointId& key, base::TimePoint now)
     if (found == invitations_.end())
         return base::fail(base::ErrorCode::not_found, "token " + key.short_hex() + ": was not created by this node");
     if (!std::exchange(found->second.is_withdrawn, true)) audit("withdraw", key_.id(), "token " + key.short_hex());
+    authorities_.erase(key);
     return change_invitations(key, found->second);
 }
 
@@ -152,6 +178,34 @@ base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) 
     if (!record) return base::fail(record.error().code, name_of(node) + ": " + record.error().message);
     const base::Status told = exchange_.publish(record->envelope, now);
     return told ? check_removed(node) : told;
+}
+
+base::Status Issuing::amend(const base::EndpointId& node, const Amendment& amendment, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    const auto self = issuer();
+    if (!self) return tl::unexpected(self.error());
+    const auto refuse = [&](base::ErrorCode code, const std::string& why) {
+        return base::fail(code, name_of(node) + ": " + why);
+    };
+    const admission::RosterEntry* member = roster_.find(node);
+    if (member == nullptr) return refuse(base::ErrorCode::not_found, "is not a member that this node knows");
+    if (admission_.names().is_removed(*member))
+        return refuse(base::ErrorCode::denied, "was removed, and needs a new token");
+    if (admission_.is_catching_up())
+        return refuse(base::ErrorCode::failed, "this issuer is still catching up after a restore");
+    const auto ticket = wire::open_ticket(member->ticket, config_.verified);
+    if (!ticket || ticket->authority != certificate_->authority)
+        return refuse(base::ErrorCode::denied, "its ticket is not from this issuer's authority");
+    const std::string host = amendment.host.value_or(member->host);
+    const wire::Rights rights{{amendment.type.value_or(member->type)}, amendment.topics.value_or(ticket->value.topics)};
+    if (auto free = admission_.names().check_free(node, rights.types.front(), host); !free) return free;
+    if (node == key_.id()) {
+        if (amendment.topics) return refuse(base::ErrorCode::denied, "is an issuer, and can grant itself any topic");
+        const auto own = self->admit_self(rights, wall(), host);
+        return own ? admission_.take_ticket(*own, now) : tl::unexpected(own.error());
+    }
+    const auto record = self->amend(ticket->value, rights, host, wall());
+    return record ? exchange_.publish(record->envelope, now) : refuse(record.error().code, record.error().message);
 }
 
 base::Status Issuing::check_removed(const base::EndpointId& node) const {
@@ -195,8 +249,14 @@ void Issuing::on_record(const wire::SignedRecord& record) {
     if (record.value.mesh != config_.mesh) return;
     const base::EndpointId& by = wire::signer_of(record);
     std::visit(base::Overloaded{[&](const wire::Removal& removal) {
+                                    const auto next = wire::open_ticket(removal.successor, config_.verified);
+                                    std::string text = name_of(removal.node);
+                                    if (next)
+                                        text += " is now '" + next->value.host() + "' of type " +
+                                                next->value.types.front() + ", with " + grants_text(next->value.topics);
                                     if (record.value.sponsors.empty())
-                                        audit(removal.is_replacement ? "replace" : "remove", by, name_of(removal.node));
+                                        audit(next ? "set" : removal.is_replacement ? "replace" : "remove", by, text);
+                                    if (next && roster_.find(removal.node) != nullptr) note_successor(removal.node);
                                     if (roster_.find(removal.node) != nullptr) prolong(record);
                                 },
                                 [&](const wire::IssuerRevocation& revocation) {
@@ -210,6 +270,15 @@ void Issuing::on_record(const wire::SignedRecord& record) {
                                               ", with " + grants_text(peering.visitors.topics));
                                 }},
                record.value.content);
+}
+
+// Keeps the time at which the member was last seen, because it may be away.
+void Issuing::note_successor(const base::EndpointId& node) {
+    const std::uint64_t last_seen_unix_s = roster_.find(node)->last_seen_unix_s;
+    const auto ticket = gatekeeper().successor_of(node);
+    if (!ticket) return;
+    note(roster_.note(*ticket, ticket->value.types.front(), {}, wall()));
+    if (directory_.find(node) == nullptr) (void)roster_.note_gone(node, {last_seen_unix_s * 1000});
 }
 
 void Issuing::prolong(const wire::SignedRecord& record) {
@@ -236,16 +305,29 @@ void Issuing::on_deadline(base::Now now, node::Work&) {
     if (stored_roster_.is_due(now)) (void)stored_roster_.save(roster_.encode(), now);
     if (now < upkeep_at_ || !gatekeeper().closed()) return;
     upkeep_at_ = now + kUpkeepEvery;
-    note(roster_.expire(wall()));
-    if (!certificate_) return;
+    note(roster_.expire(admission_.state().wall(now)));
     if (stored_invitations_.is_due(now))
         (void)stored_invitations_.save(admission::encode_invitations(invitations_), now);
+    if (!certificate_) return;
+    if (stored_certificate_.is_due(now)) (void)stored_certificate_.save(certificate_->envelope, now);
+    std::erase_if(authorities_, [&](const auto& one) {
+        const auto invitation = invitations_.find(one.first);
+        return invitation == invitations_.end() || admission::has_expired(invitation->second.expires_unix_s(), wall());
+    });
     look_after_certificate();
     std::vector<wire::SignedRecord> peerings;  // A copy, because prolong() modifies the table.
     for (const auto& [mesh, kept] : gatekeeper().records().peerings())
         peerings.push_back(kept.record);
     for (const wire::SignedRecord& record : peerings)
         prolong(record);
+}
+
+void Issuing::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
+    const std::string host = admission_.host_of(key_.id());
+    const auto meaning = host.empty() ? host : admission_.names().full_name(host);
+    meaning
+        ? void(board.clear(kDuplicateName))
+        : void(board.raise(kDuplicateName, "", "this node's name leads to nobody: " + meaning.error().message, now));
 }
 
 void Issuing::on_leave() {
@@ -292,11 +374,11 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
                !admission::has_expired(admission::lapses_unix_s(one.value), wall()) &&
                gatekeeper().records().voiding(one.authority, one.value) == nullptr;
     };
-    if (!other || other->value.admitted_unix_ms() == ticket.value.admitted_unix_ms() || !counts(ticket) ||
+    if (!other || other->value.decided_unix_ms() == ticket.value.decided_unix_ms() || !counts(ticket) ||
         !counts(*other))
         return note(roster_.note(ticket, type, addrs, wall()));
     const auto [older, newer] =
-        std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.admitted_unix_ms(); });
+        std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.decided_unix_ms(); });
     // If the newer ticket's issuer may not grant the older ticket's types, it cannot revoke the older ticket either.
     // The roster then keeps the older one.
     const auto& issuance = newer.value.issuance;
@@ -311,8 +393,8 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
 
 void Issuing::note(admission::Roster::Change change) {
     using enum admission::Roster::Change;
-    if (change != none)
-        stored_roster_.save_by(kernel_.now() + (change == changed ? kRosterChangeWithin : kRosterRefreshWithin));
+    const base::Duration soon = certificate_ ? kIssuersChangeWithin : kRosterChangeWithin;
+    if (change != none) stored_roster_.save_by(kernel_.now() + (change == changed ? soon : kRosterRefreshWithin));
 }
 
 std::vector<wire::EndpointAddr> Issuing::issuers() const {

@@ -9,7 +9,11 @@
 //     refusal carries the answer. A member renews with RenewTicket.
 //  2. The use of an invitation is saved before the ticket is sent. If saving fails, no ticket is issued.
 //  3. A node that cannot renew a ticket itself refers the ticket's holder, and nobody else, to the issuers it knows.
+//  4. A member that shows no ticket, because its file is damaged, gets the one from the roster.
+//  5. For a token that makes an issuer, the authority's key is held in memory until the token is used, is withdrawn or
+//     expires. It is never saved, so a restart makes that token useless.
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -30,21 +34,25 @@ public:
     // is for another node or authority, is revoked or expired, or does not allow this node's type.
     base::Status set_certificate(const wire::SignedCertificate& certificate, base::TimePoint now);
 
-    // The next four methods return `denied` if this node is not an issuer, and the errors of admission::Issuer. `key`
-    // is the public half of wire::invitation_key().
+    // The next five methods return `denied` if this node is not an issuer, and the errors of admission::Issuer. `key`
+    // is the public half of wire::invitation_key(). `authority` is required if the terms make an issuer.
     base::Result<wire::SignedInvitation> invite(const base::EndpointId& key, const admission::InvitationTerms& terms,
-                                                std::vector<wire::TransportAddr> addrs, base::TimePoint now);
+                                                std::vector<wire::TransportAddr> addrs, base::TimePoint now,
+                                                const base::SecretKey* authority = nullptr);
     // Withdraws an invitation. Nodes that already used it remain members.
     base::Status withdraw(const base::EndpointId& key, base::TimePoint now);
     base::Status remove(const base::EndpointId& node, base::TimePoint now);
+    // The changes to a member. What is absent stays.
+    struct Amendment {
+        std::optional<std::string> host{}, type{};
+        std::optional<std::vector<wire::TopicGrant>> topics{};
+    };
+    base::Status amend(const base::EndpointId& node, const Amendment& amendment, base::TimePoint now);
     // Fails if the mesh has two authorities, and one of them has not removed the node.
     [[nodiscard]] base::Status check_removed(const base::EndpointId& node) const;
     // Signs and publishes a peering with another mesh. Overwrites its `changed_unix_ms`.
     base::Status peer(wire::Peering peering, base::TimePoint now);
 
-    // Signs a new ticket for this node. Returns nullopt if it is not an issuer, or if the new ticket would not expire
-    // later than `expires_unix_s`.
-    [[nodiscard]] std::optional<wire::SignedTicket> renew_own(std::uint64_t expires_unix_s);
     // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
     [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;
     // The issuers in the directory, including this node.
@@ -62,6 +70,7 @@ private:
     void on_deadline(base::Now now, node::Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override { return stored_roster_.due(); }
     void on_leave() override;
+    void check_health(telemetry::HealthBoard& board, base::TimePoint now) const override;
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
     [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
@@ -69,13 +78,17 @@ private:
     void on_directory_changed(const directory::Effects& changes) override;
 
     [[nodiscard]] admission::Gatekeeper& gatekeeper() const { return admission_.state().gatekeeper(); }
-    [[nodiscard]] base::WallTime wall() const { return admission_.state().wall(kernel_.now()); }
+    [[nodiscard]] base::WallTime wall() const { return admission_.state().estimate(kernel_.now()); }
     [[nodiscard]] base::Status check_certificate(const wire::SignedCertificate& certificate) const;
     [[nodiscard]] base::Result<admission::Issuer> issuer() const;
     [[nodiscard]] base::Result<wire::SignedTicket> own_ticket_by(const wire::SignedCertificate& certificate) const;
     [[nodiscard]] std::optional<wire::TicketAnswer> on_refused_hello(const base::EndpointId& peer,
                                                                      base::ByteView shown);
     [[nodiscard]] wire::TicketAnswer redeem(const base::EndpointId& peer, base::ByteView application);
+    [[nodiscard]] base::Result<std::string> host_for(const wire::Application& application,
+                                                     const admission::InvitationTerms& terms) const;
+    [[nodiscard]] wire::TicketAnswer with_certificate(wire::TicketAnswer answer, const base::EndpointId& key,
+                                                      const base::EndpointId& peer);
     [[nodiscard]] std::optional<wire::TicketAnswer> renew(const base::EndpointId& peer, base::ByteView ticket);
     [[nodiscard]] wire::TicketAnswer with_issuers(wire::TicketAnswer answer) const;
     base::Status change_invitations(const base::EndpointId& key,
@@ -83,8 +96,10 @@ private:
     void note(const base::EndpointId& node);
     void note(const wire::SignedTicket& ticket, std::string_view type, const std::vector<wire::TransportAddr>& addrs);
     void note(admission::Roster::Change change);
+    void note_successor(const base::EndpointId& node);
     void on_record(const wire::SignedRecord& record);
     void prolong(const wire::SignedRecord& record);
+    void load_certificate();
     void look_after_certificate();
     void audit(std::string action, const base::EndpointId& by, std::string text);
 
@@ -98,7 +113,9 @@ private:
     StoredValue stored_certificate_, stored_invitations_, stored_roster_;
     std::optional<wire::SignedCertificate> certificate_;
     admission::Invitations invitations_;
-    admission::Roster roster_;
+    std::map<base::EndpointId, base::SecretKey> authorities_;  // By the key of the invitation.
+    wire::SignedCertificate delegated_;  // The last one signed with these, in case its answer was lost.
+    admission::Roster& roster_;
     std::set<base::EndpointId> present_issuers_;
     base::TimePoint upkeep_at_{};  // Needs no timer, because the gatekeeper wakes the node every minute.
     bool has_warned_ = false;      // The certificate's expiry warning was given.

@@ -13,12 +13,15 @@ std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::Endpoint
         ++(answer.verdict == Verdict::granted ? redeemed_ : refused_tokens_);
         return answer;
     }
+    const admission::RosterEntry* member = shown.empty() ? roster_.find(peer) : nullptr;
+    if (member != nullptr) shown = member->ticket;
     const auto ticket = wire::read_ticket(shown);
     if (!ticket || ticket->value.node != peer || !gatekeeper().trusts(ticket->authority)) return std::nullopt;
     if (const wire::SignedRecord* record = gatekeeper().records().voiding(ticket->authority, ticket->value)) {
         if (!wire::signature_holds(*ticket, config_.verified)) return std::nullopt;
         return wire::TicketAnswer{Verdict::removed, {}, record->envelope};
     }
+    if (member != nullptr && ticket->value.issuance) return wire::TicketAnswer{Verdict::granted, {}, member->ticket};
     return admission::has_expired(ticket->value.expires_unix_s, wall()) ? renew(peer, shown) : std::nullopt;
 }
 
@@ -32,13 +35,46 @@ wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView 
     if (!self)
         return before ? wire::TicketAnswer{Verdict::failed, self.error().message}
                       : wire::TicketAnswer{Verdict::unknown};
-    wire::TicketAnswer answer = self->redeem(invitations_, peer, envelope, gatekeeper().records(), wall());
-    if (answer.verdict != Verdict::granted || found->second == *before) return answer;
+    const bool is_open = before && !before->is_withdrawn && before->used < before->terms.uses;
+    const auto host = is_open ? host_for(*application, before->terms) : admission_.host_of(peer);
+    if (!host) return {Verdict::failed, host.error().message};
+    if (is_open && before->terms.makes_issuer && !authorities_.contains(key))
+        return {Verdict::failed, "a token for a hub ends when its issuer restarts; make a new one"};
+    wire::TicketAnswer answer = self->redeem(invitations_, peer, envelope, gatekeeper().records(), wall(), *host);
+    if (answer.verdict != Verdict::granted) return answer;
+    if (found->second == *before) return with_certificate(std::move(answer), key, peer);
     if (!change_invitations(key, before)) return {Verdict::failed, "the issuer cannot write to its data directory"};
     const auto ticket = wire::read_ticket(answer.evidence);
     if (!ticket->value.issuance->is_ephemeral) note(*ticket, before->terms.type, {});
     audit("join", key_.id(),
           config_.mesh + '.' + before->terms.type + '.' + peer.hex() + " with token " + key.short_hex());
+    return with_certificate(std::move(answer), key, peer);
+}
+
+// An ephemeral node is not in the roster while it is away, so its name could not be kept free.
+base::Result<std::string> Issuing::host_for(const wire::Application& application,
+                                            const admission::InvitationTerms& terms) const {
+    const HostNames& names = admission_.names();
+    if (const auto free = names.check_free(application.node, terms.type, terms.host); !free)
+        return tl::unexpected(free.error());
+    if (!terms.host.empty() || terms.lifetime == admission::Lifetime::ephemeral) return terms.host;
+    const std::string former = names.host_of(application.node);
+    if (!former.empty() && names.check_free(application.node, terms.type, former)) return former;
+    return names.free_name(application.node, terms.type, application.host, invitations_);
+}
+
+// The new issuer gets the limits of this one.
+wire::TicketAnswer Issuing::with_certificate(wire::TicketAnswer answer, const base::EndpointId& key,
+                                             const base::EndpointId& peer) {
+    if (!invitations_.at(key).terms.makes_issuer) return answer;
+    if (const auto authority = authorities_.extract(key)) {
+        wire::IssuerCertificate limits = certificate_->value;
+        limits.issuer = peer;
+        limits.signed_unix_s = wall().unix_ms / 1000;
+        delegated_ = wire::sign_certificate(authority.mapped(), std::move(limits)).value_or(wire::SignedCertificate{});
+    }
+    if (delegated_.value.issuer != peer) return {Verdict::used_up};
+    answer.certificate = delegated_.envelope;
     return answer;
 }
 
@@ -48,6 +84,8 @@ std::optional<wire::TicketAnswer> Issuing::renew(const base::EndpointId& peer, b
     if (!ticket) return std::nullopt;
     const auto self = certificate_ ? issuer() : base::invalid("");
     if (!self) return with_issuers({Verdict::ask_issuer});
+    if (admission_.is_catching_up())
+        return with_issuers({Verdict::failed, "the issuer is still catching up after a restore"});
     // During a change of authority, a holder of the old key must not be able to get new nodes admitted under the new
     // one.
     const admission::RosterEntry* known = roster_.find(peer);

@@ -76,12 +76,13 @@ public:
           admission_(call.use<Admission>()),
           issuing_(call.use<Issuing>()),
           gatekeeper_(admission_.state().gatekeeper()),
-          wall_(admission_.state().wall(call.now())) {}
+          wall_(admission_.state().estimate(call.now())) {}
 
     CallResult list();
     CallResult invite();
     CallResult withdraw();
     CallResult remove();
+    CallResult amend();
     CallResult delegate();
     CallResult record();
     CallResult peer();
@@ -91,7 +92,9 @@ private:
     [[nodiscard]] bool is_present(const base::EndpointId& id) const {
         return id == gatekeeper_.self() || view_.node().is_member(id);
     }
-    [[nodiscard]] bool is_removed(const admission::RosterEntry& member) const;
+    [[nodiscard]] bool is_removed(const admission::RosterEntry& member) const {
+        return admission_.names().is_removed(member);
+    }
     [[nodiscard]] base::Result<base::EndpointId> find(const std::string& name) const;
     [[nodiscard]] json::object member_row(const base::EndpointId& id, const admission::RosterEntry& member) const;
     [[nodiscard]] json::object invitation_row(const base::EndpointId& key,
@@ -115,19 +118,14 @@ CallResult MemberHandler::done(const base::Status& status, json::object answer) 
     return answer;
 }
 
-bool MemberHandler::is_removed(const admission::RosterEntry& member) const {
-    const auto ticket = wire::read_ticket(member.ticket);
-    if (!ticket || !gatekeeper_.trusts(ticket->authority)) return true;
-    const wire::SignedRecord* record = gatekeeper_.records().voiding(ticket->authority, ticket->value);
-    return record != nullptr && !wire::is_replacement(*record);
-}
-
-// Accepts an id, an id prefix, a name, or "mesh.type" if only one member has that type. A full id, alone or in a name,
-// need not be in the roster.
+// Accepts an id, an id prefix, a name, a host name, or "mesh.type" if only one member has that type. A full id, alone
+// or in a name, need not be in the roster.
 base::Result<base::EndpointId> MemberHandler::find(const std::string& name) const {
     if (const auto id = base::EndpointId::parse(name)) return id;
-    const auto parts = wire::split_name(name);
-    if (parts && parts->mesh == gatekeeper_.policy().mesh)
+    const auto full = admission_.names().full_name(name);
+    if (!full) return tl::unexpected(full.error());
+    const auto parts = wire::split_name(*full);
+    if (parts && parts->mesh == gatekeeper_.policy().mesh && *full == name)
         if (const auto id = base::EndpointId::parse(parts->digits)) return id;
     std::vector<base::EndpointId> fits;
     for (const auto& [id, member] : issuing_.roster().members()) {
@@ -139,7 +137,8 @@ base::Result<base::EndpointId> MemberHandler::find(const std::string& name) cons
     const std::string subject = "'" + base::printable(name) + "': ";
     if (fits.empty())
         return base::fail(base::ErrorCode::not_found,
-                          subject + "is not a member that this node knows; 'grapevine members' lists them");
+                          subject + "is not a member that this node knows; 'grapevine members' lists them" +
+                              admission_.names().suggestion_for(name));
     return base::invalid(subject + std::to_string(fits.size()) + " members match, such as " +
                          issuing_.name_of(fits[0]) + " and " + issuing_.name_of(fits[1]));
 }
@@ -150,6 +149,7 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
     const wire::AdmissionTicket ticket = (in_use ? in_use : wire::read_ticket(member.ticket))->value;
     json::object row{{"name", issuing_.name_of(id)},
                      {"id", id.hex()},
+                     {"host", member.host},
                      {"type", member.type},
                      {"state", is_present(id) && (in_use || !is_removed(member)) ? "present"
                                : is_removed(member)                              ? "removed"
@@ -173,12 +173,14 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
 json::object MemberHandler::invitation_row(const base::EndpointId& key, const admission::InvitationState& state) const {
     json::object row{{"id", key.short_hex(kTokenIdDigits)},
                      {"type", state.terms.type},
+                     {"host", state.terms.host},
+                     {"is_hub", state.terms.makes_issuer},
                      {"state", state.is_withdrawn               ? "withdrawn"
                                : state.used >= state.terms.uses ? "used up"
                                                                 : "open"},
                      {"used", state.used},
                      {"uses", state.terms.uses},
-                     {"is_ephemeral", state.terms.lifetime == wire::Lifetime::ephemeral},
+                     {"is_ephemeral", state.terms.lifetime == admission::Lifetime::ephemeral},
                      {"expires_unix_s", state.expires_unix_s()}};
     add_grants(state.terms.topics, row);
     return row;
@@ -246,7 +248,17 @@ CallResult MemberHandler::invite() {
     admission::InvitationTerms terms{*type, grants_in(call_)};
     terms.life_s = call_.integer<std::uint64_t>("for_s");
     terms.uses = call_.integer<std::uint32_t>("uses");
-    if (call_.flag("ephemeral")) terms.lifetime = wire::Lifetime::ephemeral;
+    if (call_.flag("ephemeral")) terms.lifetime = admission::Lifetime::ephemeral;
+    terms.host = call_.text("host");
+    terms.makes_issuer = call_.has("authority_secret");
+    std::optional<base::SecretKey> authority;
+    if (terms.makes_issuer) {
+        const auto secret =
+            base::SecretKey::from_seed(base::hex_decode(call_.text("authority_secret")).value_or(base::Bytes()));
+        if (!secret || call_.flag("ephemeral"))
+            return base::invalid("request: a hub needs a secret of 64 hex digits, and is not ephemeral");
+        authority = *secret;
+    }
     if (call_.flag("no_topics") && !terms.topics.empty())
         return base::invalid("no topics: cannot be combined with publish, subscribe or keep");
     if (!call_.flag("no_topics") && terms.topics.empty() && issuing_.certificate() != nullptr)
@@ -256,7 +268,7 @@ CallResult MemberHandler::invite() {
     const base::EndpointId key = wire::invitation_key(token.secret).id();
     std::vector<wire::TransportAddr> addrs = view_.addr().addrs;
     std::ranges::stable_partition(addrs, leads_from_outside);
-    auto invitation = issuing_.invite(key, terms, std::move(addrs), call_.now());
+    auto invitation = issuing_.invite(key, terms, std::move(addrs), call_.now(), authority ? &*authority : nullptr);
     if (!invitation) return tl::unexpected(invitation.error());
     token.invitation = std::move(*invitation);
     json::object answer = invitation_row(key, issuing_.invitations().at(key));
@@ -287,7 +299,7 @@ CallResult MemberHandler::withdraw() {
 CallResult MemberHandler::remove() {
     const auto id = find(call_.text("name"));
     if (!id) return tl::unexpected(id.error());
-    json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}};
+    json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}, {"host", admission_.host_of(*id)}};
     answer["was_keeper"] = view_.is_keeper(*id);
     // List the join tokens that are still usable, because whoever controls the removed node may hold one.
     json::array tokens;
@@ -300,6 +312,24 @@ CallResult MemberHandler::remove() {
         return other.first != *id && !is_present(other.first) && !is_removed(other.second);
     });
     return done(issuing_.remove(*id, call_.now()), std::move(answer));
+}
+
+CallResult MemberHandler::amend() {
+    const auto id = find(call_.text("name"));
+    if (!id) return tl::unexpected(id.error());
+    Issuing::Amendment amendment;
+    if (call_.has("host")) amendment.host = call_.text("host");
+    if (call_.has("type")) amendment.type = call_.text("type");
+    const std::vector<wire::TopicGrant> topics = grants_in(call_);
+    if (call_.flag("no_topics") && !topics.empty())
+        return base::invalid("no topics: cannot be combined with publish, subscribe or keep");
+    if (call_.flag("no_topics") || !topics.empty()) amendment.topics = topics;
+    if (!amendment.host && !amendment.type && !amendment.topics)
+        return base::invalid("request: changes nothing; give a name, a type or topics");
+    if (const auto amended = issuing_.amend(*id, amendment, call_.now()); !amended)
+        return tl::unexpected(amended.error());
+    const admission::RosterEntry* member = issuing_.roster().find(*id);
+    return done({}, member != nullptr ? member_row(*id, *member) : json::object());
 }
 
 CallResult MemberHandler::delegate() {
@@ -354,28 +384,39 @@ std::vector<Operation> member_operations() {
          "has_neighbor",
          at_desk<&MemberHandler::list>},
         {"invite", "make a token with which nodes can join; needs an issuer", changes,
-         with_grants({P::text("type", "the type of the nodes that it admits").required(),
-                      P::integer("uses", "how many nodes it admits", {1, admission::kInvitationUsesMax}, usual.uses),
-                      P::integer("for_s", "how long it can be used", {1, wire::kIssuerPeriodMaxS},
-                                 static_cast<std::int64_t>(usual.life_s)),
-                      P::flag("ephemeral", "its nodes are forgotten when they leave"),
-                      P::flag("no_topics", "grant no topics; the default is all")}),
-         "token, leads_from_outside, id, type, state, used, uses, is_ephemeral, expires_unix_s, publish[], "
+         with_grants(
+             {P::text("type", "the type of the nodes that it admits").required(),
+              P::integer("uses", "how many nodes it admits", {1, admission::kInvitationUsesMax}, usual.uses),
+              P::integer("for_s", "how long it can be used", {1, wire::kIssuerPeriodMaxS},
+                         static_cast<std::int64_t>(usual.life_s)),
+              P::text("host", "the node's host name; the default is its machine's name"),
+              P::text("authority_secret", "the secret from the authority's file; the node then becomes an issuer"),
+              P::flag("ephemeral", "its nodes are forgotten when they leave"),
+              P::flag("no_topics", "grant no topics; the default is all")}),
+         "token, leads_from_outside, id, type, host, is_hub, state, used, uses, is_ephemeral, expires_unix_s, "
+         "publish[], "
          "subscribe[], keep[], node, mesh, has_neighbor",
          at_desk<&MemberHandler::invite>},
         {"withdraw",
          "make a token invalid; needs the issuer that made it",
          changes,
          {P::text("id", "the token's id, or its beginning", 2 * base::kIdBytes).required()},
-         "admitted[], id, type, state, used, uses, is_ephemeral, expires_unix_s, publish[], subscribe[], keep[], node, "
+         "admitted[], id, type, host, is_hub, state, used, uses, is_ephemeral, expires_unix_s, publish[], subscribe[], "
+         "keep[], node, "
          "mesh, has_neighbor",
          at_desk<&MemberHandler::withdraw>},
         {"remove",
          "remove a member; needs an issuer",
          changes,
          {P::text("name", "its name or id", kNameArgumentMax).required()},
-         "name, id, open_token_ids[], was_keeper, away, node, mesh, has_neighbor",
+         "name, id, host, open_token_ids[], was_keeper, away, node, mesh, has_neighbor",
          at_desk<&MemberHandler::remove>},
+        {"set", "change a member's host name, type or topics; needs an issuer", changes,
+         with_grants({P::text("name", "its name or id", kNameArgumentMax).required(),
+                      P::text("host", "its new host name", wire::kNameMax),
+                      P::text("type", "its new type", wire::kNameMax), P::flag("no_topics", "take all topics away")}),
+         "name, id, host, type, state, publish[], subscribe[], keep[], node, mesh, has_neighbor",
+         at_desk<&MemberHandler::amend>},
         {"peer", "let another closed mesh visit this one, or end that; needs an issuer", changes,
          with_grants({P::text("card", "the other mesh's card, from its 'members' operation"),
                       P::text("end", "instead of a card: the mesh whose peering ends"),

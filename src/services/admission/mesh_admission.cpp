@@ -7,6 +7,7 @@
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/core/examination.hpp"
 #include "services/admission/core/roster.hpp"
+#include "services/admission/timekeeping.hpp"
 #include "services/admission/wire/join_token.hpp"
 
 namespace grapevine::services {
@@ -28,10 +29,17 @@ admission::Policy policy_of(const node::MeshConfig& config) {
             config.admission.second_authority};
 }
 
+// The time by which this node's own ticket is judged before the node runs.
+base::WallTime time_at_start(const node::MeshConfig& config) {
+    admission::MeshClock clock;
+    if (const auto known = known_time(config.admission)) clock.start(*known, {});
+    return clock.earliest({{config.started_unix_ms}, {}});
+}
+
 }  // namespace
 
 base::Status check_admission(const base::EndpointId& self, const node::MeshConfig& config) {
-    const auto made = admission::Gatekeeper::make(self, policy_of(config), {}, {}, {config.started_unix_ms});
+    const auto made = admission::Gatekeeper::make(self, policy_of(config), {}, {}, time_at_start(config));
     return made ? base::Status{} : base::Status(tl::unexpected(made.error()));
 }
 
@@ -41,6 +49,7 @@ MeshAdmission::MeshAdmission(const base::EndpointId& self, const node::MeshConfi
       application_(config.admission.application),
       wall_(config.admission.wall),
       started_wall_{config.started_unix_ms},
+      known_time_(known_time(config.admission)),
       gatekeeper_(make_gatekeeper(self, config)),
       visits_(config.admission.visits.begin(), config.admission.visits.end()) {}
 
@@ -48,15 +57,28 @@ MeshAdmission::MeshAdmission(const base::EndpointId& self, const node::MeshConfi
 admission::Gatekeeper MeshAdmission::make_gatekeeper(const base::EndpointId& self, const node::MeshConfig& config) {
     admission::Config limits;
     limits.verified = config.verified;
-    auto made = admission::Gatekeeper::make(self, policy_of(config), limits, {}, {config.started_unix_ms});
+    auto made = admission::Gatekeeper::make(self, policy_of(config), limits, {}, time_at_start(config));
     if (made) return *std::move(made);
     return admission::Gatekeeper::make_without_ticket(self, policy_of(config), limits);
 }
 
-base::WallTime MeshAdmission::wall(base::TimePoint now) const {
-    if (wall_) return wall_(now);
+void MeshAdmission::start(base::TimePoint now) {
+    started_ = now;
+    if (known_time_) clock_.start(*known_time_, now);
+}
+
+admission::MeshClock::Reading MeshAdmission::reading(base::TimePoint now) const {
+    if (wall_) return {wall_(now), now};
     const auto since = std::chrono::duration_cast<std::chrono::milliseconds>(now - started_.value_or(now)).count();
-    return {started_wall_.unix_ms + static_cast<std::uint64_t>(since > 0 ? since : 0)};
+    return {{started_wall_.unix_ms + static_cast<std::uint64_t>(since > 0 ? since : 0)}, now};
+}
+
+base::WallTime MeshAdmission::wall(base::TimePoint now) const {
+    return closed() ? clock_.earliest(reading(now)) : reading(now).system;
+}
+
+base::WallTime MeshAdmission::estimate(base::TimePoint now) const {
+    return closed() ? clock_.estimate(reading(now)) : reading(now).system;
 }
 
 admission::Policy MeshAdmission::policy(std::optional<base::EndpointId> authority, base::Bytes ticket) const {
@@ -195,8 +217,12 @@ fabric::Admission MeshAdmission::judge_foreign(std::string_view mesh, const base
                                                const admission::Applicant& applicant) {
     const admission::Rules rules{mesh, authority, &gatekeeper_.records()};
     const auto ticket = admission::examine(rules, applicant, wall(now_), others_);
-    if (!ticket) ++counters_.foreign_denied[static_cast<std::size_t>(ticket.error().cause)];
-    return ticket ? fabric::Admission::admitted : fabric::Admission::refused;
+    if (ticket) return fabric::Admission::admitted;
+    const admission::Cause cause = ticket.error().cause;
+    ++counters_.foreign_denied[static_cast<std::size_t>(cause)];
+    const bool was_valid = (cause == admission::Cause::expired || cause == admission::Cause::revoked) &&
+                           admission::examine_but_expiry({mesh, authority}, applicant, others_);
+    return was_valid ? fabric::Admission::ended : fabric::Admission::refused;
 }
 
 base::ByteView MeshAdmission::ticket_of(const base::EndpointId& peer) const {

@@ -51,6 +51,7 @@
 #include "kernel/wire/mesh.hpp"
 #include "services/admission/admission_events.hpp"
 #include "services/admission/core/gatekeeper.hpp"
+#include "services/admission/core/mesh_clock.hpp"
 #include "services/fabric/core/fabric_types.hpp"
 #include "telemetry/counters.hpp"
 
@@ -78,7 +79,7 @@ public:
     enum class Entry : std::uint8_t { present, absent };  // Whether the peer is in the directory.
 
     MeshAdmission(const base::EndpointId& self, const node::MeshConfig& config);
-    void start(base::TimePoint now) { started_ = now; }
+    void start(base::TimePoint now);
 
     [[nodiscard]] bool closed() const { return gatekeeper_.closed(); }
     // The ticket that this node presents in its own mesh; empty if none.
@@ -156,7 +157,12 @@ public:
     // The request that this node presents in place of a ticket. Empty if it has a ticket, or has no join token.
     [[nodiscard]] base::ByteView application() const { return own_ticket().empty() ? application_ : base::ByteView(); }
     [[nodiscard]] const AdmissionCounters& counters() const { return counters_; }
+    // wall() is the time by which tickets expire, and estimate() the one by which they are signed and renewed.
     [[nodiscard]] base::WallTime wall(base::TimePoint now) const;
+    [[nodiscard]] base::WallTime estimate(base::TimePoint now) const;
+    [[nodiscard]] admission::MeshClock::Reading reading(base::TimePoint now) const;
+    [[nodiscard]] const admission::MeshClock& clock() const { return clock_; }
+    [[nodiscard]] admission::MeshClock& clock() { return clock_; }
 
 private:
     [[nodiscard]] fabric::Admission judge_foreign(std::string_view mesh, const base::EndpointId& authority,
@@ -172,7 +178,9 @@ private:
     base::Bytes application_;
     node::WallClock wall_;
     base::WallTime started_wall_;
+    std::optional<base::WallTime> known_time_;
     std::optional<base::TimePoint> started_;
+    admission::MeshClock clock_;
     admission::Gatekeeper gatekeeper_;
     std::map<base::EndpointId, std::vector<Held>> held_;
     std::map<base::EndpointId, std::uint64_t> acquaintances_;  // The value is the key in by_age_.

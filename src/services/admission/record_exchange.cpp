@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/wire/postcard.hpp"
+#include "services/admission/health_codes.hpp"
 
 namespace grapevine::services {
 
@@ -34,7 +35,8 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
       admission_(admission),
       lookups_(lookups),
       report_(std::move(report)),
-      stored_(kRecordsStore, context.config.admission, report_) {
+      stored_(kRecordsStore, context.config.admission, report_),
+      restored_(kRestoredStore, context.config.admission, report_) {
     admission.on_record([this](const wire::SignedRecord& record) {
         stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // One save for a burst of records.
         if (record.value.mesh == config_.mesh) offer_to_meshes_now();
@@ -42,9 +44,33 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
 }
 
 void RecordExchange::on_start() {
-    for (const auto& [learned, envelope] : stored_.load(decode_stored_records).value_or(StoredRecords{}))
+    for (const auto& [learned, envelope] : stored_.load(decode_stored_records, kernel_.now()).value_or(StoredRecords{}))
         (void)admission_.take_record(envelope, learned);
     offer_to_meshes_now();
+    if (admission_.is_catching_up()) caught_up_at_ = kernel_.now() + kCatchUpMax;
+}
+
+void RecordExchange::catch_up(base::TimePoint now) {
+    const auto is_other_member = [this](const auto& one) {
+        return one.first != admission_.state().gatekeeper().self() && !admission_.names().is_removed(one.second);
+    };
+    const auto others = static_cast<std::size_t>(std::ranges::count_if(admission_.roster().members(), is_other_member));
+    if (others == 0 || 2 * met_.size() > others || met_.size() >= kCatchUpMembers)
+        caught_up_at_ = std::min(*caught_up_at_, now + kCatchUpSync);
+    if (now < *caught_up_at_) return;
+    caught_up_at_.reset();
+    met_.clear();
+    admission_.set_caught_up();
+    restored_.save_by(now);
+}
+
+void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
+    if (!caught_up_at_) return void(board.clear(kCatchingUp));
+    board.raise(
+        kCatchingUp, "",
+        "this node was restored from a backup; until members have told it who was removed since, for at most two "
+        "minutes, it renews no tickets and refuses callers of its services",
+        now);
 }
 
 base::Status RecordExchange::save() {
@@ -75,6 +101,8 @@ void RecordExchange::on_leave() {
 
 void RecordExchange::on_deadline(base::Now now, node::Work&) {
     if (stored_.is_due(now)) (void)save();
+    if (caught_up_at_) catch_up(now);
+    if (restored_.is_due(now)) (void)restored_.save({}, now);
     std::erase_if(offer_at_, [&](const auto& one) { return records().peering(one.first) == nullptr; });
     for (auto& [mesh, at] : offer_at_) {
         if (at > now) continue;
@@ -84,7 +112,8 @@ void RecordExchange::on_deadline(base::Now now, node::Work&) {
 }
 
 std::optional<base::TimePoint> RecordExchange::next_deadline() const {
-    std::optional<base::TimePoint> deadline = stored_.due();
+    std::optional<base::TimePoint> deadline =
+        base::earliest(stored_.due(), base::earliest(restored_.due(), caught_up_at_));
     for (const auto& [mesh, at] : offer_at_)
         deadline = base::earliest(deadline, at);
     return deadline;
@@ -114,8 +143,9 @@ void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::Sess
 }
 
 void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
-    if (peer.standing == node::PeerRole::member && records().size() > 0)
-        offer(peer.id, {}, node::SessionChoice::existing);
+    if (peer.standing != node::PeerRole::member) return;
+    if (records().size() > 0) offer(peer.id, {}, node::SessionChoice::existing);
+    if (caught_up_at_ && met_.size() < kCatchUpMembers) met_.insert(peer.id);
 }
 
 void RecordExchange::offer_to_meshes_now() {

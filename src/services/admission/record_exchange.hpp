@@ -10,6 +10,9 @@
 //  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
 //     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
 //  4. A node without records sends nothing.
+//  5. A node that was restored from a backup *catches up* before it renews tickets or applies access rules. The first
+//     member to call may be one that was removed, so it waits until it has met most members, or kCatchUpMembers. If
+//     they do not come, it goes on after kCatchUpMax.
 
 #include <map>
 #include <set>
@@ -29,6 +32,9 @@ class RecordExchange final : public node::Service {
 public:
     static constexpr base::Duration kOfferEvery = std::chrono::minutes(10);
     static constexpr base::Duration kOfferAgain = std::chrono::seconds(15);
+    static constexpr std::size_t kCatchUpMembers = 3;
+    static constexpr base::Duration kCatchUpSync = std::chrono::seconds(2);  // Time for their records to arrive.
+    static constexpr base::Duration kCatchUpMax = std::chrono::minutes(2);   // Several retries of a seed.
 
     RecordExchange(const node::Context& context, node::Overlay& overlay, Admission& admission, const Lookups& lookups,
                    ReportAdmission report);
@@ -46,6 +52,7 @@ private:
     void on_deadline(base::Now now, node::Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
     void on_leave() override;
+    void check_health(telemetry::HealthBoard& board, base::TimePoint now) const override;
     void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
     [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
@@ -67,6 +74,7 @@ private:
     void on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known);
     void on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page);
     base::Status save();
+    void catch_up(base::TimePoint now);
 
     node::Kernel& kernel_;
     node::Work& work_;
@@ -76,7 +84,9 @@ private:
     Admission& admission_;
     const Lookups& lookups_;
     ReportAdmission report_;
-    StoredValue stored_;
+    StoredValue stored_, restored_;
+    std::set<base::EndpointId> met_;  // While catching up.
+    std::optional<base::TimePoint> caught_up_at_;
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
     std::map<node::ExchangeId, bool> fetches_;                      // True once a new record was received.

@@ -22,7 +22,6 @@ constexpr base::Duration kAfterRefusal = milliseconds(100);  // Time for a refus
 bool renews(const wire::AdmissionTicket& next, const wire::AdmissionTicket& own,
             const wire::SignedCertificate* certificate) {
     if (next.expires_unix_s <= own.expires_unix_s) return false;
-    if (next.is_issuers_own()) return true;
     if (certificate != nullptr && certificate->value.expires_unix_s > own.expires_unix_s) return false;
     return wire::kept_as(next) == wire::kept_as(own);
 }
@@ -103,10 +102,8 @@ void Renewal::look() {
     backoff_ = std::clamp(2 * backoff_, kRenewalBackoffMin, is_out ? kKnockBackoffMax : plan_->backoff_max);
     const base::Duration pause = rng_.between(backoff_ / 2, backoff_);
     look_after(is_due ? pause : std::min(pause, until_due));
-    if (const auto own = is_due ? issuing_.renew_own(plan_->expires_unix_s) : std::nullopt)
-        return take({wire::Verdict::granted, {}, own->envelope});
     if (is_due) ask();
-    if (is_out) knock();
+    if (is_out && !admission_.state().gatekeeper().is_own_void()) knock();
 }
 
 void Renewal::ask() {
@@ -136,7 +133,10 @@ void Renewal::take(wire::TicketAnswer answer) {
         if (!ticket || !ticket->value.issuance || ticket->value.mesh != admission_.state().gatekeeper().policy().mesh)
             return;
         if (plan_ && !renews(ticket->value, wire::read_ticket(plan_->ticket)->value, issuing_.certificate())) return;
-        const base::Status taken = admission_.take_ticket(*ticket, kernel_.now());
+        base::Status taken = admission_.take_ticket(*ticket, kernel_.now());
+        if (const auto certificate = wire::read_certificate(answer.certificate);
+            taken && certificate && wire::signature_holds(*certificate))
+            taken = issuing_.set_certificate(*certificate, kernel_.now());
         if (taken) return;
         answer = {wire::Verdict::failed, "the issuer's answer is invalid: " + taken.error().message};
         report_(AdmissionNews{AdmissionEvent::refused, *ticket->value.issuer(), answer.text});
@@ -151,7 +151,7 @@ void Renewal::take(wire::TicketAnswer answer) {
 }
 
 void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) {
-    if (!plan_ && admission_.state().application().empty()) return;
+    if (!plan_ && (!admission_.authority() || !admission_.own_ticket().empty())) return;
     auto detail = wire::decode_admission_message(refusal.detail);
     if (auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr) take(std::move(*answer));
 }

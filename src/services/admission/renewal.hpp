@@ -5,10 +5,10 @@
 // Rules
 //  1. A ticket is renewed at a random time between a third and half of its lifetime, as DHCP renews a lease at half
 //     (RFC 2131, section 4.4.5). So all issuers may be down for half a lifetime, minus the clock error.
-//  2. An issuer renews its own ticket. Other nodes ask a random issuer in the directory, with a backoff from 1 s to a
-//     hundredth of the lifetime, at most 10 minutes.
+//  2. A node asks a random issuer in the directory, with a backoff from 1 s to a hundredth of the lifetime, at most 10
+//     minutes. An issuer's own ticket needs no renewal.
 //  3. A node that has no neighbours, or whose ticket has expired, dials the issuers that it knows or was referred to,
-//     one at a time, at least every 30 s.
+//     one at a time, at least every 30 s. A node that was removed tries only its seeds.
 //  4. The new ticket is sent to members in a digest, and to other meshes on their open sessions. No connection is
 //     closed.
 //  5. The node reports it when its directory has had no issuer for kIssuerMissedAfter.
@@ -52,7 +52,7 @@ private:
                   node::Work& work) override;
     void on_directory_changed(const directory::Effects&) override { watch_issuers(); }
 
-    [[nodiscard]] base::WallTime wall() const { return admission_.state().wall(kernel_.now()); }
+    [[nodiscard]] base::WallTime wall() const { return admission_.state().estimate(kernel_.now()); }
     void plan();
     void look_after(base::Duration pause);
     void look();

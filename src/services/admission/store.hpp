@@ -17,24 +17,31 @@ inline constexpr std::string_view kCertificateStore = "issuer";
 inline constexpr std::string_view kInvitationsStore = "invitations";
 inline constexpr std::string_view kRosterStore = "members";
 inline constexpr std::string_view kRecordsStore = "records";
-inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore, kRecordsStore};
+inline constexpr std::string_view kClockStore = "clock";
+inline constexpr std::string_view kRestoredStore = "restored";  // Not empty until a restored node has caught up.
+inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore,
+                                    kRecordsStore,     kClockStore,       kRestoredStore};
 
 using ReportAdmission = std::function<void(AdmissionReport)>;
 
 class StoredValue {
 public:
+    static constexpr base::Duration kDamageShown = std::chrono::minutes(10);  // Time for somebody to see the report.
+
     // `config` and `report` must outlive this object.
     StoredValue(std::string_view name, const node::AdmissionConfig& config, const ReportAdmission& report)
         : name_(name), config_(config), report_(report) {}
 
     // Loads the value saved by the previous run. Returns nothing if it is missing or corrupt, and reports corruption.
+    // A corrupt value is due to be replaced after kDamageShown.
     template <typename T>
-    std::optional<T> load(base::Result<T> (*decode)(base::ByteView)) {
+    std::optional<T> load(base::Result<T> (*decode)(base::ByteView), base::TimePoint now) {
         const auto found = config_.kept.find(name_);
         if (found == config_.kept.end()) return std::nullopt;
         auto value = decode(found->second);
         if (value) return std::move(*value);
         tell("file '" + std::string(name_) + "' is damaged, and ignored: " + value.error().message);
+        save_by(now + kDamageShown);
         return std::nullopt;
     }
 
@@ -47,6 +54,7 @@ public:
     // Like save(), but does not report or retry a failure. For changes that the caller abandons if saving fails.
     base::Status try_save(base::ByteView value) {
         const base::Status saved = config_.keep ? config_.keep(name_, value) : base::Status{};
+        if (saved) due_.reset();
         if (saved && has_failed_) tell("");
         return saved;
     }

@@ -5,6 +5,7 @@
 #include "services/admission/core/invitations.hpp"
 #include "services/admission/core/roster.hpp"
 #include "services/admission/record_exchange.hpp"
+#include "services/admission/timekeeping.hpp"
 
 using namespace grapevine;
 
@@ -16,5 +17,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         GRAPEVINE_ASSERT(admission::decode_invitations(admission::encode_invitations(*invitations)) == invitations,
                          "invitations are read back");
     (void)services::decode_stored_records(input);
+    (void)grapevine::services::decode_stored_time({data, size});
     return 0;
 }

@@ -11,7 +11,10 @@ std::string Caller::name() const {
 
 bool Caller::is_among(const std::vector<std::string>& allowed) const {
     const std::string hex = id.hex(), kind = mesh + '.' + type;
-    return std::ranges::any_of(allowed, [&](const auto& who) { return who == hex || who == kind || who == mesh; });
+    const bool is_believed = is_vouched || !is_in_closed_mesh;
+    return std::ranges::any_of(allowed, [&](const auto& who) {
+        return who == hex || who == kAnybody || (is_believed && (who == kind || who == mesh));
+    });
 }
 
 }  // namespace grapevine::services

@@ -3,21 +3,26 @@
 // Identifies the sender of a message or stream to its receiver.
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/ids.hpp"
 
 namespace grapevine::services {
 
+// The entry of an access rule that matches all who can reach this node: in a closed mesh, its members and visitors.
+inline constexpr std::string_view kAnybody = "*";
+
 struct Caller {
     base::EndpointId id;         // Proven by the handshake.
     std::string mesh{}, type{};  // Empty if its session has ended since.
-    // True if the mesh is closed and its authority has admitted the caller as a member of that type. Otherwise `mesh`
-    // and `type` are unverified claims. That includes a visitor, whose admission ticket names neither.
+    // True if this closed mesh, or one that it has peered with, has admitted the caller as a member of that type.
+    // Otherwise `mesh` and `type` are unverified claims.
     bool is_vouched = false;
+    bool is_in_closed_mesh = false;  // The receiver's mesh is closed, so rules ignore unverified claims.
     // "mesh.type.239dc9", or the beginning of the id.
     [[nodiscard]] std::string name() const;
-    // Whether the caller matches an entry of an access rule: an id in hex, "mesh.type" or "mesh".
+    // Whether the caller matches an entry of an access rule: an id in hex, "mesh.type", "mesh" or kAnybody.
     [[nodiscard]] bool is_among(const std::vector<std::string>& allowed) const;
 };
 

@@ -11,6 +11,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/result.hpp"
 #include "kernel/wire/digest.hpp"
 #include "services/admission/wire/mesh_record.hpp"
 #include "services/fabric/core/fabric_types.hpp"
@@ -34,6 +35,21 @@ public:
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& peer) const = 0;
     // Whether this node's mesh accepts tickets from `authority`.
     [[nodiscard]] virtual bool trusts(const base::EndpointId& authority) const = 0;
+
+    // The member's host name; empty if it has none.
+    [[nodiscard]] virtual std::string host_of(const base::EndpointId& member) const = 0;
+    // Which members the names in an access rule may mean. A joining node proposes its own host name and chooses its own
+    // key, so a rule must not begin to match a node that was admitted after the rule was written.
+    enum class Hosts : std::uint8_t {
+        any,         // The rule is new. "mesh.word" means a type.
+        any_dotted,  // A user has just typed it. "mesh.word" means a host if there is no such type.
+        older,       // Only those admitted before this node.
+    };
+    // Returns what an entry of an access rule stands for: an id in hex, "mesh.type" or "mesh". Fails if no member, type
+    // or mesh is known by that name, or several are. The error suggests the nearest name.
+    [[nodiscard]] virtual base::Result<std::string> meaning_of(const std::string& who, Hosts hosts) const = 0;
+    // Whether this node was restored from a backup, and has not yet learned who was removed since.
+    [[nodiscard]] virtual bool is_catching_up() const = 0;
 
     // Whether `authority`, of another mesh, has admitted the digest's author. The signature must be verified already.
     [[nodiscard]] virtual fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,

@@ -16,6 +16,9 @@ public:
     [[nodiscard]] bool is_guest(const base::EndpointId&) const override { return true; }
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId&) const override { return {}; }
     [[nodiscard]] bool trusts(const base::EndpointId&) const override { return false; }
+    [[nodiscard]] std::string host_of(const base::EndpointId&) const override { return {}; }
+    [[nodiscard]] base::Result<std::string> meaning_of(const std::string& who, Hosts) const override { return who; }
+    [[nodiscard]] bool is_catching_up() const override { return false; }
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const override { return {}; }
     fabric::Admission admits_foreign(const base::EndpointId&, const wire::Digest&, const base::EndpointId&) override {
         return fabric::Admission::admitted;

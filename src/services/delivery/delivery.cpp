@@ -127,17 +127,17 @@ void Delivery::carry_out(delivery::InboxEffects& effects) {
 }
 
 void Delivery::resolve(const delivery::Resolve& asked) {
-    const auto resolved = [this, asked](delivery::Resolution found) {
+    const auto [node, service] = wire::split_service(asked.name);
+    const auto full = kernel_.full_name(node);
+    const auto resolved = [this, query = asked.query, name = full.value_or("")](delivery::Resolution found) {
         using enum delivery::ResolveFailure;
         const bool is_unknown = !found && (found.error() == no_such_node || found.error() == unknown_mesh);
         if (is_unknown && kernel_.is_joining()) found = tl::unexpected(unreachable);  // The outbox retries.
-        mesh_.outbox().on_resolved(asked.query,
-                                   mesh_.pinned(std::string(wire::split_service(asked.name).node), std::move(found)),
-                                   kernel_.now(), outbox_wants_);
+        mesh_.outbox().on_resolved(query, mesh_.pinned(name, std::move(found)), kernel_.now(), outbox_wants_);
     };
-    const std::string_view node = wire::split_service(asked.name).node;
-    const auto parts = wire::split_name(node);
-    if (!parts || parts->mesh == config_.mesh) return resolved(mesh_.candidates(asked.name));
+    if (!full) return resolved(tl::unexpected(delivery::ResolveFailure::ambiguous));
+    const auto parts = wire::split_name(*full);
+    if (!parts || parts->mesh == config_.mesh) return resolved(mesh_.candidates(*full, service));
     lookups_.find(node, Lookups::Traced::yes, [resolved, name = asked.name](const fabric::Outcome& outcome) {
         resolved(resolution_of(outcome, wire::split_service(name).service));
     });

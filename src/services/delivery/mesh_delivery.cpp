@@ -70,8 +70,7 @@ delivery::Resolution MeshDelivery::pinned(const std::string& name, delivery::Res
     return found;
 }
 
-delivery::Resolution MeshDelivery::candidates(std::string_view whole) const {
-    const auto [name, service] = wire::split_service(whole);
+delivery::Resolution MeshDelivery::candidates(std::string_view name, std::optional<std::string_view> service) const {
     if (wire::is_reserved_name(name))
         if (const auto gateway = base::EndpointId::parse(name.substr(0, name.find('#'))))
             return std::vector<delivery::Candidate>{{*gateway, delivery::Fitness::good}};

@@ -55,7 +55,8 @@ public:
     [[nodiscard]] delivery::Incarnation incarnation() const { return incarnation_; }
 
     // The candidates for a name in this node's mesh.
-    [[nodiscard]] delivery::Resolution candidates(std::string_view name) const;
+    [[nodiscard]] delivery::Resolution candidates(std::string_view name,
+                                                  std::optional<std::string_view> service = {}) const;
     // Checks a lookup result against the pinned names, and pins a new name.
     [[nodiscard]] delivery::Resolution pinned(const std::string& name, delivery::Resolution found);
     // Marks this node's session with itself as open. Returns true on the first call.

@@ -8,6 +8,7 @@
 #include "kernel/wire/digest.hpp"
 #include "kernel/wire/names.hpp"
 #include "net/wire/addr.hpp"
+#include "services/common/access_rules.hpp"
 #include "services/delivery/wire/delivery.hpp"
 
 namespace grapevine::services::forward {
@@ -35,15 +36,13 @@ base::Status add_allowed(ForwardRules& rules, const std::string& text) {
     const bool is_dumbpipe = who.starts_with(kDumbpipePrefix);
     const auto id = base::EndpointId::parse(who.substr(is_dumbpipe ? kDumbpipePrefix.size() : 0));
     if (is_dumbpipe && !id) return base::invalid("a dumbpipe is named by its whole id, 64 hex digits");
-    const auto parts = wire::split_name(who);
-    if (parts && !parts->digits.empty())
-        return base::invalid("anybody can make a key with the same first digits; allow the node's whole id");
-    if (!id && !parts && !wire::parse_name("mesh", who)) return base::invalid("must allow an id, MESH.TYPE or MESH");
+    const auto entry = is_dumbpipe ? dumbpipe_name(*id) : parse_allowed(who);
+    if (!entry) return tl::unexpected(entry.error());
     if (auto named = wire::check_services({service}); !named) return named;
     if (rule == rules.exposed.end())  // Not an error, so that deleting just the service from the settings works.
         rules.allowed_but_not_exposed.insert(service);
     else
-        rule->second.allowed.push_back(is_dumbpipe ? dumbpipe_name(*id) : id ? id->hex() : who);
+        rule->second.allowed.push_back(*entry);
     return {};
 }
 
@@ -54,24 +53,27 @@ base::Status add_proxy_protocol(ForwardRules& rules, const std::string& service)
     return {};
 }
 
-base::Status add_forward(ForwardRules& rules, const std::string& text) {
-    const auto [address, name] = halves_of(text, text.rfind('='));
-    if (name.empty()) return base::invalid("must be ADDRESS=NAME/SERVICE, as in 15432=home.db/pg");
+base::Status add_listener(ForwardRules& rules, const std::string& address, std::string_view target) {
     const auto listen = StreamAddr::parse(address);
     if (!listen) return tl::unexpected(listen.error());
     if (!listen->is_unix() && !base::SocketAddr::parse(listen->text()))
         return base::invalid("a listener needs an IP address, or a port alone for 127.0.0.1");
-    if (auto named = check_forward_target(name); !named) return named;
-    if (!rules.forwards.emplace(*listen, name).second) return base::invalid("the address is given twice");
+    if (!rules.forwards.emplace(*listen, target).second) return base::invalid("the address is given twice");
     return {};
 }
 
-}  // namespace
-
-// Ids cannot be confused with mesh names, which are shorter.
-bool ExposeRule::allows(const Caller& caller) const {
-    return caller.is_among(allowed);
+base::Status add_forward(ForwardRules& rules, const std::string& text) {
+    const auto [address, name] = halves_of(text, text.rfind('='));
+    if (name.empty()) return base::invalid("must be ADDRESS=NAME/SERVICE, as in 15432=home.db/pg");
+    const base::Status added = add_listener(rules, address, name);
+    return added ? check_forward_target(name) : added;
 }
+
+base::Status add_proxy(ForwardRules& rules, const std::string& address) {
+    return add_listener(rules, address, kAnyService);
+}
+
+}  // namespace
 
 bool ExposeRule::allows_dumbpipe(const base::EndpointId& id) const {
     return std::ranges::count(allowed, dumbpipe_name(id)) > 0;
@@ -84,8 +86,10 @@ std::string dumbpipe_name(const base::EndpointId& id) {
 base::Status check_forward_target(std::string_view target) {
     if (is_dumbpipe_target(target) && wire::parse_ticket(target)) return {};
     const auto [node, service] = wire::split_service(target);
-    if (!service || !wire::is_target_name(target) || (!wire::split_name(node) && !base::EndpointId::parse(node)))
-        return base::invalid("must be a service (home.db/pg, home.db.239dc9/pg or ID/pg), or a dumbpipe's ticket");
+    if (!service || !wire::is_target_name(target) ||
+        (!wire::split_name(node) && !wire::parse_name("", node) && !base::EndpointId::parse(node)))
+        return base::invalid(
+            "must be a service (nas/pg, home.db/pg, home.db.239dc9/pg or ID/pg), or a dumbpipe's ticket");
     return wire::check_services({std::string(*service)});
 }
 
@@ -94,11 +98,25 @@ base::Result<ForwardRules> parse_forward_rules(const ForwardTexts& texts) {
     for (const auto& [flag, values, add] :
          {std::tuple("expose", &texts.expose, &add_exposed), std::tuple("allow", &texts.allow, &add_allowed),
           std::tuple("proxy-protocol", &texts.proxy_protocol, &add_proxy_protocol),
-          std::tuple("forward", &texts.forward, &add_forward)})
+          std::tuple("forward", &texts.forward, &add_forward), std::tuple("proxy", &texts.proxy, &add_proxy)})
         for (const std::string& value : *values)
             if (const auto added = add(rules, value); !added)
                 return base::invalid(std::string(flag) + " '" + base::printable(value) + "': " + added.error().message);
     return rules;
+}
+
+ForwardTexts texts_of(const ForwardRules& rules) {
+    ForwardTexts texts;
+    for (const auto& [service, rule] : rules.exposed) {
+        texts.expose.push_back(service + '=' + rule.backend.text());
+        for (const std::string& who : rule.allowed)
+            texts.allow.push_back(service + '=' + who);
+        if (rule.sends_proxy_header) texts.proxy_protocol.push_back(service);
+    }
+    for (const auto& [listen, target] : rules.forwards)
+        target == kAnyService ? texts.proxy.push_back(listen.text())
+                              : texts.forward.push_back(listen.text() + '=' + target);
+    return texts;
 }
 
 }  // namespace grapevine::services::forward

@@ -6,6 +6,7 @@
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "services/forward/forward_rules.hpp"
+#include "services/forward/saved_rules.hpp"
 
 using namespace grapevine;
 
@@ -19,5 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         const auto rules = services::forward::parse_forward_rules(texts);
         GRAPEVINE_ASSERT(rules || rules.error().message.find('\n') == std::string::npos, "a refusal is one line");
     }
+    if (const auto saved = services::forward::decode_saved_rules("file", text))
+        GRAPEVINE_ASSERT(services::forward::decode_saved_rules("file", encode_saved_rules(*saved)).has_value(),
+                         "saved rules can be read back");
     return 0;
 }

@@ -25,19 +25,24 @@ TEST(ForwardRules, AnAddressIsLoopbackUnlessItSaysOtherwise) {
 
 TEST(ForwardRules, NobodyIsAllowedUnlessNamed) {
     const Caller caller{id_filled_with('a'), "m", "app"};
-    const auto allows = [&](const std::string& who) { return ExposeRule{{}, {who}}.allows(caller); };
-    EXPECT_FALSE(ExposeRule{}.allows(caller));
+    const auto allows = [&](const std::string& who) { return caller.is_among({who}); };
+    EXPECT_FALSE(caller.is_among({}));
     EXPECT_TRUE(allows("m") && allows("m.app") && allows(caller.id.hex()));
     EXPECT_FALSE(allows("app") || allows("m.ap") || allows("n.app") || allows(id_filled_with('b').hex()));
+}
+
+TEST(ForwardRules, InAClosedMeshAClaimMatchesNothing) {
+    const Caller visitor{id_filled_with('a'), "m", "app", false, true};
+    EXPECT_FALSE(visitor.is_among({"m", "m.app"}));
+    EXPECT_TRUE(visitor.is_among({visitor.id.hex()}));
 }
 
 TEST(ForwardRules, AnErrorNamesTheValueAndItsRule) {
     const auto error = [](const ForwardTexts& texts) { return parse_forward_rules(texts).error().message; };
     EXPECT_EQ(error({.proxy_protocol = {"pg"}}), "proxy-protocol 'pg': no such service is exposed");
     EXPECT_EQ(error({.expose = {"pg=1", "pg=2"}}), "expose 'pg=2': the service is given twice");
-    EXPECT_NE(error({.expose = {"pg=1"}, .allow = {"pg=m.app.239dc9"}}).find("whole id"), std::string::npos);
-    for (const char* wrong :
-         {"1", "1=m.db", "1=m/pg", "1=m.db/", "1=m.db/a/b", "1=m.db/127.0.0.1:22", "host:1=m.db/pg"})
+    EXPECT_NE(error({.expose = {"pg=1"}, .allow = {"pg=m.app.xyz"}}).find("must allow"), std::string::npos);
+    for (const char* wrong : {"1", "1=m.db", "1=/pg", "1=m.db/", "1=m.db/a/b", "1=m.db/127.0.0.1:22", "host:1=m.db/pg"})
         EXPECT_FALSE(parse_forward_rules({.forward = {wrong}})) << wrong;
 }
 

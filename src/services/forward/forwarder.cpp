@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "services/common/access_rules.hpp"
 #include "services/delivery/operations.hpp"
 #include "services/forward/operations.hpp"
 #include "services/forward/proxy_header.hpp"
@@ -30,9 +32,10 @@ std::pair<ForwardEnd, std::string> cause_of_failure(const NodeView& view, const 
         case unknown_mesh: return {ForwardEnd::not_offered, "nobody offers it: its mesh is not known"};
         case no_such_node: {
             const bool is_gone = view.was_member(finished.name);
-            return {ForwardEnd::not_offered, "nobody offers it" + (is_gone ? more : "; see grapevine services")};
+            return {ForwardEnd::not_offered,
+                    "nobody offers it" + (is_gone || why.ends_with('?') ? more : "; see grapevine services")};
         }
-        case ambiguous: return {ForwardEnd::not_offered, "its name matches several nodes"};
+        case ambiguous: return {ForwardEnd::not_offered, "its name matches several nodes" + more};
         case peer_busy: return {ForwardEnd::exhausted, "one of the two nodes has too many streams"};
         case handler_failed: return {ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + said};
         case refused:
@@ -102,9 +105,10 @@ bool Forwarder::on_report(const DeliveryReport& report) {
         return true;
     }
     const auto* call = std::get_if<delivery::Handle>(&report);
-    const ExposeRule* rule = call == nullptr ? nullptr : rule_for(call->name);
-    if (rule != nullptr) on_call(*call, *rule);
-    return rule != nullptr;
+    if (call == nullptr || rule_for(call->name) == nullptr) return false;
+    if (!parts_.view.caller_of(call->from).is_among(rule_for(call->name)->allowed)) pin_later_names();
+    on_call(*call, *rule_for(call->name));
+    return true;
 }
 
 void Forwarder::dial(const std::string& name, SocketPtr socket) {
@@ -115,9 +119,14 @@ void Forwarder::open(std::optional<StreamAddr> listener, const std::string& name
                      const std::string& from) {
     Connection connection{{++numbers_, StreamSide::ours, name, from, parts_.view.now()}, listener};
     if (!client) return record(connection, ForwardEnd::exhausted, client.error().message);
+    if (name == kAnyService) return greet_proxy_client(*listener, std::move(*client), from);
     connection.client = std::move(*client);
+    open(std::move(connection));
+}
+
+void Forwarder::open(Connection connection) {
     if (unread_ >= unread_max_) return record(connection, ForwardEnd::exhausted, kTooMuchUnread);
-    is_dumbpipe_target(name) ? dial_dumbpipe(std::move(connection)) : submit(std::move(connection));
+    is_dumbpipe_target(connection.row.name) ? dial_dumbpipe(std::move(connection)) : submit(std::move(connection));
 }
 
 void Forwarder::submit(Connection connection) {
@@ -130,16 +139,23 @@ void Forwarder::submit(Connection connection) {
     const ByteStreamRef stream = ByteStreams::ref_of(message->sequence);
     connection.stream = std::make_unique<NamedStream>(parts_, stream);
     connections_.emplace(stream, std::move(connection));
-    if (listener && ++listeners_.at(*listener).opening >= kOpeningMax) listeners_.at(*listener).socket->pause();
+    if (listener) begin_opening(*listener);
+}
+
+void Forwarder::begin_opening(const StreamAddr& listener) {
+    Listening& listening = listeners_.at(listener);
+    if (++listening.opening >= kOpeningMax && listening.socket) listening.socket->pause();
+}
+
+void Forwarder::end_opening(const StreamAddr& listener) {
+    Listening& listening = listeners_.at(listener);
+    --listening.opening;
+    if (listening.socket) listening.socket->resume();
 }
 
 void Forwarder::on_opened(const ByteStreamRef& stream, const delivery::Finished& finished) {
     Connection& connection = connections_.at(stream);
-    if (connection.listener) {
-        Listening& listening = listeners_.at(*connection.listener);
-        --listening.opening;
-        listening.socket->resume();
-    }
+    if (connection.listener) end_opening(*connection.listener);
     // No client data was sent, so retrying is safe even if a backend saw the connection.
     if (finished.ending == delivery::Ending::in_doubt &&
         parts_.view.now() < connection.row.began + delivery::kDeadlineDefault)
@@ -154,7 +170,9 @@ void Forwarder::on_opened(const ByteStreamRef& stream, const delivery::Finished&
 
 void Forwarder::join_client(const Key& key) {
     Connection& connection = connections_.at(key);
-    const std::string line = connection.listener ? "" : encode_dialled(parts_.view, connection.row) + '\n';
+    const std::string line = connection.proxy      ? proxy_success(*connection.proxy)
+                             : connection.listener ? ""
+                                                   : encode_dialled(parts_.view, connection.row) + '\n';
     join(key, std::move(connection.client), base::to_bytes(line));
 }
 
@@ -164,8 +182,8 @@ void Forwarder::on_call(const delivery::Handle& call, const ExposeRule& rule) {
     Connection& connection = connections_[stream];
     connection.row = {++numbers_, stream.side, call.name, rule.backend.text(), parts_.view.now(), caller};
     connection.stream = std::make_unique<NamedStream>(parts_, stream);
-    if (!rule.allows(caller))
-        return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": no rule names " + caller.name());
+    if (const std::string refusal = refusal_of(caller, rule.allowed, parts_.credentials); !refusal.empty())
+        return end(stream, ForwardEnd::not_allowed, refusal);
     if (call.kind != delivery::MessageKind::stream)
         return end(stream, ForwardEnd::not_allowed, std::string(kNotAllowed) + ": it takes streams only");
     dial_backend(stream, rule.backend);
@@ -189,10 +207,11 @@ void Forwarder::on_backend(const Key& key, base::Result<SocketPtr> socket) {
 
 void Forwarder::join(const Key& key, SocketPtr socket, base::Bytes first) {
     Connection& connection = connections_.at(key);
-    connection.tunnel = std::make_unique<Tunnel>(
-        parts_, *connection.stream, std::move(socket), std::move(first), [this, key](const std::string& error) {
-            end(key, error.empty() ? ForwardEnd::finished : ForwardEnd::reset, error);
-        });
+    connection.tunnel =
+        std::make_unique<Tunnel>(parts_, *connection.stream, std::move(socket), std::move(first),
+                                 std::exchange(connection.unsent, {}), [this, key](const std::string& error) {
+                                     end(key, error.empty() ? ForwardEnd::finished : ForwardEnd::reset, error);
+                                 });
     for (ByteStreamEvent& event : std::exchange(connection.early, {}))
         pass_on(connection, event);
 }
@@ -209,6 +228,22 @@ void Forwarder::end(Key key, ForwardEnd how, const std::string& reason) {
     if (!connection.tunnel) connection.stream->refuse(reason);
     connection.stream->close(TunnelReset::by_rule);
     record(connection, how, reason);
+    if (drained_ && connections_.empty()) drain_end_ = parts_.port.after({}, std::exchange(drained_, nullptr));
+}
+
+void Forwarder::drain(base::Duration limit, std::function<void()> done) {
+    if (connections_.empty() || limit == base::Duration()) return done();
+    is_draining_ = true;
+    for (auto& [addr, listening] : listeners_)
+        listening.socket.reset();
+    for (const auto& [service, rule] : rules_.exposed)
+        parts_.delivery.stop_serving('/' + service, parts_.view.now());
+    parts_.port.touch();
+    parts_.port.log(telemetry::Level::info, "io.forward",
+                    "stopping: waiting up to " + base::written(limit) + " for " + std::to_string(connections_.size()) +
+                        " open connections");
+    drained_ = std::move(done);
+    drain_end_ = parts_.port.after(limit, [this] { std::exchange(drained_, nullptr)(); });
 }
 
 void Forwarder::record(const Connection& connection, ForwardEnd how, const std::string& reason) {
@@ -221,6 +256,7 @@ void Forwarder::record(const Connection& connection, ForwardEnd how, const std::
     if (is_ours && !connection.listener) remember(dials_, row);
     if (how == ForwardEnd::finished) return;
     if (connection.client && !connection.listener) tell_dialler(connection.client, row);
+    if (connection.client && connection.proxy) tell_proxy_client(connection, row);
     const std::string route =
         is_ours ? row.local + " to " + row.name : row.peer->name() + " to " + row.name + " at " + row.local;
     parts_.port.log(how == ForwardEnd::reset ? telemetry::Level::info : telemetry::Level::warn, "io.forward",

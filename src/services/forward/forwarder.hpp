@@ -7,9 +7,11 @@
 // Rules
 //  1. A stream is accepted only if a rule allows its caller, and only after the backend has accepted the connection.
 //     Otherwise it is refused with the reason, and the caller's node tries another instance.
-//  2. New rules end only the connections that they no longer permit. A forward whose address is in use is skipped, and
-//     the other rules still take effect, because one of them may withdraw access.
-//  3. Rules added by commands are kept apart from the configured rules, and override them.
+//  2. New rules end only the connections that they no longer permit. A rule of the settings or of the saved file that
+//     cannot take effect, such as a forward whose address is in use, is named by health and tried every kRetryEvery.
+//     The other rules take effect meanwhile.
+//  3. A command's change is saved before it takes effect, unless it is temporary. If any part of it fails, nothing
+//     changes. saved_rules.hpp says what wins between commands and settings.
 //  4. Each connection that ends is counted by cause, and gets a span. A failure is also logged, and the last
 //     kFailuresKept are kept. Denied callers are evicted from that list first, since anybody can cause a denial.
 //  5. A dumbpipe cannot name a service. It gets the service whose rule allows it, so only one rule may do so.
@@ -19,6 +21,7 @@
 // limit for all streams.
 
 #include <array>
+#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -29,6 +32,8 @@
 
 #include "services/forward/dumbpipe.hpp"
 #include "services/forward/forward_rules.hpp"
+#include "services/forward/local_proxy.hpp"
+#include "services/forward/saved_rules.hpp"
 #include "services/forward/tunnel.hpp"
 #include "telemetry/recorder.hpp"
 
@@ -57,6 +62,8 @@ public:
     // Limit per listener on connections waiting for a stream. Further clients wait in the listen backlog.
     static constexpr std::size_t kOpeningMax = 512;
 
+    static constexpr base::Duration kRetryEvery = std::chrono::seconds(3);
+
     struct Config {
         std::uint64_t unread_max = 0;    // Bytes.
         std::uint64_t first_number = 0;  // Random, so that the numbers of connections differ across restarts.
@@ -65,13 +72,29 @@ public:
     };
     Forwarder(const Parts& parts, const Config& config);
 
-    // Replaces the configured rules. Fails if an address cannot be bound, a backend is itself a forward, the
-    // application already serves the service, there are too many rules, or a rule needs Config::speaks_dumbpipe.
-    base::Status configure(ForwardRules rules) { return apply(std::move(rules), added_); }
-    base::Status add(ForwardRules rules);
-    // Removes the rule, or fails with not_found. A rule that came from the settings comes back on the next reload.
-    base::Status remove_exposed(const std::string& service);
-    base::Status remove_forward(const StreamAddr& listen);
+    // Call before configure(), if the node has a data directory. `saved` is the content of kRulesFile, or not_found.
+    using Save = std::function<base::Status(std::string_view text)>;
+    void restore(const std::string& subject, const base::Result<std::string>& saved, Save save);
+    // Replaces the rules of the settings. Fails without a change if a backend is itself a forward, the application
+    // already serves the service, there are too many rules, or a rule needs Config::speaks_dumbpipe.
+    base::Status configure(ForwardRules settings);
+    // Fails if a listener of these rules is not open.
+    [[nodiscard]] base::Status check_listening(const ForwardRules& rules) const;
+
+    // The changes of commands. They also fail if an address cannot be bound, if the change cannot be saved, and with
+    // not_found if there is no rule to remove.
+    enum class Lasts : std::uint8_t { until_changed, until_stopped };
+    base::Status add(ForwardRules rules, Lasts lasts);
+    base::Status remove_exposed(const std::string& service, Lasts lasts);
+    base::Status remove_forward(const StreamAddr& listen, Lasts lasts);
+
+    // Accepts no more connections, and calls `done` in a later turn, when the open ones have ended or after `limit`. If
+    // none is open, it calls `done` at once.
+    void drain(base::Duration limit, std::function<void()> done);
+
+    [[nodiscard]] const SavedRules& lasting() const { return lasting_; }
+    // Why a listener of the rules is not open; empty if it is.
+    [[nodiscard]] std::string why_not_listening(const StreamAddr& listen) const;
     [[nodiscard]] const ForwardRules& rules() const { return rules_; }
     // Returns warnings about a rule that may not do what its author expects.
     [[nodiscard]] std::vector<std::string> warnings(const std::string& service, const ExposeRule& rule) const;
@@ -105,21 +128,43 @@ private:
         std::unique_ptr<TunnelStream> stream{};
         std::vector<ByteStreamEvent> early{};  // Dumbpipe events that came before the backend connected.
         std::unique_ptr<Tunnel> tunnel{};
-        std::size_t unread = 0;  // Bytes unread when the stream ended.
+        std::size_t unread = 0;               // Bytes unread when the stream ended.
+        std::optional<ProxyDialect> proxy{};  // Set if the client came through a proxy port.
+        base::Bytes unsent{};                 // What that client has sent for the service, until the stream is open.
+    };
+    struct ProxyClient {
+        StreamAddr listener;
+        std::string from;
+        SocketPtr socket;
+        ProxyHandshake handshake;
+        std::unique_ptr<Pending> timeout;
     };
     struct Listening {
-        std::unique_ptr<Listener> socket;
+        std::unique_ptr<Listener> socket;  // Null while the address cannot be bound, and while draining.
+        base::Error error{};
         std::size_t opening = 0;
     };
 
     // forwarder_rules.cpp
-    base::Status apply(ForwardRules configured, ForwardRules added);
+    base::Status change(const std::function<void(ForwardRules&)>& edit, Lasts lasts);
+    base::Status save(const SavedRules& lasting);
+    void save_or_retry();
+    void pin_later_names();
+    [[nodiscard]] ForwardRules usable(std::map<std::string, std::string>& troubles) const;
+    void enforce();
+    void retry_later();
     [[nodiscard]] base::Status check(const ForwardRules& rules) const;
     [[nodiscard]] base::Status check_dumbpipes(const ForwardRules& rules) const;
-    base::Status listen();
+    void listen(const StreamAddr& addr);
     void offer(const ForwardRules& rules);
     [[nodiscard]] const ExposeRule* rule_for(std::string_view name) const;
     [[nodiscard]] bool is_permitted(const Key& key, const Connection& connection) const;
+
+    // forwarder_proxy.cpp
+    void greet_proxy_client(const StreamAddr& listener, SocketPtr socket, const std::string& from);
+    void read_proxy_client(std::uint64_t number);
+    [[nodiscard]] ProxyClient take_proxy_client(std::uint64_t number);
+    static void tell_proxy_client(const Connection& connection, const ForwardedRow& row);
 
     // forwarder_dumbpipe.cpp
     void dial_dumbpipe(Connection connection);
@@ -137,7 +182,10 @@ private:
     bool on_report(const DeliveryReport& report);
     void open(std::optional<StreamAddr> listener, const std::string& name, base::Result<SocketPtr> client,
               const std::string& from);
+    void open(Connection connection);
     void submit(Connection connection);
+    void begin_opening(const StreamAddr& listener);
+    void end_opening(const StreamAddr& listener);
     void on_opened(const ByteStreamRef& stream, const delivery::Finished& finished);
     void on_call(const delivery::Handle& call, const ExposeRule& rule);
     void dial_backend(const Key& key, const StreamAddr& backend);
@@ -154,7 +202,15 @@ private:
     telemetry::Recorder* recorder_;
     std::uint64_t unread_max_, unread_ = 0;
     bool speaks_dumbpipe_;
-    ForwardRules configured_, added_, rules_;  // rules_ combines the other two.
+    SavedRules lasting_;
+    ForwardRules wanted_;  // lasting_.rules, with temporary changes.
+    ForwardRules rules_;   // Those of wanted_ that fit the node's settings.
+    Save save_;
+    bool is_saved_ = true, is_file_damaged_ = false;
+    std::unique_ptr<Pending> retry_, drain_end_;
+    std::function<void()> drained_;
+    bool is_draining_ = false;
+    std::map<std::uint64_t, ProxyClient> proxy_clients_;  // By number. They count as opening at their listener.
     std::map<StreamAddr, Listening> listeners_;
     std::map<Key, Connection> connections_;
     std::map<quic::ConnectionRef, base::EndpointId> dumbpipes_;  // Incoming dumbpipes allowed by a rule.

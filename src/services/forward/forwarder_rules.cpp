@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "kernel/wire/names.hpp"
+#include "services/common/access_rules.hpp"
 #include "services/forward/forwarder.hpp"
+#include "services/forward/health_codes.hpp"
 
 namespace grapevine::services::forward {
 namespace {
@@ -12,42 +14,167 @@ namespace {
 // Limits on concurrent and queued connection attempts to one backend.
 constexpr delivery::Service kBackendQueue{.concurrency = 128, .queue_max = 4096, .payload_max = 0, .reply_max = 0};
 
-ForwardRules overlaid(ForwardRules upper, ForwardRules lower) {
-    upper.exposed.merge(lower.exposed);
-    upper.forwards.merge(lower.forwards);
-    return upper;
+bool pin_names(ForwardRules& rules, const Credentials& credentials, Credentials::Hosts hosts) {
+    bool has_changed = false;
+    for (auto& [service, rule] : rules.exposed)
+        has_changed = services::pin_names(rule.allowed, credentials, hosts) || has_changed;
+    return has_changed;
 }
 
 }  // namespace
 
-base::Status Forwarder::add(ForwardRules rules) {
-    return apply(configured_, overlaid(std::move(rules), added_));
+void Forwarder::restore(const std::string& subject, const base::Result<std::string>& saved, Save save) {
+    save_ = std::move(save);
+    const auto rules = saved ? decode_saved_rules(subject, *saved) : tl::unexpected(saved.error());
+    if (rules) {
+        lasting_ = *rules;
+        wanted_ = rules->rules;
+    } else if (rules.error().code != base::ErrorCode::not_found) {
+        is_file_damaged_ = true;
+        parts_.health.raise(
+            kRulesFileTrouble, "",
+            rules.error().message +
+                "; the rules that commands had set are not in effect. Repair the file and restart, or set them again",
+            parts_.view.now());
+    }
 }
 
-base::Status Forwarder::remove_exposed(const std::string& service) {
-    if (configured_.exposed.erase(service) + added_.exposed.erase(service) > 0) return apply(configured_, added_);
-    return base::fail(base::ErrorCode::not_found, "service '" + service + "': is not exposed");
-}
-
-base::Status Forwarder::remove_forward(const StreamAddr& listen) {
-    if (configured_.forwards.erase(listen) + added_.forwards.erase(listen) > 0) return apply(configured_, added_);
-    return base::fail(base::ErrorCode::not_found, listen.text() + ": is not forwarded");
-}
-
-base::Status Forwarder::apply(ForwardRules configured, ForwardRules added) {
-    ForwardRules rules = overlaid(added, configured);
-    if (auto ready = check(rules); !ready) return ready;
-    offer(rules);
-    for (const std::string& service : std::exchange(configured.allowed_but_not_exposed, {}))
+base::Status Forwarder::configure(ForwardRules settings) {
+    if (auto valid = check(settings); !valid) return valid;
+    for (const std::string& service : std::exchange(settings.allowed_but_not_exposed, {}))
         parts_.port.log(telemetry::Level::warn, "io.expose", service + ": callers are allowed, but it is not exposed");
-    configured_ = std::move(configured);
-    added_ = std::move(added);
+    // Only the rules that have changed are new.
+    ForwardRules pinned = settings;
+    for (auto& [service, rule] : pinned.exposed)
+        if (const auto old = lasting_.settings.exposed.find(service);
+            old == lasting_.settings.exposed.end() || old->second != rule)
+            services::pin_names(rule.allowed, parts_.credentials, Credentials::Hosts::any);
+    const auto with_changes = [&](ForwardRules rules) {
+        return merged(merged(std::move(rules), lasting_.settings, settings), settings, pinned);
+    };
+    wanted_ = with_changes(wanted_);
+    SavedRules lasting{settings, with_changes(lasting_.rules)};
+    is_saved_ = is_saved_ && lasting == lasting_;
+    lasting_ = std::move(lasting);
+    save_or_retry();
+    enforce();
+    return {};
+}
+
+base::Status Forwarder::add(ForwardRules rules, Lasts lasts) {
+    pin_names(rules, parts_.credentials, Credentials::Hosts::any_dotted);
+    ForwardRules next = merged(rules_, {}, rules);
+    if (auto valid = is_draining_ ? base::fail("the node is stopping") : check(next); !valid) return valid;
+    for (const auto& [addr, target] : rules.forwards)
+        listen(addr);
+    base::Status added = check_listening(rules);
+    if (added) added = change([&](ForwardRules& all) { all = merged(std::move(all), {}, rules); }, lasts);
+    if (!added) enforce();  // Closes the new listeners again.
+    return added;
+}
+
+base::Status Forwarder::remove_exposed(const std::string& service, Lasts lasts) {
+    if (!wanted_.exposed.contains(service) && !lasting_.rules.exposed.contains(service))
+        return base::fail(base::ErrorCode::not_found, "service '" + service + "': is not exposed");
+    return change([&](ForwardRules& all) { all.exposed.erase(service); }, lasts);
+}
+
+base::Status Forwarder::remove_forward(const StreamAddr& listen, Lasts lasts) {
+    if (!wanted_.forwards.contains(listen) && !lasting_.rules.forwards.contains(listen))
+        return base::fail(base::ErrorCode::not_found, listen.text() + ": is not forwarded");
+    return change([&](ForwardRules& all) { all.forwards.erase(listen); }, lasts);
+}
+
+base::Status Forwarder::change(const std::function<void(ForwardRules&)>& edit, Lasts lasts) {
+    if (lasts == Lasts::until_changed) {
+        SavedRules lasting = lasting_;
+        edit(lasting.rules);
+        if (const auto saved = save(lasting); !saved)
+            return base::fail(
+                saved.error().code,
+                saved.error().message + "; nothing was changed. With --temporary, a change needs no disk");
+        lasting_ = std::move(lasting);
+    }
+    edit(wanted_);
+    enforce();
+    return {};
+}
+
+base::Status Forwarder::save(const SavedRules& lasting) {
+    const std::string text = encode_saved_rules(lasting);
+    if (text.size() > kRulesFileMax) return base::fail(base::ErrorCode::exhausted, "the rules have more than 1 MiB");
+    if (auto saved = save_ ? save_(text) : base::Status(); !saved) return saved;
+    is_saved_ = true;
+    is_file_damaged_ = false;
+    parts_.health.clear(kRulesFileTrouble);
+    return {};
+}
+
+// A damaged file stays as it is, so that it can be repaired, until a command replaces it.
+void Forwarder::save_or_retry() {
+    const base::Status saved = is_saved_ || is_file_damaged_ ? base::Status() : save(lasting_);
+    if (saved) return;
+    parts_.health.raise(kRulesFileTrouble, "", saved.error().message + "; the write will be retried",
+                        parts_.view.now());
+    retry_later();
+}
+
+// Pins the names that were unknown when their rule was set, as on a node that had not yet met its mesh.
+void Forwarder::pin_later_names() {
+    if (!pin_names(rules_, parts_.credentials, Credentials::Hosts::older)) return;
+    pin_names(wanted_, parts_.credentials, Credentials::Hosts::older);
+    if (pin_names(lasting_.rules, parts_.credentials, Credentials::Hosts::older)) is_saved_ = false;
+    save_or_retry();
+}
+
+// Saved rules may not fit the settings with which the node runs now. Leaves out those that do not.
+ForwardRules Forwarder::usable(std::map<std::string, std::string>& troubles) const {
+    if (check(wanted_)) return wanted_;
+    ForwardRules rules;
+    const auto take = [&](auto ForwardRules::* list, const auto& rule, const std::string& subject) {
+        (rules.*list).insert(rule);
+        const base::Status fits = check(rules);
+        if (fits) return;
+        (rules.*list).erase(rule.first);
+        troubles[subject] = fits.error().message;
+    };
+    for (const auto& rule : wanted_.exposed)
+        take(&ForwardRules::exposed, rule, rule.first);
+    for (const auto& rule : wanted_.forwards)
+        take(&ForwardRules::forwards, rule, rule.first.text());
+    return rules;
+}
+
+void Forwarder::enforce() {
+    if (is_draining_) return;
+    std::map<std::string, std::string> troubles;  // By service or address.
+    ForwardRules rules = usable(troubles);
+    offer(rules);
     rules_ = std::move(rules);
     for (auto it = connections_.begin(); it != connections_.end();)
         if (const auto& [key, connection] = *it++; !is_permitted(key, connection))
             end(key, ForwardEnd::not_allowed, "not allowed any more: its rule was removed");
     close_forbidden_dumbpipes();
-    return listen();
+    std::erase_if(proxy_clients_, [this](const auto& one) { return !rules_.forwards.contains(one.second.listener); });
+    std::erase_if(listeners_, [this](const auto& one) { return !rules_.forwards.contains(one.first); });
+    for (const auto& [addr, target] : rules_.forwards) {
+        listen(addr);
+        if (const std::string why = why_not_listening(addr); !why.empty())
+            troubles[addr.text()] = why + "; it is tried again";
+    }
+    for (const telemetry::HealthIssue& issue : parts_.health.issues())
+        if (issue.code == kRuleInactive && !troubles.contains(issue.subject))
+            parts_.health.clear(kRuleInactive, issue.subject);
+    for (const auto& [subject, text] : troubles)
+        parts_.health.raise(kRuleInactive, subject, text, parts_.view.now());
+    if (!troubles.empty()) retry_later();
+}
+
+void Forwarder::retry_later() {
+    retry_ = parts_.port.after(kRetryEvery, [this] {
+        save_or_retry();
+        enforce();
+    });
 }
 
 base::Status Forwarder::check(const ForwardRules& rules) const {
@@ -82,23 +209,24 @@ base::Status Forwarder::check_dumbpipes(const ForwardRules& rules) const {
     return {};
 }
 
-base::Status Forwarder::listen() {
-    std::erase_if(listeners_, [this](const auto& listener) { return !rules_.forwards.contains(listener.first); });
-    std::optional<base::Error> error;
-    for (const auto& [addr, name] : rules_.forwards) {
-        if (listeners_.contains(addr)) continue;
-        auto socket =
-            parts_.port.listen(addr, [this, at = addr](base::Result<SocketPtr> client, const std::string& from) {
-                open(at, rules_.forwards.at(at), std::move(client), from);
-            });
-        if (socket)
-            listeners_[addr].socket = std::move(*socket);
-        else
-            error = {socket.error().code, (error ? error->message + "; " : "") + socket.error().message};
-    }
-    for (ForwardRules* rules : {&configured_, &added_, &rules_})
-        std::erase_if(rules->forwards, [this](const auto& rule) { return !listeners_.contains(rule.first); });
-    return error ? base::Status(tl::unexpected(*error)) : base::Status();
+void Forwarder::listen(const StreamAddr& addr) {
+    Listening& listening = listeners_[addr];
+    if (listening.socket) return;
+    auto socket = parts_.port.listen(addr, [this, addr](base::Result<SocketPtr> client, const std::string& from) {
+        open(addr, rules_.forwards.at(addr), std::move(client), from);
+    });
+    socket ? void(listening.socket = std::move(*socket)) : void(listening.error = socket.error());
+}
+
+std::string Forwarder::why_not_listening(const StreamAddr& listen) const {
+    const auto found = listeners_.find(listen);
+    return found == listeners_.end() || found->second.socket ? std::string() : found->second.error.message;
+}
+
+base::Status Forwarder::check_listening(const ForwardRules& rules) const {
+    for (const auto& [addr, target] : rules.forwards)
+        if (!why_not_listening(addr).empty()) return tl::unexpected(listeners_.at(addr).error);
+    return {};
 }
 
 void Forwarder::offer(const ForwardRules& rules) {
@@ -110,7 +238,9 @@ void Forwarder::offer(const ForwardRules& rules) {
         if (delivery.serve('/' + service, kBackendQueue, parts_.view.now()) == base::Admitted::no)
             parts_.port.log(telemetry::Level::error, "io.expose",
                             service + ": is not offered: this node has too many handlers");
-        for (const std::string& warning : warnings(service, rule))
+        // A node that has not met its mesh yet knows no names.
+        const bool knows_names = !parts_.credentials.authority() || parts_.view.has_neighbor() || rule.allowed.empty();
+        for (const std::string& warning : knows_names ? warnings(service, rule) : std::vector<std::string>())
             parts_.port.log(telemetry::Level::warn, "io.expose", warning);
     }
     parts_.port.touch();
@@ -118,18 +248,9 @@ void Forwarder::offer(const ForwardRules& rules) {
 
 std::vector<std::string> Forwarder::warnings(const std::string& service, const ExposeRule& rule) const {
     if (rule.allowed.empty()) return {service + ": nobody may use it; name callers with --allow"};
-    const Caller self = parts_.view.caller_of(parts_.self);
-    std::vector<std::string> out;
-    for (const std::string& who : rule.allowed) {
-        if (base::EndpointId::parse(who) || who.starts_with(kDumbpipePrefix)) continue;
-        if (!self.is_vouched)
-            out.push_back(service + ": the mesh is open, so anybody can call itself " + who +
-                          "; allow ids, or close the mesh");
-        else if (const std::string mesh = who.substr(0, who.find('.'));
-                 mesh != self.mesh && parts_.credentials.peering(mesh) == nullptr)
-            out.push_back(service + ": '" + who + "' names another mesh, which any visitor can claim; allow " +
-                          self.mesh + ".TYPE, or ids with all 64 digits");
-    }
+    std::vector<std::string> out = warnings_about(rule.allowed, parts_.credentials);
+    for (std::string& warning : out)
+        warning.insert(0, service + ": ");
     return out;
 }
 
@@ -144,7 +265,7 @@ bool Forwarder::is_permitted(const Key& key, const Connection& connection) const
     const ExposeRule* rule = rule_for(connection.row.name);
     if (rule == nullptr) return false;
     const Caller& caller = *connection.row.peer;
-    return std::holds_alternative<DumbpipeRef>(key) ? rule->allows_dumbpipe(caller.id) : rule->allows(caller);
+    return std::holds_alternative<DumbpipeRef>(key) ? rule->allows_dumbpipe(caller.id) : caller.is_among(rule->allowed);
 }
 
 }  // namespace grapevine::services::forward

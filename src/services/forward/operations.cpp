@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "base/encoding.hpp"
+#include "kernel/wire/names.hpp"
 
 namespace grapevine::services::forward {
 
@@ -48,38 +49,79 @@ private:
 
 base::Status change_rules(Forwarder& forwarder, const Arguments& arguments) {
     const ForwardTexts texts{arguments.texts("expose"), arguments.texts("allow"), arguments.texts("proxy_protocol"),
-                             arguments.texts("forward")};
-    const bool adds = texts.expose.size() + texts.allow.size() + texts.proxy_protocol.size() + texts.forward.size() > 0;
+                             arguments.texts("forward"), arguments.texts("proxy")};
+    const auto lasts = arguments.flag("temporary") ? Forwarder::Lasts::until_stopped : Forwarder::Lasts::until_changed;
+    const bool adds = texts.expose.size() + texts.allow.size() + texts.proxy_protocol.size() + texts.forward.size() +
+                          texts.proxy.size() >
+                      0;
     if (std::ranges::count(std::array{adds, arguments.has("remove_service"), arguments.has("remove_forward")}, true) >
         1)
         return base::invalid("request: adds rules or removes one, but not both");
     if (arguments.has("remove_service")) {
         const auto service = wire::parse_name("service", arguments.text("remove_service"));
-        return service ? forwarder.remove_exposed(*service) : tl::unexpected(service.error());
+        return service ? forwarder.remove_exposed(*service, lasts) : tl::unexpected(service.error());
     }
     if (arguments.has("remove_forward")) {
         const auto listen = StreamAddr::parse(arguments.text("remove_forward"));
-        return listen ? forwarder.remove_forward(*listen) : base::invalid("forward: " + listen.error().message);
+        return listen ? forwarder.remove_forward(*listen, lasts) : base::invalid("forward: " + listen.error().message);
     }
+    if (!adds) return {};
     auto rules = parse_forward_rules(texts);
-    return rules ? forwarder.add(std::move(*rules)) : tl::unexpected(rules.error());
+    return rules ? forwarder.add(std::move(*rules), lasts) : tl::unexpected(rules.error());
+}
+
+// Where a rule in effect comes from.
+template <typename Rules>
+std::string_view origin_of(const typename Rules::value_type& rule, const Rules& settings, const Rules& lasting) {
+    const auto is_in = [&](const Rules& rules) { return std::ranges::count(rules, rule) > 0; };
+    return is_in(settings) ? "settings" : is_in(lasting) ? "saved" : "temporary";
+}
+
+// A pinned id is shown with its node's present name.
+std::string shown_as(const Call& call, const std::string& who) {
+    const auto id = base::EndpointId::parse(who);
+    const std::string host = id ? call.use<Credentials>().host_of(*id) : "";
+    return host.empty() ? who : host + " (" + id->short_hex() + ")";
+}
+
+// Warns of a target that no member is called. A name in another mesh cannot be checked here.
+std::string warning_about_target(const Call& call, const std::string& target) {
+    const std::string node(wire::split_service(target).node);
+    const auto parts = wire::split_name(node);
+    const std::string own = call.use<NodeView>().node().own_name();
+    if (parts ? !own.starts_with(std::string(parts->mesh) + '.') : !wire::parse_name("", node)) return {};
+    const auto meaning = call.use<Credentials>().meaning_of(node, Credentials::Hosts::any_dotted);
+    return meaning ? "" : meaning.error().message;
 }
 
 CallResult change_forwarding(const Call& call) {
     Forwarder& forwarder = call.use<Forwarder>();
     if (const auto changed = change_rules(forwarder, call); !changed) return tl::unexpected(changed.error());
+    const auto& [settings, lasting] = forwarder.lasting();
     json::array exposed, forwards;
-    for (const auto& [service, rule] : forwarder.rules().exposed) {
+    for (const auto& entry : forwarder.rules().exposed) {
+        const auto& [service, rule] = entry;
         const auto warnings = forwarder.warnings(service, rule);
-        exposed.push_back(json::object{{"service", service},
-                                       {"backend", rule.backend.text()},
-                                       {"allow", json::array(rule.allowed.begin(), rule.allowed.end())},
-                                       {"proxy_protocol", rule.sends_proxy_header},
-                                       {"warnings", json::array(warnings.begin(), warnings.end())}});
+        exposed.push_back(json::object{
+            {"service", service},
+            {"backend", rule.backend.text()},
+            {"allow", json::array(rule.allowed.begin(), rule.allowed.end())},
+            {"allow_names", base::array_of(rule.allowed, [&](const auto& who) { return shown_as(call, who); })},
+            {"proxy_protocol", rule.sends_proxy_header},
+            {"origin", origin_of(entry, settings.exposed, lasting.exposed)},
+            {"warnings", json::array(warnings.begin(), warnings.end())}});
     }
-    for (const auto& [listen, name] : forwarder.rules().forwards)
-        forwards.push_back(json::object{{"listen", listen.text()}, {"name", name}});
-    return json::object{{"exposed", exposed}, {"forwards", forwards}};
+    for (const auto& entry : forwarder.rules().forwards) {
+        json::array warnings;
+        for (const std::string& text :
+             {forwarder.why_not_listening(entry.first), warning_about_target(call, entry.second)})
+            if (!text.empty()) warnings.emplace_back(text);
+        forwards.push_back(json::object{{"listen", entry.first.text()},
+                                        {"name", entry.second},
+                                        {"origin", origin_of(entry, settings.forwards, lasting.forwards)},
+                                        {"warnings", warnings}});
+    }
+    return json::object{{"exposed", exposed}, {"forwards", forwards}, {"node", call.use<NodeView>().node().own_name()}};
 }
 
 CallResult list_connections(const Call& call) {
@@ -119,9 +161,11 @@ std::vector<Operation> forward_operations() {
          "add or remove rules, and list all of them",
          changes,
          {P::texts("expose", "SERVICE=ADDR"), P::texts("allow", "SERVICE=WHO"), P::texts("proxy_protocol", "SERVICE"),
-          P::texts("forward", "ADDR=NAME"), P::text("remove_service", "stop exposing this service"),
+          P::texts("forward", "ADDR=NAME"), P::texts("proxy", "ADDR"),
+          P::flag("temporary", "do not keep the change over a restart"),
+          P::text("remove_service", "stop exposing this service"),
           P::text("remove_forward", "stop listening at this address")},
-         "exposed[], forwards[]",
+         "exposed[], forwards[], node",
          change_forwarding},
         {"connections",
          "list the forwarded connections, and the last that failed",

@@ -13,6 +13,7 @@
 #include "services/common/node_view.hpp"
 #include "services/delivery/carriers.hpp"
 #include "telemetry/filter.hpp"
+#include "telemetry/health.hpp"
 
 namespace grapevine::services::forward {
 
@@ -78,6 +79,7 @@ struct Parts {  // All of these must outlive the forwarder.
     Carriers& streams;
     const Credentials& credentials;
     Connections& connections;
+    telemetry::HealthBoard& health;
 };
 
 }  // namespace grapevine::services::forward

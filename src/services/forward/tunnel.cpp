@@ -19,10 +19,12 @@ std::string reason_of(const StreamOver& over) {
 
 }  // namespace
 
-Tunnel::Tunnel(const Parts& parts, TunnelStream& stream, SocketPtr socket, base::Bytes first, Ended ended)
+Tunnel::Tunnel(const Parts& parts, TunnelStream& stream, SocketPtr socket, base::Bytes first, const base::Bytes& unsent,
+               Ended ended)
     : parts_(parts), stream_(stream), socket_(std::move(socket)), ended_(std::move(ended)), own_bytes_(first.size()) {
     const auto watch = socket_->watch([this] { read_socket(); });
     if (!first.empty()) to_socket_.push_back(std::move(first));
+    if (watch && !unsent.empty()) write_stream(unsent);
     watch ? write_socket() : end(watch.error().message);
 }
 

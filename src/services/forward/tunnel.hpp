@@ -25,8 +25,10 @@ public:
     // cleanly.
     using Ended = std::function<void(const std::string& error)>;
 
-    // `parts` and `stream` must outlive this object. `first` is written to the socket before any stream data.
-    Tunnel(const Parts& parts, TunnelStream& stream, SocketPtr socket, base::Bytes first, Ended ended);
+    // `parts` and `stream` must outlive this object. `first` is written to the socket before any stream data, and
+    // `unsent` to the stream before any socket data.
+    Tunnel(const Parts& parts, TunnelStream& stream, SocketPtr socket, base::Bytes first, const base::Bytes& unsent,
+           Ended ended);
     Tunnel(const Tunnel&) = delete;
     Tunnel& operator=(const Tunnel&) = delete;
 

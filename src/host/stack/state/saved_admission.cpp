@@ -75,7 +75,7 @@ public:
 
 private:
     std::tuple<bool, std::uint64_t, std::uint64_t> rank(const wire::SignedTicket& ticket) {
-        return {holds(ticket), ticket.value.admitted_unix_ms(), ticket.value.expires_unix_s};
+        return {holds(ticket), ticket.value.decided_unix_ms(), ticket.value.expires_unix_s};
     }
 
     bool holds(const wire::SignedTicket& ticket) {
@@ -150,8 +150,9 @@ base::Status save_ticket(Files& files, const wire::SignedTicket& ticket, std::st
 }
 
 base::Status save_first_issuer(Files& files, const base::SecretKey& key, const wire::SignedCertificate& certificate,
-                               const std::string& type, base::WallTime now) {
-    const auto ticket = admission::Issuer(key, certificate).admit_self({{type}, wire::all_topics()}, now);
+                               const std::string& type, base::WallTime now, std::string host) {
+    const auto ticket =
+        admission::Issuer(key, certificate).admit_self({{type}, wire::all_topics()}, now, std::move(host));
     if (!ticket) return tl::unexpected(ticket.error());
     if (auto done = write_stored(files, services::kCertificateStore, certificate.envelope); !done) return done;
     return save_ticket(files, *ticket);

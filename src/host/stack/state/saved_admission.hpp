@@ -11,7 +11,9 @@
 //  3. The saved authorities apply only while the configured ones are the same as when they were saved.
 //  4. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
 //     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
-//  5. The values of services/admission/store.hpp are files of their names.
+//  5. An issuer's ticket determines the node's type. If its file is damaged, the node starts without a ticket, and gets
+//     it back from a member.
+//  6. The values of services/admission/store.hpp are files of their names.
 
 #include <map>
 #include <optional>
@@ -44,7 +46,7 @@ base::Status save_ticket(Files& files, const wire::SignedTicket& ticket, std::st
 
 // Saves the certificate and ticket that make a node the first member and issuer of a closed mesh.
 base::Status save_first_issuer(Files& files, const base::SecretKey& key, const wire::SignedCertificate& certificate,
-                               const std::string& type, base::WallTime now);
+                               const std::string& type, base::WallTime now, std::string host = {});
 
 // Fails for an invalid id, or if the second authority is not distinct from the first.
 base::Result<Trust> configured_trust(const AdmissionSettings& settings);

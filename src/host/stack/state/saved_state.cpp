@@ -52,8 +52,13 @@ base::Result<NetworkState> load_state(const base::EndpointId& self, const Admiss
     auto admission = admission_config(settings, files, {mesh.started_unix_ms}, warn);
     if (!admission) return tl::unexpected(admission.error());
     mesh.admission = std::move(*admission);
+    if (const auto own = wire::read_ticket(mesh.admission.ticket);
+        own && own->value.issuance && own->value.types.size() == 1)
+        mesh.type = own->value.types.front();
     if (const auto checked = services::check_admission(self, mesh); !checked) {
-        if (!settings.authority.empty()) return tl::unexpected(checked.error());
+        const bool is_damaged = mesh.admission.ticket.empty() && files != nullptr &&
+                                std::ranges::count(files->names(), kTicketFile) > 0 && !read_saved_ticket(*files);
+        if (!settings.authority.empty() && !is_damaged) return tl::unexpected(checked.error());
         warn(checked.error().message + "; this node starts without a ticket");
         mesh.admission.ticket.clear();
     }
@@ -109,7 +114,7 @@ void StateWriter::write_network(base::TimePoint now) {
     base::Status done;
     if (bare != written_) {
         written_at_ = now;
-        done = write_network_file(parts_.files, state, parts_.stack.services()->admission.state().wall(now));
+        done = write_network_file(parts_.files, state, parts_.stack.services()->admission.state().reading(now).system);
     }
     if (done) {
         written_ = std::move(bare);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/blake3.hpp"
+#include "base/encoding.hpp"
 #include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 #include "kernel/wire/names.hpp"
@@ -17,6 +19,10 @@ std::string trust_text(const Trust& trust) {
     return trust.authority->hex() + (trust.second ? "," + trust.second->hex() : "");
 }
 
+std::string checksum_of(std::string_view line) {
+    return base::hex_encode(base::blake3(base::as_bytes(line))).substr(0, 8);
+}
+
 std::optional<Trust> parse_trust(std::string_view text) {
     if (text == kOpen) return Trust{};
     const std::size_t comma = text.find(',');
@@ -30,17 +36,19 @@ std::optional<Trust> parse_trust(std::string_view text) {
 }  // namespace
 
 std::string encode_trust(const KeptTrust& kept) {
-    return kept.mesh + " " + trust_text(kept.configured) + " " + trust_text(kept.now) + "\n";
+    const std::string line = kept.mesh + " " + trust_text(kept.configured) + " " + trust_text(kept.now);
+    return line + " " + checksum_of(line) + "\n";
 }
 
 base::Result<KeptTrust> decode_trust(std::string_view subject, std::string_view text) {
     std::string_view line = base::take_until(text, '\n');
+    const std::string checksum = checksum_of(line.substr(0, line.rfind(' ')));
     const auto mesh = wire::parse_name("mesh", base::take_until(line, ' '));
     const auto configured = parse_trust(base::take_until(line, ' '));
-    const auto now = parse_trust(line);
-    if (!mesh || !configured || !now || !text.empty()) {
+    const auto now = parse_trust(base::take_until(line, ' '));
+    if (!mesh || !configured || !now || line != checksum || !text.empty()) {
         return base::invalid(std::string(subject) +
-                             ": must be one line: a mesh, its configured authorities, and its current authorities");
+                             ": must be one line: a mesh, its configured and its current authorities, and a checksum");
     }
     return KeptTrust{*mesh, *configured, *now};
 }

@@ -74,9 +74,7 @@ struct Grant {
 GRAPEVINE_NAMED_ENUM(Cause, malformed, oversized, unknown_version, unknown_kind, bad_name,
                      bad_signature,  // Checked last.
                      no_ticket, other_mesh, other_node, wrong_use, wrong_type, expired, revoked, foreign_authority,
-                     holders_full,
-                     postdated,  // An issuer's ticket that is valid for longer than its certificate allows.
-                     count_);
+                     holders_full, count_);
 inline constexpr std::size_t kCauses = static_cast<std::size_t>(Cause::count_);
 
 // A decision to refuse. The message is for the local log; Gatekeeper::words_for() gives the text for the peer.
@@ -121,7 +119,8 @@ struct OwnTicketLost {
     friend bool operator==(const OwnTicketLost&, const OwnTicketLost&) = default;
 };
 
-// This node's ticket is valid again, because the issuer that removed it was revoked.
+// An earlier OwnTicketEnds or OwnTicketLost no longer holds: the issuer that removed this node was revoked, or the time
+// has gone back.
 struct OwnTicketRestored {
     friend bool operator==(const OwnTicketRestored&, const OwnTicketRestored&) = default;
 };

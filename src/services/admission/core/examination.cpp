@@ -48,13 +48,6 @@ std::optional<Denial> objection(const Rules& rules, const Applicant& applicant, 
     if (const auto* record =
             by_authority && rules.records != nullptr ? rules.records->voiding(rules.authority, ticket) : nullptr)
         return deny(Cause::revoked, removal_text(*record));
-    const bool is_postdated =
-        ticket.issuance && ticket.expires_unix_s > wall.unix_ms / 1000 + wire::kClockSkewMaxS +
-                                                       ticket.issuance->certificate.value.ticket_life_s;
-    if (is_postdated)
-        return deny(Cause::postdated, "lasts until " + utc_text(ticket.expires_unix_s) +
-                                          ", longer than its issuer may grant by this node's clock, which says " +
-                                          utc_text(wall.unix_ms / 1000));
     return std::nullopt;
 }
 

@@ -79,9 +79,8 @@ base::Result<Gatekeeper::Own> Gatekeeper::check_own(const Policy& policy, base::
     const Applicant self{self_, Use::member, policy.type, policy.own_ticket};
     const Rules rules = rules_for(policy, policy.own_ticket);
     const auto read = wire::read_ticket(policy.own_ticket);
-    const bool is_first = policy_.mesh.empty();  // An expired ticket is accepted only at startup.
-    const auto ticket = is_first && read && read->value.issuance ? examine_but_expiry(rules, self, memo())
-                                                                 : examine(rules, self, wall, memo());
+    const auto ticket =
+        read && read->value.issuance ? examine_but_expiry(rules, self, memo()) : examine(rules, self, wall, memo());
     if (!ticket) return base::invalid("own ticket: " + ticket.error().message);
     return Own{ticket->value.expires_unix_s, ends_from(ticket->value)};
 }
@@ -118,8 +117,7 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
 std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& denial) {
     std::string words(kDenialText);
     const bool could_be_told = denial.cause == Cause::wrong_use || denial.cause == Cause::wrong_type ||
-                               denial.cause == Cause::expired || denial.cause == Cause::revoked ||
-                               denial.cause == Cause::postdated;
+                               denial.cause == Cause::expired || denial.cause == Cause::revoked;
     const auto ticket =
         could_be_told ? wire::open_ticket(applicant.ticket, &memo()) : tl::unexpected(wire::AdmissionError{});
     const wire::Peering* with = peering(applicant.mesh);
@@ -181,16 +179,20 @@ void Gatekeeper::on_deadline(base::TimePoint now, base::WallTime wall, Effects& 
     counters_.expired += ended.size();
     for (const Holder& holder : ended)
         out.emplace_back(GrantExpired{holder});
-    if (own_.expires_unix_s && has_expired(*own_.expires_unix_s, wall)) lose_own(Cause::expired, out);
-    say_own_ends(wall, out);
+    check_own_expiry(wall, out);
     records_.expire(wall);
     schedule(now, wall);
 }
 
-void Gatekeeper::say_own_ends(base::WallTime wall, Effects& out) {
-    if (!own_.expires_unix_s || own_.lost || own_.ends_told || !has_expired(own_.ends_unix_s, wall)) return;
-    own_.ends_told = true;
-    out.emplace_back(OwnTicketEnds{*own_.expires_unix_s});
+void Gatekeeper::check_own_expiry(base::WallTime wall, Effects& out) {
+    if (!own_.expires_unix_s || own_.is_void) return;
+    if (has_expired(*own_.expires_unix_s, wall)) return lose_own(Cause::expired, out);
+    const bool ends = has_expired(own_.ends_unix_s, wall);
+    if (own_.lost || (own_.ends_told && !ends)) {
+        own_.lost = own_.ends_told = false;
+        out.emplace_back(OwnTicketRestored{});
+    }
+    if (ends && !std::exchange(own_.ends_told, true)) out.emplace_back(OwnTicketEnds{*own_.expires_unix_s});
 }
 
 base::TimePoint Gatekeeper::recheck_at(std::uint64_t expires_unix_s, base::TimePoint now, base::WallTime wall) const {

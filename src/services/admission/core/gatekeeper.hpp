@@ -12,7 +12,8 @@
 //  4. A grant stays in the table of holders until release(). If the table is full, a closed mesh admits nobody new,
 //     because it could not expel a peer that it has not recorded. An open mesh admits the peer and counts it
 //     (`unrecorded`). If it is closed later, the caller disconnects the peers that have no grant (find()).
-//  5. A record that voids a ticket ends the grant that rests on it (records.hpp).
+//  5. A record that voids a ticket ends the grant that rests on it (records.hpp). If it carries a successor that takes
+//     no right away, the grant continues with that.
 //  6. The wall clock decides only expiry. Deadlines are at most recheck_max ahead, so a clock that is set forward takes
 //     effect within that time. A clock that is set back only makes grants last longer.
 //  7. A policy is replaced atomically. One with an unusable own ticket is refused, unless the node has that ticket
@@ -71,6 +72,8 @@ public:
     // Verifies and stores a record from any source. `learned` is when this node first received it. Returns false if it
     // is known, outdated or expired. Fails if it is invalid or its authority is not trusted.
     base::Result<bool> take_record(base::ByteView envelope, base::WallTime learned, base::WallTime wall, Effects& out);
+    // Returns the node's newest ticket among those that records carry, if it is valid apart from its expiry.
+    [[nodiscard]] std::optional<wire::SignedTicket> successor_of(const base::EndpointId& node);
     // Validates an issuer-signed member ticket, ignoring its expiry.
     [[nodiscard]] tl::expected<wire::SignedTicket, Denial> examine_renewable(const base::EndpointId& node,
                                                                              base::ByteView ticket);
@@ -78,6 +81,8 @@ public:
     // Replaces the policy, which must be for the same mesh. Withdrawn grants are reported in `out`.
     base::Status set_policy(Policy policy, base::TimePoint now, base::WallTime wall, Effects& out);
 
+    // Call when the wall time has jumped, to check all expiries at the next deadline.
+    void check_soon() { check_at_ = base::TimePoint{}; }
     void on_deadline(base::TimePoint now, base::WallTime wall, Effects& out);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return check_at_; }
 
@@ -92,6 +97,7 @@ public:
     // Returns the peering with `mesh`, or null.
     [[nodiscard]] const wire::Peering* peering(std::string_view mesh) const { return records_.peering(mesh); }
     [[nodiscard]] bool has_lost_own() const { return own_.lost; }
+    [[nodiscard]] bool is_own_void() const { return own_.is_void; }
     [[nodiscard]] const Holders& holders() const { return holders_; }
     // Returns the holders whose tickets come from this authority. Parses every holder's ticket.
     [[nodiscard]] std::vector<Holder> admitted_by(const base::EndpointId& authority) const;
@@ -119,10 +125,11 @@ private:
                                           base::WallTime wall);
     [[nodiscard]] bool counts(const wire::SignedRecord& record) const;
     void expel_voided(const std::optional<base::EndpointId>& node, Effects& out);
+    [[nodiscard]] bool move_to_successor(const Holder& holder, HolderEntry& entry, const wire::AdmissionTicket& ticket);
     void review_own(Effects& out);
     [[nodiscard]] Decision deny(const Applicant& applicant, Denial denial);
     [[nodiscard]] bool keeps_own(const Policy& policy) const;
-    void say_own_ends(base::WallTime wall, Effects& out);
+    void check_own_expiry(base::WallTime wall, Effects& out);
     void judge_again(base::WallTime wall, Effects& out);
     void lose_own(Cause cause, Effects& out);
     [[nodiscard]] base::TimePoint recheck_at(std::uint64_t expires_unix_s, base::TimePoint now,

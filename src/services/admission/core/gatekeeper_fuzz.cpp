@@ -303,9 +303,13 @@ private:
             if (over) expected_.emplace_back(GrantExpired{it->first});
             it = over ? model_.held.erase(it) : std::next(it);
         }
-        if (!model_.authority) return;
-        if (model_.own.fields.expires_unix_s <= wall_s()) lose_own(Cause::expired);
-        if (model_.own_lost || model_.ends_told || model_.own_ends > wall_s()) return;
+        if (!model_.authority || model_.own_void) return;
+        if (model_.own.fields.expires_unix_s <= wall_s()) return lose_own(Cause::expired);
+        if (model_.own_lost || (model_.ends_told && model_.own_ends > wall_s())) {
+            model_.own_lost = model_.ends_told = false;
+            expected_.emplace_back(OwnTicketRestored{});
+        }
+        if (model_.ends_told || model_.own_ends > wall_s()) return;
         model_.ends_told = true;
         expected_.emplace_back(OwnTicketEnds{model_.own.fields.expires_unix_s});
     }

@@ -38,13 +38,36 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
 
 // Ends the grants whose tickets a record voids. Checks only `node` if given, otherwise all holders.
 void Gatekeeper::expel_voided(const std::optional<base::EndpointId>& node, Effects& out) {
-    auto holders = holders_.remove_if([&](const Holder& holder, const HolderEntry& entry) {
+    auto holders = holders_.remove_if([&](const Holder& holder, HolderEntry& entry) {
         if (node && holder.id != *node) return false;
         const auto ticket = wire::read_ticket(entry.ticket);
-        return ticket && records_.voiding(ticket->authority, ticket->value) != nullptr;
+        return ticket && records_.voiding(ticket->authority, ticket->value) != nullptr &&
+               !move_to_successor(holder, entry, ticket->value);
     });
     counters_.revoked += holders.size();
     if (!holders.empty()) out.emplace_back(Revoked{std::move(holders)});
+}
+
+bool Gatekeeper::move_to_successor(const Holder& holder, HolderEntry& entry, const wire::AdmissionTicket& ticket) {
+    const auto next = successor_of(holder.id);
+    if (!next || next->value.types.front() != entry.type ||
+        !wire::check_within({{entry.type}, ticket.topics}, next->value.rights()))
+        return false;
+    entry.ticket = next->envelope;
+    entry.grant.expires_unix_s = next->value.expires_unix_s;
+    return true;
+}
+
+std::optional<wire::SignedTicket> Gatekeeper::successor_of(const base::EndpointId& node) {
+    std::optional<wire::SignedTicket> newest;
+    for (const KeptRecord* kept : records_.removals_of(node)) {
+        const wire::SignedRecord& record = kept->record;
+        const Applicant applicant{node, Use::visitor, "", std::get<wire::Removal>(record.value.content).successor};
+        auto ticket = examine_but_expiry({record.value.mesh, record.authority, &records_}, applicant, memo());
+        if (ticket && (!newest || newest->value.decided_unix_ms() < ticket->value.decided_unix_ms()))
+            newest = std::move(*ticket);
+    }
+    return newest;
 }
 
 void Gatekeeper::review_own(Effects& out) {
@@ -53,7 +76,7 @@ void Gatekeeper::review_own(Effects& out) {
     if (std::exchange(own_.is_void, is_void) == is_void) return;
     own_.lost = false;  // If the ticket has also expired, the next deadline reports that again.
     is_void ? lose_own(Cause::revoked, out) : void(out.emplace_back(OwnTicketRestored{}));
-    if (!is_void) check_at_ = base::TimePoint{};
+    if (!is_void) check_soon();
 }
 
 Decision Gatekeeper::examine_peered(const wire::Peering& peering, const Applicant& applicant, base::WallTime wall) {

@@ -1,6 +1,7 @@
 #include "services/admission/core/invitations.hpp"
 
 #include "base/wire/postcard.hpp"
+#include "kernel/wire/digest.hpp"
 
 namespace grapevine::admission {
 
@@ -13,7 +14,8 @@ InvitationState read_invitation_state(wire::Reader& in) {
     if (rights.types.size() != 1 || !wire::check(rights)) in.fail("rights", "must be one type, and grants");
     if (!in.ok()) return {};
     InvitationState state{{rights.types.front(), std::move(rights.topics), in.u32("life"), in.u32("uses"),
-                           static_cast<wire::Lifetime>(in.boolean("ephemeral"))},
+                           static_cast<Lifetime>(in.boolean("ephemeral")),
+                           base::to_text(in.bytes("host name", wire::kNameMax)), in.boolean("issuer")},
                           in.u64("made"),
                           in.u32("used"),
                           in.boolean("withdrawn")};
@@ -37,6 +39,8 @@ base::Bytes encode_invitations(const Invitations& invitations) {
         out.varint(state.terms.life_s);
         out.varint(state.terms.uses);
         out.u8(static_cast<std::uint8_t>(state.terms.lifetime));
+        out.text(state.terms.host);
+        out.boolean(state.terms.makes_issuer);
         out.varint(state.made_unix_ms);
         out.varint(state.used);
         out.boolean(state.is_withdrawn);

@@ -20,13 +20,17 @@ inline constexpr std::size_t kInvitationsMax = 4096;
 inline constexpr std::uint32_t kInvitationUsesMax = 1'000'000;
 inline constexpr std::size_t kRedeemersKept = 64;
 
+enum class Lifetime : std::uint8_t { lasting, ephemeral };
+
 // The operator's settings for an invitation.
 struct InvitationTerms {
     std::string type;
     std::vector<wire::TopicGrant> topics{};
     std::uint64_t life_s = 3600;
     std::uint32_t uses = 1;
-    wire::Lifetime lifetime = wire::Lifetime::lasting;
+    Lifetime lifetime = Lifetime::lasting;
+    std::string host{};         // The node's host name. If empty, the node proposes one.
+    bool makes_issuer = false;  // The node also gets an issuer's certificate.
     friend bool operator==(const InvitationTerms&, const InvitationTerms&) = default;
 };
 
@@ -44,8 +48,8 @@ struct InvitationState {
 // Keyed by the invitation's public key.
 using Invitations = std::map<base::EndpointId, InvitationState>;
 
-// Encodes for saving. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, made u64,
-// used u32, withdrawn bool, list of (node, time u64)).
+// Encodes for saving. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, host name,
+// issuer bool, made u64, used u32, withdrawn bool, list of (node, time u64)).
 base::Bytes encode_invitations(const Invitations& invitations);
 base::Result<Invitations> decode_invitations(base::ByteView bytes);
 

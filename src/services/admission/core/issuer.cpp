@@ -31,9 +31,6 @@ base::Status Issuer::check_valid(base::WallTime wall) const {
         return base::fail(
             base::ErrorCode::denied,
             "the issuer's certificate expired " + utc_text(limits().expires_unix_s) + " (grapevine mesh delegate)");
-    if (wall.unix_ms / 1000 + wire::kClockSkewMaxS < limits().signed_unix_s)
-        return base::fail("the issuer's clock says " + utc_text(wall.unix_ms / 1000) +
-                          ", which is before its certificate was signed");
     return {};
 }
 
@@ -46,13 +43,15 @@ base::Result<wire::SignedTicket> Issuer::issue(const base::EndpointId& node, wir
     ticket.types = std::move(rights.types);
     ticket.topics = std::move(rights.topics);
     ticket.expires_unix_s = std::min(wall.unix_ms / 1000 + limits().ticket_life_s, limits().expires_unix_s);
+    if (node == key_.id()) ticket.expires_unix_s = limits().expires_unix_s;
     issuance.certificate = certificate_;
     ticket.issuance = std::move(issuance);
     return make_ticket(key_, std::move(ticket), wall);
 }
 
-base::Result<wire::SignedTicket> Issuer::admit_self(wire::Rights rights, base::WallTime wall) const {
-    return issue(key_.id(), std::move(rights), {{}, limits().signed_unix_s * 1000}, wall);
+base::Result<wire::SignedTicket> Issuer::admit_self(wire::Rights rights, base::WallTime wall, std::string host) const {
+    return issue(key_.id(), std::move(rights), {{}, limits().signed_unix_s * 1000, 0, false, {}, std::move(host)},
+                 wall);
 }
 
 base::Result<wire::SignedInvitation> Issuer::invite(Invitations& invitations, const base::EndpointId& key,
@@ -64,8 +63,11 @@ base::Result<wire::SignedInvitation> Issuer::invite(Invitations& invitations, co
     if (const auto valid = wire::check(rights); !valid) return tl::unexpected(valid.error());
     if (const auto valid = wire::check_within(rights, limits().rights); !valid)
         return base::fail(base::ErrorCode::denied, valid.error().message);
-    if (!issue(key, rights, {{}, wall.unix_ms}, wall)) return base::invalid("topics: are too long for one ticket");
+    const wire::Issuance largest{{}, wall.unix_ms, 0, false, {}, std::string(wire::kNameMax, 'a'), wall.unix_ms};
+    if (!issue(key, rights, largest, wall)) return base::invalid("topics: are too long for one ticket");
     if (terms.uses == 0 || terms.uses > kInvitationUsesMax) return base::invalid("uses: must be 1 to 1000000");
+    if (terms.uses > 1 && (!terms.host.empty() || terms.makes_issuer))
+        return base::invalid("uses: must be 1 for a token with a name, and for a hub");
     if (terms.life_s == 0 || terms.life_s > limits().expires_unix_s - wall.unix_ms / 1000)
         return base::invalid("a token must end before the issuer's certificate, " + utc_text(limits().expires_unix_s));
     std::erase_if(invitations, [&](const auto& one) { return has_expired(one.second.expires_unix_s(), wall); });
@@ -80,7 +82,7 @@ base::Result<wire::SignedInvitation> Issuer::invite(Invitations& invitations, co
 }
 
 wire::TicketAnswer Issuer::redeem(Invitations& invitations, const base::EndpointId& peer, base::ByteView envelope,
-                                  const Records& records, base::WallTime wall) const {
+                                  const Records& records, base::WallTime wall, std::string host) const {
     const auto application = wire::read_application(envelope);
     if (!application || application->node != peer || application->invitation.issuer != key_.id())
         return {Verdict::unknown};
@@ -93,10 +95,11 @@ wire::TicketAnswer Issuer::redeem(Invitations& invitations, const base::Endpoint
     const auto before = std::ranges::find(state.redeemers, peer, [](const auto& one) { return one.first; });
     const bool is_repeated = before != state.redeemers.end();
     if (!is_repeated && state.used >= state.terms.uses) return {Verdict::used_up};
-    const bool is_ephemeral = std::max(state.terms.lifetime, application->lifetime) == wire::Lifetime::ephemeral;
+    const bool is_ephemeral = state.terms.lifetime == Lifetime::ephemeral;
     const std::uint64_t admitted = is_repeated ? before->second : std::max(wall.unix_ms, state.made_unix_ms);
-    const auto ticket = issue(peer, {{state.terms.type}, state.terms.topics},
-                              {{}, admitted, wire::first_eight(invitation.key.view()), is_ephemeral}, wall);
+    const auto ticket =
+        issue(peer, {{state.terms.type}, state.terms.topics},
+              {{}, admitted, wire::first_eight(invitation.key.view()), is_ephemeral, {}, std::move(host)}, wall);
     if (!ticket) return answer_with(ticket);
     wire::AdmissionTicket as_invited = ticket->value;
     as_invited.issuance->admitted_unix_ms = state.made_unix_ms;
@@ -145,9 +148,25 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
     return sign({limits().mesh, expires, {}, wire::Removal{node, until}}, wall);
 }
 
+base::Result<wire::SignedRecord> Issuer::amend(const wire::AdmissionTicket& ticket, wire::Rights rights,
+                                               std::string host, base::WallTime wall) const {
+    const auto refuse = [](const std::string& why) { return base::fail(base::ErrorCode::denied, why); };
+    if (ticket.is_issuers_own()) return refuse("it is an issuer, so only a command on its own host can rename it");
+    if (!wire::check_within({ticket.types, {}}, limits().rights))
+        return refuse("this issuer may not admit nodes of its type");
+    wire::Issuance issuance = ticket.issuance.value_or(wire::Issuance{{}, ticket.admitted_unix_ms()});
+    if (ticket.issuance) issuance.sponsors = wire::renewed(std::move(issuance.sponsors), *ticket.issuer(), key_.id());
+    issuance.host = std::move(host);
+    issuance.amended_unix_ms = std::max(wall.unix_ms, ticket.decided_unix_ms() + 1);
+    const auto successor = issue(ticket.node, std::move(rights), issuance, wall);
+    if (!successor) return tl::unexpected(successor.error());
+    const wire::Removal removal{ticket.node, issuance.amended_unix_ms - 1, true, successor->envelope};
+    return sign({limits().mesh, removal_expiry(&ticket, wall), {}, removal}, wall);
+}
+
 std::optional<wire::SignedRecord> Issuer::supersede(const wire::AdmissionTicket& older, base::WallTime wall) const {
     if (!wire::check_within({older.types, {}}, limits().rights)) return std::nullopt;
-    const wire::Removal removal{older.node, older.admitted_unix_ms(), true};
+    const wire::Removal removal{older.node, older.decided_unix_ms(), true};
     auto record = sign({limits().mesh, removal_expiry(&older, wall), {}, removal}, wall);
     return record ? std::optional(std::move(*record)) : std::nullopt;
 }

@@ -4,13 +4,12 @@
 // (services/admission/wire/issuer_certificate.hpp). The caller provides the time, and stores the invitations.
 //
 // Rules
-//  1. A ticket has the lifetime that the certificate specifies, but never outlasts the certificate.
+//  1. A ticket has the lifetime that the certificate specifies, but never outlasts the certificate. The issuer's own
+//     ticket lasts as long as the certificate, because the issuer could sign another at any time.
 //  2. Only issuer-signed tickets are renewed, with the same rights. Tickets signed by the authority are not extended.
 //  3. A node that was removed needs an invitation that was made after its removal.
 //  4. A removal lasts until every ticket that it voids has lapsed. An issuer that learns of a removal late may have
 //     renewed the ticket meanwhile, so it signs a longer removal (prolonged()).
-//  5. Nothing is signed while the clock is before the certificate's date, as on a machine that has just booted without
-//     a clock.
 
 #include <optional>
 #include <vector>
@@ -31,21 +30,27 @@ public:
     Issuer(const base::SecretKey& key, const wire::SignedCertificate& certificate)
         : key_(key), certificate_(certificate) {}
 
-    // Fails if the certificate has expired or the clock is wrong. Every function below makes this check.
+    // Fails if the certificate has expired. Every function below makes this check.
     [[nodiscard]] base::Status check_valid(base::WallTime wall) const;
 
     // The issuer's own ticket.
-    [[nodiscard]] base::Result<wire::SignedTicket> admit_self(wire::Rights rights, base::WallTime wall) const;
+    [[nodiscard]] base::Result<wire::SignedTicket> admit_self(wire::Rights rights, base::WallTime wall,
+                                                              std::string host = {}) const;
     // `addrs` are the issuer's addresses, best first. Errors name the term that exceeds the certificate or a limit.
     base::Result<wire::SignedInvitation> invite(Invitations& invitations, const base::EndpointId& key,
                                                 InvitationTerms terms, std::vector<wire::TransportAddr> addrs,
                                                 base::WallTime wall) const;
     // `peer` must be authenticated. An unknown invitation is rejected before any signature check, so guesses are cheap.
+    // `host` becomes the node's host name.
     wire::TicketAnswer redeem(Invitations& invitations, const base::EndpointId& peer, base::ByteView application,
-                              const Records& records, base::WallTime wall) const;
+                              const Records& records, base::WallTime wall, std::string host = {}) const;
     // The ticket must have passed Gatekeeper::examine_renewable().
     [[nodiscard]] wire::TicketAnswer renew(wire::AdmissionTicket ticket, base::WallTime wall) const;
 
+    // Gives a member other rights, or another host name. The record voids `ticket`, and carries its successor. Fails if
+    // the node is an issuer, or if its old or new rights exceed the certificate.
+    [[nodiscard]] base::Result<wire::SignedRecord> amend(const wire::AdmissionTicket& ticket, wire::Rights rights,
+                                                         std::string host, base::WallTime wall) const;
     // Revokes a ticket that a narrower one has replaced. Returns nullopt if this issuer is not allowed to.
     [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::AdmissionTicket& older,
                                                               base::WallTime wall) const;

@@ -28,8 +28,10 @@ const wire::IssuerRevocation& revocation_in(const KeptRecord& kept) {
 
 bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& ticket) {
     if (record.mesh != ticket.mesh) return false;
-    if (ticket.admitted_unix_ms() > std::get<wire::Removal>(record.content).admitted_until_unix_ms) return false;
-    if (!record.certificate) return !ticket.is_issuers_own() || !std::get<wire::Removal>(record.content).is_replacement;
+    const auto& removal = std::get<wire::Removal>(record.content);
+    const std::uint64_t since = removal.is_replacement ? ticket.decided_unix_ms() : ticket.admitted_unix_ms();
+    if (since > removal.admitted_until_unix_ms) return false;
+    if (!record.certificate) return !ticket.is_issuers_own() || !removal.is_replacement;
     return !ticket.is_issuers_own() && wire::check_within({ticket.types, {}}, record.certificate->value.rights);
 }
 

@@ -166,23 +166,31 @@ TEST(Records, AnIssuerCanBeRevokedWhenTheAuthorityHasUsedUpItsQuota) {
     EXPECT_TRUE(is_void(records, stolen.admit(testing::id(2))));
 }
 
-TEST(Issuer, ATicketThatIsValidForTooLongIsDenied) {
+TEST(Issuer, ANodeWhoseClockIsBehindAcceptsItsTickets) {
     const TestIssuer issuer(100);
     Gatekeeper keeper = testing::keeper();
-    const auto judged = [&](base::Duration signed_at) {
-        const base::Bytes ticket =
-            wire::sign_ticket(issuer.key, issuer.admit(testing::id(2), "db", signed_at)).envelope;
-        return keeper.judge({testing::id(2), Use::member, "db", ticket}, testing::at(0s), testing::wall(0s));
-    };
-    EXPECT_TRUE(std::holds_alternative<Grant>(judged(24h)));
-    EXPECT_EQ(std::get<Denial>(judged(25h)).cause, Cause::postdated);
+    const base::Bytes ticket = wire::sign_ticket(issuer.key, issuer.admit(testing::id(2), "db", 4000h)).envelope;
+    EXPECT_TRUE(std::holds_alternative<Grant>(
+        keeper.judge({testing::id(2), Use::member, "db", ticket}, testing::at(0s), testing::wall(0s))));
 }
 
-TEST(Issuer, SignsNothingWithAClockFromBeforeItsCertificateOrAfterIt) {
+TEST(Issuer, AnAmendmentReplacesTheTicketButUndoesNoRemoval) {
+    const TestIssuer one(100), other(101);
+    const wire::AdmissionTicket before = one.admit(testing::id(1));
+    const wire::SignedRecord amendment = *other.it().amend(before, {{"nas"}}, "attic", testing::wall(1h));
+    const wire::AdmissionTicket after =
+        wire::read_ticket(std::get<wire::Removal>(amendment.value.content).successor)->value;
+    EXPECT_EQ(after.host(), "attic");
+    EXPECT_TRUE(is_void(records_with({amendment}), before));
+    EXPECT_FALSE(is_void(records_with({amendment}), after));
+    EXPECT_TRUE(is_void(records_with({amendment, one.remove(testing::id(1))}), after));
+    EXPECT_FALSE(TestIssuer(102, {"sensor"}).it().amend(before, {{"sensor"}}, "", testing::wall(1h)));
+}
+
+TEST(Issuer, SignsNothingAfterItsCertificate) {
     const TestIssuer issuer(100);
-    EXPECT_FALSE(issuer.it().admit_self({}, {0}));
     EXPECT_FALSE(issuer.it().remove(testing::id(1), nullptr, testing::wall(365 * 24h)));
-    EXPECT_EQ(issuer.it().admit_self({}, testing::wall(365 * 24h - 1h))->value.expires_unix_s,
+    EXPECT_EQ(issuer.it().admit_self({}, testing::wall(0h))->value.expires_unix_s,
               issuer.certificate.value.expires_unix_s);
 }
 

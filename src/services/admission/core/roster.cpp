@@ -15,16 +15,19 @@ constexpr std::uint8_t kRosterVersion = 1;
 
 void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
     entry.ticket = ticket.envelope;
+    if (!entry.host.empty() && entry.host != ticket.value.host()) entry.former_host = entry.host;
+    entry.host = ticket.value.host();
     entry.lapses_unix_s = lapses_unix_s(ticket.value);
     entry.is_issuer = ticket.value.is_issuers_own();
     entry.is_ephemeral = ticket.value.issuance && ticket.value.issuance->is_ephemeral;
 }
 
-// An issuer's unexpired self-signed ticket always counts as newer than a ticket that another issuer signed for it.
+// An issuer's unexpired self-signed ticket always counts as newer than a ticket that another issuer signed for it,
+// and than the one that it showed before.
 bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than, base::WallTime wall) {
     const auto is_own = [&](const auto& one) { return one.is_issuers_own() && !has_expired(one.expires_unix_s, wall); };
-    if (is_own(ticket) != is_own(than)) return is_own(ticket);
-    const auto rank = [](const auto& one) { return std::pair(one.admitted_unix_ms(), one.signed_unix_ms); };
+    if (is_own(ticket) || is_own(than)) return is_own(ticket);
+    const auto rank = [](const auto& one) { return std::pair(one.decided_unix_ms(), one.signed_unix_ms); };
     return rank(ticket) >= rank(than);
 }
 
@@ -39,38 +42,70 @@ Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view t
                             const std::vector<wire::TransportAddr>& addrs, base::WallTime wall) {
     const std::uint64_t now_s = wall.unix_ms / 1000;
     if (members_.size() >= kRosterMax && !members_.contains(ticket.value.node))
-        members_.erase(
-            std::ranges::max_element(members_, {}, [](const auto& one) { return one.second.first_seen_unix_s; }));
+        erase(std::ranges::max_element(members_, {}, [](const auto& one) { return one.second.first_seen_unix_s; }));
     const auto [at, is_new] = members_.try_emplace(ticket.value.node, RosterEntry{{}, {}, now_s});
     RosterEntry& entry = at->second;
-    const std::vector<wire::TransportAddr> before = entry.addrs;
+    const auto before = std::pair(entry.addrs, entry.host);
+    unindex(*at);
     entry.last_seen_unix_s = now_s;
-    entry.type = type;
+    if (entry.ticket == ticket.envelope) entry.type = type;
     bool is_admitted_anew = is_new;
     if (entry.ticket != ticket.envelope) {
         const auto known = wire::read_ticket(entry.ticket);
         if (!known || is_newer(ticket.value, known->value, wall)) {
             set_ticket(entry, ticket);
+            entry.type = type;
             is_admitted_anew = !known || (ticket.value.issuance && !entry.is_issuer &&
                                           wire::kept_as(ticket.value) != wire::kept_as(known->value));
         }
     }
     if (is_admitted_anew) entry.first_seen_unix_s = now_s;
     if (!entry.is_issuer || !addrs.empty()) entry.addrs = entry.is_issuer ? addrs : std::vector<wire::TransportAddr>();
-    return (is_admitted_anew && !entry.is_ephemeral) || entry.addrs != before ? Change::changed : Change::refreshed;
+    index(*at);
+    const bool has_changed = is_admitted_anew || std::pair(entry.addrs, entry.host) != before;
+    return has_changed && !entry.is_ephemeral ? Change::changed : Change::refreshed;
+}
+
+void Roster::index(const Members::value_type& member) {
+    if (!member.second.host.empty()) by_host_.emplace(member.second.host, member.first);
+    by_type_.emplace(member.second.type, member.first);
+}
+
+void Roster::unindex(const Members::value_type& member) {
+    by_host_.erase({member.second.host, member.first});
+    by_type_.erase({member.second.type, member.first});
+}
+
+Roster::Members::iterator Roster::erase(Members::iterator member) {
+    unindex(*member);
+    return members_.erase(member);
+}
+
+std::vector<base::EndpointId> Roster::called(const std::string& host) const {
+    std::vector<base::EndpointId> ids;
+    for (auto it = by_host_.lower_bound({host, {}}); it != by_host_.end() && it->first == host; ++it)
+        ids.push_back(it->second);
+    return ids;
+}
+
+bool Roster::has_type(const std::string& type) const {
+    const auto first = by_type_.lower_bound({type, {}});
+    return first != by_type_.end() && first->first == type;
 }
 
 Roster::Change Roster::note_gone(const base::EndpointId& node, base::WallTime wall) {
     const auto found = members_.find(node);
     if (found == members_.end()) return Change::none;
     found->second.last_seen_unix_s = wall.unix_ms / 1000;
-    if (found->second.is_ephemeral) members_.erase(found);
+    if (found->second.is_ephemeral) erase(found);
     return Change::refreshed;
 }
 
 Roster::Change Roster::expire(base::WallTime wall) {
-    const auto has_lapsed = [&](const auto& one) { return has_expired(one.second.lapses_unix_s, wall); };
-    return std::erase_if(members_, has_lapsed) > 0 ? Change::refreshed : Change::none;
+    const std::size_t before = members_.size();
+    for (auto it = members_.begin(); it != members_.end();)
+        it = has_expired(it->second.lapses_unix_s, wall) ? erase(it) : std::next(it);
+    return members_.size() < before ? Change::refreshed : Change::none;
 }
 
 const RosterEntry* Roster::find(const base::EndpointId& node) const {
@@ -90,6 +125,7 @@ base::Bytes Roster::encode() const {
         out.varint(entry.first_seen_unix_s);
         out.varint(entry.last_seen_unix_s);
         wire::write(out, wire::normal_addrs(entry.addrs, wire::kDigestAddrsMax));
+        out.text(entry.former_host);
     }
     return out.take();
 }
@@ -101,14 +137,18 @@ base::Result<Roster> Roster::decode(base::ByteView bytes) {
     for (std::size_t left = in.count("members", kRosterMax); left > 0 && in.ok(); --left) {
         const std::string type = wire::read_checked_name(in, "type");
         const auto ticket = wire::read_ticket(in.bytes("ticket", wire::kAdmissionTicketMax));
-        RosterEntry entry{
-            type, {}, in.u64("first seen"), in.u64("last seen"), wire::read_transport_addrs(in, wire::kDigestAddrsMax)};
+        RosterEntry entry{type,
+                          {},
+                          in.u64("first seen"),
+                          in.u64("last seen"),
+                          wire::read_transport_addrs(in, wire::kDigestAddrsMax),
+                          base::to_text(in.bytes("former host name", wire::kNameMax))};
         if (!ticket) {
             in.fail("ticket", ticket.error().message);
             break;
         }
         set_ticket(entry, *ticket);
-        roster.members_[ticket->value.node] = std::move(entry);
+        roster.index(*roster.members_.emplace(ticket->value.node, std::move(entry)).first);
     }
     return in.finish(std::move(roster));
 }

@@ -11,6 +11,8 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "base/time.hpp"
@@ -30,7 +32,9 @@ struct RosterEntry {
     std::uint64_t first_seen_unix_s = 0;
     std::uint64_t last_seen_unix_s = 0;
     std::vector<wire::TransportAddr> addrs{};  // Set only for issuers.
+    std::string former_host{};                 // Its host name before the last change.
     // From the ticket:
+    std::string host{};
     std::uint64_t lapses_unix_s = 0;
     bool is_issuer = false;
     bool is_ephemeral = false;
@@ -52,14 +56,26 @@ public:
 
     // Returns null for an unknown node.
     [[nodiscard]] const RosterEntry* find(const base::EndpointId& node) const;
+    // The members with this host name, including removed ones.
+    [[nodiscard]] std::vector<base::EndpointId> called(const std::string& host) const;
+    [[nodiscard]] bool has_type(const std::string& type) const;
     [[nodiscard]] const std::map<base::EndpointId, RosterEntry>& members() const { return members_; }
 
-    // Encodes for saving. In postcard: version u8 · list of (type, ticket, first seen u64, last seen u64, addresses).
+    // Encodes for saving. In postcard: version u8 · list of (type, ticket, first seen u64, last seen u64, addresses,
+    // former host name).
     [[nodiscard]] base::Bytes encode() const;
     static base::Result<Roster> decode(base::ByteView bytes);
 
 private:
-    std::map<base::EndpointId, RosterEntry> members_;
+    using Members = std::map<base::EndpointId, RosterEntry>;
+    using Index = std::set<std::pair<std::string, base::EndpointId>>;
+
+    void index(const Members::value_type& member);
+    void unindex(const Members::value_type& member);
+    Members::iterator erase(Members::iterator member);
+
+    Members members_;
+    Index by_host_, by_type_;
 };
 
 }  // namespace grapevine::admission

@@ -53,6 +53,8 @@ base::Bytes body_of(const AdmissionTicket& ticket) {
         write_eight(out, issuance->invitation);
         out.boolean(issuance->is_ephemeral);
         write_sponsors(out, issuance->sponsors);
+        out.text(issuance->host);
+        out.varint(issuance->amended_unix_ms);
     }
     return out.take();
 }
@@ -99,8 +101,10 @@ void Fields::read(AdmissionTicket& ticket) {
         grant = {static_cast<TopicRight>(in_.discriminant("right", 3)),
                  base::to_text(in_.bytes("pattern", kTopicBytesMax))};
     if (in_.boolean("issued")) {
-        ticket.issuance = {read_certificate_field(in_), in_.u64("admitted"), read_eight(in_, "invitation"),
-                           in_.boolean("ephemeral"), read_sponsors(in_)};
+        ticket.issuance = {
+            read_certificate_field(in_), in_.u64("admitted"), read_eight(in_, "invitation"),
+            in_.boolean("ephemeral"),    read_sponsors(in_),  base::to_text(in_.bytes("host name", kNameMax)),
+            in_.u64("amended")};
     }
 }
 
@@ -175,6 +179,8 @@ base::Status check_issuance(const AdmissionTicket& ticket, const Issuance& issua
     if (ticket.expires_unix_s > certificate.expires_unix_s)
         return base::invalid("expiry: is later than that of the issuer's certificate");
     if (issuance.sponsors.size() > kSponsorsMax) return base::invalid("sponsors: at most 8");
+    if (auto valid = issuance.host.empty() ? base::Status() : check_name("host name", issuance.host); !valid)
+        return valid;
     return check_within(ticket.rights(), certificate.rights);
 }
 

@@ -5,7 +5,8 @@
 //
 // The envelope is that of envelope.hpp, under "grapevine admission ticket 1". Body, in postcard: version u8 · mesh ·
 // node id (32 bytes) · use u8 · list of types · expiry u64 · signed u64 · list of grants (right u8, pattern) · Option
-// of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), ephemeral bool, sponsors).
+// of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), ephemeral bool, sponsors, host name,
+// amended u64).
 //
 // Rules
 //  1. The encoding is canonical: shortest varints, strictly ascending types and grants, and no trailing bytes. An
@@ -15,6 +16,7 @@
 //  4. If an issuer has signed it, the envelope names the issuer, and Signed::authority is that of the certificate. A
 //     ticket that exceeds its certificate is malformed.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -50,6 +52,8 @@ struct Issuance {
     std::uint64_t invitation = 0;  // First eight bytes of the invitation's key; 0 if the node is an issuer.
     bool is_ephemeral = false;     // Cannot be renewed after it expires.
     Sponsors sponsors{};
+    std::string host{};                 // The node's host name, which passes parse_name(); or empty.
+    std::uint64_t amended_unix_ms = 0;  // When an issuer last changed the node's rights or host name; 0 if never.
     friend bool operator==(const Issuance&, const Issuance&) = default;
 };
 
@@ -63,10 +67,15 @@ struct AdmissionTicket {
     std::vector<TopicGrant> topics{};    // At most kPatternsMax.
     std::optional<Issuance> issuance{};  // Absent: the authority has signed it.
     [[nodiscard]] Rights rights() const { return {types, topics}; }
-    // When the node was admitted. It orders tickets and removals of one node, so a renewal does not change it.
+    // When the node was admitted. It is compared with removals, so neither a renewal nor an amendment changes it.
     [[nodiscard]] std::uint64_t admitted_unix_ms() const {
         return issuance ? issuance->admitted_unix_ms : signed_unix_ms;
     }
+    // When its rights were last decided. It orders the tickets of one node.
+    [[nodiscard]] std::uint64_t decided_unix_ms() const {
+        return std::max(admitted_unix_ms(), issuance ? issuance->amended_unix_ms : 0);
+    }
+    [[nodiscard]] std::string host() const { return issuance ? issuance->host : std::string(); }
     // Null if the authority signed the ticket directly.
     [[nodiscard]] const base::EndpointId* issuer() const {
         return issuance ? &issuance->certificate.value.issuer : nullptr;

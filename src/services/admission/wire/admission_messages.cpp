@@ -21,6 +21,10 @@ void write_message(Writer& out, const TicketAnswer& answer) {
     out.text(base::printable(answer.text, kAnswerTextMax).substr(0, kAnswerTextMax));
     out.bytes(answer.evidence);
     write(out, answer.issuers);
+    if (!answer.certificate.empty()) TrailingFields(out).present().bytes(answer.certificate);
+}
+void write_message(Writer& out, const TellTime& time) {
+    out.varint(time.unix_ms);
 }
 void write_message(Writer& out, const ShowTicket& message) {
     out.bytes(message.ticket);
@@ -52,6 +56,8 @@ TicketAnswer read_ticket_answer(Reader& in) {
                         read_endpoint_addrs(in, "issuers", kIssuerHintsMax)};
     if (!std::ranges::all_of(answer.text, [](char c) { return c >= 0x20 && c < 0x7f; }))
         in.fail("text", "must be printable ASCII");
+    if (in.has_trailing("certificate"))
+        answer.certificate = read_envelope_field(in, "certificate", kIssuerCertificateMax);
     return answer;
 }
 
@@ -76,7 +82,8 @@ AdmissionMessage read_admission_message(Reader& in) {
         case 2: return ShowTicket{read_envelope_field(in, "ticket", kAdmissionTicketMax)};
         case 3: return OfferRecords{base::to_text(in.bytes("mesh", kNameMax)), in.u64("fingerprint")};
         case 4: return read_known_records(in);
-        default: return read_record_page(in);
+        case 5: return read_record_page(in);
+        default: return TellTime{in.u64("time")};
     }
 }
 

@@ -44,6 +44,7 @@ struct TicketAnswer {
     std::string text{};  // Printable ASCII, at most 256 characters.
     base::Bytes evidence{};
     std::vector<EndpointAddr> issuers{};  // Issuers known to the sender; at most kIssuerHintsMax.
+    base::Bytes certificate{};            // With `granted`: makes the node an issuer. One of the TrailingFields.
     friend bool operator==(const TicketAnswer&, const TicketAnswer&) = default;
 };
 
@@ -69,7 +70,14 @@ struct RecordPage {
     friend bool operator==(const RecordPage&, const RecordPage&) = default;
 };
 
-using AdmissionMessage = std::variant<RenewTicket, TicketAnswer, ShowTicket, OfferRecords, KnownRecords, RecordPage>;
+// What a member's system clock says. The receiver replies with its own.
+struct TellTime {
+    std::uint64_t unix_ms = 0;
+    friend bool operator==(const TellTime&, const TellTime&) = default;
+};
+
+using AdmissionMessage =
+    std::variant<RenewTicket, TicketAnswer, ShowTicket, OfferRecords, KnownRecords, RecordPage, TellTime>;
 
 // The caller must respect the limits above. An answer's text is truncated and escaped.
 base::Bytes encode_admission_message(const AdmissionMessage& message);

@@ -24,9 +24,10 @@ void read_as_each(base::ByteView bytes) {
 
 std::vector<base::Bytes> valid_ones() {
     using namespace wire::testing;
-    std::vector<base::Bytes> all{
-        sample_certificate().envelope, wire::sign_ticket(key_of(100), sample_issued_ticket()).envelope,
-        base::to_bytes(wire::token_text(sample_token())), wire::sign_application(sample_token(), key_of(1).id(), {})};
+    std::vector<base::Bytes> all{sample_certificate().envelope,
+                                 wire::sign_ticket(key_of(100), sample_issued_ticket()).envelope,
+                                 base::to_bytes(wire::token_text(sample_token())),
+                                 wire::sign_application(sample_token(), key_of(1).id(), "nas")};
     for (const wire::SignedRecord& record : sample_records())
         all.push_back(record.envelope);
     return all;

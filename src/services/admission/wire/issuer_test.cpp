@@ -121,7 +121,7 @@ TEST(JoinToken, TheLargestInvitationLeavesRoomForItsApplication) {
     for (std::size_t length = 1; length < 500; ++length) {
         invitation.addrs = {base::SocketAddr::v4(192, 0, 2, 1, 1), RelayUrl{"https://a/" + std::string(length, 'a')}};
         token.invitation = *sign_invitation(key_of(100), invitation);
-        const base::Bytes envelope = sign_application(token, key_of(1).id(), Lifetime::ephemeral);
+        const base::Bytes envelope = sign_application(token, key_of(1).id(), std::string(63, 'h'));
         ASSERT_TRUE(signature_holds(*read_application(envelope), envelope)) << length;
     }
     EXPECT_EQ(token.invitation.value.addrs.size(), 1U);

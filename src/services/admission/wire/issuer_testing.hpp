@@ -20,14 +20,15 @@ inline SignedCertificate sample_certificate(Rights rights = {{}, all_topics()}, 
 }
 
 inline AdmissionTicket sample_issued_ticket() {
-    return {"home",
-            key_of(1).id(),
-            AdmissionUse::member,
-            {"db"},
-            kIssuedS + 86'400,
-            7,
-            {{TopicRight::publish, "acme/**"}},
-            Issuance{sample_certificate(), kIssuedS * 1000, 0x0102030405060708, false, {9}}};
+    return {
+        "home",
+        key_of(1).id(),
+        AdmissionUse::member,
+        {"db"},
+        kIssuedS + 86'400,
+        7,
+        {{TopicRight::publish, "acme/**"}},
+        Issuance{sample_certificate(), kIssuedS * 1000, 0x0102030405060708, false, {9}, "nas", kIssuedS * 1000 + 1}};
 }
 
 inline EndpointAddr sample_issuer_addr() {
@@ -61,7 +62,8 @@ inline std::vector<SignedRecord> sample_records() {
 inline std::vector<AdmissionMessage> sample_admission_messages() {
     return {RenewTicket{{1, 2}},      TicketAnswer{Verdict::lapsed, "too late", {3}, {sample_issuer_addr()}},
             ShowTicket{{4}},          OfferRecords{"home", 300},
-            KnownRecords{{1, ~0ULL}}, RecordPage{{{5}, {6, 7}}}};
+            KnownRecords{{1, ~0ULL}}, RecordPage{{{5}, {6, 7}}},
+            TellTime{kIssuedS * 1000}};
 }
 
 }  // namespace grapevine::wire::testing

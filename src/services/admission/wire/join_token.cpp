@@ -50,12 +50,13 @@ base::Result<SignedInvitation> read_invitation(base::ByteView envelope) {
 
 void write_application_fields(Writer& out, const Application& application) {
     out.raw(application.node.view());
-    out.u8(static_cast<std::uint8_t>(application.lifetime));
+    out.text(application.host);
     out.bytes(application.invitation.envelope);
 }
 
 Application read_application_fields(Reader& in) {
-    Application application{in.id<base::EndpointId>("node"), static_cast<Lifetime>(in.boolean("ephemeral")), {}};
+    Application application{in.id<base::EndpointId>("node"), base::to_text(in.bytes("host name", kNameMax)), {}};
+    if (!application.host.empty() && !parse_name("", application.host)) in.fail("host name", "is not a valid name");
     if (auto invitation = read_invitation(in.bytes("invitation", kInvitationMax)))
         application.invitation = std::move(*invitation);
     else
@@ -148,8 +149,8 @@ tl::expected<JoinToken, TokenError> parse_token(std::string_view text) {
     return JoinToken{secret, std::move(*invitation)};
 }
 
-base::Bytes sign_application(const JoinToken& token, const base::EndpointId& node, Lifetime lifetime) {
-    auto envelope = kApplicationFormat.sign(invitation_key(token.secret), {node, lifetime, token.invitation});
+base::Bytes sign_application(const JoinToken& token, const base::EndpointId& node, std::string host) {
+    auto envelope = kApplicationFormat.sign(invitation_key(token.secret), {node, std::move(host), token.invitation});
     GRAPEVINE_ASSERT(envelope.has_value(), "kInvitationMax leaves room for the application");
     return std::move(*envelope);
 }

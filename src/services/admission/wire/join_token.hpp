@@ -11,7 +11,7 @@
 //
 //   invitation    "grapevine invitation 1"    version u8 · mesh · type · authority (32 bytes) · expiry u64 ·
 //                                             addresses · public key (32 bytes)
-//   application   "grapevine application 1"   version u8 · node (32 bytes) · ephemeral bool · invitation (bytes)
+//   application   "grapevine application 1"   version u8 · node (32 bytes) · host name · invitation (bytes)
 //
 // A token is "gvinvite" and, in base32: its size in bytes and that size inverted (u16 each, big-endian), the secret,
 // the issuer's id, its signature, and the invitation's body without the public key. The size tells a token that is cut
@@ -32,7 +32,7 @@ namespace grapevine::wire {
 inline constexpr std::string_view kJoinTokenPrefix = "gvinvite";
 inline constexpr std::uint8_t kInvitationKind = 0x14;  // The kind byte of its envelope.
 inline constexpr std::uint8_t kApplicationKind = 0x15;
-inline constexpr std::size_t kInvitationMax = 588;  // In bytes. Keeps an Application within a ticket's size limit.
+inline constexpr std::size_t kInvitationMax = 525;  // In bytes. Keeps an Application within a ticket's size limit.
 
 using JoinSecret = std::array<std::uint8_t, 16>;  // Random: 128 bits, the strength of Ed25519.
 base::SecretKey invitation_key(const JoinSecret& secret);
@@ -68,13 +68,12 @@ std::string token_text(const JoinToken& token);
 // Parses a token, ignoring surrounding white space, and verifies the issuer's signature.
 tl::expected<JoinToken, TokenError> parse_token(std::string_view text);
 
-enum class Lifetime : std::uint8_t { lasting, ephemeral };
 struct Application {
     base::EndpointId node;
-    Lifetime lifetime = Lifetime::lasting;
+    std::string host;  // The host name that the node asks for, which passes parse_name(); or empty.
     SignedInvitation invitation;
 };
-base::Bytes sign_application(const JoinToken& token, const base::EndpointId& node, Lifetime lifetime);
+base::Bytes sign_application(const JoinToken& token, const base::EndpointId& node, std::string host = {});
 // Checks everything except the signatures.
 base::Result<Application> read_application(base::ByteView envelope);
 // Verifies the issuer's signature on the invitation, and the token holder's on the application in `envelope`.

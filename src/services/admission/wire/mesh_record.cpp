@@ -19,6 +19,7 @@ void write_content(Writer& out, const Removal& removal) {
     out.raw(removal.node.view());
     out.varint(removal.admitted_until_unix_ms);
     out.boolean(removal.is_replacement);
+    out.bytes(removal.successor);
 }
 
 void write_content(Writer& out, const IssuerRevocation& revocation) {
@@ -52,6 +53,13 @@ void write_record_fields(Writer& out, const MeshRecord& record) {
     write_sponsors(out, record.sponsors);
 }
 
+Removal read_removal(Reader& in) {
+    Removal removal{in.id<base::EndpointId>("node"), in.u64("admitted until"), in.boolean("replacement")};
+    const base::ByteView successor = in.bytes("successor", kAdmissionTicketMax);
+    removal.successor.assign(successor.begin(), successor.end());
+    return removal;
+}
+
 IssuerRevocation read_issuer_revocation(Reader& in) {
     using Id = base::EndpointId;
     IssuerRevocation revocation{in.id<Id>("issuer"), in.u64("expiry max"), in.id<Id>("first"), in.id<Id>("last"), {}};
@@ -77,10 +85,7 @@ MeshRecord read_record_fields(Reader& in) {
     record.expires_unix_s = in.u64("expiry");
     if (in.boolean("certificate")) record.certificate = read_certificate_field(in);
     switch (in.discriminant("content", 3)) {
-        case 0:
-            record.content =
-                Removal{in.id<base::EndpointId>("node"), in.u64("admitted until"), in.boolean("replacement")};
-            break;
+        case 0: record.content = read_removal(in); break;
         case 1: record.content = read_issuer_revocation(in); break;
         default: record.content = read_peering(in); break;
     }
@@ -88,7 +93,12 @@ MeshRecord read_record_fields(Reader& in) {
     return record;
 }
 
-base::Status check_content(const MeshRecord&, const Removal&) {
+base::Status check_content(const MeshRecord& record, const Removal& removal) {
+    if (removal.successor.empty()) return {};
+    const auto ticket = read_ticket(removal.successor);
+    if (!ticket || !removal.is_replacement || ticket->value.node != removal.node || ticket->value.mesh != record.mesh ||
+        ticket->value.types.size() != 1 || ticket->value.decided_unix_ms() <= removal.admitted_until_unix_ms)
+        return base::invalid("successor: must be a newer ticket of the same node, with one type");
     return {};
 }
 
@@ -142,6 +152,8 @@ KeptNode kept_as(const AdmissionTicket& ticket) {
     Writer out;
     write(out, ticket.rights());
     out.varint(ticket.admitted_unix_ms());
+    out.varint(ticket.decided_unix_ms());
+    out.text(ticket.host());
     out.boolean(ticket.issuance && ticket.issuance->is_ephemeral);
     KeptNode kept{ticket.node};
     base::blake3_xof(out.take(), kept.admission);

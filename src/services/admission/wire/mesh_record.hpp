@@ -35,18 +35,21 @@ inline constexpr std::size_t kPeeringGatewaysMax = 3;
 // By how much the wall clocks of a mesh may differ. Our own choice: it covers a wrong time zone.
 inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
 
-// Voids a node's tickets, including later renewals, if it was admitted at or before admitted_until_unix_ms.
+// Voids a node's tickets, including later renewals, if it was admitted at or before admitted_until_unix_ms. A
+// replacement is compared with AdmissionTicket::decided_unix_ms() instead. So an amendment survives the replacement
+// that announces it, but never undoes a removal.
 struct Removal {
     base::EndpointId node;
     std::uint64_t admitted_until_unix_ms = 0;
     bool is_replacement = false;  // The node remains a member, with a newer ticket.
+    base::Bytes successor{};  // That newer ticket, if the node does not have it yet. Its signature is not checked here.
     friend bool operator==(const Removal&, const Removal&) = default;
 };
 
 // Identifies one admission of a node. A renewal preserves it; different rights or a new admission change it.
 struct KeptNode {
     base::EndpointId node;
-    std::array<std::uint8_t, 16> admission{};  // BLAKE3 of its rights, time of admission and lifetime.
+    std::array<std::uint8_t, 16> admission{};  // BLAKE3 of its rights, host name, times of decision and lifetime.
     friend auto operator<=>(const KeptNode&, const KeptNode&) = default;
 };
 [[nodiscard]] KeptNode kept_as(const AdmissionTicket& ticket);

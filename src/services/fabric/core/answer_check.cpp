@@ -25,16 +25,19 @@ tl::expected<std::vector<Candidate>, Lie> AnswerCheck::check(const wire::Resolve
     for (const auto& aged : resolved.digests) {
         auto one = candidate(aged, name, authorities);
         if (!one) return lie(one.error());
-        one->via = via;
+        if (!*one) continue;
+        Candidate& found_one = **one;
+        found_one.via = via;
         const auto same = std::find_if(candidates.begin(), candidates.end(),
-                                       [&](const Candidate& other) { return other.id == one->id; });
-        if (same == candidates.end()) candidates.push_back(*std::move(one));
+                                       [&](const Candidate& other) { return other.id == found_one.id; });
+        if (same == candidates.end()) candidates.push_back(std::move(found_one));
     }
     return candidates;
 }
 
-tl::expected<Candidate, Lie> AnswerCheck::candidate(const wire::AgedDigest& aged, const wire::NameParts& name,
-                                                    const Authorities& authorities) const {
+tl::expected<std::optional<Candidate>, Lie> AnswerCheck::candidate(const wire::AgedDigest& aged,
+                                                                   const wire::NameParts& name,
+                                                                   const Authorities& authorities) const {
     const base::Duration age = std::chrono::milliseconds(aged.age_ms);
     if (age > config_.digest_age_max) return lie(Lie::too_old);
     auto signed_message = wire::open_signed_message(aged.envelope, config_.verified);
@@ -48,12 +51,15 @@ tl::expected<Candidate, Lie> AnswerCheck::candidate(const wire::AgedDigest& aged
     if (digest->type != name.type) return lie(Lie::other_type);
     if (!wire::begins_with(signed_message->signer, name.digits)) return lie(Lie::other_digits);
     if (digest->presence != wire::Presence::present) return lie(Lie::left);
-    const bool admitted = authorities.empty() ||
-                          std::any_of(authorities.begin(), authorities.end(), [&](const base::EndpointId& authority) {
-                              return config_.admits != nullptr &&
-                                     config_.admits->member(*signed_message, authority) == Admission::admitted;
-                          });
-    if (!admitted) return lie(Lie::not_admitted);
+    const auto is_judged = [&](Admission verdict) {
+        return config_.admits != nullptr && std::ranges::any_of(authorities, [&](const base::EndpointId& authority) {
+                   return config_.admits->member(*signed_message, authority) == verdict;
+               });
+    };
+    if (!authorities.empty() && !is_judged(Admission::admitted)) {
+        if (is_judged(Admission::ended)) return std::nullopt;
+        return lie(Lie::not_admitted);
+    }
     return Candidate{signed_message->signer, std::move(*digest), std::move(signed_message->envelope), age, {}};
 }
 

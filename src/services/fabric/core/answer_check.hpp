@@ -27,8 +27,10 @@ public:
                                                     const Authorities& authorities, const base::EndpointId& via);
 
 private:
-    [[nodiscard]] tl::expected<Candidate, Lie> candidate(const wire::AgedDigest& aged, const wire::NameParts& name,
-                                                         const Authorities& authorities) const;
+    // Returns nothing for a node whose admission has ended, which an honest gateway may still list.
+    [[nodiscard]] tl::expected<std::optional<Candidate>, Lie> candidate(const wire::AgedDigest& aged,
+                                                                        const wire::NameParts& name,
+                                                                        const Authorities& authorities) const;
 
     const ResolverConfig& config_;
 };

@@ -40,7 +40,8 @@ public:
 };
 
 // The result of an admission check for a closed mesh. It can change over time, so each signed message is checked.
-enum class Admission : std::uint8_t { admitted, refused };
+// `ended`: the ticket is genuine, but has expired by this node's clock or was revoked. Its sender may not know that.
+enum class Admission : std::uint8_t { admitted, refused, ended };
 class Admits {
 public:
     virtual ~Admits() = default;

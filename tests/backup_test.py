@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+"""A hub that is lost: its backup, what it learns after a restore, and a second hub. tests/packaged.py moves it by its DNS name."""
+
+import shutil
+import signal
+import sys
+
+import cli_support as cli
+import forward_support as forward
+from join_support import Hosts, meet
+
+
+def destroy(host):
+    host.program.end(signal.SIGKILL)
+    shutil.rmtree(host.data_dir)
+
+
+def a_restored_hub_learns_what_it_has_missed(home):
+    with Hosts(home) as hosts:
+        hub, backend = hosts.new().start("init", "home", "--bind", forward.free_address()), forward.Backend()
+        nas, stolen, desk = (hosts.join(hub, kind) for kind in ("nas", "laptop", "desk"))
+        hub.say("expose", "pg", backend.address, "--allow", "home")
+        used = hub.say("invite")
+        hub.say("backup", home / "backup")
+        assert (home / "backup").stat().st_size < 20_000 and (home / "backup").stat().st_mode & 0o77 == 0
+        late = hosts.new().start("join", used, "--bind", "127.0.0.1:0")
+        stolen.program.end()
+        hub.say("remove", "home.laptop")
+        cli.wait_until(lambda: all(host.members()[stolen.id]["state"] == "removed" for host in (nas, desk) if stolen.id in host.members()), 10, "all know")
+        destroy(hub)
+        for host in (nas, desk, late):
+            host.program.end()
+
+        spare = hosts.new().start("restore", home / "backup")
+        assert spare.id == hub.id and "catching_up" in spare.issues()
+        meet(spare, stolen.start("node"))
+        cli.wait_until(lambda: "not allowed yet" in "".join(stolen.run("why", "home.hub/pg")[1:]), 20, "the thief comes first, and gets nothing")
+        meet(spare, *(host.start("node") for host in (nas, desk, late)))
+        cli.wait_until(lambda: "catching_up" not in spare.issues(), 20, "it has caught up")
+        assert {spare.members()[host.id]["state"] for host in (nas, desk, late)} == {"present"}
+        assert spare.members()[stolen.id]["state"] == "removed"
+        assert nas.run("why", "home.hub/pg")[0] == 0
+        assert hosts.new().run("join", used, "--bind", "127.0.0.1:0")[0] == 5, "a token is not used twice"
+        hosts.join(spare, "phone")
+
+
+def a_bad_restore_changes_nothing(home):
+    with Hosts(home) as hosts:
+        hub, spare = hosts.init(), hosts.new()
+        laptop = hosts.join(hub, "laptop")
+        hub.say("backup", home / "backup")
+        whole = (home / "backup").read_bytes()
+        for damaged in (whole[:-1], whole[:200] + bytes([whole[200] ^ 1]) + whole[201:], b"", b"hello"):
+            code, _, err = spare.run("restore", "-", stdin=damaged)
+            assert code == 2 and "backup" in err, (code, err)
+        code, _, err = spare.run("restore", home / "backup")
+        assert code == 1 and "still answers" in err, (code, err)
+        assert not spare.files()
+        laptop.program.end()
+        before = laptop.files()
+        assert laptop.run("restore", home / "backup")[0] == 1 and laptop.files() == before
+
+
+def either_hub_may_vanish(home):
+    for vanishes in (0, 1):
+        (home / str(vanishes)).mkdir()
+        with Hosts(home / str(vanishes)) as hosts:
+            hubs = [hosts.init("home", "--ticket-life", f"{8 * cli.SLOW}s")]
+            sensor = hosts.join(hubs[0], "sensor")
+            hubs.append(hosts.join(hubs[0], "hub", grants=("--hub", "--authority", hubs[0].data_dir / "home.authority")))
+            meet(sensor, *hubs)
+            sensor.say("pub", "barn", "21.5", "--copies", "2", "--timeout", "20s")
+            sensor.program.end()
+            destroy(hubs.pop(vanishes))
+            (hub,) = hubs
+            assert hub.run("sub", "barn", "--from", "start", "--count", "1")[1] == "21.5\n"
+            laptop = hosts.join(hub, "laptop")
+            meet(hub, laptop, sensor.start("node"), seconds=40)
+            expiry = hub.members()[sensor.id]["expires_unix_s"]
+            cli.wait_until(lambda: hub.members()[sensor.id]["expires_unix_s"] > expiry, 20, "it renews tickets")
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_bad_restore_changes_nothing, either_hub_may_vanish]))
