@@ -11,8 +11,8 @@
 //  3. The saved authorities apply only while the configured ones are the same as when they were saved.
 //  4. A bad configured value is an error. A bad saved one is logged and ignored, because the configuration alone must
 //     be able to start a node. So a node whose saved ticket has expired starts without one, and can be given another.
-//  5. An issuer's ticket determines the node's type. If its file is damaged, the node starts without a ticket, and gets
-//     it back from a member.
+//  5. An issuer's ticket determines the node's type. If its file is damaged or lost, the node starts without a ticket,
+//     and gets it back from a member.
 //  6. The values of services/admission/store.hpp are files of their names.
 
 #include <map>

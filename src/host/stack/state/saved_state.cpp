@@ -5,6 +5,7 @@
 
 #include "host/stack/services.hpp"
 #include "services/admission/health_codes.hpp"
+#include "services/admission/store.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -56,8 +57,11 @@ base::Result<NetworkState> load_state(const base::EndpointId& self, const Admiss
         own && own->value.issuance && own->value.types.size() == 1)
         mesh.type = own->value.types.front();
     if (const auto checked = services::check_admission(self, mesh); !checked) {
+        const auto is_of_a_member = [](const std::string& name) {
+            return name == kTicketFile || name == services::kRosterStore;
+        };
         const bool is_damaged = mesh.admission.ticket.empty() && files != nullptr &&
-                                std::ranges::count(files->names(), kTicketFile) > 0 && !read_saved_ticket(*files);
+                                std::ranges::any_of(files->names(), is_of_a_member) && !read_saved_ticket(*files);
         if (!settings.authority.empty() && !is_damaged) return tl::unexpected(checked.error());
         warn(checked.error().message + "; this node starts without a ticket");
         mesh.admission.ticket.clear();
