@@ -61,6 +61,20 @@ def a_bad_restore_changes_nothing(home):
         assert laptop.run("restore", home / "backup")[0] == 1 and laptop.files() == before
 
 
+def members_of_a_removed_hub_can_be_changed(home):
+    with Hosts(home) as hosts:
+        hub, authority = hosts.init("home", "--name", "first", "--authority-file", home / "authority"), ("--authority", home / "authority")
+        nas, second = hosts.join(hub, "node", grants=("--name", "nas")), hosts.join(hub, "hub", grants=("--hub", *authority))
+        meet(nas, second)
+        destroy(hub)
+        second.say("remove", "first", *authority, "--since", "now")
+        first_seen = second.members()[nas.id]["first_seen_unix_s"]
+        second.say("set", "nas", "--name", "attic")
+        assert second.members()[nas.id]["first_seen_unix_s"] == first_seen
+        second.say("set", "attic", "--type", "db")
+        cli.wait_until(lambda: nas.ask("status")["type"] == "db" and second.run("request", "attic", "hello")[0] == 0, 30, "it is changed, and there")
+
+
 def either_hub_may_vanish(home):
     for vanishes in (0, 1):
         (home / str(vanishes)).mkdir()
@@ -81,4 +95,5 @@ def either_hub_may_vanish(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_bad_restore_changes_nothing, either_hub_may_vanish]))
+    sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
+                       either_hub_may_vanish]))

@@ -2,7 +2,9 @@
 """Host names, changes of rights, and who may call a handler, in a closed mesh of real processes."""
 
 import signal
+import subprocess
 import sys
+import time
 
 import cli_support as cli
 import forward_support as forward
@@ -121,6 +123,48 @@ def one_name_from_two_issuers_leads_to_nobody(home):
         assert hub.say("request", "nas", "hello") == "hello"
 
 
+def an_issuer_that_has_missed_a_demotion_does_not_undo_it(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        second = hosts.join(hub, "hub", grants=("--hub", "--name", "second", "--authority", hub.data_dir / "home.authority"))
+        bob, then = named(hosts, hub, "bob", "admin"), time.time()
+        meet(second, bob)
+        second.program.end()
+        cli.wait_until(lambda: time.time() > then + 1, 5, "the change comes later than a renaming is dated")
+        hub.say("set", "bob", "--type", "guest", "--no-topics")
+        for host in (hub, bob):
+            host.program.end()
+        code, _, err = second.start("node").run("set", "bob", "--publish", "a/**")
+        assert code == 2 and "another issuer is away" in err, (code, err)
+        second.say("set", "bob", "--name", "robert")
+        meet(hub.start("node"), second, bob.start("node"), seconds=60)
+        cli.wait_until(lambda: {host.members()[bob.id]["type"] for host in (hub, second, bob)} == {"guest"}, 20, "it is a guest")
+
+
+def a_joiner_gets_nothing_by_the_name_of_its_machine(home):
+    if subprocess.run(["unshare", "--uts", "true"], check=False).returncode:
+        print("        it needs the right to name a machine: skipped")
+        return
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+
+        def guest(machine):
+            return hosts.new().start("join", hub.say("invite", "--type", "guest"), *LOOPBACK,
+                                     under=("unshare", "--uts", "sh", "-c", f'hostname {machine} && exec "$@"', "-"))
+        nas, admin = guest("nas"), guest("admin")
+        meet(hub, nas, admin)
+        assert "warning" in hub.run("expose", "pg", "5432", "--allow", "home.admin")[2]
+        assert hub.ask("expose")["exposed"][0]["allow"] == ["home.admin"]
+        for old, new in (("nas", "stroage"), ("stroage", "storage")):
+            hub.say("set", old, "--name", new)
+        nas.say("expose", "web", "80", "--allow", "bob")
+        impostor, bob = guest("nas"), guest("bob")
+        assert host_of(hub, impostor).startswith("nas-")
+        nas.program.end()
+        meet(nas.start("join", hub.say("invite")), bob)
+        cli.wait_until(lambda: "not allowed" in "".join(bob.run("why", "storage/web")[1:]), 20, "the later bob is not let in")
+
+
 def a_handler_serves_only_whom_it_allows(home):
     with Hosts(home) as hosts:
         hub = hosts.init()
@@ -146,4 +190,5 @@ def a_joiner_cannot_hide(home):
 if __name__ == "__main__":
     sys.exit(cli.main([every_printed_name_is_accepted, a_rule_stays_with_its_node, a_change_of_type_ends_what_is_open,
                        topics_can_be_taken_away_and_given, a_new_token_is_used_or_refused, one_name_from_two_issuers_leads_to_nobody,
+                       an_issuer_that_has_missed_a_demotion_does_not_undo_it, a_joiner_gets_nothing_by_the_name_of_its_machine,
                        a_handler_serves_only_whom_it_allows, a_joiner_cannot_hide]))

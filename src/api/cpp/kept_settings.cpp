@@ -90,7 +90,8 @@ void Settings::add_saved_state() {
         forward::parse_forward_rules({given.expose, given.allow, given.proxy_protocol, given.forward, given.proxy});
     if (!saved || !settings) return;
     const forward::ForwardTexts before = texts_of(*settings),
-                                after = texts_of(merged(saved->rules, saved->settings, *settings));
+                                after = texts_of(merged(saved->rules, saved->pinned,
+                                                        with_pins_of(*saved, *settings, std::identity())));
     for (const auto& [key, list] : forward::kRuleLists)
         if (before.*list != after.*list) values_[key] = {after.*list, "changed since, kept in " + path.string()};
 }

@@ -24,6 +24,9 @@ struct KnownMember {
     wire::AdmissionTicket ticket;
     std::uint64_t first_seen_unix_s = 0;
     bool is_removed = false;
+    [[nodiscard]] std::string both_names() const {
+        return ticket.host().empty() ? name : name + " (" + ticket.host() + ")";
+    }
 };
 
 // The records that the authority is about to sign, and the nodes that they remove.
@@ -158,7 +161,10 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
         if (id == issuer.ticket.node || sorted.standing.voiding(authority.key.id(), member.ticket) != nullptr) continue;
         if (member.first_seen_unix_s < *since || spared.contains(id)) {
             kept.push_back(member.ticket);
-            if (member.is_removed) plan.notes.push_back(member.name + " comes back, because the thief has removed it");
+            if (member.is_removed)
+                plan.notes.push_back(
+                    member.both_names() +
+                    " comes back, because this issuer has removed it after --since; if that was you, remove it again");
         } else if (id.hex() == text_in(known->value, "id")) {
             return base::invalid(
                 "--since: " + member.name + " has known the mesh only since " +
@@ -166,12 +172,14 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
                 "; run this on an older member's host, or name this one and all others that stay with --keep");
         } else if (wire::rests_on(member.ticket, issuer.ticket.node)) {
             plan.names.push_back(member.name);
+            plan.notes.push_back(member.both_names() +
+                                 " was admitted, or got a new right, after --since; --keep spares it");
         }
     }
     for (const std::string& mesh : sorted.void_peerings)
         plan.notes.push_back("the peering with mesh " + mesh +
                              " ends, because the thief has changed it; 'grapevine peer' makes it again");
-    plan.notes.push_back("the key of " + issuer.name + " is removed permanently, and no token admits it again");
+    plan.notes.push_back("the removal of " + issuer.both_names() + " is permanent: no token admits its key again");
     auto records = admission::revoke_issuer(authority.key, limits_of(issuer, members, authority.mesh), kept,
                                             std::move(sorted.trusted), wall_now());
     if (!records) return tl::unexpected(records.error());

@@ -17,6 +17,9 @@ int run_set(const cli::Parsed& parsed) {
     add_topic_grants(parsed, request);
     return show_reply(parsed, ask_issuer(parsed, request), [](const boost::json::object& member) {
         warn_if_alone(member);
+        if (text_in(member, "former_host") != text_in(member, "host") && !text_in(member, "former_host").empty())
+            cli::complain("it was called " + text_in(member, "former_host") +
+                          "; forwards and URLs with that name no longer lead to it");
         return text_or_dash(member, "host") + " (" + text_in(member, "id").substr(0, 10) + ") has type " +
                text_in(member, "type") + "; topics: " + topics_cell(member) + '\n';
     });

@@ -91,6 +91,7 @@ public:
     [[nodiscard]] base::Result<std::string> meaning_of(const std::string& who, Hosts hosts) const override {
         return names_.meaning_of(who, hosts);
     }
+    [[nodiscard]] bool is_removed(const base::EndpointId& node) const override { return names_.is_removed(node); }
     [[nodiscard]] bool is_catching_up() const override { return is_catching_up_; }
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const override { return state_.visit_tickets(); }
     fabric::Admission admits_foreign(const base::EndpointId& author, const wire::Digest& digest,

@@ -34,6 +34,11 @@ std::vector<base::EndpointId> HostNames::called(const std::string& host) const {
     return members.empty() ? all : members;
 }
 
+bool HostNames::is_removed(const base::EndpointId& node) const {
+    const admission::RosterEntry* member = roster_.find(node);
+    return member != nullptr && is_removed(*member);
+}
+
 std::string HostNames::host_of(const base::EndpointId& member) const {
     const admission::RosterEntry* entry = roster_.find(member);
     return entry != nullptr ? entry->host : std::string();
@@ -99,8 +104,7 @@ std::vector<base::EndpointId> HostNames::members_named(const std::string& type, 
 bool HostNames::is_older(const base::EndpointId& member) const {
     const admission::RosterEntry* entry = roster_.find(member);
     const auto theirs = wire::read_ticket(entry != nullptr ? entry->ticket : base::ByteView());
-    const auto own = wire::read_ticket(gatekeeper_.policy().own_ticket);
-    return theirs && own && theirs->value.admitted_unix_ms() <= own->value.admitted_unix_ms();
+    return theirs && theirs->value.admitted_unix_ms() <= roster_.began_unix_ms();
 }
 
 base::Result<std::string> HostNames::meaning_of(const std::string& who, Credentials::Hosts hosts) const {
@@ -117,9 +121,12 @@ base::Result<std::string> HostNames::meaning_of(const std::string& who, Credenti
     }
     const std::string word(parts->type);
     const bool may_be_host = word == who || (hosts == Credentials::Hosts::any_dotted && !is_type(word));
-    const std::vector<base::EndpointId> fits = !parts->digits.empty() ? members_named(word, parts->digits)
-                                               : may_be_host          ? called(word)
-                                                                      : std::vector<base::EndpointId>();
+    std::vector<base::EndpointId> fits = !parts->digits.empty() ? members_named(word, parts->digits)
+                                         : may_be_host          ? called(word)
+                                                                : std::vector<base::EndpointId>();
+    for (const auto& [id, member] : roster_.members())
+        if (word == who && word.size() >= wire::kNameDigits && member.host != word && id.hex().starts_with(word))
+            fits.push_back(id);
     if (fits.empty() && parts->digits.empty() && is_type(word)) return full;
     const auto member = only_one(who, fits);
     if (!member) return tl::unexpected(member.error());
@@ -163,11 +170,7 @@ base::Status HostNames::check_free(const base::EndpointId& node, const std::stri
 std::string HostNames::free_name(const base::EndpointId& node, const std::string& type, const std::string& wanted,
                                  const admission::Invitations& invitations) const {
     const auto was_used = [&](const std::string& name) {
-        return std::ranges::any_of(roster_.members(),
-                                   [&](const auto& one) {
-                                       return one.first != node &&
-                                              (one.second.host == name || one.second.former_host == name);
-                                   }) ||
+        return roster_.was_host(name) || (name != type && roster_.was_type(name)) ||
                std::ranges::any_of(invitations, [&](const auto& one) {
                    return one.second.terms.host == name || (one.second.terms.type == name && name != type);
                });

@@ -9,7 +9,7 @@
 //     and otherwise a host name. Members that are away count, so a meaning does not depend on who is online.
 //  3. An issuer gives a host name to only one member, and never the name of a mesh or of another member's type. Issuers
 //     that cannot reach each other may still do so. Such a name leads to nobody until one of its owners is renamed.
-//  4. A node that proposes its own name does not get one that a removed or renamed member had.
+//  4. A node that proposes its own name does not get one that any member has had, as a name or as another type.
 
 #include <string>
 #include <string_view>
@@ -42,6 +42,7 @@ public:
     // The members with this host name. Removed ones are included only if there is no other.
     [[nodiscard]] std::vector<base::EndpointId> called(const std::string& host) const;
     [[nodiscard]] bool is_removed(const admission::RosterEntry& member) const;
+    [[nodiscard]] bool is_removed(const base::EndpointId& node) const;  // False for an unknown node.
     // "; did you mean X?" with the nearest host name or type, or an empty string.
     [[nodiscard]] std::string suggestion_for(std::string_view name) const;
 

@@ -202,9 +202,20 @@ base::Status Issuing::amend(const base::EndpointId& node, const Amendment& amend
     if (node == key_.id()) {
         if (amendment.topics) return refuse(base::ErrorCode::denied, "is an issuer, and can grant itself any topic");
         const auto own = self->admit_self(rights, wall(), host);
-        return own ? admission_.take_ticket(*own, now) : tl::unexpected(own.error());
+        const base::Status taken = own ? admission_.take_ticket(*own, now) : tl::unexpected(own.error());
+        if (taken) note(roster_.note(*own, rights.types.front(), {}, wall()));
+        return taken;
     }
-    const auto record = self->amend(ticket->value, rights, host, wall());
+    const auto is_away = [this](const wire::EndpointAddr& other) { return !present_issuers_.contains(other.id); };
+    if (amendment.type.has_value() != amendment.topics.has_value() && std::ranges::any_of(issuers(), is_away))
+        return refuse(base::ErrorCode::invalid,
+                      "another issuer is away, and may have changed its rights; give both its type and its topics, "
+                      "which here are " +
+                          member->type + " and " + grants_text(ticket->value.topics) + " ('**' is all)");
+    using Change = admission::Issuer::Change;
+    const auto record =
+        self->amend(ticket->value, rights, host, amendment.type || amendment.topics ? Change::rights : Change::name,
+                    gatekeeper().records(), wall());
     return record ? exchange_.publish(record->envelope, now) : refuse(record.error().code, record.error().message);
 }
 

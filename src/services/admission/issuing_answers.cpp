@@ -35,6 +35,8 @@ wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView 
     if (!self)
         return before ? wire::TicketAnswer{Verdict::failed, self.error().message}
                       : wire::TicketAnswer{Verdict::unknown};
+    if (before && admission_.is_catching_up())
+        return {Verdict::failed, "the issuer is still catching up after a restore"};
     const bool is_open = before && !before->is_withdrawn && before->used < before->terms.uses;
     const auto host = is_open ? host_for(*application, before->terms) : admission_.host_of(peer);
     if (!host) return {Verdict::failed, host.error().message};

@@ -326,10 +326,13 @@ CallResult MemberHandler::amend() {
     if (call_.flag("no_topics") || !topics.empty()) amendment.topics = topics;
     if (!amendment.host && !amendment.type && !amendment.topics)
         return base::invalid("request: changes nothing; give a name, a type or topics");
+    const std::string before = admission_.host_of(*id);
     if (const auto amended = issuing_.amend(*id, amendment, call_.now()); !amended)
         return tl::unexpected(amended.error());
     const admission::RosterEntry* member = issuing_.roster().find(*id);
-    return done({}, member != nullptr ? member_row(*id, *member) : json::object());
+    json::object answer = member != nullptr ? member_row(*id, *member) : json::object();
+    answer["former_host"] = before;
+    return done({}, std::move(answer));
 }
 
 CallResult MemberHandler::delegate() {
@@ -415,7 +418,7 @@ std::vector<Operation> member_operations() {
          with_grants({P::text("name", "its name or id", kNameArgumentMax).required(),
                       P::text("host", "its new host name", wire::kNameMax),
                       P::text("type", "its new type", wire::kNameMax), P::flag("no_topics", "take all topics away")}),
-         "name, id, host, type, state, publish[], subscribe[], keep[], node, mesh, has_neighbor",
+         "name, id, host, former_host, type, state, publish[], subscribe[], keep[], node, mesh, has_neighbor",
          at_desk<&MemberHandler::amend>},
         {"peer", "let another closed mesh visit this one, or end that; needs an issuer", changes,
          with_grants({P::text("card", "the other mesh's card, from its 'members' operation"),

@@ -55,7 +55,7 @@ void RecordExchange::catch_up(base::TimePoint now) {
         return one.first != admission_.state().gatekeeper().self() && !admission_.names().is_removed(one.second);
     };
     const auto others = static_cast<std::size_t>(std::ranges::count_if(admission_.roster().members(), is_other_member));
-    if (others == 0 || 2 * met_.size() > others || met_.size() >= kCatchUpMembers)
+    if ((met_.size() > 1 && 2 * met_.size() > others) || met_.size() >= kCatchUpMembers)
         caught_up_at_ = std::min(*caught_up_at_, now + kCatchUpSync);
     if (now < *caught_up_at_) return;
     caught_up_at_.reset();
@@ -69,7 +69,7 @@ void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint
     board.raise(
         kCatchingUp, "",
         "this node was restored from a backup; until members have told it who was removed since, for at most two "
-        "minutes, it renews no tickets and refuses callers of its services",
+        "minutes, it signs no tickets, and refuses forwarded connections and callers",
         now);
 }
 

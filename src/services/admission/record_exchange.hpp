@@ -10,9 +10,9 @@
 //  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
 //     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
 //  4. A node without records sends nothing.
-//  5. A node that was restored from a backup *catches up* before it renews tickets or applies access rules. The first
-//     member to call may be one that was removed, so it waits until it has met most members, or kCatchUpMembers. If
-//     they do not come, it goes on after kCatchUpMax.
+//  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, or applies access rules.
+//     The first member to call may be one that was removed, so it waits until it has met kCatchUpMembers, or two that
+//     are most of those it knew. If they do not come, it goes on after kCatchUpMax.
 
 #include <map>
 #include <set>

@@ -1,7 +1,5 @@
 #include "services/common/access_rules.hpp"
 
-#include <algorithm>
-
 #include "kernel/wire/names.hpp"
 
 namespace grapevine::services {
@@ -36,14 +34,16 @@ std::string refusal_of(const Caller& caller, const std::vector<std::string>& all
         const std::string host = credentials.host_of(caller.id);
         return "not allowed: no rule names " + caller.name() + (host.empty() ? "" : " (" + host + ")");
     }
-    if (credentials.is_catching_up() && std::ranges::count(allowed, kAnybody) == 0)
-        return "not allowed yet: the node was restored from a backup, and is still learning who was removed since";
+    if (credentials.is_catching_up()) return std::string(kCatchingUpRefusal);
     return {};
 }
 
 std::vector<std::string> warnings_about(const std::vector<std::string>& allowed, const Credentials& credentials) {
     std::vector<std::string> warnings;
     for (const std::string& who : allowed) {
+        if (const auto id = base::EndpointId::parse(who); id && credentials.is_removed(*id))
+            warnings.push_back("it allows " + id->short_hex() +
+                               ", which was removed; for a host that replaces it, set the rule again");
         if (!is_name_in_rule(who) && who != kAnybody) continue;
         const auto parts = wire::split_name(who);
         if (!credentials.authority() && (!parts || parts->digits.empty()))

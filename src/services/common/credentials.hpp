@@ -42,12 +42,14 @@ public:
     // key, so a rule must not begin to match a node that was admitted after the rule was written.
     enum class Hosts : std::uint8_t {
         any,         // The rule is new. "mesh.word" means a type.
-        any_dotted,  // A user has just typed it. "mesh.word" means a host if there is no such type.
-        older,       // Only those admitted before this node.
+        any_dotted,  // The name is a destination. "mesh.word" means a host if there is no such type.
+        older,       // Only those admitted before this node first was.
     };
     // Returns what an entry of an access rule stands for: an id in hex, "mesh.type" or "mesh". Fails if no member, type
     // or mesh is known by that name, or several are. The error suggests the nearest name.
     [[nodiscard]] virtual base::Result<std::string> meaning_of(const std::string& who, Hosts hosts) const = 0;
+    // Whether the node is known to have been removed from this mesh.
+    [[nodiscard]] virtual bool is_removed(const base::EndpointId& node) const = 0;
     // Whether this node was restored from a backup, and has not yet learned who was removed since.
     [[nodiscard]] virtual bool is_catching_up() const = 0;
 

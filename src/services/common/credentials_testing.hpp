@@ -18,6 +18,7 @@ public:
     [[nodiscard]] bool trusts(const base::EndpointId&) const override { return false; }
     [[nodiscard]] std::string host_of(const base::EndpointId&) const override { return {}; }
     [[nodiscard]] base::Result<std::string> meaning_of(const std::string& who, Hosts) const override { return who; }
+    [[nodiscard]] bool is_removed(const base::EndpointId&) const override { return false; }
     [[nodiscard]] bool is_catching_up() const override { return false; }
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const override { return {}; }
     fabric::Admission admits_foreign(const base::EndpointId&, const wire::Digest&, const base::EndpointId&) override {

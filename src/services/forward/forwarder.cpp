@@ -130,6 +130,8 @@ void Forwarder::open(Connection connection) {
 }
 
 void Forwarder::submit(Connection connection) {
+    if (parts_.credentials.is_catching_up())
+        return record(connection, ForwardEnd::not_allowed, std::string(kCatchingUpRefusal));
     const std::optional<StreamAddr> listener = connection.listener;
     const std::string& name = connection.row.name;
     const base::Duration left = connection.row.began + delivery::kDeadlineDefault - parts_.view.now();

@@ -29,7 +29,8 @@ void Forwarder::read_proxy_client(std::uint64_t number) {
     ProxyClient& waiting = proxy_clients_.at(number);
     const auto got = waiting.socket->read(kProxyHeadMax);
     if (got && !*got) return;
-    if (!got || (*got)->empty()) return void(take_proxy_client(number));
+    if (!got || (*got)->empty() || rules_.forwards.at(waiting.listener) != kAnyService)
+        return void(take_proxy_client(number));
     ProxyHandshake::Step step = waiting.handshake.on_bytes(base::as_text(**got));
     const std::string& reply = std::visit([](const auto& one) -> const std::string& { return one.reply; }, step);
     if (!reply.empty()) (void)waiting.socket->write(base::as_bytes(reply));

@@ -43,17 +43,14 @@ base::Status Forwarder::configure(ForwardRules settings) {
     if (auto valid = check(settings); !valid) return valid;
     for (const std::string& service : std::exchange(settings.allowed_but_not_exposed, {}))
         parts_.port.log(telemetry::Level::warn, "io.expose", service + ": callers are allowed, but it is not exposed");
-    // Only the rules that have changed are new.
-    ForwardRules pinned = settings;
-    for (auto& [service, rule] : pinned.exposed)
-        if (const auto old = lasting_.settings.exposed.find(service);
-            old == lasting_.settings.exposed.end() || old->second != rule)
-            services::pin_names(rule.allowed, parts_.credentials, Credentials::Hosts::any);
-    const auto with_changes = [&](ForwardRules rules) {
-        return merged(merged(std::move(rules), lasting_.settings, settings), settings, pinned);
-    };
+    ForwardRules pinned = with_pins_of(lasting_, settings, [this](const std::string& who) {
+        std::vector<std::string> one{who};
+        services::pin_names(one, parts_.credentials, Credentials::Hosts::any);
+        return one.front();
+    });
+    const auto with_changes = [&](ForwardRules rules) { return merged(std::move(rules), lasting_.pinned, pinned); };
     wanted_ = with_changes(wanted_);
-    SavedRules lasting{settings, with_changes(lasting_.rules)};
+    SavedRules lasting{settings, with_changes(lasting_.rules), pinned};
     is_saved_ = is_saved_ && lasting == lasting_;
     lasting_ = std::move(lasting);
     save_or_retry();
@@ -62,7 +59,7 @@ base::Status Forwarder::configure(ForwardRules settings) {
 }
 
 base::Status Forwarder::add(ForwardRules rules, Lasts lasts) {
-    pin_names(rules, parts_.credentials, Credentials::Hosts::any_dotted);
+    pin_names(rules, parts_.credentials, Credentials::Hosts::any);
     ForwardRules next = merged(rules_, {}, rules);
     if (auto valid = is_draining_ ? base::fail("the node is stopping") : check(next); !valid) return valid;
     for (const auto& [addr, target] : rules.forwards)
@@ -123,7 +120,8 @@ void Forwarder::save_or_retry() {
 void Forwarder::pin_later_names() {
     if (!pin_names(rules_, parts_.credentials, Credentials::Hosts::older)) return;
     pin_names(wanted_, parts_.credentials, Credentials::Hosts::older);
-    if (pin_names(lasting_.rules, parts_.credentials, Credentials::Hosts::older)) is_saved_ = false;
+    for (ForwardRules* rules : {&lasting_.rules, &lasting_.pinned})
+        if (pin_names(*rules, parts_.credentials, Credentials::Hosts::older)) is_saved_ = false;
     save_or_retry();
 }
 

@@ -71,6 +71,7 @@ base::Result<std::string> service_for_host(std::string_view host, std::string_vi
     const std::string node(rest.substr(0, dot)), mesh(dot == std::string_view::npos ? own_mesh : rest.substr(dot + 1));
     if (!wire::parse_name("", service) || !wire::parse_name("", mesh) || !wire::split_name(mesh + '.' + node))
         return refused();
+    if (node == own_mesh && dot == std::string_view::npos) return refused();  // The service was left out.
     return (mesh == own_mesh ? node : mesh + '.' + node) + '/' + service;
 }
 
@@ -149,6 +150,7 @@ ProxyHandshake::Step ProxyHandshake::on_http() {
         return bad_request("the URL must begin with http://; others need CONNECT");
     target.remove_prefix(kScheme.size());
     const std::string_view authority = target.substr(0, target.find_first_of("/?"));
+    if (authority.find('@') != std::string_view::npos) return bad_request("the URL must not have a user name");
     const std::string_view path = target.substr(authority.size());
     const std::string request_line =
         method + (path.starts_with('/') ? " " : " /") + std::string(path) + ' ' + std::string(line);

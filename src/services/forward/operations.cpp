@@ -97,7 +97,7 @@ std::string warning_about_target(const Call& call, const std::string& target) {
 CallResult change_forwarding(const Call& call) {
     Forwarder& forwarder = call.use<Forwarder>();
     if (const auto changed = change_rules(forwarder, call); !changed) return tl::unexpected(changed.error());
-    const auto& [settings, lasting] = forwarder.lasting();
+    const ForwardRules &settings = forwarder.lasting().pinned, &lasting = forwarder.lasting().rules;
     json::array exposed, forwards;
     for (const auto& entry : forwarder.rules().exposed) {
         const auto& [service, rule] = entry;

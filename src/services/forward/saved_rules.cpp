@@ -40,17 +40,37 @@ void merge_changes(Rules& rules, const Rules& before, const Rules& after) {
 
 std::string encode_saved_rules(const SavedRules& saved) {
     return boost::json::serialize(boost::json::object{{"settings", object_of_rules(saved.settings)},
-                                                      {"rules", object_of_rules(saved.rules)}}) +
+                                                      {"rules", object_of_rules(saved.rules)},
+                                                      {"pinned", object_of_rules(saved.pinned)}}) +
            '\n';
 }
 
 base::Result<SavedRules> decode_saved_rules(std::string_view subject, std::string_view text) {
     const auto file = base::parse_json_object(subject, text);
     if (!file) return tl::unexpected(file.error());
-    auto settings = rules_in(*file, "settings"), rules = rules_in(*file, "rules");
-    if (!settings || !rules)
-        return base::invalid(std::string(subject) + ": " + (settings ? rules : settings).error().message);
-    return SavedRules{std::move(*settings), std::move(*rules)};
+    SavedRules saved;
+    for (const auto& [member, rules] :
+         {std::pair("settings", &saved.settings), {"rules", &saved.rules}, {"pinned", &saved.pinned}}) {
+        auto read = rules_in(*file, member);
+        if (!read) return base::invalid(std::string(subject) + ": " + read.error().message);
+        *rules = std::move(*read);
+    }
+    return saved;
+}
+
+ForwardRules with_pins_of(const SavedRules& saved, ForwardRules settings,
+                          const std::function<std::string(const std::string&)>& pin) {
+    std::map<std::pair<std::string, std::string>, std::string> pins;  // By service and entry.
+    for (const auto& [service, rule] : saved.settings.exposed)
+        if (const auto pinned = saved.pinned.exposed.find(service); pinned != saved.pinned.exposed.end())
+            for (std::size_t i = 0; i < std::min(rule.allowed.size(), pinned->second.allowed.size()); ++i)
+                pins[{service, rule.allowed[i]}] = pinned->second.allowed[i];
+    for (auto& [service, rule] : settings.exposed)
+        for (std::string& who : rule.allowed) {
+            const auto known = pins.find({service, who});
+            who = known != pins.end() ? known->second : pin(who);
+        }
+    return settings;
 }
 
 ForwardRules merged(ForwardRules rules, const ForwardRules& before, const ForwardRules& after) {

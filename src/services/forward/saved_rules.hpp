@@ -5,8 +5,9 @@
 // For each service and each listening address, the later change wins: a command overrides the settings until the
 // settings change that same rule. To tell, the file also records the settings as they were. That is a three-way merge.
 //
-// The file is a JSON object with the members "settings" and "rules". Each has the lists of ForwardTexts.
+// The file is a JSON object with the members "settings", "rules" and "pinned". Each has the lists of ForwardTexts.
 
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -27,13 +28,17 @@ inline constexpr std::pair<std::string_view, std::vector<std::string> ForwardTex
 
 struct SavedRules {
     ForwardRules settings;
-    ForwardRules rules;  // `settings` with the changes that commands have made, and with pinned names.
+    ForwardRules rules;     // `settings` with the changes that commands have made, and with pinned names.
+    ForwardRules pinned{};  // `settings`, entry for entry, with pinned names.
     friend bool operator==(const SavedRules&, const SavedRules&) = default;
 };
 
 std::string encode_saved_rules(const SavedRules& saved);
 base::Result<SavedRules> decode_saved_rules(std::string_view subject, std::string_view text);
 
+// Returns `settings` with the pins that its entries have in `saved`. `pin` gives those of new entries.
+ForwardRules with_pins_of(const SavedRules& saved, ForwardRules settings,
+                          const std::function<std::string(const std::string&)>& pin);
 // Returns `rules`, except that each rule that differs between `before` and `after` is taken from `after`.
 ForwardRules merged(ForwardRules rules, const ForwardRules& before, const ForwardRules& after);
 

@@ -17,6 +17,15 @@ TEST(SavedRules, ACommandWinsUntilTheSettingsChangeTheSameRule) {
     EXPECT_EQ(merged(commands, settings, exposing({"closed=6", "added=7"})), exposing({"closed=6", "added=7"}));
 }
 
+TEST(SavedRules, APinOfTheSettingsStaysWhenTheRestOfItsRuleChanges) {
+    const auto rules = [](const std::string& backend, std::vector<std::string> allow) {
+        return *parse_forward_rules({{"pg=" + backend}, std::move(allow)});
+    };
+    const SavedRules saved{rules("1", {"pg=anna"}), {}, rules("1", {"pg=old"})};
+    EXPECT_EQ(with_pins_of(saved, rules("2", {"pg=bob", "pg=anna"}), [](const std::string&) { return "new"; }),
+              rules("2", {"pg=new", "pg=old"}));
+}
+
 TEST(SavedRules, AreReadBackAndEveryCutIsNoticed) {
     const SavedRules saved{exposing({"a=1"}),
                            *parse_forward_rules({{"b=/run/b"}, {"b=home.laptop"}, {"b"}, {"[::1]:2=nas/c"}, {"1080"}})};

@@ -149,15 +149,23 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
 }
 
 base::Result<wire::SignedRecord> Issuer::amend(const wire::AdmissionTicket& ticket, wire::Rights rights,
-                                               std::string host, base::WallTime wall) const {
+                                               std::string host, Change change, const Records& records,
+                                               base::WallTime wall) const {
     const auto refuse = [](const std::string& why) { return base::fail(base::ErrorCode::denied, why); };
     if (ticket.is_issuers_own()) return refuse("it is an issuer, so only a command on its own host can rename it");
     if (!wire::check_within({ticket.types, {}}, limits().rights))
         return refuse("this issuer may not admit nodes of its type");
     wire::Issuance issuance = ticket.issuance.value_or(wire::Issuance{{}, ticket.admitted_unix_ms()});
     if (ticket.issuance) issuance.sponsors = wire::renewed(std::move(issuance.sponsors), *ticket.issuer(), key_.id());
+    // A revocation has kept the node only as it was then. From now on this issuer answers for it.
+    for (const KeptRecord* kept : records.all())
+        if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&kept->record.value.content))
+            std::erase(issuance.sponsors, wire::first_eight(revocation->issuer.view()));
     issuance.host = std::move(host);
-    issuance.amended_unix_ms = std::max(wall.unix_ms, ticket.decided_unix_ms() + 1);
+    // The key's bytes keep the renamings of two issuers apart.
+    const std::uint64_t next_unix_ms = ticket.decided_unix_ms() + 1 + wire::first_eight(key_.id().view()) % 1000;
+    issuance.amended_unix_ms =
+        change == Change::name ? next_unix_ms : std::max(wall.unix_ms, ticket.decided_unix_ms() + 1);
     const auto successor = issue(ticket.node, std::move(rights), issuance, wall);
     if (!successor) return tl::unexpected(successor.error());
     const wire::Removal removal{ticket.node, issuance.amended_unix_ms - 1, true, successor->envelope};

@@ -49,8 +49,13 @@ public:
 
     // Gives a member other rights, or another host name. The record voids `ticket`, and carries its successor. Fails if
     // the node is an issuer, or if its old or new rights exceed the certificate.
+    //
+    // A change of the name alone is dated just after `ticket`, and not now. So it cannot undo a later change of rights
+    // that this issuer has missed.
+    enum class Change : std::uint8_t { name, rights };
     [[nodiscard]] base::Result<wire::SignedRecord> amend(const wire::AdmissionTicket& ticket, wire::Rights rights,
-                                                         std::string host, base::WallTime wall) const;
+                                                         std::string host, Change change, const Records& records,
+                                                         base::WallTime wall) const;
     // Revokes a ticket that a narrower one has replaced. Returns nullopt if this issuer is not allowed to.
     [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::AdmissionTicket& older,
                                                               base::WallTime wall) const;

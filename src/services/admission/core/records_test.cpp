@@ -177,14 +177,17 @@ TEST(Issuer, ANodeWhoseClockIsBehindAcceptsItsTickets) {
 TEST(Issuer, AnAmendmentReplacesTheTicketButUndoesNoRemoval) {
     const TestIssuer one(100), other(101);
     const wire::AdmissionTicket before = one.admit(testing::id(1));
-    const wire::SignedRecord amendment = *other.it().amend(before, {{"nas"}}, "attic", testing::wall(1h));
+    const wire::SignedRecord amendment =
+        *other.it().amend(before, {{"nas"}}, "attic", Issuer::Change::rights, records_with({}), testing::wall(1h));
     const wire::AdmissionTicket after =
         wire::read_ticket(std::get<wire::Removal>(amendment.value.content).successor)->value;
     EXPECT_EQ(after.host(), "attic");
     EXPECT_TRUE(is_void(records_with({amendment}), before));
     EXPECT_FALSE(is_void(records_with({amendment}), after));
     EXPECT_TRUE(is_void(records_with({amendment, one.remove(testing::id(1))}), after));
-    EXPECT_FALSE(TestIssuer(102, {"sensor"}).it().amend(before, {{"sensor"}}, "", testing::wall(1h)));
+    EXPECT_FALSE(TestIssuer(102, {"sensor"})
+                     .it()
+                     .amend(before, {{"sensor"}}, "", Issuer::Change::rights, records_with({}), testing::wall(1h)));
 }
 
 TEST(Issuer, SignsNothingAfterItsCertificate) {

@@ -15,7 +15,6 @@ constexpr std::uint8_t kRosterVersion = 1;
 
 void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
     entry.ticket = ticket.envelope;
-    if (!entry.host.empty() && entry.host != ticket.value.host()) entry.former_host = entry.host;
     entry.host = ticket.value.host();
     entry.lapses_unix_s = lapses_unix_s(ticket.value);
     entry.is_issuer = ticket.value.is_issuers_own();
@@ -29,6 +28,13 @@ bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& 
     if (is_own(ticket) || is_own(than)) return is_own(ticket);
     const auto rank = [](const auto& one) { return std::pair(one.decided_unix_ms(), one.signed_unix_ms); };
     return rank(ticket) >= rank(than);
+}
+
+// Whether a ticket comes from another admission, or grants something new. A new host name does not count.
+bool gains(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& before) {
+    const auto is_ephemeral = [](const auto& one) { return one.issuance && one.issuance->is_ephemeral; };
+    return ticket.admitted_unix_ms() != before.admitted_unix_ms() || is_ephemeral(ticket) != is_ephemeral(before) ||
+           !wire::check_within(ticket.rights(), before.rights());
 }
 
 }  // namespace
@@ -45,30 +51,35 @@ Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view t
         erase(std::ranges::max_element(members_, {}, [](const auto& one) { return one.second.first_seen_unix_s; }));
     const auto [at, is_new] = members_.try_emplace(ticket.value.node, RosterEntry{{}, {}, now_s});
     RosterEntry& entry = at->second;
+    if (began_unix_ms_ == 0) began_unix_ms_ = ticket.value.admitted_unix_ms();
     const auto before = std::pair(entry.addrs, entry.host);
+    const std::size_t words_before = words_.size();
     unindex(*at);
     entry.last_seen_unix_s = now_s;
     if (entry.ticket == ticket.envelope) entry.type = type;
-    bool is_admitted_anew = is_new;
+    bool is_admitted_anew = is_new, is_amended = false;
     if (entry.ticket != ticket.envelope) {
         const auto known = wire::read_ticket(entry.ticket);
         if (!known || is_newer(ticket.value, known->value, wall)) {
             set_ticket(entry, ticket);
             entry.type = type;
-            is_admitted_anew = !known || (ticket.value.issuance && !entry.is_issuer &&
-                                          wire::kept_as(ticket.value) != wire::kept_as(known->value));
+            is_admitted_anew =
+                !known || (ticket.value.issuance && !entry.is_issuer && gains(ticket.value, known->value));
+            is_amended = known && ticket.value.decided_unix_ms() != known->value.decided_unix_ms();
         }
     }
     if (is_admitted_anew) entry.first_seen_unix_s = now_s;
     if (!entry.is_issuer || !addrs.empty()) entry.addrs = entry.is_issuer ? addrs : std::vector<wire::TransportAddr>();
     index(*at);
-    const bool has_changed = is_admitted_anew || std::pair(entry.addrs, entry.host) != before;
-    return has_changed && !entry.is_ephemeral ? Change::changed : Change::refreshed;
+    const bool has_changed = is_admitted_anew || is_amended || std::pair(entry.addrs, entry.host) != before;
+    return (has_changed && !entry.is_ephemeral) || words_.size() > words_before ? Change::changed : Change::refreshed;
 }
 
 void Roster::index(const Members::value_type& member) {
     if (!member.second.host.empty()) by_host_.emplace(member.second.host, member.first);
     by_type_.emplace(member.second.type, member.first);
+    for (const std::string& word : {member.second.host, '.' + member.second.type})
+        if (!word.empty() && words_.size() < kFormerWordsMax) words_.insert(word);
 }
 
 void Roster::unindex(const Members::value_type& member) {
@@ -125,8 +136,11 @@ base::Bytes Roster::encode() const {
         out.varint(entry.first_seen_unix_s);
         out.varint(entry.last_seen_unix_s);
         wire::write(out, wire::normal_addrs(entry.addrs, wire::kDigestAddrsMax));
-        out.text(entry.former_host);
     }
+    out.varint(began_unix_ms_);
+    out.varint(words_.size());
+    for (const std::string& word : words_)
+        out.text(word);
     return out.take();
 }
 
@@ -137,12 +151,8 @@ base::Result<Roster> Roster::decode(base::ByteView bytes) {
     for (std::size_t left = in.count("members", kRosterMax); left > 0 && in.ok(); --left) {
         const std::string type = wire::read_checked_name(in, "type");
         const auto ticket = wire::read_ticket(in.bytes("ticket", wire::kAdmissionTicketMax));
-        RosterEntry entry{type,
-                          {},
-                          in.u64("first seen"),
-                          in.u64("last seen"),
-                          wire::read_transport_addrs(in, wire::kDigestAddrsMax),
-                          base::to_text(in.bytes("former host name", wire::kNameMax))};
+        RosterEntry entry{
+            type, {}, in.u64("first seen"), in.u64("last seen"), wire::read_transport_addrs(in, wire::kDigestAddrsMax)};
         if (!ticket) {
             in.fail("ticket", ticket.error().message);
             break;
@@ -150,6 +160,10 @@ base::Result<Roster> Roster::decode(base::ByteView bytes) {
         set_ticket(entry, *ticket);
         roster.index(*roster.members_.emplace(ticket->value.node, std::move(entry)).first);
     }
+    roster.began_unix_ms_ = in.u64("began");
+    for (std::size_t left = in.count("words", kFormerWordsMax); left > 0 && in.ok(); --left)
+        if (const auto word = in.bytes("word", wire::kNameMax + 1); roster.words_.size() < kFormerWordsMax)
+            roster.words_.insert(base::to_text(word));
     return in.finish(std::move(roster));
 }
 

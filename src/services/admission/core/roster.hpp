@@ -22,6 +22,7 @@
 namespace grapevine::admission {
 
 inline constexpr std::size_t kRosterMax = 32'768;  // Twice what a directory holds.
+inline constexpr std::size_t kFormerWordsMax = kRosterMax;
 
 // Returns when the ticket stops being renewable: its expiry plus any grace period of its issuer.
 [[nodiscard]] std::uint64_t lapses_unix_s(const wire::AdmissionTicket& ticket);
@@ -32,7 +33,6 @@ struct RosterEntry {
     std::uint64_t first_seen_unix_s = 0;
     std::uint64_t last_seen_unix_s = 0;
     std::vector<wire::TransportAddr> addrs{};  // Set only for issuers.
-    std::string former_host{};                 // Its host name before the last change.
     // From the ticket:
     std::string host{};
     std::uint64_t lapses_unix_s = 0;
@@ -59,10 +59,16 @@ public:
     // The members with this host name, including removed ones.
     [[nodiscard]] std::vector<base::EndpointId> called(const std::string& host) const;
     [[nodiscard]] bool has_type(const std::string& type) const;
+    // Whether any member has ever had this host name, or this type. Both are true for every word once kFormerWordsMax
+    // are recorded.
+    [[nodiscard]] bool was_host(const std::string& word) const { return was_used(word); }
+    [[nodiscard]] bool was_type(const std::string& word) const { return was_used('.' + word); }
+    // When the first node that was ever noted, which is this one, was admitted. A new token does not change it.
+    [[nodiscard]] std::uint64_t began_unix_ms() const { return began_unix_ms_; }
     [[nodiscard]] const std::map<base::EndpointId, RosterEntry>& members() const { return members_; }
 
-    // Encodes for saving. In postcard: version u8 · list of (type, ticket, first seen u64, last seen u64, addresses,
-    // former host name).
+    // Encodes for saving. In postcard: version u8 · list of (type, ticket, first seen u64, last seen u64, addresses) ·
+    // began u64 · list of words.
     [[nodiscard]] base::Bytes encode() const;
     static base::Result<Roster> decode(base::ByteView bytes);
 
@@ -70,12 +76,17 @@ private:
     using Members = std::map<base::EndpointId, RosterEntry>;
     using Index = std::set<std::pair<std::string, base::EndpointId>>;
 
+    [[nodiscard]] bool was_used(const std::string& word) const {
+        return words_.size() >= kFormerWordsMax || words_.contains(word);
+    }
     void index(const Members::value_type& member);
     void unindex(const Members::value_type& member);
     Members::iterator erase(Members::iterator member);
 
     Members members_;
     Index by_host_, by_type_;
+    std::set<std::string> words_;  // All host names so far, and all types with a dot in front.
+    std::uint64_t began_unix_ms_ = 0;
 };
 
 }  // namespace grapevine::admission
