@@ -30,7 +30,7 @@ def debian(number):
         root = bare_debian(f"bare-{number}", CODENAMES[number], "systemd,dbus")
         must("cp", *packages, root / "tmp")
         must("chroot", root, "apt-get", "update")
-        must("chroot", root, "apt-get", "install", "-y", "--download-only", "python3-venv", "sudo", "openssh-server", "postgresql",
+        must("chroot", root, "apt-get", "install", "-y", "--download-only", "python3-venv", "sudo", "openssh-server", "postgresql", "postgresql-client",
              *(f"/tmp/{file.name}" for file in packages))
         for file in packages:
             (root / "tmp" / file.name).unlink()

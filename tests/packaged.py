@@ -101,7 +101,7 @@ class Machine:
 
     def say(self, line):
         code, printed = self.run(line)
-        assert code == 0, f"{line}: {printed}"
+        assert code == 0, f"{line}: {printed[-2000:]}"
         return printed
 
 
@@ -122,7 +122,7 @@ def installs(_home):
 
 
 class NameServer:
-    """Answers each query for an IPv4 address with `address`, and all others with no record."""
+    """Answers a query for the IPv4 address of hub.example.org with `address`, and all others with no record."""
 
     def __init__(self, host):
         self.socket, self.address = host.socket(port=53), None
@@ -132,7 +132,8 @@ class NameServer:
         while True:
             query, client = self.socket.recvfrom(512)
             question = query[12:query.index(0, 12) + 5]
-            record = b"\xc0\x0c" + struct.pack("!HHIH", 1, 1, 1, 4) + socket.inet_aton(self.address) if question.endswith(b"\0\1\0\1") else b""
+            is_known = question.lower() == b"\3hub\7example\3org\0\0\1\0\1"
+            record = b"\xc0\x0c" + struct.pack("!HHIH", 1, 1, 1, 4) + socket.inet_aton(self.address) if is_known else b""
             self.socket.sendto(query[:2] + struct.pack("!5H", 0x8180, 1, bool(record), 0, 0) + question + record, client)
 
 
@@ -151,7 +152,7 @@ class Owner(Reader):
 
 def prepare_home(nas, laptop):
     """What the guides assume: sshd with the user's key, and a PostgreSQL."""
-    laptop.say("sudo apt-get install -y openssh-client postgresql-client && ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && "
+    laptop.say("sudo apt-get install -y openssh-client postgresql-client && mkdir .ssh && ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && "
                "echo StrictHostKeyChecking accept-new | sudo tee /etc/ssh/ssh_config.d/new.conf")
     nas.say(f"sudo apt-get install -y openssh-server postgresql && mkdir .ssh && echo {laptop.say('cat .ssh/*.pub').strip()} >.ssh/authorized_keys && "
             "sudo sed -i s/scram-sha-256$/trust/ /etc/postgresql/*/main/pg_hba.conf && sudo systemctl restart postgresql")

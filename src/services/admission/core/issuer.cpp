@@ -162,10 +162,10 @@ base::Result<wire::SignedRecord> Issuer::amend(const wire::AdmissionTicket& tick
         if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&kept->record.value.content))
             std::erase(issuance.sponsors, wire::first_eight(revocation->issuer.view()));
     issuance.host = std::move(host);
+    const std::uint64_t now_unix_ms = std::max(wall.unix_ms, ticket.decided_unix_ms() + 1);
     // The key's bytes keep the renamings of two issuers apart.
     const std::uint64_t next_unix_ms = ticket.decided_unix_ms() + 1 + wire::first_eight(key_.id().view()) % 1000;
-    issuance.amended_unix_ms =
-        change == Change::name ? next_unix_ms : std::max(wall.unix_ms, ticket.decided_unix_ms() + 1);
+    issuance.amended_unix_ms = change == Change::name ? std::min(next_unix_ms, now_unix_ms) : now_unix_ms;
     const auto successor = issue(ticket.node, std::move(rights), issuance, wall);
     if (!successor) return tl::unexpected(successor.error());
     const wire::Removal removal{ticket.node, issuance.amended_unix_ms - 1, true, successor->envelope};
