@@ -103,7 +103,6 @@ BAD = [  # words, exit code, how the line begins after "grapevine: "
     (["call", "invite", "type=db", "uses=many"], 2, "request: 'uses' must be a number from 1 to"),
     (["key", "old", "--help"], 2, "key old: unknown command"),
     (["debug", "ping", "Hello World"], 2, "NAME: 'Hello World' is not a name"),
-    (["debug", "ping", "mesh1.broker"], 2, "NAME: 'mesh1.broker' may be several nodes"),
     (["request", "mesh1.broker.xyz", "text"], 2, "NAME: 'mesh1.broker.xyz' is not a name"),
     (["send", "", "text"], 2, "NAME: '' is not a name"),
     (["debug", "resolve", "A!"], 2, "NAME: 'A!' is not a name"),

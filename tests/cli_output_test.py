@@ -24,7 +24,7 @@ ALONE = {
 ASKING = {
     "ls": ["ls"], "status": ["status"], "health": ["health"], "debug cache": ["debug", "cache"], "debug ledger": ["debug", "ledger"],
     "debug netcheck": ["debug", "netcheck"], "debug log-level": ["debug", "log-level"], "services": ["services"], "debug connections": ["debug", "connections"],
-    "expose": ["expose"], "forward": ["forward"],
+    "expose": ["expose"], "forward": ["forward"], "proxy": ["proxy"],
     "debug resolve": ["debug", "resolve", "NAME"], "debug ping": ["debug", "ping", "NAME", "--count", "1"],
     "topics": ["topics"], "invite": ["invite"], "invites": ["invites"], "members": ["members"], "peers": ["peers"],
 }
@@ -33,7 +33,7 @@ BY_HELP = {"up", "lab spawn", "lab stop", "lab kill", "lab restart", "lab wedge"
            "why", "debug bench", "telemetry collect", "console", "top", "telemetry traces", "telemetry trace", "telemetry boot", "telemetry spans", "telemetry metrics", "iroh gossip",
            "iroh listen", "iroh connect", "relay", "lab nat", "iroh ticket", "mesh show", "mesh give", "mesh trust", "mesh distrust",
            "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub", "purge", "init", "join", "remove", "peer",
-           "mesh delegate"}
+           "mesh delegate", "set", "backup", "restore"}
 
 
 def to_full_disk(home, words, stdout="/dev/full"):

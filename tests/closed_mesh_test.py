@@ -65,8 +65,8 @@ def what_is_configured_badly_is_named(home):
         assert code in (2, 4) and out == "" and err.count("\n") == 1, (words, code, out, err)
         assert err.startswith("grapevine: " + begins), (words, err)
     brief = mesh.ticket("a", "--for", "2m")
-    code, out, err = cli.run(home, *base, "--authority", mesh.id, "--ticket", brief, "--clock-offset", "3600000")
-    assert code == 2 and "expired" in err and "by this node's clock" in err, (code, err)
+    with cli.Program(home, *base, "--authority", mesh.id, "--ticket", brief, "--clock-offset", "3600000") as node:
+        assert node.event("ready"), "a clock that no member has confirmed does not keep a node from starting"
 
 
 def a_revoked_node_is_put_out_and_stays_out(home):

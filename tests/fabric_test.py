@@ -111,7 +111,8 @@ def names_are_resolved_and_remembered(meshes):
 def what_is_not_there_is_said(meshes):
     source = meshes.node("mesh1", "compute")
     for name, expected, words in (("mesh9.broker", 4, "no such mesh"), ("mesh2.nobody", 4, "no such node"),
-                                  ("mesh2.broker.000000", 4, "no such node"), ("nonsense", 2, "is not a name")):
+                                  ("mesh2.broker.000000", 4, "no such node"), ("nonsense", 4, "no such node"),
+                                  ("Non_sense", 2, "is not a name")):
         for command in (("debug", "resolve", name), ("send", name, "x")):
             code, out, err = meshes.run(source, *command)
             assert code == expected and out == "" and err.count("\n") == 1, (command, code, out, err)

@@ -255,7 +255,7 @@ def a_relay_is_shut_and_opens_again(home):
         assert not refuses()
 
 
-def a_clock_beyond_the_end_of_tickets_costs_a_node_its_mesh(home):
+def a_clock_beyond_the_end_of_tickets_is_named_and_costs_nothing(home):
     words = ("up", "--meshes", "1", "--per-mesh", "broker=3", "--closed", "--json", "--no-collector", "--allow-faults")
     with cli.Program(home, *words) as up:
         nodes = json.loads(up.line(90))["nodes"]
@@ -263,8 +263,8 @@ def a_clock_beyond_the_end_of_tickets_costs_a_node_its_mesh(home):
             names = lambda: {row["name"] for row in looker.ask("ls")["nodes"]}
             with Client(nodes[2]["data_dir"]) as client:
                 client.fault(clock_skew_ms=2 * 365 * 24 * 3600 * 1000)
-                cli.wait_until(lambda: nodes[2]["name"] not in names(), 90, "it is missed")
-            cli.wait_until(lambda: nodes[2]["name"] in names(), 120, "it is back")
+                cli.wait_until(lambda: "clock_wrong" in json.dumps(client.ask("health")), 90, "health names the clock", 500)
+                assert nodes[2]["name"] in names() and len(client.ask("ls")["nodes"]) == len(names())
         up.end(signal.SIGTERM, 20)
 
 
@@ -302,5 +302,5 @@ if __name__ == "__main__":
         a_slow_link_is_slow_in_both_directions, a_lossy_link_loses_and_still_delivers, a_flapping_link_ends_by_itself,
         a_firewall_lets_the_node_speak_first, a_wrong_clock_is_seen_in_its_events, a_full_disk_is_survived_and_told,
         another_port_is_followed_by_all, a_relay_is_shut_and_opens_again,
-        a_clock_beyond_the_end_of_tickets_costs_a_node_its_mesh,
+        a_clock_beyond_the_end_of_tickets_is_named_and_costs_nothing,
         what_is_killed_for_a_client_comes_back_with_it]))

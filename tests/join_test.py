@@ -65,7 +65,7 @@ def where_a_node_lives_nothing_changes(home):
         assert host.program.end() == 0
         lock = host.data_dir / "lock"
         before = {**host.files(), lock: None}
-        for words in (("init", "other"), ("join", hub.say("invite")), ("join", stranger.say("invite"))):
+        for words in (("init", "other"), ("join", stranger.say("invite"))):
             code, _, err = host.run(*words, *LOOPBACK)
             assert code == 1 and "already uses" in err and {**host.files(), lock: None} == before, (words[0], code, err)
         hub.program.end()
@@ -108,7 +108,8 @@ def a_token_comes_from_anywhere_and_shows_nowhere(home):
                 assert not any(hidden in text for text in shown), (host.name, hidden)
         (home / "token").unlink()
         joined[1].program.end()
-        joined[1].start("join", home / "token")
+        assert joined[1].run("join", home / "token")[0] == 4, "join never ignores its token"
+        joined[1].start("node", "--token", home / "token")
 
 
 def no_span_has_a_secret(home):
@@ -143,7 +144,7 @@ def an_issuer_with_a_full_disk_admits_nobody_and_loses_no_token(home):
 def an_ephemeral_node_is_forgotten(home):
     with Hosts(home) as hosts:
         hub = hosts.init()
-        job, lasting = hosts.join(hub, "job", grants=["--ephemeral"]), hosts.join(hub, "laptop")
+        job, lasting = hosts.join(hub, "job", "--ephemeral", grants=["--ephemeral"]), hosts.join(hub, "laptop")
         assert hub.members()[job.id]["is_ephemeral"]
         assert job.program.end() == lasting.program.end() == 0
         cli.wait_until(lambda: {row["type"]: row["state"] for row in hub.members().values()} == {"hub": "present", "laptop": "away"},

@@ -54,7 +54,7 @@ def test_a_token_gives_mesh_type_and_grants(issuer, tmp_path):
 
 
 def test_the_event_loop_runs_while_the_issuer_is_slow(issuer):
-    token = issuer.ask("invite")["token"]
+    token = issuer.ask("invite", "--ephemeral")["token"]
 
     async def main():
         os.kill(issuer.process.pid, signal.SIGSTOP)

@@ -50,10 +50,10 @@ async def test_a_bad_handler_fails_its_request_and_is_logged(caplog, result, tol
         return result
     async with mesh(1) as (node,):
         node.serve(handler)
-        with pytest.raises(grapevine.DeliveryError, match=told) as failure:
+        with pytest.raises(grapevine.DeliveryError, match="log says why") as failure:
             await node.request(node.name, b"")
     assert (failure.value.code, failure.value.handled) == ("handler_failed", "yes")
-    assert "Traceback" in caplog.text
+    assert "Traceback" in caplog.text and told in caplog.text and told not in str(failure.value)
 
 
 async def test_the_deadline_ends_both_the_request_and_its_handler():

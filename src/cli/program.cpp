@@ -26,13 +26,13 @@ constexpr std::string_view kClosing =
 // Grouped by task, with everyday commands first.
 std::vector<cli::HelpSection> help_sections() {
     return {
-        {"Start a mesh", {"init", "invite", "join", "node", "ls", "members", "set", "remove", "up"}},
+        {"Start a mesh", {"init", "invite", "join", "node", "ls", "members", "remove", "up"}},
         {"Use it", {"expose", "forward", "proxy", "dial", "services", "pub", "sub", "topics", "request"}},
         {"Find out what is wrong", {"status", "health", "why", "console"}},
         {"Groups of commands", {"mesh", "debug", "telemetry", "lab", "chaos", "test", "iroh", "key"}, true},
         {"Less often",
-         {"backup", "restore", "call", "config", "invites", "peer", "peers", "purge", "relay", "send", "serve", "top",
-          "completion"},
+         {"set", "backup", "restore", "call", "config", "invites", "peer", "peers", "purge", "relay", "send", "serve",
+          "top", "completion"},
          true},
     };
 }

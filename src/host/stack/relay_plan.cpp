@@ -67,19 +67,26 @@ void RelayPlan::find_vouched(base::TimePoint now) {
         std::ranges::copy(services.admission.peering(pin.mesh)->gateways, std::back_inserter(trusted));
     for (const paths::SeedProgress& seed : services.lookup.missed_seeds())
         trusted.push_back(seed.addr);
-    for (const wire::EndpointAddr& node : trusted)
-        for (const wire::TransportAddr& addr : node.addrs)
+    const auto vouch_for_relays_in = [this](const std::vector<wire::TransportAddr>& addrs) {
+        for (const wire::TransportAddr& addr : addrs)
             if (const auto* url = std::get_if<wire::RelayUrl>(&addr)) vouched_.insert(*url);
+    };
+    for (const wire::EndpointAddr& node : trusted)
+        vouch_for_relays_in(node.addrs);
     for (const node::KnownRelay& relay : services.lookup.relays_of_others())
         vouched_.insert(relay.url);
+    bool has_doubt = false;
     for (const node::KnownRelay& relay : stack_.node().known_relays().relays) {
         const auto at = paths::address_of(relay.url);
         const auto serves = [&](const NeighborRow& row) { return row.id == relay.server && row.remote == at; };
         const bool holds = vouched_.contains(relay.url) || (at && relay.users > 1 && !is_internal(*at)) ||
-                           (relay.server && (stack_.node().is_seed(*relay.server) ||
-                                             std::ranges::any_of(stack_.neighbors(now), serves)));
+                           (relay.server && std::ranges::any_of(stack_.neighbors(now), serves));
         if (holds) vouched_.insert(relay.url);
+        has_doubt = has_doubt || !holds;
     }
+    if (!has_doubt) return;
+    for (const DirectoryRow& row : stack_.node().directory(now))
+        if (row.type == node::kGatewayType || stack_.node().is_seed(row.id)) vouch_for_relays_in(row.addrs);
 }
 
 bool RelayPlan::is_vouched(const wire::RelayUrl& relay) const {

@@ -21,8 +21,8 @@
 //     network at that neighbour's private address.
 //  6. A client presents its admission tickets as its token. They are not secret: they are valid only with its key.
 //  7. Connecting to a relay sends an HTTP request to its address. So in a closed mesh, one member's word is not enough
-//     for a relay without TLS, or at a private address. It must be configured here, or be named by a seed or an issuer,
-//     or be at the address of a neighbour that serves it, or have a public address that several members use.
+//     for a relay without TLS, or at a private address. It must be configured here, or be named by a seed, a gateway or
+//     an issuer, or be at the address of a neighbour that serves it, or have a public address that several members use.
 
 #include <map>
 #include <optional>

@@ -150,7 +150,10 @@ void resolve_name(const Call& call, const Reply& reply) {
     const auto done = [&view = call.use<NodeView>(), name, began = call.now(), reply](const fabric::Outcome& outcome) {
         reply(resolution_object(view, outcome, name, view.now() - began));
     };
-    call.use<Lookup>().ask(name, call.now() + call.milliseconds("deadline_ms"), call.now(), done);
+    const auto full = call.use<NodeView>().node().full_name(wire::split_service(name).node);
+    if (!full) return reply(tl::unexpected(full.error()));
+    call.use<Lookup>().ask(*full + name.substr(wire::split_service(name).node.size()),
+                           call.now() + call.milliseconds("deadline_ms"), call.now(), done);
 }
 
 }  // namespace
