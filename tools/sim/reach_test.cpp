@@ -46,11 +46,9 @@ TEST(Reach, TheInvariantsHoldInAHundredNetworks) {
 
 // A slow relay, a restarted gateway, another IP version behind a silent relay, a member that was declared dead.
 TEST(Reach, ACauseIsNamedSoonAfterAChange) {
-    for (const std::uint64_t seed : {1463U, 1476U, 2076U})
+    for (const std::uint64_t seed : {1463U, 1476U, 1672U, 2076U})
         EXPECT_EQ(run_reach(random_case(seed), seed).findings, std::vector<std::string>())
             << "grapevine lab sim reach --seed " << seed;
-    // With its own seed, this case fails before its change (ROADMAP.md).
-    EXPECT_EQ(run_reach(random_case(1672), 1).findings, std::vector<std::string>());
 }
 
 TEST(Reach, ADialThatHasJustBegunDoesNotHideTheCauseOfTheLastFailure) {
