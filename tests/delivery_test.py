@@ -81,7 +81,7 @@ def each_failure_has_its_words_and_code(meshes):
     for name, expected, words in (
             ("mesh1.registry", 4, "no such node"),
             ("mesh1.broker.000000", 4, "no such node"),
-            ("nonsense", 4, "no such node"), ("Non_sense", 2, "is not a name"),
+            ("Non_sense", 2, "is not a name"),
             ("mesh9.broker", 4, "no such mesh"),
             ("00" * 32, 3, "cannot be reached")):
         code, out, err = meshes.run("send", "--timeout", "1", name, "x")

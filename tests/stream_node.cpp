@@ -191,8 +191,9 @@ int main(int argc, char** argv) {
     grapevine::NodePreset preset;
     preset.type = "streamer";
     preset.on_start = [](grapevine::Node& node) -> grapevine::Status {
-        if (auto served = node.serve("", take_orders(node)); !served) return served;
-        return node.serve_streams("", [](const grapevine::IncomingStream&) { return std::make_unique<Receiver>(); });
+        if (auto served = node.serve("", take_orders(node), {.allow = {"*"}}); !served) return served;
+        return node.serve_streams("", [](const grapevine::IncomingStream&) { return std::make_unique<Receiver>(); },
+                                  {"*"});
     };
     return grapevine::node_main(preset, argc, argv);
 }

@@ -20,7 +20,7 @@ namespace grapevine::apps {
 namespace {
 
 constexpr std::string_view kClosing =
-    "'grapevine help COMMAND' explains one command, and 'grapevine help all' lists them all.\n"
+    "'grapevine help COMMAND' explains one command; 'grapevine help all' lists all.\n"
     "Exit codes: 0 done, 1 failed, 2 usage, 3 not ready, 4 not found, 5 denied, 124 timed out";
 
 // Grouped by task, with everyday commands first.
