@@ -103,6 +103,7 @@ std::string clone(Workload& w, std::size_t node, base::Rng& rng) {
 std::string damage_state(Workload& w, std::size_t node, base::Rng& rng) {
     std::string what;
     w.restart(node, [&] { what = w.owner().disk(node).damage_small_file(rng); });
+    if (what.starts_with(services::kRecordsStore)) w.member(node).has_lost_records = true;
     return what + " at a restart";
 }
 

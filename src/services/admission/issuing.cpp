@@ -15,7 +15,8 @@ namespace {
 constexpr base::Duration kUpkeepEvery = std::chrono::minutes(1);
 // Roster saves are delayed, so that a mass join causes few writes and renewals do not wear out flash storage.
 constexpr base::Duration kRosterChangeWithin = std::chrono::seconds(5);
-constexpr base::Duration kIssuersChangeWithin = std::chrono::milliseconds(100);  // It may have the only copy.
+// An issuer may have the only copy of an entry. And a node's own entry is what shows that it has joined.
+constexpr base::Duration kUrgentChangeWithin = std::chrono::milliseconds(100);
 constexpr base::Duration kRosterRefreshWithin = std::chrono::hours(6);
 
 base::Result<wire::SignedCertificate> read_genuine_certificate(base::ByteView envelope) {
@@ -404,7 +405,8 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
 
 void Issuing::note(admission::Roster::Change change) {
     using enum admission::Roster::Change;
-    const base::Duration soon = certificate_ ? kIssuersChangeWithin : kRosterChangeWithin;
+    const base::Duration soon =
+        certificate_ || roster_.members().size() == 1 ? kUrgentChangeWithin : kRosterChangeWithin;
     if (change != none) stored_roster_.save_by(kernel_.now() + (change == changed ? soon : kRosterRefreshWithin));
 }
 
