@@ -88,8 +88,7 @@ def full_disk(home):
     disk = home / "disk"
     disk.mkdir()
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k,mode=700", "none", disk], capture_output=True).returncode:
-        print("        full_disk needs the right to mount: skipped")
-        return
+        raise cli.Skipped("it needs the right to mount")
     try:
         with start(home, "--data-dir", disk / "a") as node:
             ready = json.loads(node.line())

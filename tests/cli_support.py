@@ -95,17 +95,24 @@ def is_alive(pid):
         return False
 
 
+class Skipped(Exception):
+    """Ends a case that cannot run on this machine. It counts neither as passed nor as failed."""
+
+
 def main(cases):
     """Runs each case with a fresh home; the exit code tells."""
-    failed = 0
+    failed = skipped = 0
     for case in cases:
         with tempfile.TemporaryDirectory(prefix="gv-") as home:
             try:
                 case(Path(home))
                 print(f"ok      {case.__name__}", flush=True)
+            except Skipped as reason:
+                skipped += 1
+                print(f"skipped {case.__name__}: {reason}", flush=True)
             except (AssertionError, OSError, ValueError, KeyError, subprocess.TimeoutExpired) as error:
                 failed += 1
                 where = traceback.extract_tb(error.__traceback__)[-1]
                 print(f"FAILED  {case.__name__}: {str(error) or f'line {where.lineno}: {where.line}'}", flush=True)
-    print(f"{len(cases) - failed} passed, {failed} failed", flush=True)
+    print(f"{len(cases) - failed - skipped} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""), flush=True)
     return 1 if failed else 0

@@ -100,8 +100,7 @@ def other_destinations_are_refused_with_the_reason(home):
 
 def chromium_follows_a_redirect_and_opens_a_websocket(home):
     if not shutil.which("chromium"):
-        print("        no chromium: skipped")
-        return
+        raise cli.Skipped("chromium is not installed")
     with proxied(home) as (port, _, site):
         # The rule for the resolver keeps the browser from dialling anything but the proxy.
         for number, setting in enumerate((f"--proxy-pac-url=http://{port}/proxy.pac", f"--proxy-server=socks5://{port}")):

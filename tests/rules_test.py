@@ -42,6 +42,21 @@ def what_a_command_has_set_stays(home):
         assert f"pg={backend.address}" in shown and "old=" not in shown, shown
 
 
+def one_caller_can_be_added_and_taken_out(home):
+    with Hosts(home) as hosts:
+        hub, backend = hosts.init("home", "--name", "vps"), forward.Backend()
+        anna, bob = (hosts.join(hub, "laptop", grants=("--name", name)) for name in ("anna", "bob"))
+        hub.say("expose", "pg", backend.address, "--allow", "anna")
+        hub.say("expose", "pg", "--allow", "bob")
+        hub.say("expose", "pg", "--allow", "anna", "--remove")
+        assert hub.run("expose", "pg", "--allow", "anna", "--remove")[0] == 4 and hub.run("expose", "web", "--allow", "anna")[0] == 4
+        restart(hub, anna, bob)
+        for host in (anna, bob):
+            offered(host, 1)
+        assert [host.run("why", "pg.vps.home.internal")[0] for host in (anna, bob)] == [5, 0]
+        assert bob.ask("forward", forward.free_address(), "pg.vps.home.internal")["forwards"][0]["name"] == "vps/pg"
+
+
 def the_later_change_wins(home):
     with Hosts(home) as hosts:
         hub = hosts.init("home", "--expose", "pg=5001", "--expose", "web=5002")
@@ -94,8 +109,7 @@ def a_full_disk_fails_the_command(home):
     with Hosts(home) as hosts:
         hub = hosts.new()
         if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4m,mode=700", "none", hub.home], capture_output=True).returncode:
-            print("        a_full_disk_fails_the_command needs the right to mount: skipped")
-            return
+            raise cli.Skipped("it needs the right to mount")
         hosts.callback(subprocess.run, ["umount", "--lazy", hub.home], check=False)
         hub.start("init", "home", "--bind", "127.0.0.1:0").say("expose", "pg", "5432", "--allow", "home")
         subprocess.run(["dd", "if=/dev/zero", f"of={hub.home}/filler"], capture_output=True, check=False)
@@ -132,6 +146,7 @@ def but_only_for_a_bounded_time(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([what_a_command_has_set_stays, the_later_change_wins, a_port_that_is_taken_is_named_and_tried_again,
+    sys.exit(cli.main([what_a_command_has_set_stays, one_caller_can_be_added_and_taken_out,
+                       the_later_change_wins, a_port_that_is_taken_is_named_and_tried_again,
                        a_relay_whose_port_is_taken_is_tried_again, a_damaged_file_is_named_and_opens_nothing, a_full_disk_fails_the_command,
                        a_node_that_stops_lets_connections_finish, but_only_for_a_bounded_time]))

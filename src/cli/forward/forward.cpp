@@ -59,10 +59,22 @@ std::string forwards_table(const object& answer) {
     return table_or("nothing is forwarded", {{"LISTENS AT"}, {"FORWARDS TO"}, {"RULE"}}, std::move(rows));
 }
 
+// Runs `expose SERVICE --allow WHO`, with or without --remove.
+int run_callers(const cli::Parsed& parsed) {
+    const object request{
+        {"op", "forwarding"},
+        {"temporary", parsed.has("--temporary")},
+        {"service", cli::json_text(parsed.positionals[0])},
+        {parsed.has("--remove") ? "remove_callers" : "add_callers", cli::json_texts(parsed.list("--allow"))}};
+    return show_reply(parsed, ask(connect_node(parsed), boost::json::serialize(request)), exposed_table);
+}
+
 // Runs `expose`, `forward` and `proxy`.
 int run_rule(const cli::Parsed& parsed) {
     const bool exposes = parsed.command == "expose";
     const std::vector<std::string>& words = parsed.positionals;
+    if (exposes && words.size() == 1 && parsed.has("--allow") && !parsed.has("--proxy-protocol"))
+        return run_callers(parsed);
     const std::size_t whole = parsed.command == "proxy" ? 1 : 2;
     const bool has_details = parsed.has("--allow") || parsed.has("--proxy-protocol");
     const bool adds = !parsed.has("--remove") && words.size() == whole;
@@ -141,7 +153,8 @@ Command expose_command() {
         .summary = "offer a local server as a service",
         .details =
             "As in `grapevine expose pg 127.0.0.1:5432 --allow home.laptop`. ADDR is PORT, HOST:PORT or the path of "
-            "a Unix socket. The rule replaces an earlier one for SERVICE, and is kept over restarts. Without "
+            "a Unix socket. The rule replaces an earlier one for SERVICE, and is kept over restarts. Without ADDR, "
+            "--allow adds callers to the rule, or with --remove takes them out. Without "
             "arguments, the rules are listed.",
         .codes = kQueryCodes,
         .flags = joined_flags(

@@ -181,7 +181,7 @@ std::string subject_of(const std::string& word) {
 
 int run_one(const cli::Parsed& parsed) {
     const std::string about = subject_of(parsed.positionals[0]);
-    if (about.find('/') != std::string::npos) return run_why_service(parsed);
+    if (about.find('/') != std::string::npos || about.ends_with(".internal")) return run_why_service(parsed);
     // Ask another member of the mesh, which knows more about the node than the node itself.
     const auto reply = ask(connect_nearest(parsed, Target::any), question_about(about));
     const int shown = show(parsed, reply);

@@ -85,6 +85,9 @@ public:
     // not_found if there is no rule to remove.
     enum class Lasts : std::uint8_t { until_changed, until_stopped };
     base::Status add(ForwardRules rules, Lasts lasts);
+    // Adds entries to the access rule of an exposed service, and then takes others out.
+    base::Status change_callers(const std::string& service, std::vector<std::string> added,
+                                std::vector<std::string> removed, Lasts lasts);
     base::Status remove_exposed(const std::string& service, Lasts lasts);
     base::Status remove_forward(const StreamAddr& listen, Lasts lasts);
 

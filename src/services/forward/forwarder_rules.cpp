@@ -70,6 +70,31 @@ base::Status Forwarder::add(ForwardRules rules, Lasts lasts) {
     return added;
 }
 
+base::Status Forwarder::change_callers(const std::string& service, std::vector<std::string> added,
+                                       std::vector<std::string> removed, Lasts lasts) {
+    const auto rule = wanted_.exposed.find(service);
+    if (rule == wanted_.exposed.end())
+        return base::fail(base::ErrorCode::not_found, "service '" + service + "': is not exposed");
+    const auto is_listed = [&](const std::string& who) { return std::ranges::count(rule->second.allowed, who) > 0; };
+    services::pin_names(added, parts_.credentials, Credentials::Hosts::any);
+    for (std::string& who : removed) {
+        const std::string meant =
+            is_listed(who) ? who : parts_.credentials.meaning_of(who, Credentials::Hosts::any).value_or(who);
+        if (!is_listed(meant))
+            return base::fail(base::ErrorCode::not_found, "'" + who + "': is not in the rule for " + service);
+        who = meant;
+    }
+    const auto edit = [&](ForwardRules& all) {
+        if (!all.exposed.contains(service)) return;  // Its rule is temporary.
+        std::vector<std::string>& allowed = all.exposed.at(service).allowed;
+        for (const std::string& who : added)
+            if (std::ranges::count(allowed, who) == 0) allowed.push_back(who);
+        for (const std::string& who : removed)
+            std::erase(allowed, who);
+    };
+    return change(edit, lasts);
+}
+
 base::Status Forwarder::remove_exposed(const std::string& service, Lasts lasts) {
     if (!wanted_.exposed.contains(service) && !lasting_.rules.exposed.contains(service))
         return base::fail(base::ErrorCode::not_found, "service '" + service + "': is not exposed");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "base/encoding.hpp"
 #include "kernel/wire/names.hpp"
+#include "services/common/access_rules.hpp"
 
 namespace grapevine::services::forward {
 
@@ -47,16 +48,41 @@ private:
     std::map<base::EndpointId, json::object> peers_;
 };
 
-base::Status change_rules(Forwarder& forwarder, const Arguments& arguments) {
-    const ForwardTexts texts{arguments.texts("expose"), arguments.texts("allow"), arguments.texts("proxy_protocol"),
-                             arguments.texts("forward"), arguments.texts("proxy")};
+// Translates a name of the proxy, such as photos.nas.home.internal. Returns any other text as it is.
+std::string as_service(const Call& call, const std::string& target) {
+    const std::string own = call.use<NodeView>().node().own_name();
+    return service_for_host(target, own.substr(0, own.find('.'))).value_or(target);
+}
+
+base::Status change_callers(Forwarder& forwarder, const Call& call, Forwarder::Lasts lasts) {
+    std::vector<std::string> added = call.texts("add_callers"), removed = call.texts("remove_callers");
+    for (std::vector<std::string>* list : {&added, &removed})
+        for (std::string& who : *list) {
+            auto entry = parse_allowed(who);
+            if (!entry) return base::invalid("allow '" + base::printable(who) + "': " + entry.error().message);
+            who = std::move(*entry);
+        }
+    const auto service = wire::parse_name("service", call.text("service"));
+    return service ? forwarder.change_callers(*service, std::move(added), std::move(removed), lasts)
+                   : tl::unexpected(service.error());
+}
+
+base::Status change_rules(Forwarder& forwarder, const Call& arguments) {
+    ForwardTexts texts{arguments.texts("expose"), arguments.texts("allow"), arguments.texts("proxy_protocol"),
+                       arguments.texts("forward"), arguments.texts("proxy")};
+    for (std::string& text : texts.forward) {
+        const std::size_t name = text.rfind('=') + 1;
+        text = text.substr(0, name) + as_service(arguments, text.substr(name));
+    }
     const auto lasts = arguments.flag("temporary") ? Forwarder::Lasts::until_stopped : Forwarder::Lasts::until_changed;
     const bool adds = texts.expose.size() + texts.allow.size() + texts.proxy_protocol.size() + texts.forward.size() +
                           texts.proxy.size() >
                       0;
-    if (std::ranges::count(std::array{adds, arguments.has("remove_service"), arguments.has("remove_forward")}, true) >
-        1)
-        return base::invalid("request: adds rules or removes one, but not both");
+    if (std::ranges::count(std::array{adds, arguments.has("service"), arguments.has("remove_service"),
+                                      arguments.has("remove_forward")},
+                           true) > 1)
+        return base::invalid("request: adds rules, changes one or removes one, but not several of these");
+    if (arguments.has("service")) return change_callers(forwarder, arguments, lasts);
     if (arguments.has("remove_service")) {
         const auto service = wire::parse_name("service", arguments.text("remove_service"));
         return service ? forwarder.remove_exposed(*service, lasts) : tl::unexpected(service.error());
@@ -132,7 +158,7 @@ CallResult list_connections(const Call& call) {
 }
 
 CallResult begin_dial(const Call& call) {
-    const std::string name = call.text("name");
+    const std::string name = as_service(call, call.text("name"));
     if (const auto valid = check_forward_target(name); !valid)
         return base::invalid("'" + base::printable(name) + "': " + valid.error().message);
     call.use<Forwarder>().dial(name, call.use<ClientSockets>().detach(call.client()));
@@ -163,7 +189,8 @@ std::vector<Operation> forward_operations() {
          {P::texts("expose", "SERVICE=ADDR"), P::texts("allow", "SERVICE=WHO"), P::texts("proxy_protocol", "SERVICE"),
           P::texts("forward", "ADDR=NAME"), P::texts("proxy", "ADDR"),
           P::flag("temporary", "do not keep the change over a restart"),
-          P::text("remove_service", "stop exposing this service"),
+          P::text("service", "change who may use this exposed service"), P::texts("add_callers", "with service: WHO"),
+          P::texts("remove_callers", "with service: WHO"), P::text("remove_service", "stop exposing this service"),
           P::text("remove_forward", "stop listening at this address")},
          "exposed[], forwards[], node",
          change_forwarding},
