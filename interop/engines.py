@@ -4,6 +4,7 @@ import filecmp
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -71,9 +72,14 @@ def write_through_chaos(sites, seed, form, write, pattern, read):
     wait_for(lambda: len(acknowledged()) > before + 100, 120, "writes after the last fault")
     writer.kill()
     writer.wait()
-    if lost := acknowledged() - set(wait_for(lambda: sites.run(3, *read), 120, "reading").split()):
-        raise Failure(f"{len(lost)} of {len(acknowledged())} acknowledged writes are lost, such as {sorted(lost)[:5]}")
-    return f"all {len(acknowledged())} acknowledged writes read back after {faults} faults; seed {seed}"
+
+    def read_back(when):
+        if lost := acknowledged() - set(wait_for(lambda: sites.run(3, *read), 120, "reading").split()):
+            raise Failure(f"{when}, {len(lost)} of {len(acknowledged())} acknowledged writes are lost, such as {sorted(lost)[:5]}")
+    read_back("after the faults")
+    sites.restart_all()
+    read_back("after a restart of all")
+    return f"all {len(acknowledged())} acknowledged writes read back after {faults} faults, and after a restart of all; seed {seed}"
 
 
 def jetstream(grapevine, programs, seed, form):
@@ -96,7 +102,7 @@ def kafka(grapevine, java, seed, form):
             settings.write_text(example("server.properties", k) + f"log.dirs={sites.at[k].home}/data\n")
             sites.run(k, *java, "kafka.tools.StorageTool", "format", "-t", "Z3JhcGV2aW5lLXRlc3QtMQ", "-c", settings)
         for k in ROUTERS:
-            sites.start(k, *java, "kafka.Kafka", sites.at[k].home / "server.properties")
+            sites.start_server(k, *java, "kafka.Kafka", sites.at[k].home / "server.properties")
         wait_for(lambda: sites.run(1, *tool("TopicCommand"), "--create", "--partitions", 3, "--replication-factor", 3),
                  180, "a topic with three replicas")
         return write_through_chaos(sites, seed, form, (*tool("VerifiableProducer"), "--throughput", 20),
@@ -111,11 +117,15 @@ def etcd(grapevine, programs, _seed, _form):
             sites.start_example(k, "etcd at site 1", server)
         for k in ROUTERS:
             wait_for(lambda k=k: sites.run(k, client, "--endpoints", f"127.0.1.{k}:2379", "put", f"key{k}", k), 60, "a put")
-        for k in ROUTERS:
-            got = sites.run(k, client, "--endpoints", f"127.0.1.{k % 3 + 1}:2379", "get", "--prefix", "key", "--print-value-only")
-            if got.split() != ["1", "2", "3"]:
-                raise Failure(f"site {k} reads {got!r}")
-        return "each of three members reads what all wrote"
+
+        def all_read():
+            return all(sites.run(k, client, "--endpoints", f"127.0.1.{k % 3 + 1}:2379", "get", "--prefix", "key", "--print-value-only").split()
+                       == ["1", "2", "3"] for k in ROUTERS)
+        if not all_read():
+            raise Failure("a site does not read what all wrote")
+        sites.restart_all()
+        wait_for(all_read, 90, "reading after a restart of all")
+        return "each of three members reads what all wrote, also after a restart of all"
 
 
 def postgres(grapevine, programs, _seed, _form):
@@ -123,7 +133,7 @@ def postgres(grapevine, programs, _seed, _form):
     os.environ.update(PGDATABASE="postgres", PGPORT="5432")
     with tempfile.TemporaryDirectory() as data, Sites(grapevine, pg=5432) as sites:
         def start(k):
-            sites.start(k, *nobody, folder / "postgres", "-D", f"{data}/{k}", "-h", f"127.0.1.{k}", "-k", "", "-c", "fsync=off")
+            sites.start_server(k, *nobody, folder / "postgres", "-D", f"{data}/{k}", "-h", f"127.0.1.{k}", "-k", "", "-c", "fsync=off")
 
         def ask(k, query):
             return sites.run(2, folder / "psql", "-h", f"127.0.1.{k}", "-U", "postgres", "-Atc", query).strip()
@@ -137,6 +147,9 @@ def postgres(grapevine, programs, _seed, _form):
         start(3)
         report = sites.run(2, folder / "pgbench", *primary, "-N", "-c", 64, "-t", 50)
         wait_for(lambda: ask(3, "select count(*) from pgbench_history") == "3200", 60, "the replica has all transactions")
+        sites.restart_all(signal.SIGQUIT)  # Its processes end at once, without a checkpoint.
+        wait_for(lambda: ask(1, "create table if not exists later ()"), 90, "the primary after a restart of all")
+        wait_for(lambda: ask(3, "select count(*) from later") == "0", 90, "the replica follows it again")
         return f"pgbench -c 64: 3200 transactions, {re.search(r'tps = [0-9]+', report)[0]}, all at the relayed replica"
 
 

@@ -6,6 +6,7 @@ Site k has the address 127.0.1.k on every host. The third site has no UDP, so on
 import random
 import re
 import select
+import signal
 import subprocess
 import sys
 import time
@@ -54,7 +55,7 @@ class Sites(nat_lab.Lab):
         if why := nat_lab.why_not():
             raise Unavailable(why)
         super().__init__()
-        self.grapevine, self.ports, self.nodes = grapevine, ports, {}
+        self.grapevine, self.ports, self.nodes, self.servers = grapevine, ports, {}, []
         self.routers = {k: self.site(f"net{k}", kind, delay=0.005) for k, kind in ROUTERS.items()}
         self.at = {0: self.host("relay"), **{k: router.host(f"site{k}") for k, router in self.routers.items()}}
         for k in self.at:
@@ -73,9 +74,27 @@ class Sites(nat_lab.Lab):
         with (self.at[k].home / "server.log").open("ab") as log:
             return self.at[k].popen(command, **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **more})
 
+    def start_server(self, k, *command, **more):
+        """Like start(), for a program that restart_all() starts again."""
+        self.servers.append((self.start(k, *command, **more), k, command, more))
+
+    def restart_all(self, end=signal.SIGKILL):
+        """Ends every node and every server at once, and starts them again."""
+        for node in self.nodes.values():
+            node.process.kill()
+            node.stop()
+        servers, self.servers = self.servers, []
+        for process, *_ in servers:
+            process.send_signal(end)
+            process.wait()
+        for k in self.at:
+            self.start_node(k)
+        for _, k, command, more in servers:
+            self.start_server(k, *command, **more)
+
     def start_example(self, k, title, program):
         """`program` is the path of the example's command."""
-        return self.start(k, "sh", "-c", f"PATH={Path(program).parent} exec {example(title, k)}", cwd=self.at[k].home)
+        self.start_server(k, "sh", "-c", f"PATH={Path(program).parent} exec {example(title, k)}", cwd=self.at[k].home)
 
     def run(self, k, *command):
         done = self.at[k].run(["timeout", "180", *command], stdin=subprocess.DEVNULL, capture_output=True, text=True)

@@ -234,6 +234,10 @@ def containers(home):
         reader.callback(subprocess.run, [home / "podman", "system", "reset", "--force"], check=False)
         output("cp", *examples.iterdir(), file("*-amd64-image.tar.gz"), reader.host("home").home)
         reader.follow("docs/guides/containers.md")
+        reader.type(reader.host("home"), "podman kill --all && podman wait $(podman ps -aq)")
+        reader.restart_all()
+        reader.type(reader.host("home"), "podman start --all")
+        reader.check_results()
         for probe in ("status --timeout 5s", "health"):
             reader.type(reader.host("home"), f"podman exec grapevine-pod-0-grapevine grapevine {probe}")
 
