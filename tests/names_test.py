@@ -4,7 +4,6 @@
 import signal
 import subprocess
 import sys
-import time
 
 import cli_support as cli
 import forward_support as forward
@@ -128,24 +127,21 @@ def an_issuer_that_has_missed_a_demotion_does_not_undo_it(home):
     with Hosts(home) as hosts:
         hub = hosts.init()
         second = hosts.join(hub, "hub", grants=("--hub", "--name", "second", "--authority", hub.data_dir / "home.authority"))
-        bob, then = named(hosts, hub, "bob", "admin"), time.time()
+        bob = named(hosts, hub, "bob", "admin")
         meet(second, bob)
         second.program.end()
-        cli.wait_until(lambda: time.time() > then + 1, 5, "the change comes later than a renaming is dated")
         hub.say("set", "bob", "--type", "guest", "--no-topics")
         for host in (hub, bob):
             host.program.end()
-        code, _, err = second.start("node").run("set", "bob", "--publish", "a/**")
-        assert code == 2 and "another issuer is away" in err, (code, err)
-        second.say("set", "bob", "--name", "robert")
+        second.start("node").say("set", "bob", "--name", "robert", "--publish", "a/**")
         meet(hub.start("node"), second, bob.start("node"), seconds=60)
-        cli.wait_until(lambda: {host.members()[bob.id]["type"] for host in (hub, second, bob)} == {"guest"}, 20, "it is a guest")
+        cli.wait_until(lambda: all([host.members()[bob.id][key] for key in ("type", "host", "publish")] == ["guest", "robert", ["a/**"]]
+                                   for host in (hub, second, bob)), 20, "both changes hold")
 
 
 def a_joiner_gets_nothing_by_the_name_of_its_machine(home):
     if subprocess.run(["unshare", "--uts", "true"], check=False).returncode:
-        print("        it needs the right to name a machine: skipped")
-        return
+        raise cli.Skipped("it needs the right to name a machine")
     with Hosts(home) as hosts:
         hub = hosts.init()
 

@@ -1,5 +1,6 @@
 // Host names, changes of rights, and what one member's word is worth, on whole nodes.
 
+#include "host/stack/state/saved_admission.hpp"
 #include "tools/sim/closed_testing.hpp"
 
 namespace grapevine::sim {
@@ -9,7 +10,7 @@ using namespace std::chrono_literals;
 
 class MemberRights : public ClosedMeshTest {
 protected:
-    base::Status amend(std::size_t issuer, std::size_t node, const services::Issuing::Amendment& amendment) {
+    base::Status amend(std::size_t issuer, std::size_t node, const admission::Amendment& amendment) {
         return w.on(issuer, [&](auto& all, auto now) { return all.issuing.amend(id(node), amendment, now); });
     }
 };
@@ -45,6 +46,90 @@ TEST_F(MemberRights, AChangeAtAnIssuerThatIsCutOffDoesNotUndoARemoval) {
     w.run_for(1min);
     EXPECT_FALSE(w.knows(hub, node));
     EXPECT_FALSE(w.knows(other, node));
+}
+
+TEST_F(MemberRights, ChangesAtTwoIssuersInTheSameMomentBothHold) {
+    const std::size_t other = second_issuer(), node = member(hub, "admin"), witness = member(hub);
+    w.run_for(kSoon);
+    ASSERT_TRUE(amend(hub, node, {.type = "guest"}));
+    ASSERT_TRUE(amend(other, node, {.host = "bob", .topics = std::vector<wire::TopicGrant>()}));
+    w.run_for(kSoon);
+    ASSERT_TRUE(meet(node, witness, kSoon));
+    EXPECT_EQ(ticket(node).rights(), (wire::Rights{{"guest"}, {}}));
+    EXPECT_EQ(ticket(node).host(), "bob");
+    const std::size_t kept = records(witness).size();
+    EXPECT_LE(kept, 4U) << "each issuer merges at most once";
+    w.run_for(10min);
+    EXPECT_EQ(records(witness).size(), kept);
+}
+
+TEST_F(MemberRights, ARenamingByAnIssuerThatHasMissedANewTokenKeepsItsRights) {
+    const std::size_t other = second_issuer(), node = member(hub, "admin");
+    w.run_for(2 * kSoon);
+    w.crash(other);
+    w.crash(node);
+    const wire::JoinToken token = w.invite(hub, {"admin", {}});
+    w.disk(node) = Disk();
+    w.install(node, token);
+    world.start(node);
+    ASSERT_TRUE(w.run_until([&] { return !w.saved_ticket(node).empty(); }, 30s));
+    w.run_for(kSoon);
+    w.crash(hub);
+    w.crash(node);
+    world.start(other);
+    w.run_for(kSoon);
+    ASSERT_TRUE(amend(other, node, {"bob"}));
+    world.start(hub);
+    world.start(node);
+    w.run_for(1min);
+    ASSERT_TRUE(meet(node, other, 1min));
+    EXPECT_EQ(ticket(node).rights(), (wire::Rights{{"admin"}, {}}));
+    EXPECT_EQ(ticket(node).host(), "bob");
+}
+
+class RestoredHub : public MemberRights {
+protected:
+    // Removes `stolen` after the backup, and leaves all members switched off.
+    void lose_and_restore(const std::vector<std::size_t>& stolen, const std::vector<std::size_t>& honest) {
+        w.run_for(2 * kSoon);
+        const Disk backup = w.disk(hub);
+        for (const std::size_t node : stolen)
+            w.crash(node);
+        for (const std::size_t node : stolen)
+            ASSERT_TRUE(remove(hub, node));
+        w.run_for(kSoon);
+        for (const std::size_t node : honest)
+            w.crash(node);
+        w.crash(hub);
+        w.disk(hub) = backup;
+        ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes("yes\n")));
+        world.start(hub);
+    }
+    bool is_catching_up() { return w.services(hub).admission.is_catching_up(); }
+};
+
+TEST_F(RestoredHub, WaitsForAsLongAsOnlyRemovedMembersCome) {
+    const std::size_t laptop = member(hub), phone = member(hub), nas = member(hub), desk = member(hub);
+    lose_and_restore({laptop, phone}, {nas, desk});
+    world.start(laptop);
+    world.start(phone);
+    w.run_for(30min);
+    EXPECT_TRUE(is_catching_up());
+    world.start(nas);
+    world.start(desk);
+    EXPECT_TRUE(w.run_until([&] { return !is_catching_up(); }, 1min));
+    EXPECT_FALSE(w.knows(hub, laptop));
+}
+
+TEST_F(RestoredHub, GoesOnWhenItsOperatorSaysSo) {
+    const std::size_t nas = member(hub), desk = member(hub);
+    lose_and_restore({}, {nas, desk});
+    world.start(nas);
+    w.run_for(5min);
+    ASSERT_TRUE(is_catching_up());
+    w.services(hub).records.finish_restore(world.now());
+    restart(hub);
+    EXPECT_FALSE(is_catching_up());
 }
 
 TEST_F(MemberRights, ANameIsNeitherAnotherMembersNorATypeNorTheMesh) {

@@ -165,6 +165,7 @@ public:
     base::Status decide(Decision decision);
     // workload_wear.cpp
     void restart(std::size_t node, const std::function<void()>& while_off);
+    void finish_restore(std::size_t node);
     void pass_days(std::chrono::days days);
     std::uint64_t new_serial() { return ++serials_; }
     // Returns a ticket signed by the closed mesh's authority.

@@ -158,7 +158,7 @@ std::string remove(Workload& w, std::size_t node, base::Rng& rng) {
 std::string amend(Workload& w, std::size_t node, base::Rng& rng) {
     const auto issuer = issuer_for(w, node, rng);
     if (!issuer || !w.is_member(node)) return "";
-    services::Issuing::Amendment amendment{"host-" + std::to_string(w.new_content())};
+    admission::Amendment amendment{"host-" + std::to_string(w.new_content())};
     using enum wire::TopicRight;
     const std::vector<wire::TopicGrant> needed{{publish, "test/**"}, {subscribe, "test/**"}, {keep, "test/**"}};
     if (rng.index(2) == 0) amendment.topics = rng.index(2) == 0 ? needed : wire::all_topics();

@@ -72,7 +72,7 @@ constexpr std::array kOperations{
     Operation{"lie", 1, operation::lie, "", Purpose::harm},
     Operation{"away", 4, operation::away, "", Purpose::wear},
     Operation{"wrong_clock", 4, operation::wrong_clock, "", Purpose::wear},
-    Operation{"restore", 3, operation::restore, "", Purpose::wear},
+    Operation{"restore", 3, operation::restore, "RecordExchange::finish_restore", Purpose::wear},
     Operation{"clone", 2, operation::clone, "", Purpose::wear},
     Operation{"damage_state", 2, operation::damage_state, "", Purpose::wear},
     Operation{"damage_events", 4, operation::damage_events, "", Purpose::wear},

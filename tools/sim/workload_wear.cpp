@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "host/stack/state/saved_admission.hpp"
 #include "tools/sim/sites.hpp"
 #include "tools/sim/workload_impl.hpp"
 #include "tools/sim/workload_operations_impl.hpp"
@@ -22,10 +23,18 @@ void Workload::pass_days(std::chrono::days days) {
     world_.skip(days);
 }
 
+void Workload::finish_restore(std::size_t node) {
+    if (is_running(node))
+        owner_.services(node).records.finish_restore(world_.now());
+    else
+        (void)stack::write_stored(owner_.disk(node), services::kRestoredStore, {});
+}
+
 void Workload::end_wear() {
     for (std::size_t node = 0; node < size(); ++node) {
         world_.set_clock(node, {});
         owner_.disk(node).is_full = false;
+        finish_restore(node);
     }
 }
 
@@ -76,12 +85,15 @@ std::string wrong_clock(Workload& w, std::size_t node, base::Rng& rng) {
 
 std::string restore(Workload& w, std::size_t node, base::Rng& rng) {
     if (!w.world().installed(node).application.empty()) return "";
-    const base::Duration age = rng.between(500ms, 15s);
-    w.hold_faults(age);
-    w.later(age, [&w, node, backup = w.owner().disk(node)] {
+    const base::Duration age = rng.between(500ms, 15s), patience = rng.between(0s, 10s);
+    const bool by_command = rng.chance(0.5);  // `grapevine restore`, and not a snapshot of the disk.
+    w.hold_faults(age + patience);
+    w.later(age, [&w, node, by_command, backup = w.owner().disk(node)]() mutable {
         w.member(node).has_lost_data = true;
+        if (by_command) (void)stack::write_stored(backup, services::kRestoredStore, base::as_bytes("yes\n"));
         w.restart(node, [&] { w.owner().disk(node) = backup; });
     });
+    w.later(age + patience + 1ms, [&w, node] { w.finish_restore(node); });
     return "takes a backup, and restores it in " + std::to_string(age / 1ms) + " ms";
 }
 

@@ -191,7 +191,7 @@ tl::expected<Joined, JoinError> join_in_data_dir(NodeOptions given, const wire::
     if (ticket || ticket.error().fault == JoinFault::no_answer) draft->keep();
     draft.reset();  // Roll back while the directory is still locked.
     if (!ticket) return tl::unexpected(ticket.error());
-    if (kept && !ticket->value.is_issuers_own() && ticket->value.decided_unix_ms() < kept->value.decided_unix_ms())
+    if (kept && !ticket->value.is_issuers_own() && ticket->value.decided() < kept->value.decided())
         return token_is_refused({wire::Verdict::removed}, invitation);
     if (const auto written = host::write_ticket_file(path / stack::kTicketFile, *ticket); !written)
         return join_fails(written.error());

@@ -237,7 +237,7 @@ Command join_command() {
         .summary = "join a closed mesh with a token, and run the node",
         .details =
             "The token is from `grapevine invite`: its text, a file with it, '-' for stdin, or MESH_TOKEN. It "
-            "determines the mesh and the type. "
+            "determines the mesh, the type and, with `invite --name`, the host name. "
             "The same command again starts the same node. A new token gives that node its type and topics." +
             std::string(kKeptDetails),
         .codes = "0 stopped on request, 1 failed or the data directory has another node, 2 usage, 4 no such file, " +

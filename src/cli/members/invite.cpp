@@ -115,13 +115,8 @@ Command invite_command() {
               "the mesh's authority, which the node holds in memory until the token is used"},
              {"--uses", cli::Arity::one, "N", "how many nodes it admits", "1"},
              {"--for", cli::Arity::one, "TIME", "how long it can be used: 10m, 12h, 30d", "1h"},
-             {"--ephemeral", cli::Arity::none, "", "its nodes are forgotten when they leave"},
-             {"--publish", cli::Arity::many, "PATTERN", "topics that the node may publish: 'acme/**'"},
-             {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to"},
-             {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others"},
-             {"--no-topics", cli::Arity::none, "", "it may use no topics"},
-             kJsonFlag},
-            query_flags()),
+             {"--ephemeral", cli::Arity::none, "", "its nodes are forgotten when they leave"}},
+            grant_flags()),
         .run = run_invite};
 }
 

@@ -2,6 +2,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "cli/command.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
@@ -34,6 +35,15 @@ base::Result<Reply> ask_for_list(const cli::Parsed& parsed, std::string_view lis
         if (other != list) reply->value.erase(other);
     reply->line = boost::json::serialize(reply->value);
     return reply;
+}
+
+std::vector<cli::Flag> grant_flags() {
+    return joined_flags({{"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**'"},
+                         {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to"},
+                         {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others"},
+                         {"--no-topics", cli::Arity::none, "", "it may use no topics"},
+                         kJsonFlag},
+                        query_flags());
 }
 
 std::string topics_cell(const boost::json::object& row) {

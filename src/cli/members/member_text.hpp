@@ -19,6 +19,9 @@ base::Result<Reply> ask_issuer(const cli::Parsed& parsed, const boost::json::obj
 // Sends {"op":"members"} and keeps only `list` out of the answer's three lists.
 base::Result<Reply> ask_for_list(const cli::Parsed& parsed, std::string_view list);
 
+// The options of `invite` and `set` that name a member's grants, followed by those of every query.
+std::vector<cli::Flag> grant_flags();
+
 // Formats the row's topic grants: "all", "none", or "publish a/**, subscribe b/**".
 std::string topics_cell(const boost::json::object& row);
 // Formats the Unix time at `key` relative to now: "in 29 d", "3 min ago".

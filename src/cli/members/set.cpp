@@ -20,6 +20,8 @@ int run_set(const cli::Parsed& parsed) {
         if (text_in(member, "former_host") != text_in(member, "host") && !text_in(member, "former_host").empty())
             cli::complain("it was called " + text_in(member, "former_host") +
                           "; forwards and URLs with that name no longer lead to it");
+        if (flag_in(member, "is_new_type"))
+            cli::complain("no member has had the type " + text_in(member, "type") + " before");
         return text_or_dash(member, "host") + " (" + text_in(member, "id").substr(0, 10) + ") has type " +
                text_in(member, "type") + "; topics: " + topics_cell(member) + '\n';
     });
@@ -39,13 +41,8 @@ Command set_command() {
                 "for topics replace all of its topics.",
             .codes = kIssuerCodes,
             .flags = joined_flags({{"--name", cli::Arity::one, "NAME", "its new host name"},
-                                   {"--type", cli::Arity::one, "NAME", "its new type"},
-                                   {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish"},
-                                   {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to"},
-                                   {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others"},
-                                   {"--no-topics", cli::Arity::none, "", "it may use no topics"},
-                                   kJsonFlag},
-                                  query_flags()),
+                                   {"--type", cli::Arity::one, "NAME", "its new type"}},
+                                  grant_flags()),
             .run = run_set};
 }
 

@@ -176,7 +176,7 @@ void Admission::on_record_taken(base::ByteView envelope) {
     const auto record = wire::read_record(envelope);
     for (const auto& listener : record_listeners_)
         listener(*record);
-    if (std::holds_alternative<wire::Removal>(record->value.content)) return;
+    if (std::holds_alternative<wire::Removal>(record->value.content)) return take_successor();
     const auto* revocation = std::get_if<wire::IssuerRevocation>(&record->value.content);
     if (revocation != nullptr && is_banned(revocation->issuer)) overlay_.drop_seed(revocation->issuer);
     for (const auto& listener : listeners_)
@@ -222,10 +222,15 @@ void Admission::carry_out(admission::Effects& effects) {
                    effect);
 }
 
+void Admission::take_successor() {
+    if (!state_.gatekeeper().is_own_void()) return;
+    if (const auto successor = state_.gatekeeper().successor_of(directory_.self()))
+        (void)take_ticket(*successor, kernel_.now());
+}
+
 void Admission::on_own_ticket_lost(admission::Cause cause) {
     const bool is_revoked = cause == admission::Cause::revoked;
-    const auto successor = is_revoked ? state_.gatekeeper().successor_of(directory_.self()) : std::nullopt;
-    if (successor && take_ticket(*successor, kernel_.now())) return;
+    take_successor();
     if (!state_.gatekeeper().has_lost_own()) return;  // A new ticket has come meanwhile.
     report_(AdmissionNews{
         is_revoked ? AdmissionEvent::own_revoked : AdmissionEvent::own_expired, directory_.self(),

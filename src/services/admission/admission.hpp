@@ -160,6 +160,7 @@ private:
     void put_out(const admission::Holder& holder, std::string_view why);
     void expel_expired(const admission::Holder& holder);
     void expel_unadmitted();
+    void take_successor();
     void on_own_ticket_lost(admission::Cause cause);
     void on_record_taken(base::ByteView envelope);
     // Sends the full message to revoked neighbours, which would be disconnected before they could request it.

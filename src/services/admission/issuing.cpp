@@ -1,4 +1,5 @@
-// Issuing: the certificate, the roster, and the operator's requests. issuing_answers.cpp handles requests from peers.
+// Issuing: the certificate, the roster, and the operator's requests. issuing_answers.cpp handles requests from peers,
+// and issuing_amendments.cpp the changes to members.
 
 #include "services/admission/issuing.hpp"
 
@@ -23,14 +24,6 @@ base::Result<wire::SignedCertificate> read_genuine_certificate(base::ByteView en
     auto certificate = wire::read_certificate(envelope);
     return !certificate || wire::signature_holds(*certificate) ? certificate
                                                                : base::invalid("its signature is invalid");
-}
-
-std::string grants_text(const std::vector<wire::TopicGrant>& topics) {
-    if (topics == wire::all_topics()) return "all topics";
-    std::string text;
-    for (const wire::TopicGrant& grant : topics)
-        text += (text.empty() ? "" : ", ") + std::string(wire::name(grant.right)) + ' ' + grant.pattern;
-    return text.empty() ? "no topics" : text;
 }
 
 }  // namespace
@@ -181,45 +174,6 @@ base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) 
     return told ? check_removed(node) : told;
 }
 
-base::Status Issuing::amend(const base::EndpointId& node, const Amendment& amendment, base::TimePoint now) {
-    const node::Kernel::Input input(kernel_, now);
-    const auto self = issuer();
-    if (!self) return tl::unexpected(self.error());
-    const auto refuse = [&](base::ErrorCode code, const std::string& why) {
-        return base::fail(code, name_of(node) + ": " + why);
-    };
-    const admission::RosterEntry* member = roster_.find(node);
-    if (member == nullptr) return refuse(base::ErrorCode::not_found, "is not a member that this node knows");
-    if (admission_.names().is_removed(*member))
-        return refuse(base::ErrorCode::denied, "was removed, and needs a new token");
-    if (admission_.is_catching_up())
-        return refuse(base::ErrorCode::failed, "this issuer is still catching up after a restore");
-    const auto ticket = wire::open_ticket(member->ticket, config_.verified);
-    if (!ticket || ticket->authority != certificate_->authority)
-        return refuse(base::ErrorCode::denied, "its ticket is not from this issuer's authority");
-    const std::string host = amendment.host.value_or(member->host);
-    const wire::Rights rights{{amendment.type.value_or(member->type)}, amendment.topics.value_or(ticket->value.topics)};
-    if (auto free = admission_.names().check_free(node, rights.types.front(), host); !free) return free;
-    if (node == key_.id()) {
-        if (amendment.topics) return refuse(base::ErrorCode::denied, "is an issuer, and can grant itself any topic");
-        const auto own = self->admit_self(rights, wall(), host);
-        const base::Status taken = own ? admission_.take_ticket(*own, now) : tl::unexpected(own.error());
-        if (taken) note(roster_.note(*own, rights.types.front(), {}, wall()));
-        return taken;
-    }
-    const auto is_away = [this](const wire::EndpointAddr& other) { return !present_issuers_.contains(other.id); };
-    if (amendment.type.has_value() != amendment.topics.has_value() && std::ranges::any_of(issuers(), is_away))
-        return refuse(base::ErrorCode::invalid,
-                      "another issuer is away, and may have changed its rights; give both its type and its topics, "
-                      "which here are " +
-                          member->type + " and " + grants_text(ticket->value.topics) + " ('**' is all)");
-    using Change = admission::Issuer::Change;
-    const auto record =
-        self->amend(ticket->value, rights, host, amendment.type || amendment.topics ? Change::rights : Change::name,
-                    gatekeeper().records(), wall());
-    return record ? exchange_.publish(record->envelope, now) : refuse(record.error().code, record.error().message);
-}
-
 base::Status Issuing::check_removed(const base::EndpointId& node) const {
     const admission::Policy& policy = gatekeeper().policy();
     if (!policy.second_authority) return {};
@@ -260,17 +214,7 @@ base::Status Issuing::peer(wire::Peering peering, base::TimePoint now) {
 void Issuing::on_record(const wire::SignedRecord& record) {
     if (record.value.mesh != config_.mesh) return;
     const base::EndpointId& by = wire::signer_of(record);
-    std::visit(base::Overloaded{[&](const wire::Removal& removal) {
-                                    const auto next = wire::open_ticket(removal.successor, config_.verified);
-                                    std::string text = name_of(removal.node);
-                                    if (next)
-                                        text += " is now '" + next->value.host() + "' of type " +
-                                                next->value.types.front() + ", with " + grants_text(next->value.topics);
-                                    if (record.value.sponsors.empty())
-                                        audit(next ? "set" : removal.is_replacement ? "replace" : "remove", by, text);
-                                    if (next && roster_.find(removal.node) != nullptr) note_successor(removal.node);
-                                    if (roster_.find(removal.node) != nullptr) prolong(record);
-                                },
+    std::visit(base::Overloaded{[&](const wire::Removal& removal) { on_removal(record, removal); },
                                 [&](const wire::IssuerRevocation& revocation) {
                                     if (revocation.first == base::EndpointId{})
                                         audit("revoke", by, name_of(revocation.issuer));
@@ -284,19 +228,18 @@ void Issuing::on_record(const wire::SignedRecord& record) {
                record.value.content);
 }
 
-// Keeps the time at which the member was last seen, because it may be away.
-void Issuing::note_successor(const base::EndpointId& node) {
-    const std::uint64_t last_seen_unix_s = roster_.find(node)->last_seen_unix_s;
-    const auto ticket = gatekeeper().successor_of(node);
-    if (!ticket) return;
-    note(roster_.note(*ticket, ticket->value.types.front(), {}, wall()));
-    if (directory_.find(node) == nullptr) (void)roster_.note_gone(node, {last_seen_unix_s * 1000});
-}
-
 void Issuing::prolong(const wire::SignedRecord& record) {
     const auto self = certificate_ ? issuer() : base::invalid("");
     if (const auto longer = self ? self->prolonged(record, wall()) : std::nullopt)
         (void)exchange_.publish(longer->envelope, kernel_.now());
+}
+
+std::string Issuing::grants_text(const std::vector<wire::TopicGrant>& topics) {
+    if (topics == wire::all_topics()) return "all topics";
+    std::string text;
+    for (const wire::TopicGrant& grant : topics)
+        text += (text.empty() ? "" : ", ") + std::string(wire::name(grant.right)) + ' ' + grant.pattern;
+    return text.empty() ? "no topics" : text;
 }
 
 void Issuing::audit(std::string action, const base::EndpointId& by, std::string text) {
@@ -386,11 +329,10 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
                !admission::has_expired(admission::lapses_unix_s(one.value), wall()) &&
                gatekeeper().records().voiding(one.authority, one.value) == nullptr;
     };
-    if (!other || other->value.decided_unix_ms() == ticket.value.decided_unix_ms() || !counts(ticket) ||
-        !counts(*other))
+    if (!other || other->value.decided() == ticket.value.decided() || !counts(ticket) || !counts(*other))
         return note(roster_.note(ticket, type, addrs, wall()));
     const auto [older, newer] =
-        std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.decided_unix_ms(); });
+        std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.decided(); });
     // If the newer ticket's issuer may not grant the older ticket's types, it cannot revoke the older ticket either.
     // The roster then keeps the older one.
     const auto& issuance = newer.value.issuance;
@@ -399,7 +341,7 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
     if (wire::check_within(older.value.rights(), newer.value.rights())) return;
     if (!issuance) return (void)exchange_.publish(newer.envelope, kernel_.now());
     const auto self = certificate_ ? issuer() : base::invalid("");
-    if (const auto record = self ? self->supersede(older.value, wall()) : std::nullopt)
+    if (const auto record = self ? self->supersede(older.value, newer, wall()) : std::nullopt)
         (void)exchange_.publish(record->envelope, kernel_.now());
 }
 

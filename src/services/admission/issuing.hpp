@@ -42,12 +42,7 @@ public:
     // Withdraws an invitation. Nodes that already used it remain members.
     base::Status withdraw(const base::EndpointId& key, base::TimePoint now);
     base::Status remove(const base::EndpointId& node, base::TimePoint now);
-    // The changes to a member. What is absent stays.
-    struct Amendment {
-        std::optional<std::string> host{}, type{};
-        std::optional<std::vector<wire::TopicGrant>> topics{};
-    };
-    base::Status amend(const base::EndpointId& node, const Amendment& amendment, base::TimePoint now);
+    base::Status amend(const base::EndpointId& node, const admission::Amendment& amendment, base::TimePoint now);
     // Fails if the mesh has two authorities, and one of them has not removed the node.
     [[nodiscard]] base::Status check_removed(const base::EndpointId& node) const;
     // Signs and publishes a peering with another mesh. Overwrites its `changed_unix_ms`.
@@ -96,11 +91,15 @@ private:
     void note(const base::EndpointId& node);
     void note(const wire::SignedTicket& ticket, std::string_view type, const std::vector<wire::TransportAddr>& addrs);
     void note(admission::Roster::Change change);
+    [[nodiscard]] wire::AdmissionTicket with_amendments(const wire::SignedTicket& ticket) const;
+    void merge_amendments(const wire::SignedTicket& ticket);
+    void on_removal(const wire::SignedRecord& record, const wire::Removal& removal);
     void note_successor(const base::EndpointId& node);
     void on_record(const wire::SignedRecord& record);
     void prolong(const wire::SignedRecord& record);
     void load_certificate();
     void look_after_certificate();
+    static std::string grants_text(const std::vector<wire::TopicGrant>& topics);
     void audit(std::string action, const base::EndpointId& by, std::string text);
 
     node::Kernel& kernel_;

@@ -17,9 +17,11 @@ std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::Endpoint
     if (member != nullptr) shown = member->ticket;
     const auto ticket = wire::read_ticket(shown);
     if (!ticket || ticket->value.node != peer || !gatekeeper().trusts(ticket->authority)) return std::nullopt;
-    if (const wire::SignedRecord* record = gatekeeper().records().voiding(ticket->authority, ticket->value)) {
+    const auto voiding = [&] { return gatekeeper().records().voiding(ticket->authority, ticket->value); };
+    if (voiding() != nullptr) {
         if (!wire::signature_holds(*ticket, config_.verified)) return std::nullopt;
-        return wire::TicketAnswer{Verdict::removed, {}, record->envelope};
+        merge_amendments(*ticket);
+        return wire::TicketAnswer{Verdict::removed, {}, voiding()->envelope};
     }
     if (member != nullptr && ticket->value.issuance) return wire::TicketAnswer{Verdict::granted, {}, member->ticket};
     return admission::has_expired(ticket->value.expires_unix_s, wall()) ? renew(peer, shown) : std::nullopt;

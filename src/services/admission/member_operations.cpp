@@ -317,7 +317,7 @@ CallResult MemberHandler::remove() {
 CallResult MemberHandler::amend() {
     const auto id = find(call_.text("name"));
     if (!id) return tl::unexpected(id.error());
-    Issuing::Amendment amendment;
+    admission::Amendment amendment;
     if (call_.has("host")) amendment.host = call_.text("host");
     if (call_.has("type")) amendment.type = call_.text("type");
     const std::vector<wire::TopicGrant> topics = grants_in(call_);
@@ -327,11 +327,13 @@ CallResult MemberHandler::amend() {
     if (!amendment.host && !amendment.type && !amendment.topics)
         return base::invalid("request: changes nothing; give a name, a type or topics");
     const std::string before = admission_.host_of(*id);
+    const bool is_new_type = amendment.type && !issuing_.roster().was_type(*amendment.type);
     if (const auto amended = issuing_.amend(*id, amendment, call_.now()); !amended)
         return tl::unexpected(amended.error());
     const admission::RosterEntry* member = issuing_.roster().find(*id);
     json::object answer = member != nullptr ? member_row(*id, *member) : json::object();
     answer["former_host"] = before;
+    answer["is_new_type"] = is_new_type;
     return done({}, std::move(answer));
 }
 
@@ -418,7 +420,8 @@ std::vector<Operation> member_operations() {
          with_grants({P::text("name", "its name or id", kNameArgumentMax).required(),
                       P::text("host", "its new host name", wire::kNameMax),
                       P::text("type", "its new type", wire::kNameMax), P::flag("no_topics", "take all topics away")}),
-         "name, id, host, former_host, type, state, publish[], subscribe[], keep[], node, mesh, has_neighbor",
+         "name, id, host, former_host, type, is_new_type, state, publish[], subscribe[], keep[], node, mesh, "
+         "has_neighbor",
          at_desk<&MemberHandler::amend>},
         {"peer", "let another closed mesh visit this one, or end that; needs an issuer", changes,
          with_grants({P::text("card", "the other mesh's card, from its 'members' operation"),

@@ -64,6 +64,12 @@ CallResult distrust(const Call& call) {
     return admission_after(call, admission.distrust(*authority, call.now()));
 }
 
+CallResult finish_restore(const Call& call) {
+    const bool was_catching_up = call.use<Admission>().is_catching_up();
+    call.use<RecordExchange>().finish_restore(call.now());
+    return boost::json::object{{"was_catching_up", was_catching_up}};
+}
+
 }  // namespace
 
 std::vector<Operation> admission_operations() {
@@ -85,6 +91,12 @@ std::vector<Operation> admission_operations() {
            P::text("authority", "close the mesh with this authority, and expel the nodes that it has not admitted")},
           "closed, authority, second_authority, ticket",
           admit},
+         {"finish_restore",
+          "let a restored node go on without the members that it waits for",
+          changes,
+          {},
+          "was_catching_up",
+          finish_restore},
          {"trust",
           "accept the tickets of a second authority too",
           changes,

@@ -40,6 +40,7 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
     admission.on_record([this](const wire::SignedRecord& record) {
         stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // One save for a burst of records.
         if (record.value.mesh == config_.mesh) offer_to_meshes_now();
+        if (catch_up_) catch_up_->count_at = kernel_.now() + kCatchUpSync;
     });
 }
 
@@ -47,30 +48,45 @@ void RecordExchange::on_start() {
     for (const auto& [learned, envelope] : stored_.load(decode_stored_records, kernel_.now()).value_or(StoredRecords{}))
         (void)admission_.take_record(envelope, learned);
     offer_to_meshes_now();
-    if (admission_.is_catching_up()) caught_up_at_ = kernel_.now() + kCatchUpMax;
+    if (admission_.is_catching_up()) catch_up_ = {kernel_.now() + kCatchUpWait, kernel_.now() + kCatchUpSync};
 }
 
 void RecordExchange::catch_up(base::TimePoint now) {
-    const auto is_other_member = [this](const auto& one) {
-        return one.first != admission_.state().gatekeeper().self() && !admission_.names().is_removed(one.second);
-    };
-    const auto others = static_cast<std::size_t>(std::ranges::count_if(admission_.roster().members(), is_other_member));
-    if ((met_.size() > 1 && 2 * met_.size() > others) || met_.size() >= kCatchUpMembers)
-        caught_up_at_ = std::min(*caught_up_at_, now + kCatchUpSync);
-    if (now < *caught_up_at_) return;
-    caught_up_at_.reset();
-    met_.clear();
+    std::size_t met = 0;
+    catch_up_->missing.clear();
+    for (const auto& [id, member] : admission_.roster().members()) {
+        if (id == admission_.state().gatekeeper().self() || admission_.names().is_removed(member)) continue;
+        catch_up_->met.contains(id) ? void(++met) : catch_up_->missing.push_back(id);
+    }
+    const bool has_most = met > catch_up_->missing.size() || catch_up_->missing.empty();
+    const bool has_waited = now >= catch_up_->has_waited_at;
+    if (has_waited ? has_most || met >= kCatchUpMembers : has_most && catch_up_->met.size() > 1) return end_catch_up();
+    catch_up_->count_at = has_waited ? std::nullopt : std::optional(catch_up_->has_waited_at);
+}
+
+void RecordExchange::end_catch_up() {
+    catch_up_.reset();
     admission_.set_caught_up();
-    restored_.save_by(now);
+    (void)restored_.save({}, kernel_.now());
+}
+
+void RecordExchange::finish_restore(base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    if (catch_up_) end_catch_up();
 }
 
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
-    if (!caught_up_at_) return void(board.clear(kCatchingUp));
-    board.raise(
-        kCatchingUp, "",
-        "this node was restored from a backup; until members have told it who was removed since, for at most two "
-        "minutes, it signs no tickets, and refuses forwarded connections and callers",
-        now);
+    if (!catch_up_) return void(board.clear(kCatchingUp));
+    std::string text =
+        "this node was restored from a backup; until members have told it who was removed since, it signs no tickets, "
+        "and refuses forwarded connections and callers";
+    if (const std::vector<base::EndpointId>& missing = catch_up_->missing; !missing.empty()) {
+        const std::string host = admission_.host_of(missing.front());
+        text += ". It waits for " + (host.empty() ? missing.front().short_hex() : host) +
+                (missing.size() > 1 ? " or " + std::to_string(missing.size() - 1) + " more" : "") +
+                "; to go on without, remove again whom you had removed, and type 'grapevine call finish_restore'";
+    }
+    board.raise(kCatchingUp, "", text, now);
 }
 
 base::Status RecordExchange::save() {
@@ -101,7 +117,7 @@ void RecordExchange::on_leave() {
 
 void RecordExchange::on_deadline(base::Now now, node::Work&) {
     if (stored_.is_due(now)) (void)save();
-    if (caught_up_at_) catch_up(now);
+    if (catch_up_ && catch_up_->count_at && *catch_up_->count_at <= now) catch_up(now);
     if (restored_.is_due(now)) (void)restored_.save({}, now);
     std::erase_if(offer_at_, [&](const auto& one) { return records().peering(one.first) == nullptr; });
     for (auto& [mesh, at] : offer_at_) {
@@ -113,7 +129,7 @@ void RecordExchange::on_deadline(base::Now now, node::Work&) {
 
 std::optional<base::TimePoint> RecordExchange::next_deadline() const {
     std::optional<base::TimePoint> deadline =
-        base::earliest(stored_.due(), base::earliest(restored_.due(), caught_up_at_));
+        base::earliest(stored_.due(), base::earliest(restored_.due(), catch_up_ ? catch_up_->count_at : std::nullopt));
     for (const auto& [mesh, at] : offer_at_)
         deadline = base::earliest(deadline, at);
     return deadline;
@@ -142,10 +158,11 @@ void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::Sess
     offers_[exchange] = std::move(offer);
 }
 
-void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
+void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work&) {
     if (peer.standing != node::PeerRole::member) return;
     if (records().size() > 0) offer(peer.id, {}, node::SessionChoice::existing);
-    if (caught_up_at_ && met_.size() < kCatchUpMembers) met_.insert(peer.id);
+    if (catch_up_ && catch_up_->met.size() < admission::kRosterMax && catch_up_->met.insert(peer.id).second)
+        catch_up_->count_at = now + kCatchUpSync;
 }
 
 void RecordExchange::offer_to_meshes_now() {

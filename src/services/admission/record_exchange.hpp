@@ -11,8 +11,9 @@
 //     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
 //  4. A node without records sends nothing.
 //  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, or applies access rules.
-//     The first member to call may be one that was removed, so it waits until it has met kCatchUpMembers, or two that
-//     are most of those it knew. If they do not come, it goes on after kCatchUpMax.
+//     The first to call may be members that were removed, and they would not say so. So it waits for most of the
+//     members that it knows, and for at least two. After kCatchUpWait, one is enough if it knows no other, and so are
+//     kCatchUpMembers in a large mesh. Time alone never ends the wait, but the operator can (finish_restore()).
 
 #include <map>
 #include <set>
@@ -34,13 +35,15 @@ public:
     static constexpr base::Duration kOfferAgain = std::chrono::seconds(15);
     static constexpr std::size_t kCatchUpMembers = 3;
     static constexpr base::Duration kCatchUpSync = std::chrono::seconds(2);  // Time for their records to arrive.
-    static constexpr base::Duration kCatchUpMax = std::chrono::minutes(2);   // Several retries of a seed.
+    static constexpr base::Duration kCatchUpWait = std::chrono::minutes(2);  // Several retries of a seed.
 
     RecordExchange(const node::Context& context, node::Overlay& overlay, Admission& admission, const Lookups& lookups,
                    ReportAdmission report);
 
     // Accepts a locally signed record, saves it and broadcasts it. An already known record is not an error.
     base::Status publish(base::ByteView envelope, base::TimePoint now);
+    // Stops catching up. Does nothing if this node is not.
+    void finish_restore(base::TimePoint now);
 
 private:
     struct Offer {
@@ -75,6 +78,7 @@ private:
     void on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page);
     base::Status save();
     void catch_up(base::TimePoint now);
+    void end_catch_up();
 
     node::Kernel& kernel_;
     node::Work& work_;
@@ -85,8 +89,13 @@ private:
     const Lookups& lookups_;
     ReportAdmission report_;
     StoredValue stored_, restored_;
-    std::set<base::EndpointId> met_;  // While catching up.
-    std::optional<base::TimePoint> caught_up_at_;
+    struct CatchUp {
+        base::TimePoint has_waited_at;
+        std::optional<base::TimePoint> count_at;
+        std::set<base::EndpointId> met{};
+        std::vector<base::EndpointId> missing{};  // As of the last count.
+    };
+    std::optional<CatchUp> catch_up_;
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
     std::map<node::ExchangeId, bool> fetches_;                      // True once a new record was received.

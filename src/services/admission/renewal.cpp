@@ -103,7 +103,7 @@ void Renewal::look() {
     const base::Duration pause = rng_.between(backoff_ / 2, backoff_);
     look_after(is_due ? pause : std::min(pause, until_due));
     if (is_due) ask();
-    if (is_out && !admission_.state().gatekeeper().is_own_void()) knock();
+    if (is_out && !admission_.is_removed(admission_.state().gatekeeper().self())) knock();
 }
 
 void Renewal::ask() {

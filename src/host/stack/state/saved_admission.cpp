@@ -66,7 +66,7 @@ Trust trust_now(const Trust& configured, const std::string& mesh, const Files* k
     return told && told->mesh == mesh && told->configured == configured ? told->now : configured;
 }
 
-// Orders tickets by validity, then by time of admission, and then by expiry.
+// Orders tickets by validity, then by when their rights were decided, and then by expiry.
 class Preference {
 public:
     Preference(std::string type, base::WallTime wall) : type_(std::move(type)), wall_(wall) {}
@@ -74,8 +74,8 @@ public:
     bool operator()(const wire::SignedTicket& a, const wire::SignedTicket& b) { return rank(a) < rank(b); }
 
 private:
-    std::tuple<bool, std::uint64_t, std::uint64_t> rank(const wire::SignedTicket& ticket) {
-        return {holds(ticket), ticket.value.decided_unix_ms(), ticket.value.expires_unix_s};
+    std::tuple<bool, wire::DecisionTimes, std::uint64_t> rank(const wire::SignedTicket& ticket) {
+        return {holds(ticket), ticket.value.decided(), ticket.value.expires_unix_s};
     }
 
     bool holds(const wire::SignedTicket& ticket) {

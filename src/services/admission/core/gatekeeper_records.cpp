@@ -64,8 +64,7 @@ std::optional<wire::SignedTicket> Gatekeeper::successor_of(const base::EndpointI
         const wire::SignedRecord& record = kept->record;
         const Applicant applicant{node, Use::visitor, "", std::get<wire::Removal>(record.value.content).successor};
         auto ticket = examine_but_expiry({record.value.mesh, record.authority, &records_}, applicant, memo());
-        if (ticket && (!newest || newest->value.decided_unix_ms() < ticket->value.decided_unix_ms()))
-            newest = std::move(*ticket);
+        if (ticket && (!newest || newest->value.decided() < ticket->value.decided())) newest = std::move(*ticket);
     }
     return newest;
 }

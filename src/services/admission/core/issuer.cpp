@@ -63,7 +63,8 @@ base::Result<wire::SignedInvitation> Issuer::invite(Invitations& invitations, co
     if (const auto valid = wire::check(rights); !valid) return tl::unexpected(valid.error());
     if (const auto valid = wire::check_within(rights, limits().rights); !valid)
         return base::fail(base::ErrorCode::denied, valid.error().message);
-    const wire::Issuance largest{{}, wall.unix_ms, 0, false, {}, std::string(wire::kNameMax, 'a'), wall.unix_ms};
+    const wire::Issuance largest{
+        {}, wall.unix_ms, 0, false, {}, std::string(wire::kNameMax, 'a'), {wall.unix_ms, wall.unix_ms, wall.unix_ms}};
     if (!issue(key, rights, largest, wall)) return base::invalid("topics: are too long for one ticket");
     if (terms.uses == 0 || terms.uses > kInvitationUsesMax) return base::invalid("uses: must be 1 to 1000000");
     if (terms.uses > 1 && (!terms.host.empty() || terms.makes_issuer))
@@ -102,7 +103,7 @@ wire::TicketAnswer Issuer::redeem(Invitations& invitations, const base::Endpoint
               {{}, admitted, wire::first_eight(invitation.key.view()), is_ephemeral, {}, std::move(host)}, wall);
     if (!ticket) return answer_with(ticket);
     wire::AdmissionTicket as_invited = ticket->value;
-    as_invited.issuance->admitted_unix_ms = state.made_unix_ms;
+    if (!is_repeated) as_invited.issuance->admitted_unix_ms = state.made_unix_ms;
     if (records.is_revoked(ticket->authority, peer))
         return {Verdict::failed, "this node's key is that of a revoked issuer; join with a new data directory"};
     if (records.voiding(ticket->authority, as_invited) != nullptr) return {Verdict::removed};
@@ -148,33 +149,50 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
     return sign({limits().mesh, expires, {}, wire::Removal{node, until}}, wall);
 }
 
-base::Result<wire::SignedRecord> Issuer::amend(const wire::AdmissionTicket& ticket, wire::Rights rights,
-                                               std::string host, Change change, const Records& records,
-                                               base::WallTime wall) const {
+base::Result<wire::SignedRecord> Issuer::amend(wire::AdmissionTicket ticket, const Amendment& amendment,
+                                               const Records& records, base::WallTime wall) const {
     const auto refuse = [](const std::string& why) { return base::fail(base::ErrorCode::denied, why); };
     if (ticket.is_issuers_own()) return refuse("it is an issuer, so only a command on its own host can rename it");
     if (!wire::check_within({ticket.types, {}}, limits().rights))
         return refuse("this issuer may not admit nodes of its type");
-    wire::Issuance issuance = ticket.issuance.value_or(wire::Issuance{{}, ticket.admitted_unix_ms()});
-    if (ticket.issuance) issuance.sponsors = wire::renewed(std::move(issuance.sponsors), *ticket.issuer(), key_.id());
+    if (!ticket.issuance) ticket.issuance = {certificate_, ticket.admitted_unix_ms()};
+    wire::Issuance& issuance = *ticket.issuance;
+    issuance.sponsors = wire::renewed(std::move(issuance.sponsors), *ticket.issuer(), key_.id());
+    issuance.certificate = certificate_;
     // A revocation has kept the node only as it was then. From now on this issuer answers for it.
     for (const KeptRecord* kept : records.all())
         if (const auto* revocation = std::get_if<wire::IssuerRevocation>(&kept->record.value.content))
             std::erase(issuance.sponsors, wire::first_eight(revocation->issuer.view()));
-    issuance.host = std::move(host);
-    const std::uint64_t now_unix_ms = std::max(wall.unix_ms, ticket.decided_unix_ms() + 1);
-    // The key's bytes keep the renamings of two issuers apart.
-    const std::uint64_t next_unix_ms = ticket.decided_unix_ms() + 1 + wire::first_eight(key_.id().view()) % 1000;
-    issuance.amended_unix_ms = change == Change::name ? std::min(next_unix_ms, now_unix_ms) : now_unix_ms;
-    const auto successor = issue(ticket.node, std::move(rights), issuance, wall);
+    const wire::DecisionTimes before = ticket.decided();
+    const auto after = [&](std::uint64_t unix_ms) { return std::max(wall.unix_ms, unix_ms + 1); };
+    if (amendment.type) {
+        ticket.types = {*amendment.type};
+        issuance.amended.type = after(before.type);
+    }
+    if (amendment.topics) {
+        ticket.topics = *amendment.topics;
+        issuance.amended.topics = after(before.topics);
+    }
+    if (amendment.host) {
+        issuance.host = *amendment.host;
+        issuance.amended.host = after(before.host);
+    }
+    return reissue(ticket, wall);
+}
+
+base::Result<wire::SignedRecord> Issuer::reissue(const wire::AdmissionTicket& ticket, base::WallTime wall) const {
+    wire::Issuance issuance = *ticket.issuance;
+    issuance.sponsors = wire::renewed(std::move(issuance.sponsors), *ticket.issuer(), key_.id());
+    const auto successor = issue(ticket.node, ticket.rights(), std::move(issuance), wall);
     if (!successor) return tl::unexpected(successor.error());
-    const wire::Removal removal{ticket.node, issuance.amended_unix_ms - 1, true, successor->envelope};
+    const wire::Removal removal{ticket.node, 0, true, successor->envelope};
     return sign({limits().mesh, removal_expiry(&ticket, wall), {}, removal}, wall);
 }
 
-std::optional<wire::SignedRecord> Issuer::supersede(const wire::AdmissionTicket& older, base::WallTime wall) const {
+std::optional<wire::SignedRecord> Issuer::supersede(const wire::AdmissionTicket& older, const wire::SignedTicket& newer,
+                                                    base::WallTime wall) const {
     if (!wire::check_within({older.types, {}}, limits().rights)) return std::nullopt;
-    const wire::Removal removal{older.node, older.decided_unix_ms(), true};
+    const wire::Removal removal{older.node, 0, true, newer.envelope};
     auto record = sign({limits().mesh, removal_expiry(&older, wall), {}, removal}, wall);
     return record ? std::optional(std::move(*record)) : std::nullopt;
 }

@@ -10,6 +10,8 @@
 //  3. A node that was removed needs an invitation that was made after its removal.
 //  4. A removal lasts until every ticket that it voids has lapsed. An issuer that learns of a removal late may have
 //     renewed the ticket meanwhile, so it signs a longer removal (prolonged()).
+//  5. An amendment dates only the fields that it changes. Two that were made without knowledge of each other void each
+//     other's successor, and any issuer that knows both signs their merge (reissue()). So no right comes back.
 
 #include <optional>
 #include <vector>
@@ -23,6 +25,12 @@ namespace grapevine::admission {
 
 // How long before expiry an issuer is warned about its certificate, and peering records are signed again.
 inline constexpr std::uint64_t kCertificateEndsS = 60 * 86'400;
+
+// The changes to a member. What is absent stays.
+struct Amendment {
+    std::optional<std::string> host{}, type{};
+    std::optional<std::vector<wire::TopicGrant>> topics{};
+};
 
 class Issuer {
 public:
@@ -49,15 +57,14 @@ public:
 
     // Gives a member other rights, or another host name. The record voids `ticket`, and carries its successor. Fails if
     // the node is an issuer, or if its old or new rights exceed the certificate.
-    //
-    // A change of the name alone is dated just after `ticket`, and not now. So it cannot undo a later change of rights
-    // that this issuer has missed.
-    enum class Change : std::uint8_t { name, rights };
-    [[nodiscard]] base::Result<wire::SignedRecord> amend(const wire::AdmissionTicket& ticket, wire::Rights rights,
-                                                         std::string host, Change change, const Records& records,
-                                                         base::WallTime wall) const;
+    [[nodiscard]] base::Result<wire::SignedRecord> amend(wire::AdmissionTicket ticket, const Amendment& amendment,
+                                                         const Records& records, base::WallTime wall) const;
+    // Signs `ticket` as it is, usually the result of wire::merged(), and returns a record that carries it.
+    [[nodiscard]] base::Result<wire::SignedRecord> reissue(const wire::AdmissionTicket& ticket,
+                                                           base::WallTime wall) const;
     // Revokes a ticket that a narrower one has replaced. Returns nullopt if this issuer is not allowed to.
     [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::AdmissionTicket& older,
+                                                              const wire::SignedTicket& newer,
                                                               base::WallTime wall) const;
     // `ticket` is the node's newest one, or null. Fails if the node is an issuer, or has a type that we may not grant.
     [[nodiscard]] base::Result<wire::SignedRecord> remove(const base::EndpointId& node,

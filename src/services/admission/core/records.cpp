@@ -29,10 +29,19 @@ const wire::IssuerRevocation& revocation_in(const KeptRecord& kept) {
 bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& ticket) {
     if (record.mesh != ticket.mesh) return false;
     const auto& removal = std::get<wire::Removal>(record.content);
-    const std::uint64_t since = removal.is_replacement ? ticket.decided_unix_ms() : ticket.admitted_unix_ms();
-    if (since > removal.admitted_until_unix_ms) return false;
+    const bool is_older = removal.successor.empty()
+                              ? ticket.admitted_unix_ms() <= removal.admitted_until_unix_ms
+                              : wire::is_behind(ticket, wire::read_ticket(removal.successor)->value);
+    if (!is_older) return false;
     if (!record.certificate) return !ticket.is_issuers_own() || !removal.is_replacement;
     return !ticket.is_issuers_own() && wire::check_within({ticket.types, {}}, record.certificate->value.rights);
+}
+
+// Of the records that void a ticket, the one with the highest rank tells its holder the most.
+auto removal_rank(const wire::SignedRecord& record) {
+    const auto& removal = std::get<wire::Removal>(record.value.content);
+    const wire::AdmissionTicket next = wire::read_ticket(removal.successor).value_or(wire::SignedTicket{}).value;
+    return std::tuple(!removal.is_replacement, next.decided(), next.types, next.topics, next.host());
 }
 
 bool revocation_voids(const wire::IssuerRevocation& revocation, const wire::AdmissionTicket& ticket) {
@@ -130,7 +139,7 @@ const wire::SignedRecord* Records::voiding(const Id& authority, const wire::Admi
     const wire::SignedRecord* found = nullptr;
     for (const KeptRecord* kept : removals_of(ticket.node))
         if (kept->record.authority == authority && removal_voids(kept->record.value, ticket) &&
-            (found == nullptr || wire::is_replacement(*found)))
+            (found == nullptr || removal_rank(*found) < removal_rank(kept->record)))
             found = &kept->record;
     return found;
 }

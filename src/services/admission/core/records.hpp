@@ -52,7 +52,8 @@ public:
     // Drops the records for which `keeps` is false. Peerings are filtered first, so `keeps` may consult the rest.
     void keep_if(const std::function<bool(const wire::SignedRecord&)>& keeps);
 
-    // Returns the record that voids this authority's ticket, or null. Prefers any other record to a replacement.
+    // Returns the record that voids this authority's ticket, or null. Prefers any other record to a replacement,
+    // and of replacements the one with the newest successor.
     [[nodiscard]] const wire::SignedRecord* voiding(const base::EndpointId& authority,
                                                     const wire::AdmissionTicket& ticket) const;
     [[nodiscard]] bool is_revoked(const base::EndpointId& authority, const base::EndpointId& issuer) const;

@@ -178,16 +178,38 @@ TEST(Issuer, AnAmendmentReplacesTheTicketButUndoesNoRemoval) {
     const TestIssuer one(100), other(101);
     const wire::AdmissionTicket before = one.admit(testing::id(1));
     const wire::SignedRecord amendment =
-        *other.it().amend(before, {{"nas"}}, "attic", Issuer::Change::rights, records_with({}), testing::wall(1h));
+        *other.it().amend(before, {"attic", "nas"}, records_with({}), testing::wall(1h));
     const wire::AdmissionTicket after =
         wire::read_ticket(std::get<wire::Removal>(amendment.value.content).successor)->value;
     EXPECT_EQ(after.host(), "attic");
     EXPECT_TRUE(is_void(records_with({amendment}), before));
     EXPECT_FALSE(is_void(records_with({amendment}), after));
     EXPECT_TRUE(is_void(records_with({amendment, one.remove(testing::id(1))}), after));
-    EXPECT_FALSE(TestIssuer(102, {"sensor"})
-                     .it()
-                     .amend(before, {{"sensor"}}, "", Issuer::Change::rights, records_with({}), testing::wall(1h)));
+    EXPECT_FALSE(
+        TestIssuer(102, {"sensor"}).it().amend(before, {.type = "sensor"}, records_with({}), testing::wall(1h)));
+}
+
+TEST(Issuer, ConcurrentAmendmentsVoidEachOtherAndMergeByField) {
+    const TestIssuer one(100), other(101);
+    const wire::AdmissionTicket before = one.admit(testing::id(1), "admin");
+    const auto successor = [](const wire::SignedRecord& record) {
+        return wire::read_ticket(std::get<wire::Removal>(record.value.content).successor)->value;
+    };
+    for (const auto renamed_at : {1h, 2h, 3h}) {
+        const auto demotion = *one.it().amend(before, {"bob", "guest"}, records_with({}), testing::wall(2h));
+        const auto renaming = *other.it().amend(before, {"robert"}, records_with({}), testing::wall(renamed_at));
+        EXPECT_TRUE(is_void(records_with({demotion, renaming}), successor(renaming)));
+        for (const auto& [a, b] : {std::pair(demotion, renaming), std::pair(renaming, demotion)}) {
+            const auto merge = *other.it().reissue(wire::merged(successor(a), successor(b)), testing::wall(4h));
+            const wire::AdmissionTicket after = successor(merge);
+            EXPECT_EQ(after.types, std::vector<std::string>{"guest"});
+            EXPECT_EQ(after.host(), renamed_at < 2h ? "bob" : "robert");
+            EXPECT_TRUE(wire::rests_on(after, one.key.id()));
+            const Records all = records_with({demotion, merge, renaming});
+            EXPECT_FALSE(is_void(all, after));
+            EXPECT_FALSE(is_void(all, successor(*all.voiding(merge.authority, before)))) << "the best record is told";
+        }
+    }
 }
 
 TEST(Issuer, SignsNothingAfterItsCertificate) {

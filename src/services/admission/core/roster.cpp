@@ -26,7 +26,7 @@ void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
 bool is_newer(const wire::AdmissionTicket& ticket, const wire::AdmissionTicket& than, base::WallTime wall) {
     const auto is_own = [&](const auto& one) { return one.is_issuers_own() && !has_expired(one.expires_unix_s, wall); };
     if (is_own(ticket) || is_own(than)) return is_own(ticket);
-    const auto rank = [](const auto& one) { return std::pair(one.decided_unix_ms(), one.signed_unix_ms); };
+    const auto rank = [](const auto& one) { return std::pair(one.decided(), one.signed_unix_ms); };
     return rank(ticket) >= rank(than);
 }
 
@@ -65,7 +65,7 @@ Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view t
             entry.type = type;
             is_admitted_anew =
                 !known || (ticket.value.issuance && !entry.is_issuer && gains(ticket.value, known->value));
-            is_amended = known && ticket.value.decided_unix_ms() != known->value.decided_unix_ms();
+            is_amended = known && ticket.value.decided() != known->value.decided();
         }
     }
     if (is_admitted_anew) entry.first_seen_unix_s = now_s;

@@ -54,7 +54,8 @@ base::Bytes body_of(const AdmissionTicket& ticket) {
         out.boolean(issuance->is_ephemeral);
         write_sponsors(out, issuance->sponsors);
         out.text(issuance->host);
-        out.varint(issuance->amended_unix_ms);
+        for (const std::uint64_t unix_ms : {issuance->amended.type, issuance->amended.topics, issuance->amended.host})
+            out.varint(unix_ms);
     }
     return out.take();
 }
@@ -101,10 +102,13 @@ void Fields::read(AdmissionTicket& ticket) {
         grant = {static_cast<TopicRight>(in_.discriminant("right", 3)),
                  base::to_text(in_.bytes("pattern", kTopicBytesMax))};
     if (in_.boolean("issued")) {
-        ticket.issuance = {
-            read_certificate_field(in_), in_.u64("admitted"), read_eight(in_, "invitation"),
-            in_.boolean("ephemeral"),    read_sponsors(in_),  base::to_text(in_.bytes("host name", kNameMax)),
-            in_.u64("amended")};
+        ticket.issuance = {read_certificate_field(in_),
+                           in_.u64("admitted"),
+                           read_eight(in_, "invitation"),
+                           in_.boolean("ephemeral"),
+                           read_sponsors(in_),
+                           base::to_text(in_.bytes("host name", kNameMax)),
+                           {in_.u64("type amended"), in_.u64("topics amended"), in_.u64("host name amended")}};
     }
 }
 

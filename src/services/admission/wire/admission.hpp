@@ -6,7 +6,7 @@
 // The envelope is that of envelope.hpp, under "grapevine admission ticket 1". Body, in postcard: version u8 · mesh ·
 // node id (32 bytes) · use u8 · list of types · expiry u64 · signed u64 · list of grants (right u8, pattern) · Option
 // of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), ephemeral bool, sponsors, host name,
-// amended u64).
+// three times of amendment u64).
 //
 // Rules
 //  1. The encoding is canonical: shortest varints, strictly ascending types and grants, and no trailing bytes. An
@@ -16,7 +16,6 @@
 //  4. If an issuer has signed it, the envelope names the issuer, and Signed::authority is that of the certificate. A
 //     ticket that exceeds its certificate is malformed.
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -45,6 +44,14 @@ inline constexpr std::uint64_t kHandSignedLifeMaxS = 731ULL * 86'400;
 enum class AdmissionUse : std::uint8_t { member = 0, visitor = 1 };
 std::string_view name(AdmissionUse use);
 
+// When a member's type, its topics and its host name were decided, in Unix milliseconds. Each field is a
+// last-writer-wins register (Shapiro et al., "A comprehensive study of CRDTs", 2011, section 3.2.1), so issuers need
+// not agree on an order.
+struct DecisionTimes {
+    std::uint64_t type = 0, topics = 0, host = 0;
+    friend auto operator<=>(const DecisionTimes&, const DecisionTimes&) = default;
+};
+
 // The fields that an issuer adds to a ticket. A renewal changes only the certificate and the sponsors.
 struct Issuance {
     SignedCertificate certificate;
@@ -52,8 +59,8 @@ struct Issuance {
     std::uint64_t invitation = 0;  // First eight bytes of the invitation's key; 0 if the node is an issuer.
     bool is_ephemeral = false;     // Cannot be renewed after it expires.
     Sponsors sponsors{};
-    std::string host{};                 // The node's host name, which passes parse_name(); or empty.
-    std::uint64_t amended_unix_ms = 0;  // When an issuer last changed the node's rights or host name; 0 if never.
+    std::string host{};       // The node's host name, which passes parse_name(); or empty.
+    DecisionTimes amended{};  // 0 for a field that has not been changed since the admission.
     friend bool operator==(const Issuance&, const Issuance&) = default;
 };
 
@@ -71,10 +78,9 @@ struct AdmissionTicket {
     [[nodiscard]] std::uint64_t admitted_unix_ms() const {
         return issuance ? issuance->admitted_unix_ms : signed_unix_ms;
     }
-    // When its rights were last decided. It orders the tickets of one node.
-    [[nodiscard]] std::uint64_t decided_unix_ms() const {
-        return std::max(admitted_unix_ms(), issuance ? issuance->amended_unix_ms : 0);
-    }
+    // The admission decides every field. If one ticket is_behind() another but not the reverse, its times do not
+    // compare greater.
+    [[nodiscard]] DecisionTimes decided() const;
     [[nodiscard]] std::string host() const { return issuance ? issuance->host : std::string(); }
     // Null if the authority signed the ticket directly.
     [[nodiscard]] const base::EndpointId* issuer() const {
@@ -85,6 +91,11 @@ struct AdmissionTicket {
 };
 
 using SignedTicket = Signed<AdmissionTicket>;
+
+// Whether `other`, a ticket of the same node, has a later decision in any field. Two tickets can be behind each other.
+[[nodiscard]] bool is_behind(const AdmissionTicket& ticket, const AdmissionTicket& other);
+// Combines the later admission with the later decision in each field. An issuer must have signed `other`.
+[[nodiscard]] AdmissionTicket merged(AdmissionTicket ticket, AdmissionTicket other);
 
 // Checks times, limits and names. The error names the field and the rule, but not the ticket.
 base::Status check(const AdmissionTicket& ticket);

@@ -97,8 +97,8 @@ base::Status check_content(const MeshRecord& record, const Removal& removal) {
     if (removal.successor.empty()) return {};
     const auto ticket = read_ticket(removal.successor);
     if (!ticket || !removal.is_replacement || ticket->value.node != removal.node || ticket->value.mesh != record.mesh ||
-        ticket->value.types.size() != 1 || ticket->value.decided_unix_ms() <= removal.admitted_until_unix_ms)
-        return base::invalid("successor: must be a newer ticket of the same node, with one type");
+        ticket->value.types.size() != 1 || !ticket->value.issuance)
+        return base::invalid("successor: must be an issuer's ticket for the same node, with one type");
     return {};
 }
 
@@ -151,8 +151,9 @@ base::Result<SignedRecord> as_record(const SignedTicket& ticket) {
 KeptNode kept_as(const AdmissionTicket& ticket) {
     Writer out;
     write(out, ticket.rights());
-    out.varint(ticket.admitted_unix_ms());
-    out.varint(ticket.decided_unix_ms());
+    const DecisionTimes decided = ticket.decided();
+    for (const std::uint64_t unix_ms : {ticket.admitted_unix_ms(), decided.type, decided.topics, decided.host})
+        out.varint(unix_ms);
     out.text(ticket.host());
     out.boolean(ticket.issuance && ticket.issuance->is_ephemeral);
     KeptNode kept{ticket.node};

@@ -35,14 +35,13 @@ inline constexpr std::size_t kPeeringGatewaysMax = 3;
 // By how much the wall clocks of a mesh may differ. Our own choice: it covers a wrong time zone.
 inline constexpr std::uint64_t kClockSkewMaxS = 86'400;
 
-// Voids a node's tickets, including later renewals, if it was admitted at or before admitted_until_unix_ms. A
-// replacement is compared with AdmissionTicket::decided_unix_ms() instead. So an amendment survives the replacement
-// that announces it, but never undoes a removal.
+// Voids a node's tickets, including later renewals and amendments, if it was admitted at or before
+// admitted_until_unix_ms. If it has a successor, it voids the tickets that are behind that (is_behind()) instead.
 struct Removal {
     base::EndpointId node;
     std::uint64_t admitted_until_unix_ms = 0;
     bool is_replacement = false;  // The node remains a member, with a newer ticket.
-    base::Bytes successor{};  // That newer ticket, if the node does not have it yet. Its signature is not checked here.
+    base::Bytes successor{};      // That newer ticket, if an issuer has signed it. Its signature is not checked here.
     friend bool operator==(const Removal&, const Removal&) = default;
 };
 
