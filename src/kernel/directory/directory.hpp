@@ -221,7 +221,7 @@ private:
     enum class Haste : std::uint8_t { none, some };           // `none` if the change cannot have cut off any member.
     void want_survey(base::TimePoint now, Haste haste = Haste::some);
     void remove_stale(base::Now now, Effects& out);
-    void choose_upkeep(const Survey& found, base::Now now);
+    void choose_upkeep(const Survey& found, base::Now now, Effects& out);
     void survey(base::Now now, Effects& out);
     void keep_up(base::Now now, Effects& out);
 
@@ -248,6 +248,7 @@ private:
     std::optional<base::Timeout> stale_wait_;             // Set while stale entries await removal.
     // If a neighbour still has no entry at this time, we start to refresh our digest.
     std::optional<base::TimePoint> unlisted_counts_at_;
+    bool has_unlisted_neighbor_ = false;  // Since that time.
     Observers observers_ = Observers::none;
     DuplicateKeyWatch duplicates_;
     Orphans orphans_;

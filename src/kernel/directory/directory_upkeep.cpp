@@ -68,7 +68,7 @@ void Directory::survey(base::Now now, Effects& out) {
         if (is_unheard || entry->was_linked) lost_.push_back(id);
     }
     cut_off_ = found.members.size() - found.linked;
-    choose_upkeep(found, now);
+    choose_upkeep(found, now, out);
     probes_.on_survey(found, suspicions_, wait, now, out);
     std::erase_if(missed_,
                   [&](const auto& one) { return table_.find(one.first) == nullptr || now >= one.second + kMissedFor; });
@@ -85,13 +85,17 @@ void Directory::survey(base::Now now, Effects& out) {
     if (!goes_on && again_at) survey_at_ = std::max(*survey_at_, *again_at);
 }
 
-void Directory::choose_upkeep(const Survey& found, base::Now now) {
+void Directory::choose_upkeep(const Survey& found, base::Now now, Effects& out) {
     const auto is_unlisted = [&](const base::EndpointId& id) { return table_.find(id) == nullptr; };
     if (std::ranges::none_of(own_digest_.neighbors(), is_unlisted))
         unlisted_counts_at_.reset();
     else if (!unlisted_counts_at_)  // Wait, because the neighbour's digest may be on its way.
         unlisted_counts_at_ = now + config_.staleness / 5;
     const bool must_refresh = unlisted_counts_at_ && *unlisted_counts_at_ <= now;
+    // Ask once before taking a neighbour for one without a digest, because that hides the mismatch from now on.
+    if (!std::exchange(has_unlisted_neighbor_, must_refresh) && must_refresh)
+        for (const base::EndpointId& neighbor : own_digest_.neighbors())
+            if (is_unlisted(neighbor)) out.emplace_back(CompareWith{neighbor});
     const auto is_observed = [&](const Survey::Member& member) {
         return member.id == self_ ? observers_ != Observers::none : member.entry->digest().is_observed;
     };
