@@ -151,6 +151,15 @@ wire::Position Copies::awaited_from() const {
     return after_restored(from);
 }
 
+std::map<base::EndpointId, wire::Position> Copies::keepers_behind() const {
+    std::map<base::EndpointId, wire::Position> behind;
+    for (const auto& [id, copy] : keepers_)
+        if (const wire::Position end = after_restored(copy.span.to);
+            log_.events_from(end) > 0 && wire::covers(copy.patterns, log_.id.tenant + "/**"))
+            behind[id] = end;
+    return behind;
+}
+
 bool Copies::knows_keeper() const {
     return std::ranges::any_of(state_.keepers(),
                                [&](const auto& entry) { return entry.second.keeps.may_contain(log_.id.tenant); });

@@ -60,6 +60,8 @@ public:
     // The first position that still needs copying: a keeper of this mesh lacks it, or fewer than wanted() have it.
     // Returns wire::kBeyondAll if no keeper is known.
     [[nodiscard]] wire::Position awaited_from() const;
+    // The keepers of the whole tenant that have confirmed only a part of the log, with the end of that part.
+    [[nodiscard]] std::map<base::EndpointId, wire::Position> keepers_behind() const;
     [[nodiscard]] bool knows_keeper() const;  // Whether a keeper of this log's tenant is known.
     // The target number of copies: the most that any event requested since startup, and at least 1 if a keeper is
     // known.

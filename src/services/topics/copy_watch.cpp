@@ -67,6 +67,23 @@ bool CopyWatch::add_own_logs(Issues& issues) const {
     return waits;
 }
 
+bool CopyWatch::add_lagging_keepers(Issues& issues) {
+    const auto before = std::exchange(lags_, {});
+    publisher_.each_log([&](const Log& log, const Copies& copies) {
+        for (const auto& [keeper, end] : copies.keepers_behind()) {
+            if (!port_.is_member(keeper) || !state_.keepers().contains(keeper)) continue;
+            const auto known = before.find({log.id.tenant, keeper});
+            const Lag& lag = lags_[{log.id.tenant, keeper}] =
+                known != before.end() && end < known->second.awaited ? known->second : Lag{log.end, port_.now()};
+            if (port_.now() - lag.since >= kCopyPatience)
+                issues["lag of " + keeper.short_hex() + " in " + log.id.tenant] =
+                    "keeper " + keeper.short_hex() + " lags: it lacks " + std::to_string(log.events_from(end)) +
+                    " events of tenant " + log.id.tenant + ", some for over a minute. Check its link and its disk";
+        }
+    });
+    return !lags_.empty();
+}
+
 bool CopyWatch::add_away_keepers(Issues& issues) {
     const auto before = std::exchange(away_since_, {});
     for (const base::EndpointId& keeper : away_()) {
@@ -122,7 +139,7 @@ void CopyWatch::on_deadline() {
         issues[subject] = incident.first;
     add_retired(issues);
     const bool waits = add_own_logs(issues), is_away = add_away_keepers(issues), has_holes = add_holes(issues);
-    if (waits || is_away || has_holes || !incidents_.empty()) look_soon();
+    if (add_lagging_keepers(issues) || waits || is_away || has_holes || !incidents_.empty()) look_soon();
     for (const auto& [subject, text] : shown_)
         if (!issues.contains(subject)) port_.report(LogTrouble{subject, "", kEventsAtRisk});
     for (const auto& [subject, text] : issues)

@@ -2,7 +2,8 @@
 
 // Raises health issues when events have too few copies or were lost. An issue is raised:
 //
-//  1. on a publisher, when events have had fewer copies than it wants (copies.hpp) for kCopyPatience;
+//  1. on a publisher, when events have had fewer copies than it wants (copies.hpp) for kCopyPatience, or when a
+//     keeper that is present has not confirmed them for as long;
 //  2. on a keeper, when another keeper of its tenants has been absent for as long, or when it has lost events or has a
 //     hole. If no node has those events, the issue is cleared after kIncidentShownFor; the metric stays;
 //  3. for an incident, such as a damaged file, for kIncidentShownFor;
@@ -58,9 +59,15 @@ private:
         base::TimePoint since;
     };
 
+    struct Lag {
+        wire::Position awaited;  // The end of the log at `since`.
+        base::TimePoint since;
+    };
+
     void add_retired(Issues& issues) const;
     // Each returns true if another check is needed.
     bool add_own_logs(Issues& issues) const;
+    bool add_lagging_keepers(Issues& issues);
     bool add_away_keepers(Issues& issues);
     bool add_holes(Issues& issues);
 
@@ -72,6 +79,7 @@ private:
     const wire::Holdings& holdings_;
     AwayKeepers away_;
     std::map<wire::LogId, Hole> holes_;
+    std::map<std::pair<std::string, base::EndpointId>, Lag> lags_;  // By tenant and keeper.
     std::map<base::EndpointId, base::TimePoint> away_since_;
     std::map<std::string, std::pair<std::string, base::TimePoint>> incidents_;  // By subject: a few for each tenant.
     Issues shown_;

@@ -256,5 +256,22 @@ TEST_F(Losses, AKeeperThatWasForgottenConfirmsAgain) {
     EXPECT_EQ(publisher.engine->shortfall().uncopied, 0U);
 }
 
+TEST_F(Losses, APublisherNamesAKeeperThatLagsWhileAnotherKeepsUp) {
+    start_keeper();
+    World::Node &slow = start_keeper(), &publisher = start();
+    publish(publisher, {"1"});
+    world_.run_for(2min);
+    EXPECT_EQ(troubles_of(publisher), "");
+    slow.is_disk_stuck = true;
+    publish(publisher, {"2", "3"});
+    world_.run_for(80s);
+    EXPECT_NE(troubles_of(publisher).find(slow.key.id().short_hex() + " lags: it lacks 2 events"), std::string::npos)
+        << troubles_of(publisher);
+    world_.crash(slow);
+    world_.start(slow);
+    world_.run_for(30s);
+    EXPECT_EQ(troubles_of(publisher), "");
+}
+
 }  // namespace
 }  // namespace grapevine::services::topics
