@@ -55,6 +55,7 @@ foreach(service IN LISTS GRAPEVINE_SERVICES)
 endforeach()
 list(TRANSFORM GRAPEVINE_SERVICES PREPEND services_)
 list(APPEND GRAPEVINE_ALLOWED_services_forward services_delivery)  # It uses delivery as an application does.
+list(APPEND GRAPEVINE_ALLOWED_services_management services_delivery services_forward)  # It uses their tunnels.
 
 grapevine_place(platform src/platform ABOVE quic paths EXTERNAL asio cares json)
 

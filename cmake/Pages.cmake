@@ -25,7 +25,8 @@ set(web "${PROJECT_SOURCE_DIR}/web")
 set(web_modules "${web}/node_modules/.package-lock.json")
 set(pages_folder "${PROJECT_BINARY_DIR}/share/grapevine/console")
 file(GLOB_RECURSE web_sources CONFIGURE_DEPENDS "${web}/src/*" "${web}/public/*")
-list(APPEND web_sources "${web}/index.html" "${web}/package.json" "${web}/tsconfig.json" "${web}/vite.config.ts")
+list(APPEND web_sources "${web}/index.html" "${web}/package.json" "${web}/tsconfig.json" "${web}/vite.config.ts"
+    "${PROJECT_SOURCE_DIR}/docs/reference/health.md")
 
 add_custom_command(OUTPUT "${web_modules}"
     COMMAND "${GRAPEVINE_NPM}" ci --no-audit --no-fund --no-update-notifier --loglevel=error

@@ -103,7 +103,8 @@ class Tree:
         for name, folder, above in re.findall(r'^grapevine_place\((\w+) ([\w/]+)(?: ABOVE ([a-z_ ]+))?', text, re.MULTILINE):
             self.layers[folder] = name
             self.allowed[name] = {name}.union(*(self.allowed[below] for below in above.split()))
-        self.between_services = re.findall(r'^list\(APPEND GRAPEVINE_ALLOWED_(\w+) (\w+)\)', text, re.MULTILINE)
+        uses = re.findall(r'^list\(APPEND GRAPEVINE_ALLOWED_(\w+) ([\w ]+)\)', text, re.MULTILINE)
+        self.between_services = [(user, used) for user, all_used in uses for used in all_used.split()]
 
     def layer_of(self, relative):
         """That of the innermost folder of the table, or of a service. Otherwise the first folder."""

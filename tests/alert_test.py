@@ -87,8 +87,8 @@ def the_health_of_a_node_elsewhere_is_exported_or_unknown(home):
         with cli.Program(elsewhere, *words) as node:
             far = json.loads(node.line(30))
             assert verdict_has("the health of 1 member is unknown") == "unknown"
-            refused = console.get(f"/api/pair?from={far['id']}&to={here['id']}", 404)
-            assert f"{far['name']} cannot be asked" in refused["error"]["message"], refused
+            refused = console.get(f"/api/pair?from={far['id']}&to={here['id']}", 503)
+            assert f"cannot be asked: {far['name']}: not allowed" in refused["error"]["message"], refused
             assert node.end() == 0
         exports = {"OTEL_EXPORTER_OTLP_ENDPOINT": console.url, "OTEL_METRIC_EXPORT_INTERVAL": "200"}
         with cli.Program(elsewhere, *words, env=exports) as node, socket.socket(socket.AF_UNIX) as lease:

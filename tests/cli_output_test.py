@@ -22,7 +22,7 @@ ALONE = {
 }
 # ... with one ...
 ASKING = {
-    "ls": ["ls"], "status": ["status"], "health": ["health"], "debug cache": ["debug", "cache"], "debug ledger": ["debug", "ledger"],
+    "ls": ["ls"], "status": ["status"], "health": ["health"], "logs": ["logs"], "debug cache": ["debug", "cache"], "debug ledger": ["debug", "ledger"],
     "debug netcheck": ["debug", "netcheck"], "debug log-level": ["debug", "log-level"], "services": ["services"], "debug connections": ["debug", "connections"],
     "expose": ["expose"], "forward": ["forward"], "proxy": ["proxy"],
     "debug resolve": ["debug", "resolve", "NAME"], "debug ping": ["debug", "ping", "NAME", "--count", "1"],

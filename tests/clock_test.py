@@ -21,17 +21,21 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
 """
 
 
+def shifted_clock(home, days):
+    """The variables with which a program's clock is so many days ahead."""
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", home / "shift.so", "-"], input=SHIFT, text=True, check=True)
+    return {"LD_PRELOAD": str(home / "shift.so"), "SHIFT_DAYS": str(days),
+            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+
+
 def case_of(who, days):
     def case(home):
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", home / "shift.so", "-"], input=SHIFT, text=True, check=True)
-        shifted = {"LD_PRELOAD": str(home / "shift.so"), "SHIFT_DAYS": str(days),
-                   "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
         with Hosts(home) as hosts:
             hub = hosts.init()
             everybody = hub, nas, laptop = hub, hosts.join(hub, "nas"), hosts.join(hub, "laptop")
             wrong = {"hub": hub, "nas": nas}[who]
             wrong.program.end()
-            wrong.start("node", env=shifted)
+            wrong.start("node", env=shifted_clock(home, days))
             meet(*everybody)
             assert laptop.say("request", wrong.name, "hello") == "hello"
             cli.wait_until(lambda: "clock_wrong" in wrong.issues(), 20, "health names the clock")

@@ -239,12 +239,10 @@ def up_starts_a_dead_collector_again(home):
 
 
 def up_leaves_it_when_told_so(home):
-    for words, env in ((("--no-collector",), {}), ((), {"OTEL_EXPORTER_OTLP_ENDPOINT": "http://127.0.0.1:9"})):
-        code, out, err = cli.run(home, *SMALL, "--for", "3s", *words, env=env, seconds=60)
-        state = json.loads(out)
-        assert code == 0 and state["collector"] is None, (code, out, err)
-        assert (state["console"] is None) == bool(words), "the console is there all the same"
-        assert not words or not (home / "grapevine" / "collectors").exists() or not collectors(home)
+    code, out, err = cli.run(home, *SMALL, "--for", "3s", "--no-collector", seconds=60)
+    state = json.loads(out)
+    assert code == 0 and state["collector"] is None and state["console"] is None, (code, out, err)
+    assert not (home / "grapevine" / "collectors").exists() or not collectors(home)
 
 
 def the_boots_of_all_nodes_arrive(home):
@@ -260,9 +258,10 @@ def the_boots_of_all_nodes_arrive(home):
 
 
 def the_last_spans_arrive(home):
-    code, _, err = cli.run(home, *SMALL, "--for", "4s", "--data-dir", home / "kept", seconds=60)
-    assert code == 0, err
-    with Collector(home, "--store", home / "kept" / "collector"):
+    with Collector(home) as collector:
+        exported = {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.ready["url"]}
+        code, _, err = cli.run(home, *SMALL, "--for", "4s", "--no-console", env=exported, seconds=60)
+        assert code == 0, err
         _, out, _ = cli.run(home, "telemetry", "traces", "--name", "mesh.node.stopping", "--json")
         assert len(json.loads(out)["traces"]) == 3, out
 

@@ -57,7 +57,7 @@ def members_are_invited_and_removed(home):
         hub = hosts.init()
         laptop = hosts.join(hub, "laptop")
         with cli.Program(hub.home, "console", "--listen", "127.0.0.1:0", "--store", home / "store", "--json", "--bind",
-                         "127.0.0.1:0", "--join", hub.say("invite", "--type", "console")) as console:
+                         "127.0.0.1:0", "--join", hub.say("invite", "--type", "console", "--manage")) as console:
             url, _, token = json.loads(console.line(30))["link"].partition("/#token=")
             drive(home, ["e2e/members.mjs"], GRAPEVINE_CONSOLE=url, GRAPEVINE_TOKEN=token)
             assert "home.console." in hub.say("ls")

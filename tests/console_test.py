@@ -91,7 +91,9 @@ def what_is_asked_is_done_and_seen(home):
         cli.wait_until(lambda: is_member(console, spawned["id"]), 1, "the new node")
         assert console.nodes()[spawned["id"]]["cpu_budget_millicores"] == 500
         new = console.post("/api/spawn", {"mesh": "elsewhere", "type": "broker"}, 201)["nodes"][0]
-        cli.wait_until(lambda: is_member(console, new["id"]), 5, "a node of a new mesh")
+        cli.wait_until(lambda: console.nodes().get(new["id"], {}).get("process") == "ready", 10, "the process of a mesh without a gateway")
+        console.post("/api/spawn", {"mesh": "elsewhere", "type": "gateway"}, 201)
+        cli.wait_until(lambda: is_member(console, new["id"]), 15, "a node of a new mesh")
         assert console.post("/api/bootstrap", {"meshes": [{"mesh": "elsewhere", "per_mesh": {"broker": 1}}]})["started"] == []
 
         console.post(f"/api/nodes/{spawned['id']}/kill", {})
@@ -114,9 +116,9 @@ def what_is_asked_is_done_and_seen(home):
 
         kinds = {event["kind"] for event in console.get("/api/timeline?limit=1000")["events"]}
         assert {"spawn", "ready", "ended", "died", "wedged", "resumed", "action"} <= kinds, kinds
-        audit = next(home.rglob("audit.log"))
+        audit = next(home.rglob("collector/audit.log"))
         lines = [json.loads(line) for line in audit.read_text().splitlines()]
-        assert [line["what"] for line in lines] == ["spawn", "spawn", "bootstrap", "kill", "stop", "restart", "wedge", "resume"]
+        assert [line["what"] for line in lines] == ["spawn", "spawn", "spawn", "bootstrap", "kill", "stop", "restart", "wedge", "resume"]
         assert all(line["outcome"] == "done" for line in lines), lines
         assert stat.S_IMODE(audit.stat().st_mode) == 0o600 and console.token not in audit.read_text()
         assert up.end() == 0
@@ -358,9 +360,8 @@ def what_is_down_is_unknown(home):
             cli.wait_until(lambda: len(members(console)) == 3, 10, "its nodes")
             assert up.end(signal.SIGKILL) == -signal.SIGKILL
             cli.wait_until(lambda: all(n["state"] == "unknown" for n in console.nodes().values()), 20, "nobody tells")
-            # The mesh is a source that is down until the registry says that its nodes are gone.
             cli.wait_until(lambda: {s["name"] for s in console.get("/api/world")["sources"] if s["state"] == "down"} ==
-                           {"supervisor"}, 20, "the supervisor alone is missed")
+                           {"supervisor", "local node"}, 20, "the supervisor and the seat are missed")
             world = console.get("/api/world")
             assert any(a["kind"] == "mesh_unknown" and a["severity"] == "unknown" for a in world["alerts"]), world["alerts"]
             assert len(console.nodes()) == len(state["nodes"])
@@ -481,11 +482,12 @@ def a_closed_run_admits_its_console(home):
                      "--data-dir", home / "up") as up:
         state, console = converged(up)
         cli.wait_until(lambda: console.own() and console.own()["state"] == "member", 15, "its own node is a member")
-        assert console.own()["mesh"] == "mesh1" and len(state["nodes"]) == len(console.nodes()) == 4
+        assert console.own()["mesh"] == "mesh1" and len(state["nodes"]) == 4
+        cli.wait_until(lambda: [node["health_known"] for node in console.nodes().values()] == [True] * 4, 15, "all answer it")
         for name in ("admission", "visit-mesh2"):
             assert cli.run(home, "mesh", "show", home / "up" / "collector" / "node" / name)[0] == 0, name
         has_supervisor(console)
-        console.post("/api/spawn", {"mesh": "mesh3", "type": "broker"}, 201)
+        console.post("/api/spawn", {"mesh": "mesh3", "type": "gateway"}, 201)
         cli.wait_until(lambda: members(console, "mesh3"), 15, "a mesh that is made later is seen, too")
 
 

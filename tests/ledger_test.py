@@ -125,7 +125,7 @@ def all_know_all(nodes):
 # that must not keep it from its work.
 def agrees_with_the_kernel_also_after_churn(home):
     choose = random.Random(3)
-    with cli.Program(home, "up", "--meshes", "2", "--per-mesh", PER_MESH, "--respawn", "--json") as up:
+    with cli.Program(home, "up", "--meshes", "2", "--per-mesh", PER_MESH, "--respawn", "--no-console", "--json") as up:
         nodes = json.loads(up.line(90))["nodes"]
         assert len(nodes) == 18
         first = check_all(nodes)

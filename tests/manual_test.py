@@ -15,7 +15,7 @@ import nat_lab
 from manual_support import ROOT, STEP, Reader
 
 HERE = ["README.md", "docs/tutorials/demo.md", "docs/tutorials/tutorial.md", "docs/tutorials/embedding.md", "python/README.md",
-        *(f"docs/guides/{name}.md" for name in ("web", "sensor", "workers", "relayed", "stolen", "peering"))]
+        *(f"docs/guides/{name}.md" for name in ("web", "sensor", "workers", "relayed", "stolen", "peering", "remote"))]
 # These need a release or other servers. `scripts/interop` with this scenario runs them.
 ELSEWHERE = {"docs/tutorials/install.md": "packaged", **{f"docs/guides/{name}.md": "packaged" for name in ("service", "ssh", "backup", "containers")},
              "docs/guides/database.md": "manual", "docs/guides/monitoring.md": "manual", "docs/guides/clusters.md": "engine"}

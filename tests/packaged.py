@@ -74,6 +74,7 @@ class Machine:
         cli.wait_until(self.first_process, 30, "systemd-nspawn starts")
         # The boot is not complete while a node waits for its mesh.
         cli.wait_until(lambda: self.run("test -S /run/systemd/private && systemctl is-active basic.target")[0] == 0, 60, "it has booted", 300)
+        cli.wait_until(lambda: self.run("! systemctl is-enabled grapevine@default || sudo grapevine status")[0] == 0, 60, "its node runs", 300)
 
     def first_process(self):
         if self.nspawn.poll() is not None:
@@ -178,6 +179,7 @@ def a_home_is_kept(home):
                 owner.follow(f"docs/guides/{guide}.md")
             owner.do_switch_on(laptop)
             owner.check_results()
+            owner.type(server, "grapevine health --all      # prints: 3 of 3 nodes")
             for machine in (nas, server, laptop):
                 owner.do_reboot(machine)
                 owner.check_results()

@@ -15,6 +15,7 @@ export default defineConfig({
     },
   },
   server: {
+    fs: { allow: ['.', '../docs/reference'] }, // The pages show the manual's advice.
     proxy: {
       '/api': process.env['GRAPEVINE_CONSOLE'] ?? 'http://127.0.0.1:19090',
     },

@@ -122,6 +122,11 @@ struct NodeOptions {
     std::chrono::milliseconds drain{5000};
     /// Lets the users in the group of `data_dir` use the control socket, with all the rights of its owner.
     bool group_access = false;
+    /// The ids of nodes that may run this node's operations from afar, besides those whose tickets allow it
+    /// (docs/guides/remote.md). Observers may read its status, logs and telemetry; managers may also make changes.
+    std::vector<std::string> observers{}, managers{};
+    /// Lets nodes that may manage this one change what it exposes and forwards, and so reach into its host's network.
+    bool remote_rules = false;
     EventLogOptions events{};
     /// Joins a closed mesh, as `grapevine invite` prints it (docs/concepts/closed-meshes.md). It gives mesh, type,
     /// authority and a seed. Unless the node of `data_dir` has used this token already, Node::start() waits for the

@@ -14,6 +14,10 @@ WIRE = {"Encoding": "postcard envelope strict_envelope trace_codec",
         "Between meshes": "summary resolve watch",
         "Admission": "admission issuer_certificate join_token mesh_record admission_messages",
         "Events": "topic_names event_batch event_frames event_cursor event_holders event_files"}
+ACCESS = {"reads": "It only reads. From another node, it needs the grant to observe.",
+          "changes": "From another node, it needs the grant to manage.",
+          "opens_network": "From another node, it needs the grant to manage, and `--remote-rules` here.",
+          "changes_locally": "It works only on the node's own host.", "uses": "It works only on the node's own host."}
 
 
 def ask(*words):
@@ -43,7 +47,7 @@ def settings():
 
 def operations():
     for one in json.loads(ask("call", "--json"))["operations"]:
-        yield f"## {one['name']}\n\n{one['summary'][0].upper()}{one['summary'][1:]}." + " It only reads." * one["only_reads"]
+        yield f"## {one['name']}\n\n{one['summary'][0].upper()}{one['summary'][1:]}." + " " + ACCESS[one["access"]]
         if one["library_function"]:
             yield f"It turns its connection into a stream. In a library, use {one['library_function']}."
         if one["arguments"]:

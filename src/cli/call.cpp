@@ -7,6 +7,7 @@
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "host/control/control_request.hpp"
 #include "platform/loop/clock.hpp"
 
@@ -17,6 +18,7 @@ namespace {
 using services::Parameter;
 
 constexpr std::size_t kCallWordsMax = 64;
+constexpr std::string_view kAccessNames[] = {"reads", "changes", "opens_network", "changes_locally", "uses"};
 
 std::string rule_of(const Parameter& parameter) {
     if (parameter.is_required) return parameter.rule() + ", required";
@@ -25,11 +27,14 @@ std::string rule_of(const Parameter& parameter) {
 
 boost::json::object declaration_of(const services::Operation& operation) {
     const auto argument = [](const Parameter& one) {
-        return boost::json::object{{"name", one.name}, {"rule", rule_of(one)}, {"help", one.help}};
+        return boost::json::object{{"name", one.name},
+                                   {"rule", rule_of(one)},
+                                   {"help", one.help},
+                                   {"is_local", one.is_local || one.is_secret}};
     };
     return {{"name", operation.name},
             {"summary", operation.summary},
-            {"only_reads", operation.access == services::Operation::Access::reads},
+            {"access", kAccessNames[static_cast<std::size_t>(operation.access)]},
             {"arguments", base::array_of(operation.parameters, argument)},
             {"result", operation.result},
             {"library_function", operation.library_function}};
@@ -80,8 +85,14 @@ int run_call(const cli::Parsed& parsed) {
     if (const auto valid = services::Arguments::check(operation, request); !valid) return cli::fail_with(valid.error());
     if (!operation.library_function.empty())
         return cli::fail_usage(std::string(operation.name) +
-                               ": is a stream; use the commands pub, sub, dial or ls --watch");
+                               ": is a stream; use the commands pub, sub, dial or ls --watch, or --node");
     request["op"] = operation.name;
+    if (parsed.has("--all") && operation.access >= services::Operation::Access::changes_locally)
+        return cli::fail_usage(std::string(operation.name) + ": works only on a node's own host, so not with --all");
+    // A change goes to many nodes only if --all says so.
+    if (operation.access == services::Operation::Access::reads || parsed.has("--all"))
+        if (const auto code = show_many(parsed, parsed.text("--node"), {boost::json::serialize(request), {}, nullptr}))
+            return *code;
     auto node = connect_node(parsed);
     if (!node) return fail_query(node.error());
     if (!parsed.has("--timeout") && std::holds_alternative<services::Operation::Waiting>(operation.run))
@@ -106,7 +117,7 @@ Command call_command() {
                 "Without an operation, it lists all with their arguments. Repeat a name to give a list: grapevine call "
                 "invite type=db publish='acme/**' publish='logs/**'",
             .codes = kQueryCodes,
-            .flags = joined_flags({kJsonFlag}, query_flags()),
+            .flags = joined_flags({kJsonFlag, kAllFlag}, query_flags()),
             .run = run_call};
 }
 

@@ -55,6 +55,7 @@ Command serve_command();
 Command ls_command();
 Command status_command();
 Command health_command();
+Command node_logs_command();  // In logs.cpp.
 Command ping_command();
 Command send_command();
 Command request_command();  // In send.cpp.

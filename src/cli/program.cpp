@@ -27,12 +27,12 @@ constexpr std::string_view kClosing =
 std::vector<cli::HelpSection> help_sections() {
     return {
         {"Start a mesh", {"init", "invite", "join", "node", "ls", "members", "remove", "up"}},
-        {"Use it", {"expose", "forward", "proxy", "dial", "services", "pub", "sub", "topics", "request"}},
-        {"Find out what is wrong", {"status", "health", "why", "console"}},
+        {"Use it", {"expose", "forward", "proxy", "services", "pub", "sub", "topics", "request"}},
+        {"Find out what is wrong", {"status", "health", "why", "logs", "console"}},
         {"Groups of commands", {"mesh", "debug", "telemetry", "lab", "chaos", "test", "iroh", "key"}, true},
         {"Less often",
-         {"set", "backup", "restore", "call", "config", "invites", "peer", "peers", "purge", "relay", "send", "serve",
-          "top", "completion"},
+         {"dial", "set", "backup", "restore", "call", "config", "invites", "peer", "peers", "purge", "relay", "send",
+          "serve", "top", "completion"},
          true},
     };
 }
@@ -115,6 +115,7 @@ std::vector<Command> other_commands() {
         ls_command(),
         status_command(),
         health_command(),
+        node_logs_command(),
         ping_command(),
         send_command(),
         request_command(),

@@ -85,10 +85,17 @@ forward::SocketPtr forwarded_socket(io::Runtime& runtime, io::Fd socket) {
 
 ForwardPort::ForwardPort(Host& host, const HostConfig& config)
     : host_(host),
-      forwarder_({*this, host.stack().id(), host.view(), host.stack().services()->delivery,
-                  host.stack().services()->streams, host.stack().services()->admission, host.stack(), host.health()},
-                 {config.stack.quic.limits.stream_memory_bytes, io::seeded_rng().next() >> 16U, config.dumbpipe,
-                  config.telemetry != nullptr ? &config.telemetry->recorder() : nullptr}) {}
+      parts_{*this,
+             host.stack().id(),
+             host.view(),
+             host.stack().services()->delivery,
+             host.stack().services()->streams,
+             host.stack().services()->admission,
+             host.stack(),
+             host.health()},
+      forwarder_(parts_, {config.stack.quic.limits.stream_memory_bytes, io::seeded_rng().next() >> 16U, config.dumbpipe,
+                          config.telemetry != nullptr ? &config.telemetry->recorder() : nullptr}),
+      control_tunnels_(parts_, config.management) {}
 
 base::Result<std::unique_ptr<forward::Listener>> ForwardPort::listen(const wire::StreamAddr& addr, Accepted accepted) {
     const auto on_client = [this, accepted = std::move(accepted)](base::Result<io::Fd> client,

@@ -1,9 +1,10 @@
 #pragma once
 
-// Gives a node's forwarder real sockets and timers.
+// Gives a node's forwarder and its control tunnels real sockets and timers.
 
 #include "host/host.hpp"
 #include "services/forward/forwarder.hpp"
+#include "services/management/control_tunnels.hpp"
 
 namespace grapevine::host {
 
@@ -19,6 +20,7 @@ public:
     // `host` must already have a stack with a mesh, and must outlive this.
     ForwardPort(Host& host, const HostConfig& config);
     [[nodiscard]] forward::Forwarder& forwarder() { return forwarder_; }
+    [[nodiscard]] services::management::ControlTunnels& control_tunnels() { return control_tunnels_; }
 
 private:
     base::Result<std::unique_ptr<forward::Listener>> listen(const wire::StreamAddr& addr, Accepted accepted) override;
@@ -30,7 +32,9 @@ private:
     }
 
     Host& host_;
+    forward::Parts parts_;
     forward::Forwarder forwarder_;
+    services::management::ControlTunnels control_tunnels_;
 };
 
 }  // namespace grapevine::host

@@ -175,6 +175,10 @@ forward::Forwarder& Host::forwarder() const {
     return forwarding_->forwarder();
 }
 
+services::management::ControlTunnels& Host::control_tunnels() const {
+    return forwarding_->control_tunnels();
+}
+
 void Host::touch() {
     if (!in_turn_ && !turn_task_.is_pending()) turn_task_.defer(runtime_, [this] { turn(); });
 }
@@ -182,6 +186,7 @@ void Host::touch() {
 void Host::leave() {
     const auto leave_mesh = [this] {
         is_leaving_ = true;
+        if (forwarding_) control_tunnels().close();
         if (port_mapping_) port_mapping_->end();
         stack_->leave(now());
         touch();
@@ -286,7 +291,7 @@ bool Host::report_events() {
         note_flow(*this, *event);
         if (auto* report = std::get_if<stack::EventReport>(&*event))
             events_->on_report(*report);
-        else if (!forwarding_ || !forwarder().on_event(*event))
+        else if (!forwarding_ || !(forwarder().on_event(*event) || control_tunnels().on_event(*event)))
             listener_.on_event(*event);
     }
     if (has_directory_changed) relays_->on_directory_changed();

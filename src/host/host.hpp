@@ -40,12 +40,16 @@
 #include "platform/net/send_health.hpp"
 #include "platform/net/side_sockets.hpp"
 #include "platform/net/udp_socket.hpp"
+#include "services/management/permissions.hpp"
 #include "telemetry/health.hpp"
 #include "telemetry/ledger.hpp"
 #include "telemetry/steps.hpp"
 
 namespace grapevine::services::forward {
 class Forwarder;
+}
+namespace grapevine::services::management {
+class ControlTunnels;
 }
 
 namespace grapevine::host {
@@ -71,6 +75,7 @@ struct HostConfig {
     bool serve_relay = false;          // Whether to run a relay for other nodes.
     bool dumbpipe = false;             // Set by speak_dumbpipe() (forward_port.hpp).
     std::filesystem::path events_dir;  // Holds the event logs, if `stack.topics` stores them on disk.
+    services::management::Policy management;
     // Outlives the host; null: nothing is recorded.
     NodeTelemetry* telemetry = nullptr;
     // The startup trace to which the host adds its steps, or null. Used only in start().
@@ -132,6 +137,8 @@ public:
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
     // Mesh nodes only.
     [[nodiscard]] services::forward::Forwarder& forwarder() const;
+    [[nodiscard]] services::management::ControlTunnels& control_tunnels() const;
+    [[nodiscard]] NodeTelemetry& node_telemetry() const { return *telemetry_; }
     [[nodiscard]] EventDriver& events() const { return *events_; }  // Mesh nodes only.
     [[nodiscard]] const NodeRelays& relays() const { return *relays_; }
     // The router's port mapping, if any. One is requested when peers see this node behind a NAT.

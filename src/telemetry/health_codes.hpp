@@ -31,12 +31,13 @@ inline constexpr HealthCode kRelayNotServed{"relay_not_served"};
 inline constexpr HealthCode kOverloaded{"overloaded"};
 inline constexpr HealthCode kLoopLag{"loop_lag"};
 inline constexpr HealthCode kNotPublished{"not_published"};
+inline constexpr HealthCode kDiskFull{"disk_full"};
 inline constexpr HealthCode kFaultInjected{"fault_injected"};
 
 inline constexpr HealthCode kNodeHealthCodes[] = {
     kNoNeighbor,  kMeshLost,     kMeshCutOff,   kSeedSilent,    kSeedWrongKey,     kSeedRefused,
     kNoRelay,     kNotReachable, kCannotSend,   kDuplicateKey,  kInvariantBroken,  kPeerBehind,
     kNetworkFile, kStrangers,    kUpkeepHigh,   kPeerDemanding, kRelayUnreachable, kCertificateExpiring,
-    kOverloaded,  kLoopLag,      kNotPublished, kFaultInjected, kRelayNotServed};
+    kOverloaded,  kLoopLag,      kNotPublished, kFaultInjected, kRelayNotServed,   kDiskFull};
 
 }  // namespace grapevine::telemetry

@@ -196,14 +196,17 @@ void Recorder::finish(OpenSpan open, std::uint64_t end_unix_ns) {
         cut(attribute.value);
     cut(span.status_text);
     ++counters_.spans_recorded;
-    counters_.spans_dropped += spans_.push(span);
+    if (config_.keep) counters_.spans_dropped += spans_.push(span);
+    if (tap_ != nullptr && tap_->wants_spans()) tap_->on_span(span);
     open.span_.reset();
 }
 
 void Recorder::log(LogRecord record) {
-    if (!config_.keep || !wants(record.target, record.level)) return;
+    if ((!config_.keep && tap_ == nullptr) || !wants(record.target, record.level)) return;
     if (record.unix_ns == 0) record.unix_ns = clock_.unix_ns();
     cut(record.body);
+    if (tap_ != nullptr) tap_->on_log(record);
+    if (!config_.keep) return;
     ++counters_.logs_recorded;
     counters_.logs_dropped += logs_.push(record);
 }

@@ -63,7 +63,7 @@ struct RecorderConfig {
     std::size_t attributes_max = 64;         // OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT (default there: 128)
     std::size_t attribute_bytes_max = 1024;  // OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT (default there: none)
     std::size_t links_max = 32;              // OTEL_SPAN_LINK_COUNT_LIMIT (default there: 128)
-    // False if there is no exporter. begin() then returns empty spans, and log records are dropped.
+    // False if there is no exporter. Nothing is queued then, and spans are made only while a tap wants them.
     bool keep = true;
 };
 
@@ -76,6 +76,18 @@ struct RecorderCounters {
 struct ClockOffset {
     std::int64_t offset_ns = 0;
     std::uint64_t error_ns = 0;  // The true offset lies within ± this.
+};
+
+// Sees a recorder's finished records, whether or not they are queued for export.
+class Tap {
+public:
+    virtual void on_span(const Span& span) = 0;
+    virtual void on_log(const LogRecord& record) = 0;
+    [[nodiscard]] bool wants_spans() const { return wants_spans_; }
+
+protected:
+    ~Tap() = default;
+    bool wants_spans_ = true;
 };
 
 class Recorder;
@@ -119,7 +131,7 @@ public:
     Recorder(RecorderConfig config, base::Rng rng, const Clock& clock);
 
     [[nodiscard]] bool wants(const SpanSpec& spec) const {
-        return spec.level <= limits().limit(spec.target) && config_.keep;
+        return spec.level <= limits().limit(spec.target) && (config_.keep || (tap_ != nullptr && tap_->wants_spans()));
     }
     [[nodiscard]] bool wants(Target target, Level level) const { return limits().wants(target, level); }
 
@@ -159,6 +171,7 @@ public:
     void log(LogRecord record);
 
     [[nodiscard]] std::uint64_t unix_ns() const { return clock_.unix_ns(); }
+    void set_tap(Tap* tap) { tap_ = tap; }  // Null for none.
     void set_filter(const Filter& filter) { config_.filter = filter; }
     [[nodiscard]] const Filter& filter() const { return config_.filter; }
 
@@ -192,6 +205,7 @@ private:
     RecorderConfig config_;
     base::Rng rng_;
     const Clock& clock_;
+    Tap* tap_ = nullptr;
     Ledger ledger_;
     RecordRing<Span> spans_;
     RecordRing<LogRecord> logs_;

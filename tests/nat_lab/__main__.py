@@ -36,7 +36,7 @@ class Place:
         self.nodes = []
 
     def start(self, program, runtime, *seed):
-        """Starts a node on each host that has none yet."""
+        """Starts a node on each host that has none yet. `seed` are the options that name the first node."""
         for host, kind in list(zip(self.hosts, self.types))[len(self.nodes):]:
             words = ("--mesh", MESH, "--type", kind, *(seed or ("--serve-relay",)))
             self.nodes.append(Node(program, host, *words, runtime=runtime))
@@ -59,7 +59,7 @@ class Show:
         self.centre.start(self.program, self.runtime)
         seed = self.centre.nodes[0].wait_ready()
         for place in self.places:
-            place.start(self.program, self.runtime, "--seed", seed.ticket)
+            place.start(self.program, self.runtime, "--seed", seed.ticket, "--observers", seed.id)
         for node in self.nodes()[1:]:
             node.wait_ready()
         end = time.monotonic() + JOIN_SECONDS  # Then it is shown as it is.
@@ -70,7 +70,7 @@ class Show:
         return [node for place in self.places for node in place.nodes]
 
     def start_console(self):
-        """In the caller's network, so that a browser reaches it. It asks the nodes through their control sockets."""
+        """In the caller's network, so that a browser reaches it. It asks all nodes through the gateway, which is the oldest."""
         for more in ((), ("--listen", "127.0.0.1:0")):  # Another port if the usual one is taken.
             environment = self.centre.hosts[0].environment({"XDG_RUNTIME_DIR": str(self.runtime)})
             console = subprocess.Popen([self.program, "console", "--json", *more], env=environment,

@@ -1,7 +1,6 @@
 #include "tools/console/console.hpp"
 
 #include <algorithm>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "platform/log/audit_log.hpp"
 #include "platform/loop/task.hpp"
 #include "tools/console/actions.hpp"
+#include "tools/console/collector/mesh_telemetry.hpp"
 #include "tools/console/collector/open_metrics.hpp"
 #include "tools/console/collector/series_metrics.hpp"
 #include "tools/console/console_api.hpp"
@@ -18,7 +18,6 @@
 #include "tools/console/world/live.hpp"
 #include "tools/console/world/node_asker.hpp"
 #include "tools/console/world/telemetry_facts.hpp"
-#include "tools/console/world/watch_feed.hpp"
 #include "tools/console/world/world.hpp"
 #include "tools/console/world/world_json.hpp"
 #include "tools/console/world/world_metrics.hpp"
@@ -59,9 +58,11 @@ public:
           guard_(std::move(config.token), config.access,
                  config.certificate_file.empty() ? httpd::Scheme::http : httpd::Scheme::https, std::move(config.hosts)),
           audit_(config.collector.directory),
-          world_(runtime.wall_now().unix_ms * kVersionsAMillisecond, moment()),
+          world_(runtime.wall_now().unix_ms * kVersionsAMillisecond, moment(), config.roaming),
           live_(world_, [this] { return facts(); }),
           asker_(runtime),
+          telemetry_(runtime, collector_->store(), std::move(config.forward),
+                     [this](const auto& spans) { on_spans(spans); }),
           actions_(
               supervisor, world_, audit_, [this] { return moment(); }, reply()),
           api_(parts()),
@@ -113,33 +114,18 @@ public:
         return {};
     }
 
-    base::Status start_feed(MeshesHere meshes) override {
-        feed_ = std::make_unique<Feed>(runtime_, world_, [this] { changed(); });
-        feed_->on_meshes([this, meshes = std::move(meshes)](std::set<std::string> here) {
-            here_ = std::move(here);
-            if (meshes) meshes(here_);
-            if (watch_feed_) watch_feed_->set_here(here_);
-        });
-        return feed_->start();
+    void start_feed(Feed::Seats seats) override {
+        const auto take = [this](const base::EndpointId& node, std::string_view signal, std::string_view body) {
+            const NodeRow* row = world_.nodes().find(node);
+            return telemetry_.take({node, row != nullptr ? row->digest.mesh : ""}, signal, body);
+        };
+        feed_ = std::make_unique<Feed>(runtime_, world_, std::move(seats), [this] { changed(); }, take);
     }
 
-    void set_own(const base::EndpointId& self, MeshWatcher& watcher) override {
-        self_ = self;
-        feed_->set_self(self);
-        watch_feed_ = std::make_unique<WatchFeed>(runtime_, world_, watcher, [this] { changed(); });
-        watch_feed_->set_here(here_);
-        changed();
-    }
-
-    void lose_own() override {
-        watch_feed_.reset();
-        self_ = {};
-        feed_->set_self({});
-    }
+    void set_own(const base::EndpointId& self) override { self_ = self; }
 
     void attend() {
         if (feed_) feed_->attend();
-        if (watch_feed_) watch_feed_->attend();
     }
 
     void on_alert(std::function<void(const AlertNotice&)> tell) override {
@@ -180,9 +166,8 @@ private:
                 supervisor_,
                 [this] { return moment(); },
                 [this] { return facts(); },
-                [this](const base::EndpointId& id) {
-                    return feed_ ? feed_->data_dir(id) : std::optional<std::filesystem::path>();
-                },
+                [this](const base::EndpointId& id) { return feed_ ? feed_->route_to(id) : std::nullopt; },
+                [this] { return feed_ ? feed_->seat() : std::nullopt; },
                 [this] { attend(); },
                 [this] { flush(); },
                 [this](httpd::HttpExchange exchange, std::optional<Version> after, Overlay overlay) {
@@ -202,7 +187,8 @@ private:
                 supervisor_.present() && why.empty() && !read_only,
                 read_only ? "this console is read-only" : why,
                 read_only,
-                jaeger_};
+                jaeger_,
+                feed_ && feed_->seat() ? feed_->seat()->hex() : std::string()};
     }
 
     // Restores the timeline that an earlier run stored.
@@ -302,12 +288,13 @@ private:
         const auto& http = collector_->server().counters();
         const auto& store = collector_->store().counters();
         const auto& otlp = collector_->received();
+        const auto reports = feed_ ? feed_->reports().counters() : NodeReports::Counters{};
         return {
             gauge("grapevine_console_nodes", "Rows of nodes.", world_.nodes().size()),
             gauge("grapevine_console_links", "Rows of links.", world_.links().size()),
             gauge("grapevine_console_alerts", "Alerts that stand.", world_.alerts().size()),
-            gauge("grapevine_console_followed", "Nodes on this machine that are followed.",
-                  feed_ ? feed_->followed() : 0),
+            gauge("grapevine_console_followed", "Nodes that are asked about themselves.",
+                  feed_ ? feed_->reports().followed() : 0),
             gauge("grapevine_console_browsers", "Streams of changes that are open.", live_.browsers()),
             gauge("grapevine_console_connections", "Connections that are open.", collector_->server().connections()),
             gauge("grapevine_console_store_bytes", "Bytes of the store's file.", collector_->store().bytes_of_file()),
@@ -339,6 +326,11 @@ private:
             counter("grapevine_console_dropped", "", world.samples_left_out, "sample"),
             counter("grapevine_console_dropped", "", world_.timeline().counters().dropped, "event"),
             counter("grapevine_console_dropped", "", audit_.lost(), "audit_line"),
+            counter("grapevine_console_dropped", "", reports.batches_missed, "telemetry_missed"),
+            counter("grapevine_console_dropped", "", reports.batches_refused, "telemetry_refused"),
+            counter("grapevine_console_dropped", "", reports.nodes_cut_off, "node_flooding"),
+            counter("grapevine_console_dropped", "", telemetry_.not_forwarded(), "not_forwarded"),
+            counter("grapevine_console_forwarded", "Items of telemetry passed on.", telemetry_.forwarded()),
             counter("grapevine_console_otlp_items", "Items of telemetry received.", otlp.items),
             counter("grapevine_console_otlp_refused", "Items of telemetry refused.", otlp.refused),
             counter("grapevine_console_evicted_traces", "Traces evicted from the store.",
@@ -402,9 +394,8 @@ private:
     World world_;
     Live live_;
     NodeAsker asker_;
+    MeshTelemetry telemetry_;
     base::EndpointId self_{};
-    std::set<std::string> here_;  // Meshes with local nodes.
-    std::unique_ptr<WatchFeed> watch_feed_;
     std::unique_ptr<Feed> feed_;
     Actions actions_;
     ConsoleApi api_;

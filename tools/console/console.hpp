@@ -3,24 +3,24 @@
 // The server of the web console. It serves the collector, the state of the fabric (the *world*), its changes, the
 // actions and the pages, all on one port.
 //
-// It owns no processes. Its data arrives through input(), and after start_feed() also from the local nodes (feed.hpp).
+// It owns no processes. Its data arrives through input(), and after start_feed() also from the nodes (feed.hpp).
 // The timeline and the audit log are kept in the collector's directory.
 
 #include <filesystem>
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "base/result.hpp"
+#include "host/telemetry/otel_environment.hpp"
 #include "platform/loop/runtime.hpp"
 #include "tools/console/collector/collector.hpp"
 #include "tools/console/http/guard.hpp"
 #include "tools/console/http/static_files.hpp"
 #include "tools/console/supervisor_client.hpp"
 #include "tools/console/world/alert_notices.hpp"
-#include "tools/console/world/mesh_watcher.hpp"
+#include "tools/console/world/feed.hpp"
 #include "tools/console/world/world_input.hpp"
 
 namespace grapevine::console {
@@ -33,6 +33,8 @@ struct ConsoleConfig {
     std::string jaeger;                      // Base URL of a Jaeger with the same traces, for links; may be empty.
     std::string certificate_file, key_file;  // For TLS, which is required unless listening on loopback.
     std::vector<std::string> hosts;          // Names allowed in a request's Host header.
+    std::string roaming{World::kRoamingTypes};
+    host::ExportConfig forward{};  // Where the nodes' telemetry is passed on.
     httpd::StaticFiles pages = httpd::StaticFiles::absent("the pages are not here");
 };
 
@@ -50,14 +52,10 @@ public:
     Console(const Console&) = delete;
     Console& operator=(const Console&) = delete;
 
-    // start_feed() starts following the local nodes, and fails if the registry cannot be watched. It calls `meshes`
-    // whenever the set of their meshes changes.
-    using MeshesHere = std::function<void(const std::set<std::string>& meshes)>;
-    virtual base::Status start_feed(MeshesHere meshes) = 0;
-    // Attaches the console's own node until lose_own(). `watcher` then watches the meshes without local nodes, which
-    // are otherwise unknown. Call after start_feed().
-    virtual void set_own(const base::EndpointId& self, MeshWatcher& watcher) = 0;
-    virtual void lose_own() = 0;
+    // Starts to follow the nodes.
+    virtual void start_feed(Feed::Seats seats) = 0;
+    // Names the console's own node, if it has one.
+    virtual void set_own(const base::EndpointId& self) = 0;
     // Calls `tell` for each active or future alert, and again when it ends.
     virtual void on_alert(std::function<void(const AlertNotice& notice)> tell) = 0;
     // Call changed() after feeding input.

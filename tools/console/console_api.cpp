@@ -1,4 +1,5 @@
 #include "tools/console/console_api.hpp"
+#include "base/json.hpp"
 #include "kernel/wire/topic_names.hpp"
 
 #include <utility>
@@ -34,6 +35,7 @@ std::vector<httpd::HttpRoute> ConsoleApi::routes() {
         {"GET", "/api/nodes/*", [this](Request request) { return node(request); }},
         {"GET", "/api/pair", [this](Request request) { return pair(request); }},
         {"GET", "/api/topics", [this](Request request) { return topics(request); }},
+        {"GET", "/api/forwarding", [this](Request request) { return forwarding(request); }},
         {"GET", "/api/experiments", [this](Request) { return experiments(); }},
         {"GET", "/api/openapi.json",
          [](Request) { return httpd::HttpResponse{200, "application/json", std::string(openapi_text())}; }},
@@ -155,20 +157,18 @@ httpd::HttpResponse ConsoleApi::node(const httpd::HttpRequest& request) {
     return request.rest.substr(slash) == "/log" ? node_log(*id, request) : httpd::http_error(404, "no such path");
 }
 
-// Picks a local node to ask about `id`: an accuser, else a neighbour, else any other member of its mesh.
-std::optional<std::filesystem::path> ConsoleApi::witness_of(const base::EndpointId& id, const NodeRow& row) const {
+// Picks a node to ask about `id`: an accuser, else a neighbour, else any other member of its mesh.
+std::optional<host::ControlRoute> ConsoleApi::witness_of(const base::EndpointId& id, const NodeRow& row) const {
     const auto answers = [&](const base::EndpointId& other) {
         const NodeRow* found = parts_.world.nodes().find(other);
-        return other != id && found != nullptr && found->process != ProcessState::wedged;
+        return other != id && found != nullptr && found->profile && found->process != ProcessState::wedged &&
+               found->digest.mesh == row.digest.mesh;
     };
-    for (const auto* ids : {&row.suspected_by, &row.digest.neighbors}) {
-        for (const base::EndpointId& other : *ids)
-            if (auto place = answers(other) ? parts_.data_dir(other) : std::nullopt) return place;
-    }
-    std::optional<std::filesystem::path> found;
-    parts_.world.nodes().each([&](const base::EndpointId& other, const NodeRow& candidate) {
-        if (!found && answers(other) && candidate.here && candidate.digest.mesh == row.digest.mesh)
-            found = parts_.data_dir(other);
+    for (const auto* ids : {&row.suspected_by, &row.digest.neighbors})
+        if (const auto other = std::ranges::find_if(*ids, answers); other != ids->end()) return parts_.route_to(*other);
+    std::optional<host::ControlRoute> found;
+    parts_.world.nodes().each([&](const base::EndpointId& other, const NodeRow&) {
+        if (!found && answers(other)) found = parts_.route_to(other);
     });
     return found;
 }
@@ -182,12 +182,12 @@ httpd::HttpResponse ConsoleApi::node_row(const base::EndpointId& id, const httpd
     std::vector<NodeAsker::Query> questions;
     const auto by = base::EndpointId::parse(request.parameter("by"));
     if (!by && !request.parameter("by").empty()) return httpd::http_error(400, by.error().message, "by");
-    if (const auto own = parts_.data_dir(id)) {
+    if (const auto own = row->profile ? parts_.route_to(id) : std::nullopt) {
         questions.push_back({"network", R"({"op":"network"})", *own});
         questions.push_back({"status", R"({"op":"status"})", *own});
         questions.push_back({"ledger", R"({"op":"ledger"})", *own});
     }
-    if (const auto witness = by ? parts_.data_dir(*by) : witness_of(id, *row))
+    if (const auto witness = by ? parts_.route_to(*by) : witness_of(id, *row))
         questions.push_back({"why", request_about("why", id.hex()), *witness});
     if (questions.empty()) return httpd::json_response(out);
     httpd::HttpResponse response;
@@ -207,8 +207,10 @@ httpd::HttpResponse ConsoleApi::node_row(const base::EndpointId& id, const httpd
 httpd::HttpResponse ConsoleApi::node_log(const base::EndpointId& id, const httpd::HttpRequest& request) {
     const auto lines = request.number("lines", 100, 1, kLogLinesMax);
     if (!lines) return httpd::error_response(lines.error());
-    if (!parts_.supervisor.present())
-        return httpd::http_error(404, "no supervisor keeps the log of this node: " + parts_.supervisor.why_not());
+    // A supervisor also has the log of a node that hangs or has ended.
+    if (const NodeRow* row = parts_.world.nodes().find(id);
+        !parts_.supervisor.present() || (row != nullptr && !row->supervised))
+        return relay(id, {{"op", "logs"}, {"lines", *lines}});
     httpd::HttpResponse response;
     response.later = [this, id, count = *lines](httpd::HttpExchange exchange) {
         parts_.supervisor.ask(
@@ -229,13 +231,11 @@ httpd::HttpResponse ConsoleApi::pair(const httpd::HttpRequest& request) {
     const NodeRow* target = parts_.world.nodes().find(*to);
     if (asker == nullptr || target == nullptr)
         return httpd::http_error(404, "this node is not known here", asker != nullptr ? "to" : "from");
-    const auto data_dir = parts_.data_dir(*from);
-    if (!data_dir)
-        return httpd::http_error(404, asker->digest.name + " cannot be asked: it has no control socket on this machine",
-                                 "from");
+    const auto route = parts_.route_to(*from);
+    if (!route) return httpd::http_error(404, kNoRoute, "from");
     const std::string& name = target->digest.name;
-    const NodeAsker::Query ping{"ping", request_about("ping", name), *data_dir, kPingDeadline};
-    const NodeAsker::Query why{"why", request_about("why", name), *data_dir};
+    const NodeAsker::Query ping{"ping", request_about("ping", name), *route, kPingDeadline};
+    const NodeAsker::Query why{"why", request_about("why", name), *route};
     httpd::HttpResponse response;
     response.later = [this, ping, why](httpd::HttpExchange exchange) {
         const auto pinged = [this, exchange, why](const json::object& answers, const json::object& errors) {
@@ -265,32 +265,42 @@ void ConsoleApi::explain_ping(httpd::HttpExchange exchange, const NodeAsker::Que
         parts_.reply(exchange, httpd::error_response(asked.error()));
 }
 
-// The chosen node queries the logs' holders, so the answer contains only what that node may see.
-httpd::HttpResponse ConsoleApi::topics(const httpd::HttpRequest& request) {
-    constexpr int kTailMs = 5000;
-    const auto id = base::EndpointId::parse(request.parameter("node"));
-    if (!id) return httpd::http_error(400, id.error().message, "node");
-    const auto data_dir = parts_.data_dir(*id);
-    if (!data_dir) return httpd::http_error(404, "this node has no control socket on this machine", "node");
-    json::object asked{{"op", "topics"}};
-    if (const std::string pattern(request.parameter("tail")); !pattern.empty()) {
-        if (const auto valid = wire::check_pattern(pattern); !valid)
-            return httpd::http_error(400, valid.error().message, "tail");
-        asked["pattern"] = pattern;
-        asked["tail_ms"] = kTailMs;
-    }
+httpd::HttpResponse ConsoleApi::relay(const base::EndpointId& node, const json::object& request) {
+    const auto route = parts_.route_to(node);
+    if (!route) return httpd::http_error(404, kNoRoute, "node");
     httpd::HttpResponse response;
-    response.later = [this, query = NodeAsker::Query{"topics", json::serialize(asked), *data_dir}](
-                         httpd::HttpExchange exchange) {
+    response.later = [this,
+                      query = NodeAsker::Query{"it", json::serialize(request), *route}](httpd::HttpExchange exchange) {
         const auto answered = [this, exchange](const json::object& answers, const json::object& errors) {
-            parts_.reply(exchange, errors.empty()
-                                       ? httpd::json_response(answers.at("topics").as_object())
-                                       : httpd::http_error(503, std::string(errors.at("topics").as_string()), "node"));
+            parts_.reply(exchange, errors.empty() ? httpd::json_response(answers.at("it").as_object())
+                                                  : httpd::http_error(503, base::text_in(errors, "it"), "node"));
         };
         if (const auto sent = parts_.asker.ask({query}, answered); !sent)
             parts_.reply(exchange, httpd::error_response(sent.error()));
     };
     return response;
+}
+
+// The chosen node queries the logs' holders, so the answer contains only what that node may see. To observe is not to
+// read events, so a tail is read by the seat, with its own grants.
+httpd::HttpResponse ConsoleApi::topics(const httpd::HttpRequest& request) {
+    constexpr int kTailMs = 5000;
+    const auto id = base::EndpointId::parse(request.parameter("node"));
+    if (!id) return httpd::http_error(400, id.error().message, "node");
+    const std::string pattern(request.parameter("tail"));
+    if (pattern.empty()) return relay(*id, {{"op", "topics"}});
+    if (const auto valid = wire::check_pattern(pattern); !valid)
+        return httpd::http_error(400, valid.error().message, "tail");
+    return relay(parts_.seat().value_or(*id), {{"op", "topics"}, {"pattern", pattern}, {"tail_ms", kTailMs}});
+}
+
+httpd::HttpResponse ConsoleApi::forwarding(const httpd::HttpRequest& request) {
+    const auto id = base::EndpointId::parse(request.parameter("node"));
+    if (!id) return httpd::http_error(400, id.error().message, "node");
+    const std::string_view what = request.parameter("what");
+    if (what != "rules" && what != "connections")
+        return httpd::http_error(400, "what: must be rules or connections", "what");
+    return relay(*id, {{"op", what}});
 }
 
 httpd::HttpResponse ConsoleApi::experiments() {

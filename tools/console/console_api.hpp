@@ -3,7 +3,6 @@
 // The GET routes below /api: the world, its changes, the timeline, and a node's own answers
 // (docs/design/0003-console.md).
 
-#include <filesystem>
 #include <functional>
 #include <optional>
 #include <string>
@@ -18,6 +17,8 @@
 #include "tools/console/world/world_json.hpp"
 
 namespace grapevine::console {
+
+inline constexpr const char* kNoRoute = "this node cannot be asked: it is not known here, or no local node answers";
 
 class ConsoleApi {
 public:
@@ -36,7 +37,8 @@ public:
         SupervisorClient& supervisor;
         std::function<Moment()> moment;
         std::function<ConsoleFacts()> facts;
-        std::function<std::optional<std::filesystem::path>(const base::EndpointId&)> data_dir;
+        std::function<std::optional<host::ControlRoute>(const base::EndpointId&)> route_to;
+        std::function<std::optional<base::EndpointId>()> seat;
         std::function<void()> attend;          // Signals that a user is watching.
         std::function<void()> flush_timeline;  // Writes pending events to the store.
         std::function<void(httpd::HttpExchange, std::optional<Version>, Overlay)> open_live;
@@ -60,11 +62,14 @@ private:
     httpd::HttpResponse messages(const httpd::HttpRequest& request);
     httpd::HttpResponse node(const httpd::HttpRequest& request);
     httpd::HttpResponse node_row(const base::EndpointId& id, const httpd::HttpRequest& request);
-    [[nodiscard]] std::optional<std::filesystem::path> witness_of(const base::EndpointId& id, const NodeRow& row) const;
+    [[nodiscard]] std::optional<host::ControlRoute> witness_of(const base::EndpointId& id, const NodeRow& row) const;
     httpd::HttpResponse node_log(const base::EndpointId& id, const httpd::HttpRequest& request);
     httpd::HttpResponse pair(const httpd::HttpRequest& request);
     void explain_ping(httpd::HttpExchange exchange, const NodeAsker::Query& why, boost::json::object body);
     httpd::HttpResponse topics(const httpd::HttpRequest& request);
+    httpd::HttpResponse forwarding(const httpd::HttpRequest& request);
+    // Answers with the node's answer to `request`.
+    httpd::HttpResponse relay(const base::EndpointId& node, const boost::json::object& request);
     httpd::HttpResponse experiments();
     httpd::HttpResponse ready();
 

@@ -36,10 +36,10 @@ httpd::HttpResponse MemberApi::ask(const httpd::HttpRequest& request, const boos
                                    Outcome outcome) {
     const auto id = base::EndpointId::parse(request.parameter("node"));
     if (!id) return httpd::http_error(400, id.error().message, "node");
-    const auto data_dir = parts_.data_dir(*id);
-    if (!data_dir) return httpd::http_error(404, "this node has no control socket on this machine", "node");
+    const auto route = parts_.route_to(*id);
+    if (!route) return httpd::http_error(404, kNoRoute, "node");
     httpd::HttpResponse response;
-    response.later = [this, outcome, query = NodeAsker::Query{"it", boost::json::serialize(asked), *data_dir}](
+    response.later = [this, outcome, query = NodeAsker::Query{"it", boost::json::serialize(asked), *route}](
                          httpd::HttpExchange exchange) {
         const auto answered = [this, exchange, outcome](const boost::json::object& answers,
                                                         const boost::json::object& errors) {

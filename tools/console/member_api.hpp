@@ -1,6 +1,6 @@
 #pragma once
 
-// The members of a closed mesh, through a node on this machine: GET /api/members lists them, and POST /api/members
+// The members of a closed mesh, through one of its nodes: GET /api/members lists them, and POST /api/members
 // invites, withdraws or removes. The node decides what is allowed. Each change is in the audit log, without the token.
 
 #include <functional>

@@ -15,6 +15,13 @@ struct IdleListener final : forward::Listener {
     void resume() override {}
 };
 
+services::management::Policy even_nodes_observe(Workload& workload) {
+    services::management::Policy policy;
+    for (std::size_t node = 0; node < workload.size(); node += 2)
+        policy.observers.insert(workload.world().id(node));
+    return policy;
+}
+
 }  // namespace
 
 class ForwardedPrograms::Task final : public forward::Pending {
@@ -28,7 +35,7 @@ private:
 };
 
 // A client sends `request`, whose first byte is the number of its node. The backend has no request.
-class ForwardedPrograms::Program final : public forward::Socket {
+class ForwardedPrograms::Program : public forward::Socket {
 public:
     Program(ForwardedPrograms& owner, const base::Bytes& request)
         : owner_(owner), request_(request), output_(request), has_finished_(!request.empty()) {}
@@ -102,13 +109,53 @@ private:
     std::unique_ptr<forward::Pending> task_;
 };
 
+// Takes the first line of a stream for operations, and then disconnects.
+class ForwardedPrograms::Observer final : public Program {
+public:
+    Observer(ForwardedPrograms& owner, const base::EndpointId& target)
+        : Program(owner, {}), programs_(owner), target_(target) {}
+
+    base::Result<std::size_t> write(base::ByteView data) override {
+        const std::string_view line = base::as_text(data);
+        if (line.starts_with(R"({"ok":true)")) {
+            if (line.find(target_.hex()) == line.npos) programs_.find("a stream for operations reached another node");
+            ++programs_.observed_;
+            finish_writing();
+        }
+        return data.size();
+    }
+
+private:
+    ForwardedPrograms& programs_;
+    base::EndpointId target_;
+};
+
 ForwardedPrograms::ForwardedPrograms(Workload& workload, std::size_t node)
     : workload_(workload),
       node_(node),
-      forwarder_({*this, workload.stack(node).id(), workload.world().process(node).view,
-                  workload.owner().services(node).delivery, workload.owner().services(node).streams,
-                  workload.owner().services(node).admission, workload.stack(node), workload.world().health(node)},
-                 {quic::Limits().stream_memory_bytes}) {}
+      parts_{*this,
+             workload.stack(node).id(),
+             workload.world().process(node).view,
+             workload.owner().services(node).delivery,
+             workload.owner().services(node).streams,
+             workload.owner().services(node).admission,
+             workload.stack(node),
+             workload.world().health(node)},
+      forwarder_(parts_, {quic::Limits().stream_memory_bytes}),
+      control_(parts_, even_nodes_observe(workload)) {
+    control_.serve([this](const base::EndpointId& caller) -> base::Result<forward::SocketPtr> {
+        if (!even_nodes_observe(workload_).observers.contains(caller) &&
+            parts_.credentials.control_of(caller) == wire::Control::none)
+            find("a node without a grant observes it");
+        return std::make_unique<Program>(*this, base::Bytes());
+    });
+}
+
+void ForwardedPrograms::observe(std::size_t target) {
+    const base::EndpointId id = workload_.world().id(target);
+    control_.open(workload_.member(target).mesh + '.' + workload_.member(target).type + '.' + id.hex(),
+                  std::chrono::seconds(30), std::make_unique<Observer>(*this, id), {});
+}
 
 void ForwardedPrograms::expose(const std::vector<std::string>& allowed) {
     allowed_ = allowed;
@@ -167,7 +214,7 @@ ForwardedPrograms& Workload::programs(std::size_t node) {
     return *own;
 }
 
-// Checks that one allowed caller of each backend gets its echo.
+// Checks that one allowed caller of each backend gets its echo, and may observe that node if it is named there.
 void Workload::check_forwarding() {
     for (std::size_t server = 0; server < size(); ++server)
         for (std::size_t node = 0; node < size() && members_[server].allowed; ++node) {
@@ -178,6 +225,11 @@ void Workload::check_forwarding() {
             if (!run_until([&] { return programs(node).completed() > before; }, std::chrono::minutes(1)))
                 judge_.find("after the faults, " + to_text(life(node)) + " gets no echo from the backend of " +
                             to_text(life(server)));
+            if (node % 2 != 0 || node == server || members_[node].mesh != members_[server].mesh) break;
+            const std::size_t observed = programs(node).observed();
+            programs(node).observe(server);
+            if (!run_until([&] { return programs(node).observed() > observed; }, std::chrono::minutes(1)))
+                judge_.find("after the faults, " + to_text(life(node)) + " cannot observe " + to_text(life(server)));
             break;
         }
 }

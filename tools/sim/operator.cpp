@@ -11,7 +11,7 @@ wire::IssuerCertificate Operator::usual_limits(std::chrono::seconds ticket_life,
     const std::uint64_t now_s = world_.wall().unix_ms / 1000;
     return {{},
             {},
-            {{}, wire::all_topics()},
+            {{}, wire::all_topics(), wire::Control::manage},
             now_s,
             now_s + wire::kIssuerPeriodMaxS,
             static_cast<std::uint64_t>(ticket_life.count()),

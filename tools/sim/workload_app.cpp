@@ -29,7 +29,7 @@ std::size_t size_of(std::uint64_t number) {
 
 void Workload::hear(std::size_t node, const stack::Event& event) {
     if (app(node).programs)
-        if (stack::Event copy = event; app(node).programs->forwarder().on_event(copy)) {
+        if (stack::Event copy = event; app(node).programs->on_event(copy)) {
             if (const auto* taken = stack::report_in<delivery::Handle>(event)) {
                 ++app(node).handed;
                 app(node).forwarded.insert(services::ByteStreams::ref_of(taken->handle));

@@ -133,6 +133,7 @@ std::string call(Workload& w, std::size_t node, base::Rng& rng) {
     const std::string name = w.member(other).mesh + '.' + w.member(other).type;
     if (rng.chance(0.5)) return submit_to(name + kWorkloadService, w, node, rng);
     w.programs(node).connect_client(name, rng.index(rng.chance(0.2) ? 300'000 : 3000));
+    if (other != node) w.programs(node).observe(other);
     return name + " by a forwarded connection";
 }
 

@@ -95,8 +95,10 @@ std::string look(Workload& w, std::size_t node, base::Rng& rng) {
 std::string watch(Workload& w, std::size_t node, base::Rng& rng) {
     const std::string mesh = rng.chance(0.1) ? "mesh9" : w.member(node).mesh == "mesh1" ? "mesh2" : "mesh1";
     const bool list = rng.chance(0.3);
-    const auto status = list ? w.stack(node).services()->watch.watch_meshes(w.now())
-                             : w.stack(node).services()->watch.watch(mesh, w.now());
+    services::Watch& watches = w.stack(node).services()->watch;
+    const auto status = list            ? watches.watch_meshes(w.now())
+                        : node % 3 == 0 ? watches.lease(mesh, w.now())
+                                        : watches.watch(mesh, w.now());
     if (!status) w.judge().find(to_text(w.life(node)) + " may not watch " + mesh + ": " + status.error().message);
     return list ? "the list of meshes" : mesh;
 }

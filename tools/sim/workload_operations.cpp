@@ -21,7 +21,7 @@ constexpr std::array kOperations{
     Operation{"publish", 24, operation::publish, "Topics::publish Topics::on_disk Node::publish Node::on_publish_room"},
     Operation{"subscribe", 8, operation::subscribe, "Topics::subscribe Topics::unsubscribe Node::subscribe"},
     Operation{"purge", 1, operation::purge, "Topics::purge Topics::forget_keeper"},
-    Operation{"expose", 4, operation::expose, "Node::set_forwarding"},
+    Operation{"expose", 4, operation::expose, "Node::set_forwarding Delivery::serve_control"},
     Operation{"call", 8, operation::call, ""},
     Operation{"invite", 4, operation::invite, "Issuing::invite Issuing::withdraw"},
     Operation{"remove", 2, operation::remove, "Issuing::remove RecordExchange::publish"},
@@ -39,7 +39,8 @@ constexpr std::array kOperations{
         "Stack::duplicate_key Lookup::meshes Lookup::cache Lookup::known_gateways Watch::watched "
         "Node::name Node::directory Node::resolve Node::why_not Node::watched "
         "Node::meshes Node::mesh_sources Endpoint::id"},
-    Operation{"watch", 3, operation::watch, "Watch::watch Watch::watch_meshes Node::watch_mesh Node::watch_meshes"},
+    Operation{"watch", 3, operation::watch,
+              "Watch::watch Watch::lease Watch::watch_meshes Node::watch_mesh Node::watch_meshes"},
     Operation{"unwatch", 2, operation::unwatch,
               "Watch::unwatch Watch::unwatch_meshes Node::unwatch_mesh Node::unwatch_meshes"},
     Operation{"set_load", 3, operation::set_load, "Stack::set_load"},

@@ -43,6 +43,7 @@ struct ClusterSpec {
     bool allow_faults = false;  // Passed on as the nodes' setting.
     std::string keep{};         // A pattern of events that the gateways keep.
     bool has_relays = false;    // Gateways serve relays, and the other nodes of their meshes use them.
+    std::string observer{};     // The id of a node that may observe all others.
 
     [[nodiscard]] std::size_t nodes_per_mesh() const;
 };

@@ -72,6 +72,7 @@ base::Result<ChildId> Cluster::add(const std::string& mesh, const std::string& t
     node.type = type;
     node.budgets = budgets;
     node.data_dir = free_data_dir(mesh, type);
+    node.observer = spec_.observer;
     node.allow_faults = spec_.allow_faults;
     if (node.type == "gateway") node.keep = spec_.keep;
     node.serves_relay = spec_.has_relays && type == node::kGatewayType;

@@ -1,32 +1,33 @@
 #include "tools/supervisor/console_child.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 #include "base/json.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/key_file.hpp"
 #include "tools/supervisor/cluster.hpp"
 
 namespace grapevine::apps {
-namespace {
-
-constexpr const char* kMetricInterval = "10000";  // In milliseconds; short enough for a live view.
-
-}  // namespace
 
 base::Result<ConsoleChild::Entry> ConsoleChild::admit(const std::filesystem::path& run_dir, std::size_t meshes,
                                                       const std::filesystem::path& directory) {
     Entry entry;
     for (std::size_t i = 0; i < std::min(meshes, Cluster::kVisitsMax + 1); ++i) {
         const auto use = i == 0 ? wire::AdmissionUse::member : wire::AdmissionUse::visitor;
-        auto admitted = admit_to(run_dir, Cluster::mesh_name(i), directory / "node", use);
+        auto admitted = admit_to(run_dir, Cluster::mesh_name(i), directory / "node", use, wire::Control::observe);
         if (!admitted) return tl::unexpected(admitted.error());
         entry.tickets.push_back(std::move(admitted->ticket));
         if (i == 0) entry.authority = std::move(admitted->authority);
     }
     return entry;
+}
+
+base::Result<std::string> id_in(const std::filesystem::path& data_dir) {
+    if (const auto made = io::make_private_dir("data directory", data_dir); !made) return tl::unexpected(made.error());
+    const auto key = io::load_or_mint_key(data_dir / "key");
+    return key ? base::Result<std::string>(key->id().hex()) : tl::unexpected(key.error());
 }
 
 void ConsoleChild::start(std::function<void()> decided) {
@@ -146,21 +147,6 @@ void ConsoleChild::stop(std::function<void()> done) {
     done_ = std::move(done);
     state_ = State::stopping;
     process_->terminate();
-}
-
-bool environment_decides_export() {
-    for (const char* name : {"OTEL_EXPORTER_OTLP_ENDPOINT", "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT",
-                             "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT", "OTEL_EXPORTER_OTLP_LOGS_ENDPOINT"}) {
-        if (const char* value = std::getenv(name); value != nullptr && *value != '\0') return true;
-    }
-    const char* disabled = std::getenv("OTEL_SDK_DISABLED");
-    return disabled != nullptr && std::string_view(disabled) == "true";
-}
-
-void export_to(const std::string& url) {
-    ::setenv("OTEL_EXPORTER_OTLP_ENDPOINT", url.c_str(), 1);
-    const char* interval = std::getenv("OTEL_METRIC_EXPORT_INTERVAL");
-    if (interval == nullptr || *interval == '\0') ::setenv("OTEL_METRIC_EXPORT_INTERVAL", kMetricInterval, 1);
 }
 
 }  // namespace grapevine::apps

@@ -4,7 +4,7 @@
 //
 // - Like a node, it never outlives this process (child_process.hpp).
 // - It listens where the user said, or else on kUsual, or else on a free port. After a restart it uses the same port,
-//   so the nodes keep exporting to it.
+//   so that open pages find it again.
 // - If it dies, that is reported, and it is restarted with a backoff from kAgainFirst to kAgainMost. Running for
 //   kStable resets the backoff. A console that was never ready is given up.
 // - Its stderr goes to console.log in its directory. The link with the token appears only in its ready line.
@@ -52,7 +52,7 @@ public:
     };
 
     // Admits the console to the first `meshes` meshes of a closed run: as a member of the first and a visitor of the
-    // rest.
+    // rest, with the grant to observe.
     static base::Result<Entry> admit(const std::filesystem::path& run_dir, std::size_t meshes,
                                      const std::filesystem::path& directory);
 
@@ -105,9 +105,7 @@ private:
     std::function<void()> done_;
 };
 
-// Whether the user's environment already chooses where telemetry goes, or turns it off.
-bool environment_decides_export();
-// Makes children started from now on export telemetry to `url`.
-void export_to(const std::string& url);
+// The id of the node that will run in `data_dir`. Its key is created if it has none.
+base::Result<std::string> id_in(const std::filesystem::path& data_dir);
 
 }  // namespace grapevine::apps

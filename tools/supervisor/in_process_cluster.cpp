@@ -100,6 +100,7 @@ private:
         const bool is_gateway = place.rank < kGatewaysOfMesh;
         options.type = is_gateway ? "gateway" : kOtherTypes[(place.rank - kGatewaysOfMesh) % kOtherTypes.size()];
         options.bind = {"127.0.0.1:0"};
+        if (!cluster_.observer_.empty()) options.observers = {cluster_.observer_};
         options.probe_interval = cluster_.probe_interval();
         options.staleness = std::max(options.staleness, kProbesOfStaleness * options.probe_interval);
         if (place.rank == 0 && place.mesh < kReachableMeshes)
@@ -174,8 +175,10 @@ private:
     std::thread thread_;  // style: allow thread, because each core has a loop.
 };
 
-InProcessCluster::InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops)
+InProcessCluster::InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops,
+                                   std::string observer)
     : plan_(plan),
+      observer_(std::move(observer)),
       root_(std::move(root)),
       probe_interval_(plan.probe_interval(loops)),
       tickets_(plan.meshes()),

@@ -38,7 +38,8 @@ public:
     static constexpr std::size_t kJoiningMax = 256;
 
     // Starts booting the nodes. Data directories are named like <root>/<mesh>/gateway-1.
-    InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops);
+    InProcessCluster(const InProcessPlan& plan, std::filesystem::path root, std::size_t loops,
+                     std::string observer = {});
     // Ends all nodes, and waits for their threads.
     ~InProcessCluster();
 
@@ -51,6 +52,7 @@ private:
     class Worker;
 
     const InProcessPlan plan_;
+    const std::string observer_;  // The id of a node that may observe all others; may be empty.
     const std::filesystem::path root_;
     const std::chrono::seconds probe_interval_;
     mutable std::mutex mutex_;                       // Guards the four members below.

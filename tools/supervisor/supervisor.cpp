@@ -113,6 +113,7 @@ std::vector<std::string> Supervisor::command_of(const NodeSpec& spec, const Seed
             append("--ticket", ticket.string());
     }
     if (!spec.keep.empty()) command.insert(command.end(), {"--keep", spec.keep});
+    if (!spec.observer.empty()) append("--observers", spec.observer);
     if (spec.allow_faults) command.emplace_back("--allow-faults");
     const auto append_budget = [&append](const char* flag, std::uint32_t given, std::uint32_t of_type,
                                          const char* unit) {

@@ -46,7 +46,8 @@ struct NodeSpec {
     std::vector<std::filesystem::path> tickets{};  // The node's member ticket and its visitor tickets.
     bool allow_faults = false;                     // Passed on as the node's setting.
     bool serves_relay = false;
-    std::string keep{};  // The pattern of events that the node keeps.
+    std::string keep{};      // The pattern of events that the node keeps.
+    std::string observer{};  // The id of a node that may observe it.
 };
 
 // The tickets through which a node joins its mesh, and a gateway joins the fabric. They change on restart, as ports do.

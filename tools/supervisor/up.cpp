@@ -2,22 +2,26 @@
 
 #include <algorithm>
 #include <chrono>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/encoding.hpp"
+#include "cli/mesh/mesh_options.hpp"
 #include "cli/send/load_view.hpp"
 #include "cli/shared/programs.hpp"
 #include "cli/shared/stdio.hpp"
 #include "cli/shared/terminal.hpp"
+#include "host/files/admission_files.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "tools/program.hpp"
 #include "tools/supervisor/cluster.hpp"
 #include "tools/supervisor/console_child.hpp"
 #include "tools/supervisor/run_dir.hpp"
+#include "tools/supervisor/service_flow.hpp"
 #include "tools/supervisor/supervisor_control.hpp"
 #include "tools/supervisor/supervisor_views.hpp"
 #include "tools/supervisor/up_in_process.hpp"
@@ -96,13 +100,9 @@ private:
         return config;
     }
 
-    // Starts the console first, because the nodes inherit its address for their telemetry.
     void boot() {
         if (stopping_) return;
-        if (console_ && console_->running()) {
-            if (options_.collect) export_to(console_->url());
-            if (!options_.json) screen_.say("console  " + console_->link());
-        }
+        if (console_ && console_->running() && !options_.json) screen_.say("console  " + console_->link());
         auto control = SupervisorControl::start(runtime_, cluster_);
         if (!control) {
             stop(cli::fail_with(control.error()));
@@ -120,9 +120,7 @@ private:
     void say(const std::string& line) { options_.json ? remark(line) : screen_.say(line); }
 
     [[nodiscard]] ConsoleView console_view() const {
-        return console_ ? ConsoleView{console_->url(), console_->link(), console_->running(),
-                                      options_.collect && !console_->url().empty()}
-                        : ConsoleView{};
+        return console_ ? ConsoleView{console_->url(), console_->link(), console_->running()} : ConsoleView{};
     }
 
     void draw(const Terminal& terminal, io::Detail detail) {
@@ -150,6 +148,14 @@ private:
                         to->spec.data_dir, options_.events);
     }
 
+    void start_service() {
+        const Child* server = cluster_.find_ready("mesh1", "gateway");
+        const Child* client = cluster_.find_ready("mesh1", "broker");
+        if (!options_.has_service || service_ || server == nullptr || client == nullptr) return;
+        service_.emplace(runtime_, ServiceFlow::End{server->name, server->spec.data_dir},
+                         ServiceFlow::End{client->name, client->spec.data_dir});
+    }
+
     [[nodiscard]] const EventsShown* events_shown() const { return events_ ? &events_->shown() : nullptr; }
 
     [[nodiscard]] std::optional<LoadShown> load_shown() const {
@@ -160,8 +166,29 @@ private:
         return out;
     }
 
+    // Gateways and the console start with tickets for the meshes that exist. This gives them one for a later mesh.
+    void admit_visitors(const std::string& mesh) {
+        const ClusterSpec& spec = options_.cluster;
+        if (spec.admission != Admission::closed || cluster_.meshes() > Cluster::kVisitsMax + 1) return;
+        const auto give = [&](const std::filesystem::path& data_dir, wire::Control control) {
+            if (std::error_code ignored; std::filesystem::exists(data_dir / ("visit-" + mesh), ignored)) return;
+            const auto admitted = admit_to(spec.root, mesh, data_dir, wire::AdmissionUse::visitor, control);
+            const auto ticket = admitted ? host::read_ticket_file(admitted->ticket) : tl::unexpected(admitted.error());
+            if (!ticket) return say("cannot admit a visitor to " + mesh + ": " + ticket.error().message);
+            const auto request = admissions_.emplace(admissions_.end(), runtime_);
+            request->ask(data_dir, R"({"op":"admit","ticket":")" + wire::admission_text(*ticket) + R"("})",
+                         ConsoleChild::kReadyWithin, [](const auto&) {});
+        };
+        admissions_.remove_if([](const host::ControlStream& request) { return !request.is_open(); });
+        for (const Child* other : cluster_.nodes().children())
+            if (other->state == ChildState::ready && other->spec.type == "gateway" && other->spec.mesh != mesh)
+                give(other->spec.data_dir, wire::Control::none);
+        if (console_ && mesh != Cluster::mesh_name(0)) give(spec.root / "collector" / "node", wire::Control::observe);
+    }
+
     void on_event(Cluster::Event event, const Child* child) {
         if (control_) control_->on_event(event, child);
+        if (child != nullptr && child->state == ChildState::ready) admit_visitors(child->spec.mesh);
         if (event == Cluster::Event::ended) say(label(*child) + ": ended, " + describe_end(*child) + why_never(*child));
         if (event == Cluster::Event::converged) on_converged();
         if (event != Cluster::Event::boot_failed) return;
@@ -174,6 +201,7 @@ private:
         if (!std::exchange(ever_converged_, true)) cluster_.mark();
         start_load();
         start_events();
+        start_service();
         if (states_)
             print_state();
         else if (!options_.json && !inspect_terminal(io::kStdout).live)
@@ -233,13 +261,14 @@ private:
         stop(failed_attempts ? cli::exit_code(cli::Exit::not_ready) : 0);
     }
 
-    // Always finishes, because children are killed after the grace period. Nodes stop before the console, so that their
-    // final telemetry is collected.
+    // Always finishes, because children are killed after the grace period. Nodes stop before the console, so that
+    // its timeline has their end.
     void stop(int exit_code) {
         if (std::exchange(stopping_, true)) return;
         exit_code_ = exit_code;
         load_.reset();
         events_.reset();
+        service_.reset();
         // Deferred, because control_ may be handling the request that caused this stop.
         runtime_.post([this] { control_.reset(); });
         cluster_.stop([this] {
@@ -265,9 +294,24 @@ private:
     std::optional<LoadFollower> load_;
     LoadShown shown_;
     std::optional<EventFlow> events_;
+    std::optional<ServiceFlow> service_;
+    std::list<host::ControlStream> admissions_;
     Cluster cluster_;  // Its callbacks use the members above.
     std::unique_ptr<SupervisorControl> control_;
 };
+
+// In closed meshes the console's tickets let it observe. Without a console, `grapevine top` asks through the first
+// node.
+base::Status name_observer(UpOptions& options) {
+    ClusterSpec& cluster = options.cluster;
+    if (options.console ? cluster.admission == Admission::closed : options.in_process.has_value()) return {};
+    const auto id =
+        id_in(options.console ? cluster.root / "collector" / "node"
+                              : cluster.root / Cluster::mesh_name(0) / (cluster.per_mesh.front().type + "-1"));
+    if (!id) return tl::unexpected(id.error());
+    cluster.observer = *id;
+    return {};
+}
 
 int run_up(const cli::Parsed& parsed) {
     auto options = parse_up_options(parsed);
@@ -279,6 +323,7 @@ int run_up(const cli::Parsed& parsed) {
     options->cluster.programs = command->parent_path();
     options->cluster.root = directory->path();
     io::raise_descriptor_limit();
+    if (const auto named = name_observer(*options); !named) return cli::fail_with(named.error());
     if (options->in_process) return run_in_process(*options);
     io::Runtime runtime;
     Up up(runtime, *options);

@@ -31,7 +31,7 @@ public:
         runtime_.on_signal(io::kEndSignals,
                            [this](io::Signal) { stop(options_.duration ? verdict() : cli::Exit::done); });
         if (options_.json) states_.emplace(runtime_, io::kStdout);
-        cluster_.emplace(plan_, options_.cluster.root, io::usable_cores());
+        cluster_.emplace(plan_, options_.cluster.root, io::usable_cores(), options_.cluster.observer);
         if (const auto seconds = cluster_->probe_interval().count(); seconds > 1)
             say("to limit the CPU load, these nodes probe their neighbours every " + std::to_string(seconds) +
                 " s, not every second");

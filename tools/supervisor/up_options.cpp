@@ -10,7 +10,6 @@
 #include "base/parsing.hpp"
 #include "cli/mesh/mesh_options.hpp"
 #include "tools/commands/console/alert_hook.hpp"
-#include "tools/supervisor/console_child.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -64,7 +63,7 @@ base::Status read_alerts(const cli::Parsed& parsed, UpOptions& options) {
 
 base::Result<InProcessPlan> parse_in_process(const cli::Parsed& parsed) {
     for (const std::string flag :
-         {"--per-mesh", "--produce", "--events", "--respawn", "--closed", "--relays", "--allow-faults"})
+         {"--demo", "--per-mesh", "--produce", "--events", "--respawn", "--closed", "--relays", "--allow-faults"})
         if (parsed.has(flag)) return base::invalid(flag + ": cannot be used with --in-process");
     const auto nodes = base::parse_number("--in-process", parsed.text("--in-process"), 1, InProcessPlan::kNodesMax);
     if (!nodes) return tl::unexpected(nodes.error());
@@ -79,6 +78,8 @@ base::Result<InProcessPlan> parse_in_process(const cli::Parsed& parsed) {
 
 std::vector<cli::Flag> up_flags() {
     std::vector<cli::Flag> flags{
+        {"--demo", cli::Arity::none, "",
+         "closed meshes at work: --closed --events 10 --produce 2, and a forwarded service in use"},
         {"--meshes", cli::Arity::one, "N", "how many meshes, 1 to 16 (default 2); with --in-process up to 256"},
         {"--in-process", cli::Arity::one, "N",
          "N nodes in this process, on one loop for each core: one mesh, or meshes of 100 if N is over 1000"},
@@ -132,13 +133,16 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
         if (!duration) return tl::unexpected(duration.error());
         options.duration = *duration;
     }
-    for (const auto& [flag, value, most] : {std::tuple("--produce", &options.produce, std::uint64_t{kRateMax}),
-                                            std::tuple("--events", &options.events, kEventRateMax)}) {
-        if (!parsed.has(flag)) continue;
-        const auto rate = base::parse_number(flag, parsed.text(flag), 1, most);
+    const bool is_demo = options.has_service = parsed.has("--demo");
+    for (const auto& [flag, value, most, of_demo] :
+         {std::tuple("--produce", &options.produce, std::uint64_t{kRateMax}, "2"),
+          std::tuple("--events", &options.events, kEventRateMax, "10")}) {
+        if (!parsed.has(flag) && !is_demo) continue;
+        const auto rate = base::parse_number(flag, parsed.text(flag, of_demo), 1, most);
         if (!rate) return tl::unexpected(rate.error());
         if (!has_type(options.cluster, "gateway") || !has_type(options.cluster, "broker"))
-            return base::invalid(std::string(flag) + ": needs a gateway and a broker in each mesh (--per-mesh)");
+            return base::invalid(std::string(parsed.has(flag) ? flag : "--demo") +
+                                 ": needs a gateway and a broker in each mesh (--per-mesh)");
         *value = *rate;
     }
     options.cluster.has_relays = parsed.has("--relays");
@@ -150,11 +154,10 @@ base::Result<UpOptions> parse_up_options(const cli::Parsed& parsed) {
     options.data_dir = parsed.text("--data-dir");
     options.cluster.on_death = parsed.has("--respawn") ? OnDeath::respawn : OnDeath::leave_dead;
     options.cluster.allow_faults = parsed.has("--allow-faults");
-    if (parsed.has("--events")) options.cluster.keep = "demo/**";
-    options.cluster.admission = parsed.has("--closed") ? Admission::closed : Admission::open;
+    if (options.events > 0) options.cluster.keep = "demo/**";
+    options.cluster.admission = parsed.has("--closed") || is_demo ? Admission::closed : Admission::open;
     options.json = parsed.has("--json");
     options.console = !parsed.has("--no-console") && !parsed.has("--no-collector");
-    options.collect = options.console && !environment_decides_export();
     if (parsed.has("--console")) {
         const auto listen = base::SocketAddr::parse(parsed.text("--console"));
         if (!listen) return base::invalid("--console: " + listen.error().message);

@@ -24,7 +24,7 @@ struct UpOptions {
     std::optional<base::Duration> duration;
     bool json = false;
     bool console = true;
-    bool collect = true;                             // The nodes' telemetry goes to the console.
+    bool has_service = false;                        // A forwarded service is in use.
     std::optional<base::SocketAddr> console_listen;  // If absent, ConsoleChild chooses.
     std::vector<std::string> console_more;           // Extra arguments for the console: its alert hooks.
     std::uint64_t events = 0;                        // Events per second; 0: none.

@@ -135,7 +135,7 @@ std::string title_of(const Terminal& terminal, const Cluster& cluster) {
 std::string console_line(const Terminal& terminal, const ConsoleView& console) {
     if (!console.running) return tinted(terminal, Tint::warn, "console  " + console.url + " is down and starts again");
     return tinted(terminal, Tint::dim, "console  ") + console.url +
-           tinted(terminal, Tint::dim, console.collects ? "  grapevine top | telemetry traces" : "  grapevine top");
+           tinted(terminal, Tint::dim, "  grapevine top | telemetry traces");
 }
 
 std::string load_line(const Terminal& terminal, const LoadShown& load) {
@@ -259,7 +259,7 @@ std::string cluster_json(const Cluster& cluster, const std::vector<ClusterRow>& 
                         {"stored", events->stored}, {"received", events->received}, {"gaps", events->gaps}};
     return cli::json_line({{"converged", cluster.converged()},
                            {"converged_ms", converged_ms},
-                           {"collector", text_or_null(console.collects ? console.url : "")},
+                           {"collector", text_or_null(console.url)},
                            {"console", text_or_null(console.url.empty() ? "" : console.link)},
                            {"load", shown_load},
                            {"events", shown_events},

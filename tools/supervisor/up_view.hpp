@@ -21,7 +21,6 @@ struct ConsoleView {
     std::string url;
     std::string link{};  // With the token.
     bool running = false;
-    bool collects = false;  // The nodes' telemetry goes there.
 };
 
 // The load of --produce.

@@ -109,8 +109,7 @@ TopLine pause_line(const TopModel& model, std::size_t columns) {
 
 std::string why_empty(const TopModel& model) {
     if (!model.picture().nodes().empty()) return "no node passes the filter";
-    return model.picture().sources().empty() ? "no node of this user runs on this machine; `grapevine up` starts some"
-                                             : "none of the nodes on this machine answers";
+    return "no node of yours answers on this machine; `grapevine up` starts some";
 }
 
 // How many lines each part of the page of nodes gets.

@@ -11,10 +11,11 @@
 
 #include "api/toolkit/json.hpp"
 #include "cli/shared/terminal.hpp"
-#include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
+#include "platform/files/fd.hpp"
 #include "platform/loop/task.hpp"
 #include "platform/process/standard_streams.hpp"
+#include "tools/commands/console/console_node.hpp"
 #include "tools/console/supervisor_socket.hpp"
 #include "tools/console/world/feed.hpp"
 #include "tools/console/world/world.hpp"
@@ -29,7 +30,7 @@ namespace {
 constexpr base::Duration kDrawEvery = std::chrono::milliseconds(200);   // Minimum redraw interval on changes.
 constexpr base::Duration kAnswerEvery = std::chrono::milliseconds(40);  // Minimum redraw interval after a key press.
 constexpr base::Duration kClock = std::chrono::seconds(1);
-constexpr base::Duration kOnceWithin = std::chrono::seconds(3);
+constexpr base::Duration kOnceWithin = std::chrono::seconds(6);
 constexpr std::size_t kReportColumnsMin = 40;
 
 enum class TopForm : std::uint8_t { screen, words, json };
@@ -39,15 +40,18 @@ struct TopOptions {
     std::string fabric;
     std::string supervisor;
     std::string filter;
+    std::string node;
 };
 
-// Owns the world, the feeds that fill it from local nodes, and the user interface.
+// Owns the world, the feeds that fill it, and the user interface.
 class Top {
 public:
     explicit Top(const TopOptions& options)
         : options_(options),
           world_(runtime_.wall_now().unix_ms, moment()),
-          feed_(runtime_, world_, [this] { changed(); }),
+          feed_(
+              runtime_, world_, [this] { return local_seats(options_.node, options_.supervisor); },
+              [this] { changed(); }),
           supervisor_(runtime_, options.supervisor),
           model_(options.fabric) {
         for (std::size_t at = 0; at < options.filter.size(); ++at)
@@ -64,20 +68,18 @@ public:
             screen_ = std::move(*screen);
         }
         filter();
-        if (const auto started = begin(); !started) {
-            screen_.reset();
-            return cli::fail_with(started.error());
-        }
+        begin();
         runtime_.run();
         screen_.reset();
         return code_;
     }
 
 private:
-    base::Status begin() {
-        expect();
+    void begin() {
+        supervised_ = !options_.supervisor.empty() || host::only_supervisor();
+        has_seat_ = !local_seats(options_.node, options_.supervisor).empty();
+        io::raise_descriptor_limit();
         feed_.attend();
-        if (auto started = feed_.start(); !started) return started;
         supervisor_.start({&world_, [this] { return moment(); }, [this] { changed(); }});
         if (screen_) {
             runtime_.on_signal({io::Signal::interrupt, io::Signal::terminate, io::Signal::hangup, io::Signal::suspend,
@@ -86,9 +88,7 @@ private:
             tick();
         } else {
             deadline_.after(runtime_, kOnceWithin, {}, [this] { report(); });
-            changed();
         }
-        return {};
     }
 
     // Applies --filter as if it had been typed.
@@ -108,36 +108,13 @@ private:
             report();
     }
 
-    // Records which local nodes and supervisor to wait for.
-    void expect() {
-        if (const auto directory = host::registry_dir()) {
-            for (const host::NodeRecord& node : host::NodeRegistry(*directory).list())
-                if (const auto id = base::EndpointId::parse(node.id)) expected_.emplace_back(*id, node.name);
-        }
-        supervised_ = !options_.supervisor.empty() || host::only_supervisor();
-    }
-
-    // Whether all expected sources are accounted for and no answer is pending.
+    // Whether no answer is pending, and every process of the supervisor has been seen in its mesh.
     [[nodiscard]] bool is_heard() const {
-        return world_.unheard() == 0 && (!supervised_ || supervisor_.present()) &&
-               std::all_of(expected_.begin(), expected_.end(),
-                           [this](const auto& node) { return is_heard(node.first); });
-    }
-
-    [[nodiscard]] bool is_heard(const base::EndpointId& id) const {
-        const console::NodeRow* row = world_.nodes().find(id);
-        return row != nullptr && (row->process == console::ProcessState::wedged ||  // The supervisor reports this.
-                                  (row->state != console::NodeState::unknown && row->digest.sequence != 0));
+        return (!has_seat_ || feed_.is_complete()) && (!supervised_ || supervisor_.present()) && !world_.has_unseen();
     }
 
     void report() {
         if (std::exchange(reported_, true)) return;
-        for (const auto& [id, name] : expected_) {
-            if (!is_heard(id)) {
-                world_.on_source("node " + name, console::SourceState::down,
-                                 "it runs on this machine and does not answer", moment());
-            }
-        }
         model_.observe(world_, moment());
         code_ = print(options_.form == TopForm::json ? json_text() : words());
         end();
@@ -235,8 +212,7 @@ private:
     std::optional<base::TimePoint> armed_;
     base::TimePoint draw_due_{};
     base::TimePoint drawn_{};
-    std::vector<std::pair<base::EndpointId, std::string>> expected_;  // With their names.
-    bool supervised_ = false;
+    bool supervised_ = false, has_seat_ = false;
     bool reported_ = false;
     int code_ = 0;
 };
@@ -245,6 +221,7 @@ int run_top(const cli::Parsed& parsed) {
     TopOptions options;
     options.fabric = parsed.text("--fabric", "default");
     options.supervisor = parsed.text("--up");
+    options.node = parsed.text("--node");
     options.filter = parsed.text("--filter");
     if (const auto filter = TopFilter::parse(options.filter); !filter)
         return cli::fail_with({base::ErrorCode::invalid, "--" + filter.error().message});
@@ -260,17 +237,20 @@ int run_top(const cli::Parsed& parsed) {
 Command top_command() {
     return {.name = "top",
             .details =
-                "Queries all your nodes on this machine, and the supervisor of `grapevine up`. It changes nothing. "
+                "Asks all nodes through this host's node, as `grapevine console` does, and the supervisor of "
+                "`grapevine up`. It changes nothing. "
                 "From the top, the screen shows meshes, sources that are down, alerts, nodes (worst first) and recent "
                 "events. A state that cannot be determined is shown as unknown. Press ? for the keys: / filters, s "
                 "sorts, Enter shows one node, p pauses, q quits.\n\n"
-                "--once prints everything once, when all local nodes have answered or after 3 s.",
+                "--once prints everything once, when all nodes have answered or after 6 s.",
             .codes = "0 ended as asked, 1 failed, 2 usage, or no terminal",
             .flags = {{"--once", cli::Arity::none, "", "print one frame and end; needs no terminal"},
                       {"--json", cli::Arity::none, "",
                        "with --once: one JSON object, as the console's /api/world, and events"},
                       {"--filter", cli::Arity::one, "TEXT",
                        "show only matching nodes: mesh:NAME, type:NAME, state:trouble, a part of a name"},
+                      {"--node", cli::Arity::one, "NAME",
+                       "ask through this node of this machine (default: the host's own)"},
                       {"--fabric", cli::Arity::one, "FABRIC", "the fabric's name", "default"},
                       {"--up", cli::Arity::one, "DIR",
                        "the run directory of the `grapevine up` to ask (default: the only one)"}},

@@ -40,7 +40,7 @@ export async function wider(page) {
 
 // Each of the paths, once `ready` is there.
 export async function checkLooks({ page, open, base, problems }, paths, ready = 'h1') {
-  await open('/');
+  await open('/topology');
   const wrong = [];
   for (const [name, path] of Object.entries(paths)) {
     await page.goto(base + path);

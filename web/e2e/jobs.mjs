@@ -11,7 +11,7 @@ const CLICKS_MAX = 3;
 // Opens the first page, and counts the clicks from there.
 async function begin({ page, open }) {
   let clicks = 0;
-  await open('/');
+  await open('/topology');
   await page.locator('.fabric').getByText('live', { exact: true }).waitFor();
   const click = async (target) => {
     clicks += 1;
@@ -127,7 +127,7 @@ export async function job_spawn_five_into_a_new_mesh(tools) {
   const born = async () => (await api('/api/world')).nodes.filter((node) => node.mesh === 'fresh');
   await until(
     'they are members',
-    async () => (await born()).filter((n) => n.trouble === 'member').length === 5,
+    async () => (await born()).filter((n) => n.trouble === 'member').length === 6,
     LATE_MS,
   );
   for (const node of await born()) await post(page, `/api/nodes/${node.id}/stop`, {});

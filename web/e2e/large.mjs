@@ -6,7 +6,7 @@ import { checkLooks } from './axe.mjs';
 export async function meshes_are_tiles_and_the_worst_nodes_are_named({ page, open }) {
   const asked = [];
   page.on('request', (request) => asked.push(new URL(request.url())));
-  await open('/');
+  await open('/topology');
   await page.locator('.fabric').getByText('live', { exact: true }).waitFor();
   await until('a tile for each mesh', async () => (await page.locator('.tile').count()) === 100);
   check(
@@ -23,7 +23,7 @@ export async function meshes_are_tiles_and_the_worst_nodes_are_named({ page, ope
 }
 
 export async function one_click_goes_one_level_down({ page, open }) {
-  await open('/');
+  await open('/topology');
   await page
     .locator('.heat')
     .first()

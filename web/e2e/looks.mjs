@@ -16,7 +16,7 @@ export async function every_page_is_accessible_and_fits(tools) {
 export async function the_bundle_is_one_and_small({ page, open }) {
   const bodies = [];
   page.on('response', (response) => response.url().includes('/assets/') && bodies.push(response.body()));
-  await open('/');
+  await open('/topology');
   await page.locator('.node-card').first().waitFor();
   const bytes = (await Promise.all(bodies)).reduce((sum, body) => sum + gzipSync(body).length, 0);
   check(bodies.length === 2 && bytes < BUNDLE_BYTES_MAX, `${bodies.length} files of ${bytes} bytes`);
@@ -36,13 +36,13 @@ export async function axe_in_dialogs({ page, open }) {
 }
 
 export async function nothing_comes_from_elsewhere({ open }) {
-  const policy = (await open('/')).headers()['content-security-policy'] ?? '';
+  const policy = (await open('/topology')).headers()['content-security-policy'] ?? '';
   for (const rule of ["default-src 'none'", "script-src 'self'", "connect-src 'self'", "frame-ancestors 'none'"])
     check(policy.includes(rule), `the policy lacks ${rule}: ${policy}`);
 }
 
 export async function the_theme_can_be_chosen({ page, open }) {
-  await open('/');
+  await open('/topology');
   const ground = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   await page.getByLabel('Colours').selectOption('light');
   check((await ground()) === 'rgb(246, 248, 250)', `light is ${await ground()}`);
@@ -54,7 +54,7 @@ export async function the_theme_can_be_chosen({ page, open }) {
 }
 
 export async function something_is_painted({ page, open }) {
-  await open('/');
+  await open('/topology');
   const first = await until('a first paint', () =>
     page.evaluate(() => performance.getEntriesByName('first-contentful-paint')[0]?.startTime),
   );

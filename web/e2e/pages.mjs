@@ -15,6 +15,7 @@ export async function pagePaths() {
   const node = world.nodes.find((each) => each.state === 'member' && each.type !== 'console') ?? world.nodes[0];
   const trace = traces.find((each) => each.resources > 1) ?? traces[0];
   return {
+    hosts: '/',
     topology: '/topology',
     selected: `/topology?node=${node.id}`,
     graph: '/topology?level=graph',

@@ -7,7 +7,7 @@ import { api, heading, until } from './check.mjs';
 const RELAYED_MS = 60_000;
 
 export async function a_relayed_link_is_seen_and_says_why({ page, open }) {
-  await open('/');
+  await open('/topology');
   await page.locator('.wire[data-look=relayed]').first().waitFor({ state: 'attached', timeout: RELAYED_MS });
   await page
     .locator('.overall')

@@ -1,7 +1,7 @@
 // Drives every page and action of the console in a headless Chromium; prints a line a part, and exits with 1 if one
 // failed, naming all that did.
 //
-//   node e2e/run.mjs [--fabric=faulty|large|relayed] [PART...]
+//   node e2e/run.mjs [--fabric=faulty|hosts|large|relayed] [PART...]
 //
 // Environment: GRAPEVINE_CONSOLE (base URL), GRAPEVINE_TOKEN, CHROMIUM. The fabric needs two meshes and a supervisor;
 // nodes are spawned, stopped and killed in it.
@@ -10,6 +10,7 @@ import { BASE, TOKEN, launch, newPage } from './browser.mjs';
 import * as actions from './actions.mjs';
 import * as experiments from './experiments.mjs';
 import * as faulty from './faulty.mjs';
+import * as hosts from './hosts.mjs';
 import * as jobs from './jobs.mjs';
 import * as large from './large.mjs';
 import * as looks from './looks.mjs';
@@ -17,7 +18,12 @@ import * as relayed from './relayed.mjs';
 import * as topology from './topology.mjs';
 import * as views from './views.mjs';
 
-const FABRICS = { '--fabric=faulty': faulty, '--fabric=large': large, '--fabric=relayed': relayed };
+const FABRICS = {
+  '--fabric=faulty': faulty,
+  '--fabric=hosts': hosts,
+  '--fabric=large': large,
+  '--fabric=relayed': relayed,
+};
 const fabric = FABRICS[process.argv[2]];
 const parts = fabric ?? { ...experiments, ...jobs, ...topology, ...views, ...actions, ...looks };
 const wanted = process.argv.slice(fabric ? 3 : 2);

@@ -35,7 +35,7 @@ async function pointAt(page, look) {
 
 export async function cards_say_what_the_world_says({ page, open }) {
   const node = await someNode((each) => each.memory_budget_kib > 0);
-  await open('/');
+  await open('/topology');
   await until(
     'a card for each node',
     async () => (await page.locator('.node-card').count()) === (await api('/api/world')).nodes.length,
@@ -58,7 +58,7 @@ export async function cards_say_what_the_world_says({ page, open }) {
 }
 
 export async function a_link_leads_to_its_path_its_messages_and_their_traces({ page, open }) {
-  await open('/');
+  await open('/topology');
   await pointAt(page, 'eager');
   await page.locator('.tip').getByText('direct', { exact: true }).waitFor();
   await page

@@ -6,7 +6,7 @@ import { pagePaths } from './pages.mjs';
 const SENT_MS = 45_000; // Nodes send their metrics twice a minute.
 
 export async function every_page_has_its_heading({ page, base, open }) {
-  await open('/');
+  await open('/topology');
   for (const [name, path] of Object.entries(await pagePaths())) {
     await page.goto(base + path);
     await page.getByRole('heading', { level: 1 }).waitFor();
@@ -203,7 +203,7 @@ export async function a_lost_connection_is_said({ page, open, base }) {
 
 // As a laptop that is opened in the morning: the wall clock has gone on, timers have not, and no word has come yet.
 export async function a_page_that_slept_does_not_show_yesterday_as_now({ page, open }) {
-  await open('/');
+  await open('/topology');
   await page.locator('.fabric').getByText('live', { exact: true }).waitFor();
   await page.route('**/api/world?*', (route) => route.abort());
   await page.evaluate(() => {
@@ -226,7 +226,7 @@ export async function a_stream_that_lags_is_not_live({ page, open }) {
       return add.call(this, kind, (event) => listener(kind === 'beat' ? { data: late(event.data) } : event));
     };
   });
-  await open('/');
+  await open('/topology');
   await page.getByText(/changes come later and later/).waitFor();
 }
 
@@ -234,13 +234,13 @@ export async function a_fabric_that_outruns_the_page_is_said({ page, open }) {
   await page.route('**/api/live*', (route) =>
     route.fulfill({ contentType: 'text/event-stream', body: 'event: reset\ndata: {}\n\n' }),
   );
-  await open('/');
+  await open('/topology');
   await page.getByText(/changes faster than this page can load it/).waitFor();
 }
 
 export async function anything_is_found_by_the_keyboard({ page, open }) {
   const node = await someNode();
-  await open('/');
+  await open('/topology');
   await page.locator('.node-card').first().waitFor();
   await page.keyboard.press('/');
   await page.getByRole('combobox', { name: 'Search for' }).fill(node.name.split('.').reverse().join(' '));

@@ -6,6 +6,7 @@ import { Alerts } from './pages/Alerts';
 import { Cache } from './pages/Cache';
 import { Chaos } from './pages/Chaos';
 import { Charts } from './pages/Charts';
+import { Hosts } from './pages/Hosts';
 import { Members } from './pages/Members';
 import { Messages } from './pages/Messages';
 import { NodeDetail } from './pages/NodeDetail';
@@ -21,6 +22,8 @@ import { VerdictBar } from './pages/VerdictBar';
 
 function View({ route: { page, rest, query } }: { route: Route }): React.JSX.Element {
   switch (page) {
+    case 'hosts':
+      return <Hosts query={query} />;
     case 'topology':
       return <Topology query={query} />;
     case 'nodes':

@@ -20,7 +20,7 @@ import type { MetricSeries, NodeRow, Verdict } from '../src/core/contract';
 
 describe('routes', () => {
   it('reads back what it writes', () => {
-    expect(parseRoute('/', '')).toMatchObject({ page: 'topology', rest: '' });
+    expect(parseRoute('/', '')).toMatchObject({ page: 'hosts', rest: '' });
     expect(parseRoute('/nowhere', '').page).toBe('missing');
     const [path, search] = href('nodes', 'mesh1.broker/ä', { q: 'a b', mesh: null }).split('?');
     const route = parseRoute(path!, `?${search}`);
@@ -91,6 +91,10 @@ describe('formats', () => {
 const row = (more: Partial<NodeRow>): NodeRow => ({
   id: 'abc',
   health_known: true,
+  host: '',
+  version: '0.2.0',
+  services: [],
+  presence: 'unstated',
   name: 'mesh1.broker.abc',
   mesh: 'mesh1',
   type: 'broker',

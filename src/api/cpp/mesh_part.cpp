@@ -12,6 +12,7 @@
 #include "platform/process/process.hpp"
 #include "services/admission/wire/admission.hpp"
 #include "services/forward/forwarder.hpp"
+#include "services/management/control_tunnels.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine {
@@ -25,7 +26,9 @@ MeshPart::MeshPart(host::Host& host, const NodeOptions& options, std::optional<h
       data_dir_(std::move(data_dir)),
       admission_health_(host.stack().services()->admission, host.view(), host.health(), options.mesh),
       gate_(std::make_shared<NodeGate>(host.runtime())),
-      self_(std::make_shared<MeshPart*>(this)) {}
+      self_(std::make_shared<MeshPart*>(this)) {
+    host.control_tunnels().serve([this](const base::EndpointId& caller) { return control().adopt(caller); });
+}
 
 MeshPart::~MeshPart() {
     gate_->close();
@@ -64,6 +67,7 @@ void MeshPart::publish() {
     stay_published();
     upkeep_.emplace(host_.runtime(), [this] {
         stay_published();
+        check_disk();
         admission_health_.forget_old_refusal();
     });
 }
@@ -105,6 +109,21 @@ void MeshPart::stay_published() {
         return;
     }
     host_.health().clear(telemetry::kNotPublished);
+}
+
+// The issue ends at twice the threshold, so that a disk near it does not flap.
+void MeshPart::check_disk() {
+    constexpr std::uintmax_t kLowBytesMax = 64U << 20U;
+    std::error_code error;
+    const std::filesystem::space_info disk = std::filesystem::space(data_dir_->path(), error);
+    if (error) return;
+    const std::uintmax_t low = std::min(kLowBytesMax, disk.capacity / 100);
+    if (disk.available >= 2 * low) host_.health().clear(telemetry::kDiskFull);
+    if (disk.available >= low) return;
+    host_.health().raise(
+        telemetry::kDiskFull, "",
+        "the disk of " + record_.data_dir + " is full: " + std::to_string(disk.available >> 10U) + " KiB are free",
+        host_.now());
 }
 
 void MeshPart::refresh_record() {

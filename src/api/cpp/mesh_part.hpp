@@ -107,6 +107,7 @@ private:
     void refresh_record();
     base::Status write_records();
     void stay_published();
+    void check_disk();
     void save(const stack::Event& event);
     void schedule_saving();
     void finish_ping(const stack::PingDone& event);

@@ -240,6 +240,9 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.allow_faults = is_on("allow_faults");
     options.drain = std::chrono::duration_cast<milliseconds>(time("drain"));
     options.group_access = is_on("group_access");
+    options.observers = at("observers").items;
+    options.managers = at("managers").items;
+    options.remote_rules = is_on("remote_rules");
     options.join_timeout = std::chrono::duration_cast<milliseconds>(time("join_timeout"));
     options.dumbpipe = is_on("dumbpipe");
     options.data_dir = at("data_dir").text();

@@ -152,6 +152,11 @@ base::Result<host::HostConfig> host_config(const NodeOptions& options, std::uint
     if (const auto set = set_event_logs(config, options); !set) return tl::unexpected(set.error());
     if (const auto valid = stack::check_module_settings(options.service_settings); !valid)
         return tl::unexpected(valid.error());
+    const auto observers = parse_all(options.observers, base::EndpointId::parse);
+    const auto managers = parse_all(options.managers, base::EndpointId::parse);
+    if (!observers || !managers) return tl::unexpected(observers ? managers.error() : observers.error());
+    config.management = {
+        {observers->begin(), observers->end()}, {managers->begin(), managers->end()}, options.remote_rules};
     config.stack.settings = options.service_settings;
     config.stack.quic.alpns = options.alpns;
     config.stack.mesh = std::move(*mesh);

@@ -7,6 +7,7 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 #include "platform/files/files.hpp"
 #include "platform/process/standard_streams.hpp"
@@ -144,11 +145,25 @@ base::Status add_cursor(const cli::Parsed& parsed, Reply& reply) {
     return {};
 }
 
+Summary::Rows topic_rows(const boost::json::object& answer) {
+    Summary::Rows rows;
+    for (const boost::json::object* row : objects_in(answer, "topics"))
+        rows.push_back(
+            {{shown_in(*row, "topic")}, count_cell(*row, "publishers"), count_cell(*row, "events"), size_cell(*row)});
+    return rows;
+}
+
 int run_topics(const cli::Parsed& parsed) {
     boost::json::object request{{"op", "topics"}};
     if (!parsed.positionals.empty()) request["pattern"] = cli::json_text(parsed.positionals[0]);
     if (parsed.has("--cursor") && parsed.positionals.empty())
         return cli::fail_with(base::invalid("--cursor: needs the PATTERN of that cursor").value());
+    const Summary summary{
+        boost::json::serialize(request),
+        {{"SEES TOPIC"}, {"PUBLISHERS", Align::right}, {"EVENTS", Align::right}, {"SIZE", Align::right}},
+        topic_rows};
+    if (const auto code = parsed.has("--all") ? show_many(parsed, parsed.text("--node"), summary) : std::nullopt)
+        return *code;
     auto reply = ask(connect_any_mesh(parsed), boost::json::serialize(request));
     if (reply && parsed.has("--cursor"))
         if (const auto added = add_cursor(parsed, *reply); !added) return cli::fail_with(added.error());
@@ -168,7 +183,7 @@ Command topics_command() {
                 "node's own subscriptions, and the holders that they wait for.",
             .codes = "0 listed, 1 failed, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",
             .flags = joined_flags(
-                {{"--cursor", cli::Arity::one, "FILE", "also show how far this cursor is behind"}, kJsonFlag},
+                {{"--cursor", cli::Arity::one, "FILE", "also show how far this cursor is behind"}, kAllFlag, kJsonFlag},
                 query_flags()),
             .run = run_topics};
 }

@@ -8,6 +8,7 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "services/forward/forward_rules.hpp"
@@ -83,6 +84,7 @@ int run_rule(const cli::Parsed& parsed) {
                                                      ? ": --remove needs the address"
                                                      : ": takes two arguments, or the first and --remove, or none"));
     object request{{"op", "forwarding"}, {"temporary", parsed.has("--temporary")}};
+    if (words.empty()) request = {{"op", "rules"}};
     if (parsed.has("--remove")) request[exposes ? "remove_service" : "remove_forward"] = cli::json_text(words[0]);
     if (adds) {
         request[parsed.command].emplace_array().emplace_back(cli::json_text(base::joined(words, "=")));
@@ -119,7 +121,7 @@ int run_services(const cli::Parsed& parsed) {
 
 int run_connections(const cli::Parsed& parsed) {
     const bool failed = parsed.has("--failed");
-    return show_reply(parsed, ask(connect_node(parsed), R"({"op":"connections"})"), [failed](const object& answer) {
+    const auto rows_of = [failed](const object& answer) {
         Rows rows;
         for_each_row(answer, failed ? "failures" : "connections", [&](const object& row) {
             rows.push_back({{text_in(row, "direction")},
@@ -131,16 +133,22 @@ int run_connections(const cli::Parsed& parsed) {
                             {duration_text(number_in(row, "age_ms"))},
                             {harmless(text_or_dash(row, failed ? "reason" : "path"))}});
         });
-        return table_or(failed ? "no connection has failed" : "no connection is open",
-                        {{"DIR"},
-                         {"SERVICE"},
-                         {"PEER"},
-                         {"LOCAL", Align::left, 1},
-                         {"SENT", Align::right},
-                         {"RECEIVED", Align::right},
-                         {"AGE", Align::right},
-                         {failed ? "REASON" : "PATH"}},
-                        std::move(rows));
+        return rows;
+    };
+    const Summary summary{R"({"op":"connections"})",
+                          {{"DIR"},
+                           {"SERVICE"},
+                           {"PEER"},
+                           {"LOCAL", Align::left, 1},
+                           {"SENT", Align::right},
+                           {"RECEIVED", Align::right},
+                           {"AGE", Align::right},
+                           {failed ? "REASON" : "PATH"}},
+                          rows_of};
+    if (const auto code = show_many(parsed, parsed.text("--node"), summary)) return *code;
+    return show_reply(parsed, ask(connect_node(parsed), summary.request), [&](const object& answer) {
+        return table_or(failed ? "no connection has failed" : "no connection is open", summary.columns,
+                        rows_of(answer));
     });
 }
 
@@ -204,13 +212,15 @@ Command services_command() {
 }
 
 Command connections_command() {
-    return {.name = "debug connections",
-            .summary = "list the forwarded connections of a running node",
-            .codes = kQueryCodes,
-            .flags = joined_flags(
-                {{"--failed", cli::Arity::none, "", "the last ones that were refused or reset, and why"}, kJsonFlag},
-                query_flags()),
-            .run = run_connections};
+    return {
+        .name = "debug connections",
+        .summary = "list the forwarded connections of a running node",
+        .codes = kQueryCodes,
+        .flags = joined_flags({{"--failed", cli::Arity::none, "", "the last ones that were refused or reset, and why"},
+                               kAllFlag,
+                               kJsonFlag},
+                              query_flags()),
+        .run = run_connections};
 }
 
 }  // namespace grapevine::apps

@@ -20,7 +20,8 @@ std::string token_line(const boost::json::object& answer) {
     cli::complain("token " + text_in(answer, "id") + " admits " + std::to_string(uses) +
                   (uses == 1 ? " node" : " nodes") + " of type " + text_in(answer, "type") +
                   (flag_in(answer, "is_hub") ? ", as an issuer," : "") + " to mesh " + text_in(answer, "mesh") +
-                  ", and ends " + when_cell(answer, "expires_unix_s") + "; topics: " + topics_cell(answer));
+                  ", and ends " + when_cell(answer, "expires_unix_s") + "; topics: " + topics_cell(answer) +
+                  control_words(answer));
     if (!flag_in(answer, "leads_from_outside"))
         cli::complain("it works only in this host's network; for other hosts, " + text_in(answer, "node") +
                       " needs --advertise with a public address, or --relay");
@@ -39,6 +40,7 @@ int run_invite(const cli::Parsed& parsed) {
                                 {"ephemeral", parsed.has("--ephemeral")},
                                 {"no_topics", parsed.has("--no-topics")}};
     add_topic_grants(parsed, request);
+    add_control(parsed, request);
     if (parsed.has("--name")) request["host"] = cli::json_text(parsed.text("--name"));
     if (parsed.has("--hub") != parsed.has("--authority"))
         return cli::fail_usage("--hub, --authority: each needs the other");
@@ -65,7 +67,7 @@ std::string invites_text(const boost::json::object& answer) {
                         {text_in(*row, "state")},
                         {std::to_string(number_in(*row, "used")) + " of " + std::to_string(number_in(*row, "uses"))},
                         {when_cell(*row, "expires_unix_s")},
-                        {topics_cell(*row)}});
+                        {topics_cell(*row) + control_words(*row)}});
     if (rows.empty()) return text_in(answer, "node") + " has no unexpired tokens\n";
     return table_text(inspect_terminal(1), {{"ID"}, {"TYPE"}, {"STATE"}, {"USED"}, {"ENDS"}, {"TOPICS"}},
                       std::move(rows));
@@ -101,7 +103,8 @@ Command invite_command() {
         .name = "invite",
         .summary = "print a token with which a node can join this closed mesh",
         .details =
-            "Run it on the host of an issuer, such as the node of `grapevine init`. Only this issuer accepts the "
+            "Run it on the host of an issuer, such as the node of `grapevine init`, or on one that may manage. Only "
+            "that issuer accepts the "
             "token, so it must be running when the token is used. The token is a secret, and is shown only now. "
             "Without --publish, --subscribe, "
             "--keep or --no-topics, "

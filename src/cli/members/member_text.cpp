@@ -24,12 +24,60 @@ base::Result<Respondent> connect_issuer(const cli::Parsed& parsed) {
     return connect_any(parsed);
 }
 
+namespace {
+
+// Asks the local node, or if that is a manager and no issuer, the issuers that are present. `take` gets each answer,
+// and returns whether to ask the next.
+void ask_issuers(const cli::Parsed& parsed, const boost::json::object& request,
+                 const std::function<bool(base::Result<Reply>)>& take) {
+    auto node = connect_issuer(parsed);
+    const auto own = node ? node->ask(R"({"op":"admission"})") : tl::unexpected(node.error());
+    if (!own) return void(take(own));
+    const std::string line = boost::json::serialize(request);
+    if (flag_in(own->value, "is_issuer") || text_in(own->value, "control") != "manage" || node->socket.is_remote())
+        return void(take(node->ask(line)));
+    const std::vector<std::string> issuers = texts_in(own->value, "present_issuers");
+    if (issuers.empty()) take(base::fail("no issuer of this mesh is present; 'grapevine members' lists them"));
+    for (const std::string& issuer : issuers) {
+        host::ControlRoute route("", issuer);
+        route.shown_as = "the issuer " + issuer.substr(0, 10);
+        auto seat = connect_issuer(parsed);
+        const base::Status hopped =
+            seat ? seat->socket.go_on_to(within(route, seat->timeout), seat->timeout) : tl::unexpected(seat.error());
+        if (!take(hopped ? seat->ask(line) : tl::unexpected(hopped.error()))) return;
+    }
+}
+
+// Each issuer knows only its own tokens. The list is whole, or an error.
+base::Result<Reply> ask_for_invites(const cli::Parsed& parsed) {
+    std::optional<base::Result<Reply>> all;
+    ask_issuers(parsed, {{"op", "members"}}, [&](base::Result<Reply> reply) {
+        if (all && reply)
+            for (const boost::json::object* row : objects_in((*all)->value, "invites"))
+                if (boost::json::array* rows = reply->value["invites"].if_array()) rows->push_back(*row);
+        return all.emplace(std::move(reply)).has_value();
+    });
+    return *all;
+}
+
+}  // namespace
+
+// The next issuer is asked only after a refusal, because after any other error the change may have been made.
 base::Result<Reply> ask_issuer(const cli::Parsed& parsed, const boost::json::object& request) {
-    return ask(connect_issuer(parsed), boost::json::serialize(request));
+    std::optional<base::Result<Reply>> result;
+    ask_issuers(parsed, request, [&](base::Result<Reply> reply) {
+        const bool is_refused = !reply && (reply.error().code == base::ErrorCode::denied ||
+                                           reply.error().code == base::ErrorCode::not_found);
+        if (!reply && reply.error().message.ends_with("the connection has ended"))
+            reply.error().message += "; the change may have been made";
+        if (!result || !is_refused) result = std::move(reply);
+        return is_refused;
+    });
+    return *result;
 }
 
 base::Result<Reply> ask_for_list(const cli::Parsed& parsed, std::string_view list) {
-    auto reply = ask_issuer(parsed, {{"op", "members"}});
+    auto reply = list == "invites" ? ask_for_invites(parsed) : ask(connect_issuer(parsed), R"({"op":"members"})");
     if (!reply) return reply;
     for (const std::string_view other : {"members", "invites", "peers"})
         if (other != list) reply->value.erase(other);
@@ -42,8 +90,19 @@ std::vector<cli::Flag> grant_flags() {
                          {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to"},
                          {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others"},
                          {"--no-topics", cli::Arity::none, "", "it may use no topics"},
+                         {"--observe", cli::Arity::none, "", "it may read the status, logs and telemetry of all nodes"},
+                         {"--manage", cli::Arity::none, "", "it may also change them, and invite and remove members"},
                          kJsonFlag},
                         query_flags());
+}
+
+void add_control(const cli::Parsed& parsed, boost::json::object& request) {
+    if (const auto control = control_of(parsed)) request["control"] = wire::name(*control);
+}
+
+std::string control_words(const boost::json::object& row) {
+    const std::string control = text_in(row, "control");
+    return control.empty() || control == "none" ? "" : "; may " + control;
 }
 
 std::string topics_cell(const boost::json::object& row) {

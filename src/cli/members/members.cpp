@@ -12,7 +12,10 @@ namespace {
 
 std::string role_cell(const boost::json::object& row) {
     if (flag_in(row, "is_issuer")) return "issuer, ends " + when_cell(row, "issuer_until_unix_s");
-    return flag_in(row, "is_ephemeral") ? "ephemeral" : flag_in(row, "is_renewed") ? "member" : "member, not renewed";
+    return (flag_in(row, "is_ephemeral") ? "ephemeral"
+            : flag_in(row, "is_renewed") ? "member"
+                                         : "member, not renewed") +
+           control_words(row);
 }
 
 std::string roster_text(const boost::json::object& answer) {

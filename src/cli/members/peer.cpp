@@ -21,7 +21,7 @@ void warn_without_gateway(const boost::json::object& answer) {
 std::string visitors_cell(const boost::json::object& row) {
     std::vector<std::string> types = texts_in(row, "visit");
     if (std::ranges::count(types, "*") + std::ranges::count(types, "gateway") == 0) types.emplace_back("gateway");
-    return joined(types);
+    return joined(types) + (control_words(row).empty() ? "" : "; its administrators" + control_words(row).substr(1));
 }
 
 std::string peers_text(const boost::json::object& answer) {
@@ -44,6 +44,7 @@ int run_peer(const cli::Parsed& parsed) {
                                 {parsed.has("--end") ? "end" : "card", cli::json_text(parsed.positionals[0])}};
     if (parsed.has("--visit")) request["visit"] = cli::json_texts(parsed.list("--visit"));
     add_topic_grants(parsed, request);
+    add_control(parsed, request);
     return show_reply(parsed, ask_issuer(parsed, request), peers_text);
 }
 
@@ -74,6 +75,7 @@ Command peer_command() {
                  {"--keep", cli::Arity::many, "PATTERN", "topics that they may keep (default: none)"},
                  {"--publish", cli::Arity::many, "PATTERN",
                   "topics that subscribers here take from that mesh (default: none)"},
+                 {"--observe", cli::Arity::none, "", "its nodes that may observe at home may visit, and observe here"},
                  {"--end", cli::Arity::none, "", "end the peering with MESH"},
                  kJsonFlag},
                 query_flags()),

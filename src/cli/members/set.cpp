@@ -1,4 +1,4 @@
-// `grapevine set`: changes a member's host name, type or topics.
+// `grapevine set`: changes a member's host name, type or grants.
 
 #include "api/toolkit/json.hpp"
 #include "cli/command.hpp"
@@ -15,6 +15,9 @@ int run_set(const cli::Parsed& parsed) {
     if (parsed.has("--name")) request["host"] = cli::json_text(parsed.text("--name"));
     if (parsed.has("--type")) request["type"] = cli::json_text(parsed.text("--type"));
     add_topic_grants(parsed, request);
+    add_control(parsed, request);
+    if (parsed.has("--no-control") && (parsed.has("--observe") || parsed.has("--manage")))
+        return cli::fail_usage("--no-control: cannot be combined with --observe or --manage");
     return show_reply(parsed, ask_issuer(parsed, request), [](const boost::json::object& member) {
         warn_if_alone(member);
         if (text_in(member, "former_host") != text_in(member, "host") && !text_in(member, "former_host").empty())
@@ -23,7 +26,7 @@ int run_set(const cli::Parsed& parsed) {
         if (flag_in(member, "is_new_type"))
             cli::complain("no member has had the type " + text_in(member, "type") + " before");
         return text_or_dash(member, "host") + " (" + text_in(member, "id").substr(0, 10) + ") has type " +
-               text_in(member, "type") + "; topics: " + topics_cell(member) + '\n';
+               text_in(member, "type") + "; topics: " + topics_cell(member) + control_words(member) + '\n';
     });
 }
 
@@ -32,16 +35,18 @@ int run_set(const cli::Parsed& parsed) {
 Command set_command() {
     return {.name = "set",
             .arguments = {"NAME", 1, 1},
-            .summary = "change a member's name, type or topics",
+            .summary = "change a member's name, type or grants",
             .details =
-                "Run it on the host of an issuer. The change takes effect within seconds, and at members that are away "
+                "Run it on the host of an issuer, or on one that may manage. The change takes effect within seconds, "
+                "and at members that are away "
                 "when "
                 "they are back. If it takes a right away or changes the type, the member's open connections are reset. "
                 "Options "
                 "for topics replace all of its topics.",
             .codes = kIssuerCodes,
             .flags = joined_flags({{"--name", cli::Arity::one, "NAME", "its new host name"},
-                                   {"--type", cli::Arity::one, "NAME", "its new type"}},
+                                   {"--type", cli::Arity::one, "NAME", "its new type"},
+                                   {"--no-control", cli::Arity::none, "", "it may neither observe nor manage"}},
                                   grant_flags()),
             .run = run_set};
 }

@@ -19,6 +19,9 @@ base::Result<wire::SignedCertificate> sign_delegation(const cli::Parsed& parsed,
     certificate->rights.types = split_commas(parsed.text("--types"));
     if (auto topics = topic_grants_of(parsed); !topics.empty() || parsed.has("--no-topics"))
         certificate->rights.topics = std::move(topics);
+    // A node that may manage can ask any issuer for a token, so a limited issuer must not make one.
+    if (!certificate->rights.types.empty() || certificate->rights.topics != wire::all_topics())
+        certificate->rights.control = wire::Control::none;
     return wire::sign_certificate(authority->key, std::move(*certificate));
 }
 
@@ -67,7 +70,7 @@ Command mesh_delegate_command() {
                 "With --authority, the node that runs on this host becomes an issuer, or stays one for longer. To keep "
                 "the authority off that "
                 "host, add --id on another one: it prints a certificate, which is not secret. Then give that as "
-                "CERTIFICATE on the node's host.",
+                "CERTIFICATE on the node's host. An issuer with limits cannot grant --observe or --manage.",
             .codes = kIssuerCodes,
             .flags = joined_flags(joined_flags(own, certificate_flags()), query_flags()),
             .run = run_delegate};

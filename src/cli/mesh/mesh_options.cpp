@@ -55,6 +55,12 @@ std::vector<wire::TopicGrant> topic_grants_of(const cli::Parsed& parsed) {
     return topics;
 }
 
+std::optional<wire::Control> control_of(const cli::Parsed& parsed) {
+    if (parsed.has("--no-control")) return wire::Control::none;
+    if (parsed.has("--manage")) return wire::Control::manage;
+    return parsed.has("--observe") ? std::optional(wire::Control::observe) : std::nullopt;
+}
+
 void add_topic_grants(const cli::Parsed& parsed, boost::json::object& request) {
     for (const wire::TopicRight right : wire::kTopicRights)
         if (const std::string flag = "--" + std::string(wire::name(right)); parsed.has(flag))
@@ -79,8 +85,13 @@ base::Result<wire::IssuerCertificate> certificate_of(const cli::Parsed& parsed, 
         if (!*time) return tl::unexpected(time->error());
     const auto in_seconds = [](base::Duration time) { return static_cast<std::uint64_t>(time / seconds(1)); };
     const std::uint64_t now_s = wall_now().unix_ms / 1000;
-    return wire::IssuerCertificate{
-        {}, {}, {{}, wire::all_topics()}, now_s, now_s + in_seconds(*valid), in_seconds(*life), in_seconds(*grace)};
+    return wire::IssuerCertificate{{},
+                                   {},
+                                   {{}, wire::all_topics(), wire::Control::manage},
+                                   now_s,
+                                   now_s + in_seconds(*valid),
+                                   in_seconds(*life),
+                                   in_seconds(*grace)};
 }
 
 base::Result<base::EndpointId> parse_node_id(std::string_view flag, std::string_view text) {
@@ -117,7 +128,7 @@ base::Result<host::Authority> load_or_create_authority(const std::filesystem::pa
 }
 
 base::Result<std::filesystem::path> admit_data_dir(const host::Authority& authority, const std::filesystem::path& dir,
-                                                   wire::AdmissionUse use) {
+                                                   wire::AdmissionUse use, wire::Control control) {
     if (const auto made = io::make_private_dir("data directory", dir); !made) return tl::unexpected(made.error());
     const auto key = io::load_or_mint_key(dir / "key");
     if (!key) return tl::unexpected(key.error());
@@ -127,6 +138,7 @@ base::Result<std::filesystem::path> admit_data_dir(const host::Authority& author
     ticket.node = key->id();
     ticket.use = use;
     ticket.topics = wire::all_topics();
+    ticket.control = control;
     ticket.expires_unix_s = wall.unix_ms / 1000 + kClusterTicketDays * 86'400;
     const auto made = admission::make_ticket(authority.key, std::move(ticket), wall);
     if (!made) return tl::unexpected(made.error());
@@ -139,10 +151,10 @@ base::Result<std::filesystem::path> admit_data_dir(const host::Authority& author
 }  // namespace
 
 base::Result<Admitted> admit_to(const std::filesystem::path& run_dir, const std::string& mesh,
-                                const std::filesystem::path& data_dir, wire::AdmissionUse use) {
+                                const std::filesystem::path& data_dir, wire::AdmissionUse use, wire::Control control) {
     const auto authority = load_or_create_authority(run_dir / (mesh + ".authority"), mesh);
     if (!authority) return tl::unexpected(authority.error());
-    auto ticket = admit_data_dir(*authority, data_dir, use);
+    auto ticket = admit_data_dir(*authority, data_dir, use, control);
     if (!ticket) return tl::unexpected(ticket.error());
     return Admitted{authority->key.id().hex(), std::move(*ticket)};
 }

@@ -56,7 +56,11 @@ struct Admitted {
 // `run_dir`. The authority and the node's key are created if missing.
 inline constexpr std::uint64_t kClusterTicketDays = 365;
 base::Result<Admitted> admit_to(const std::filesystem::path& run_dir, const std::string& mesh,
-                                const std::filesystem::path& data_dir, wire::AdmissionUse use);
+                                const std::filesystem::path& data_dir, wire::AdmissionUse use,
+                                wire::Control control = wire::Control::none);
+
+// What --observe, --manage or --no-control say; nothing if none of them is given.
+std::optional<wire::Control> control_of(const cli::Parsed& parsed);
 
 std::vector<std::string> split_commas(std::string_view text);
 

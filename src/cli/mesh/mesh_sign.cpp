@@ -69,6 +69,7 @@ base::Result<wire::SignedTicket> ticket_of(const cli::Parsed& parsed) {
     ticket.types = split_commas(parsed.text("--types"));
     ticket.expires_unix_s = *expires;
     ticket.topics = topic_grants_of(parsed);
+    ticket.control = control_of(parsed).value_or(wire::Control::none);
     return admission::make_ticket(authority->key, std::move(ticket), wall);
 }
 
@@ -138,6 +139,8 @@ Command mesh_admit_command() {
                   {"--publish", cli::Arity::many, "PATTERN", "topics that it may publish: 'acme/**' (default: none)"},
                   {"--subscribe", cli::Arity::many, "PATTERN", "topics that it may subscribe to (default: none)"},
                   {"--keep", cli::Arity::many, "PATTERN", "topics that it may keep for others (default: none)"},
+                  {"--observe", cli::Arity::none, "", "it may read the status, logs and telemetry of all nodes"},
+                  {"--manage", cli::Arity::none, "", "it may also change them, and invite and remove members"},
                   {"--for", cli::Arity::one, "TIME", "how long it is valid: 90m, 12h, 30d, 52w; at most two years"},
                   {"--until", cli::Arity::one, "DATE", "or until when: 2027-01-15, or 2027-01-15T08:00:00Z (UTC)"},
                   {"--out", cli::Arity::one, "FILE", "write the ticket here, not to stdout"},

@@ -1,4 +1,4 @@
-// `grapevine health`: reports the health of this machine's nodes, for people and for monitoring.
+// `grapevine health`: reports the health of this machine's nodes or of any others, for people and for monitoring.
 
 #include <algorithm>
 #include <chrono>
@@ -16,6 +16,7 @@
 #include "cli/shared/health_text.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 #include "host/control/node_registry.hpp"
 #include "host/control/supervisor_registry.hpp"
@@ -37,6 +38,7 @@ struct Patient {
     std::optional<Respondent> client;
     object answer;
     std::optional<base::Error> trouble;
+    std::string host{};
 };
 
 std::string state_of(const Patient& patient) {
@@ -79,10 +81,20 @@ base::Result<std::vector<Patient>> ask_all(const cli::Parsed& parsed, base::Dura
         else
             patient.client.emplace(std::move(*client));
     };
-    if (parsed.has("--data-dir") || parsed.has("--node")) {
-        auto client = connect_node(parsed);
+    const auto many = many_nodes(parsed, subject_in(parsed));
+    if (!many) return tl::unexpected(many.error());
+    for (base::Result<Reply>& reply : ask_each(*many, std::string(kAsk), timeout)) {
+        const ChosenNode& node = (*many)[patients.size()];
+        Patient& patient = patients.emplace_back(Patient{node.name, {}, {}, {}, node.host});
+        reply ? void(patient.answer = std::move(reply->value)) : void(patient.trouble = reply.error());
+        if (!reply) patient.trouble->message.erase(0, node.label().size() + 2);
+        if (node.is_away) patient.trouble->code = base::ErrorCode::failed;
+    }
+    if (!patients.empty()) return patients;
+    if (parsed.has("--data-dir") || !subject_in(parsed).empty()) {
+        auto client = connect_subject(parsed);
         if (!client) return tl::unexpected(client.error());
-        ask(parsed.text("--node", parsed.text("--data-dir")), std::move(client));
+        ask(subject_in(parsed).empty() ? parsed.text("--data-dir") : subject_in(parsed), std::move(client));
         return patients;
     }
     const auto running = running_nodes();
@@ -111,13 +123,15 @@ void hear(Patient& patient, base::Duration left) {
 std::string lines_of(const Terminal& terminal, const Patient& patient) {
     const object said =
         patient.trouble ? object{{"state", "unknown"}, {"text", patient.trouble->message}} : patient.answer;
-    return patient.name + ": " + health_text(terminal, said) + "\n" + issue_lines(terminal, said);
+    return (patient.host.empty() ? patient.name : patient.host + " (" + patient.name + ")") + ": " +
+           health_text(terminal, said) + "\n" + issue_lines(terminal, said);
 }
 
 object object_of(const Patient& patient) {
     object out = patient.answer;
     out.erase("ok");
     out["name"] = cli::json_text(patient.name);
+    if (!patient.host.empty()) out["host"] = patient.host;
     out["state"] = state_of(patient);
     if (patient.trouble) out["text"] = cli::json_text(patient.trouble->message);
     return out;
@@ -175,18 +189,18 @@ int run_health(const cli::Parsed& parsed) {
 
 Command health_command() {
     return {.name = "health",
-            .summary = "say what is wrong with the nodes on this machine",
+            .arguments = {"[NODE]", 0, 1},
+            .summary = "say what is wrong with this node, or with all",
             .details =
-                "Asks all running nodes of this user on this machine, or the one that --node or --data-dir names. "
+                "Asks all running nodes of this user on this machine; or on any host NODE, a type, a mesh or --all. "
                 "Nodes of `grapevine up` that have crashed are reported, too. docs/reference/health.md has each issue, "
-                "what "
-                "it means "
-                "and what to do.",
+                "what it means and what to do.",
             .codes =
                 "0 no node has a critical issue, 1 one has, 2 usage, 3 one still looks "
                 "for its mesh, 4 no such node runs, 5 denied, 124 a node does not answer",
             .flags = joined_flags({{"--strict", cli::Arity::none, "", "also exit with 1 on a warning"},
-                                   {"--json", cli::Arity::none, "", "one JSON object: {\"nodes\": [...]}"}},
+                                   {"--json", cli::Arity::none, "", "one JSON object: {\"nodes\": [...]}"},
+                                   kAllFlag},
                                   query_flags()),
             .run = run_health};
 }

@@ -12,6 +12,7 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 #include "platform/process/standard_streams.hpp"
 
@@ -104,7 +105,23 @@ std::vector<std::string> ledger_lines(const object& answer) {
     return lines;
 }
 
+Summary::Rows ledger_row(const object& answer) {
+    std::uint64_t alive = 0;
+    std::vector<std::string> broken;
+    for_each_row(answer, "kinds", [&](const object& row) {
+        alive += number_in(row, "alive");
+        if (text_in(row, "state") == "broken") broken.push_back(text_in(row, "kind"));
+    });
+    const object* kernel = object_in(answer, "kernel");
+    return {{{std::to_string(alive)},
+             {kernel != nullptr ? std::to_string(number_in(*kernel, "descriptors")) : "-"},
+             broken.empty() ? Cell{"-"} : Cell{joined(broken), Tint::bad}}};
+}
+
 int run_ledger(const cli::Parsed& parsed) {
+    const Summary many{
+        R"({"op":"ledger"})", {{"ALIVE", Align::right}, {"DESCRIPTORS", Align::right}, {"BROKEN"}}, ledger_row};
+    if (const auto code = show_many(parsed, subject_in(parsed), many)) return *code;
     auto node = connect_subject(parsed);
     if (!node) return fail_query(node.error());
     return show_replies(
@@ -127,7 +144,8 @@ Command ledger_command() {
                 "the age of the oldest, the limits on their number and age, and whether one is exceeded.",
             .codes = kQueryCodes,
             .flags = joined_flags({{"--watch", cli::Arity::none, "", "refresh once a second, until interrupted"},
-                                   {"--json", cli::Arity::none, "", "one JSON object a line"}},
+                                   {"--json", cli::Arity::none, "", "one JSON object a line"},
+                                   kAllFlag},
                                   query_flags()),
             .run = run_ledger};
 }

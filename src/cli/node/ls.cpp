@@ -313,7 +313,12 @@ private:
 
 int run_ls(const cli::Parsed& parsed) {
     const auto timeout = query_timeout(parsed);
-    return timeout ? Ls(parsed, *timeout).run() : cli::fail_with(timeout.error());
+    if (!timeout) return cli::fail_with(timeout.error());
+    if (!parsed.has("--node") || parsed.has("--watch") || asked_nodes(parsed)) return Ls(parsed, *timeout).run();
+    return show_reply(parsed, ask(connect_node(parsed), R"({"op":"ls"})"), [](const object& directory) {
+        const Terminal terminal = inspect_terminal(io::kStdout);
+        return lines_text(directory_lines(terminal, directory)) + issues_of_asked(terminal, directory);
+    });
 }
 
 }  // namespace

@@ -5,12 +5,12 @@
 
 #include <boost/json.hpp>
 
-#include "api/toolkit/version.hpp"
 #include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 
 namespace grapevine::apps {
@@ -96,7 +96,7 @@ std::vector<std::string> netcheck_lines(const object& answer) {
         line.resize(14, ' ');
         lines.push_back(line + text);
     };
-    add("node", base::printable(text_in(answer, "name")) + ", grapevine " + std::string(cli::version_number()));
+    add("node", base::printable(text_in(answer, "name")) + ", grapevine " + text_or_dash(answer, "version"));
     add("listens at", list_in(answer, "bound"));
     add("announces", list_in(answer, "announced"));
     add("UDP", udp_text(answer));
@@ -110,7 +110,22 @@ std::vector<std::string> netcheck_lines(const object& answer) {
     return lines;
 }
 
+Summary::Rows netcheck_row(const object& answer) {
+    std::string relay = "-";
+    for_each_row(answer, "relays", [&](const object& row) {
+        if (flag_in(row, "home")) relay = text_in(row, "url") + ", " + text_in(row, "state");
+    });
+    const std::string udp = udp_text(answer);
+    return {{{udp.substr(0, udp.find_first_of(": "))},
+             {text_or_dash(answer, "nat")},
+             {list_in(answer, "announced")},
+             {relay}}};
+}
+
 int run_netcheck(const cli::Parsed& parsed) {
+    const Summary summary{
+        R"({"op":"network"})", {{"UDP"}, {"NAT"}, {"ANNOUNCES", Align::left, 1}, {"RELAY"}}, netcheck_row};
+    if (const auto code = show_many(parsed, subject_in(parsed), summary)) return *code;
     auto node = connect_subject(parsed);
     if (!node) return fail_query(node.error());
     return show_replies(
@@ -127,8 +142,9 @@ Command netcheck_command() {
                 "Ten lines for a bug report. It shows what the node has already learned from its peers and relays, and "
                 "sends no probes.",
             .codes = "0 shown, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
-            .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}},
-                                  query_flags()),
+            .flags = joined_flags(
+                {{"--json", cli::Arity::none, "", "one JSON object, as the control socket gives it"}, kAllFlag},
+                query_flags()),
             .run = run_netcheck};
 }
 

@@ -9,6 +9,7 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 #include "cli/shared/text.hpp"
 #include "platform/process/standard_streams.hpp"
@@ -112,7 +113,27 @@ std::string status_text(const object& answer) {
     return out + neighbors_table(terminal, answer) + traffic_table(terminal, answer) + ledger_table(terminal, answer);
 }
 
+Summary::Rows status_row(const object& answer) {
+    const object* said = object_in(answer, "health");
+    const object health = said != nullptr ? *said : object();
+    std::vector<std::string> codes;
+    for_each_row(health, "issues", [&](const object& issue) { codes.push_back(text_in(issue, "code")); });
+    const auto neighbors = objects_in(answer, "neighbors");
+    const auto is_relayed = [](const object* row) { return text_in(*row, "remote").starts_with("relay "); };
+    return {{{text_or_dash(answer, "version")},
+             {duration_text(number_in(answer, "uptime_ms"))},
+             {std::to_string(neighbors.size())},
+             {std::to_string(std::ranges::count_if(neighbors, is_relayed))},
+             {text_or_dash(health, "state") + (codes.empty() ? "" : ": " + joined(codes)),
+              codes.empty() ? Tint::good : Tint::warn}}};
+}
+
 int run_status(const cli::Parsed& parsed) {
+    const Summary summary{
+        R"({"op":"status"})",
+        {{"VERSION"}, {"UP", Align::right}, {"NEIGHBOURS", Align::right}, {"RELAYED", Align::right}, {"HEALTH"}},
+        status_row};
+    if (const auto code = show_many(parsed, subject_in(parsed), summary)) return *code;
     return show_reply(parsed, ask(connect_subject(parsed), R"({"op":"status"})"), status_text);
 }
 
@@ -146,13 +167,14 @@ int run_ping(const cli::Parsed& parsed) {
 }  // namespace
 
 Command status_command() {
-    return {
-        .name = "status",
-        .arguments = {"[NODE]", 0, 1},
-        .summary = "show one running node: addresses, neighbours, ledger",
-        .codes = kQueryCodes,
-        .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, with every counter"}}, query_flags()),
-        .run = run_status};
+    return {.name = "status",
+            .arguments = {"[NODE]", 0, 1},
+            .summary = "show a running node: addresses, neighbours, ledger",
+            .details = "NODE may run on another host. A type, a mesh or --all gives one table of many nodes.",
+            .codes = kQueryCodes,
+            .flags = joined_flags({{"--json", cli::Arity::none, "", "one JSON object, with every counter"}, kAllFlag},
+                                  query_flags()),
+            .run = run_status};
 }
 
 Command ping_command() {

@@ -10,6 +10,7 @@
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/query.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 #include "host/control/node_registry.hpp"
 #include "net/wire/addr.hpp"
@@ -182,6 +183,11 @@ std::string subject_of(const std::string& word) {
 int run_one(const cli::Parsed& parsed) {
     const std::string about = subject_of(parsed.positionals[0]);
     if (about.find('/') != std::string::npos || about.ends_with(".internal")) return run_why_service(parsed);
+    const Summary summary{question_about(about), {{"VERDICT"}}, [](const object& answer) {
+                              return Summary::Rows{{{text_in(answer, "verdict"), tint_of(answer)}}};
+                          }};
+    if (const auto code = parsed.has("--all") ? show_many(parsed, parsed.text("--node"), summary) : std::nullopt)
+        return *code;
     // Ask another member of the mesh, which knows more about the node than the node itself.
     const auto reply = ask(connect_nearest(parsed, Target::any), question_about(about));
     const int shown = show(parsed, reply);
@@ -190,35 +196,33 @@ int run_one(const cli::Parsed& parsed) {
     return shown == 0 && !has_history ? cli::exit_code(cli::Exit::not_found) : shown;
 }
 
-// Asks each of the two nodes about the other, if it runs locally.
+// Asks each of the two nodes about the other. One answer is enough, because the other node may be the one that is gone.
 int run_pair(const cli::Parsed& parsed) {
-    const auto timeout = query_timeout(parsed);
-    if (!timeout) return cli::fail_with(timeout.error());
     for (const std::string& name : parsed.positionals)
         if (const auto named = check_target(name, Target::any); !named) return cli::fail_with(named.error());
-    std::size_t asked = 0;
-    base::Error last;
+    std::array ends{connect_named(parsed, parsed.positionals[0]), connect_named(parsed, parsed.positionals[1])};
+    for (const auto& end : ends)
+        if (!end && end.error().code == base::ErrorCode::invalid) return cli::fail_with(end.error());
+    std::vector<base::Error> errors;
     for (std::size_t i = 0; i < 2; ++i) {
-        const auto node = running_node({parsed.command, parsed.positionals[i]});
-        if (!node) {
-            last = node.error();
-            if (node.error().code != base::ErrorCode::not_found) return cli::fail_with(node.error());
+        // The other's full name is used if it is known, because a host name means nothing in another mesh.
+        const std::string other = ends[1 - i] ? ends[1 - i]->name : parsed.positionals[1 - i];
+        const auto reply = ends[i] ? ends[i]->ask(question_about(other)) : tl::unexpected(ends[i].error());
+        if (!reply) {
+            errors.push_back(reply.error());
             continue;
         }
-        const auto reply = ask(connect_to(node->data_dir, *timeout), question_about(parsed.positionals[1 - i]));
-        if (reply && asked++ > 0 && !parsed.has("--json")) (void)print("\n");
+        if (i > errors.size() && !parsed.has("--json")) (void)print("\n");
         if (const int shown = show(parsed, reply); shown != 0) return shown;
     }
-    return asked > 0 ? 0 : cli::fail_with(last);
+    if (!errors.empty()) cli::complain(errors.front().message);
+    return errors.size() == 2 ? fail_query(errors.back()) : 0;
 }
 
 int run_why(const cli::Parsed& parsed) {
     if (parsed.positionals.size() == 1) return run_one(parsed);
-    if (parsed.has("--node") || parsed.has("--data-dir")) {
-        return cli::fail_with(
-            {base::ErrorCode::invalid,
-             "--node and --data-dir cannot be used with two names, since each is asked about the other"});
-    }
+    if (parsed.has("--node") || parsed.has("--all"))
+        return cli::fail_usage("--node and --all cannot be used with two names, since each is asked about the other");
     return run_pair(parsed);
 }
 
@@ -232,13 +236,13 @@ Command why_command() {
                 "Shows when and how a node was discovered, its last digest, how it is connected, which addresses were "
                 "tried and with what result, who suspects it, why it was declared dead, and why messages to it "
                 "failed. With one NAME (or an id, or its prefix), it asks another node of that mesh, or the one in "
-                "--node. With two, it asks each that runs here about the other. A service (home.db/pg) is tried "
+                "--node. With two, it asks each about the other. A service (home.db/pg) is tried "
                 "with one connection.",
             .codes =
                 "0 shown, 1 failed, 2 usage or ambiguous, 4 never heard of, or no such node runs, 5 denied, 124 "
                 "timed out",
             .flags = joined_flags(
-                {{"--json", cli::Arity::none, "", "one JSON object a line, as the control socket gives it"}},
+                {{"--json", cli::Arity::none, "", "one JSON object a line, as the control socket gives it"}, kAllFlag},
                 query_flags()),
             .run = run_why};
 }

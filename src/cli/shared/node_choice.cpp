@@ -6,7 +6,6 @@
 
 #include "base/encoding.hpp"
 #include "cli/shared/node_view.hpp"
-#include "kernel/wire/names.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -83,12 +82,9 @@ base::Result<Records> nodes_named(Records running, const std::string& name) {
     });
     if (!fitting.empty()) return fitting;
     if (name.empty()) return running;
-    const std::string shown = base::printable(name);
-    std::string text = "no node '" + shown + "' of yours can be asked on this machine; there are " + names_of(running);
-    const auto parts = wire::split_name(name);
-    if (parts && std::ranges::any_of(running, [&](const host::NodeRecord& node) { return node.mesh == parts->mesh; }))
-        text += "; if it runs elsewhere, or inside 'up --in-process', try 'grapevine why " + shown + "'";
-    return base::fail(base::ErrorCode::not_found, std::move(text));
+    return base::fail(
+        base::ErrorCode::not_found,
+        "no node '" + base::printable(name) + "' of yours runs on this machine; there are " + names_of(running));
 }
 
 base::Result<Records> choose_nodes(Records running, const NodeSelector& selector) {

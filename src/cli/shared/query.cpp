@@ -15,6 +15,7 @@
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/node_choice.hpp"
+#include "cli/shared/remote_nodes.hpp"
 #include "cli/shared/terminal.hpp"
 #include "host/control/supervisor_registry.hpp"
 #include "host/files/data_dir.hpp"
@@ -52,9 +53,13 @@ base::Result<Respondent> connect_fit(const std::vector<host::NodeRecord>& nodes,
     return first;
 }
 
-base::Status check_choice(const cli::Parsed& parsed) {
-    if (parsed.has("--node") && parsed.has("--data-dir")) return base::invalid("--node, --data-dir: one of them");
-    return {};
+base::Result<Respondent> connect_through_mesh(const cli::Parsed& parsed, const NodeSelector& selector,
+                                              base::Duration timeout) {
+    const auto nodes = find_nodes(parsed, selector.node);
+    if (!nodes) return tl::unexpected(nodes.error());
+    if (nodes->size() == 1) return connect_to(nodes->front(), timeout);
+    return base::invalid("'" + base::printable(selector.node) + "' matches " + std::to_string(nodes->size()) +
+                         " nodes, such as " + (*nodes)[0].label() + " and " + (*nodes)[1].label() + ": say which one");
 }
 
 // The data directories in which `init` and `join` make a node: the user's own, and then the host's.
@@ -77,11 +82,15 @@ void prefer_own_node(std::vector<host::NodeRecord>& running, const std::string& 
 base::Result<Respondent> connect_chosen(const cli::Parsed& parsed, const NodeSelector& selector) {
     const auto timeout = query_timeout(parsed);
     if (!timeout) return tl::unexpected(timeout.error());
-    if (const auto clear = check_choice(parsed); !clear) return tl::unexpected(clear.error());
-    if (parsed.has("--data-dir")) return connect_to(parsed.text("--data-dir"), *timeout);
+    if (parsed.has("--node") && parsed.text("--node").empty()) return base::invalid("--node: is empty");
+    if (parsed.has("--data-dir"))
+        return selector.node.empty() ? connect_to(parsed.text("--data-dir"), *timeout)
+                                     : connect_through_mesh(parsed, selector, *timeout);
     auto running = running_nodes();
     if (running && selector.node.empty()) prefer_own_node(*running, selector.about);
     const auto chosen = running ? choose_nodes(std::move(*running), selector) : running;
+    if (!chosen && chosen.error().code == base::ErrorCode::not_found && !selector.node.empty())
+        return connect_through_mesh(parsed, selector, *timeout);
     if (!chosen) return tl::unexpected(chosen.error());
     return connect_fit(*chosen, *timeout);
 }
@@ -128,8 +137,17 @@ base::Result<host::NodeRecord> running_node(const NodeSelector& selector) {
                    : base::Result<host::NodeRecord>(tl::unexpected(running.error()));
 }
 
-base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration timeout, io::ControlPeer peer) {
-    auto client = host::ControlClient::connect_patiently(data_dir, timeout, peer);
+bool is_hosts_own(const host::NodeRecord& node) {
+    return std::ranges::count(own_node_dirs(), std::filesystem::path(node.data_dir)) > 0;
+}
+
+host::ControlRoute within(host::ControlRoute route, base::Duration timeout) {
+    route.patience = timeout * 4 / 5;
+    return route;
+}
+
+base::Result<Respondent> connect_to(const host::ControlRoute& route, base::Duration timeout, io::ControlPeer peer) {
+    auto client = host::ControlClient::connect_patiently(within(route, timeout), timeout, peer);
     return client ? base::Result<Respondent>(Respondent{std::move(*client), timeout}) : tl::unexpected(client.error());
 }
 
@@ -144,8 +162,8 @@ bool is_ok(const boost::json::object& answer) {
 }
 
 std::vector<cli::Flag> query_flags() {
-    return {{"--data-dir", cli::Arity::one, "DIR", "ask the node that runs in this data directory"},
-            {"--node", cli::Arity::one, "NAME", "ask this running node: a name, an id, MESH or MESH.TYPE"},
+    return {{"--data-dir", cli::Arity::one, "DIR", "ask the node that runs in this data directory, or through it"},
+            {"--node", cli::Arity::one, "NAME", "ask this node, on any host: a name, an id, a type or a mesh"},
             {"--timeout", cli::Arity::one, "TIME", "give up after this long, as in 5s", "10s"}};
 }
 
@@ -159,8 +177,12 @@ base::Result<Respondent> connect_node(const cli::Parsed& parsed) {
 
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed) {
     if (parsed.positionals.empty()) return connect_node(parsed);
-    if (parsed.has("--node") || parsed.has("--data-dir")) return base::invalid("NODE, --node, --data-dir: one of them");
-    return connect_chosen(parsed, {parsed.command, parsed.positionals.front()});
+    if (parsed.has("--node")) return base::invalid("NODE, --node: one of them");
+    return connect_named(parsed, parsed.positionals.front());
+}
+
+base::Result<Respondent> connect_named(const cli::Parsed& parsed, const std::string& selector) {
+    return connect_chosen(parsed, {parsed.command, selector});
 }
 
 base::Result<Respondent> connect_any(const cli::Parsed& parsed) {
@@ -190,7 +212,8 @@ base::Status check_target(std::string_view name, Target target) {
 }
 
 base::Result<std::vector<host::NodeRecord>> asked_nodes(const cli::Parsed& parsed) {
-    if (const auto clear = check_choice(parsed); !clear) return tl::unexpected(clear.error());
+    if (parsed.has("--data-dir") && parsed.has("--node"))
+        return base::fail(base::ErrorCode::not_found, "--node: is not a node of this machine");
     if (parsed.has("--data-dir")) {
         host::NodeRecord node;
         node.name = node.data_dir = parsed.text("--data-dir");

@@ -63,9 +63,11 @@ int show_replies(const cli::Parsed& parsed, base::Duration every, const std::fun
                  const std::function<std::vector<std::string>(const boost::json::object&)>& lines);
 
 // Connects to the node given by --data-dir or --node, or else to the node of `init` or `join`, or to this user's only
-// running node (node_choice.hpp).
+// running node (node_choice.hpp). A --node that does not run here is reached through the mesh (remote_nodes.hpp).
 // Errors: not_found, or invalid if several match.
 base::Result<Respondent> connect_node(const cli::Parsed& parsed);
+// Like connect_node(), for the node that `selector` names in place of --node.
+base::Result<Respondent> connect_named(const cli::Parsed& parsed, const std::string& selector);
 // Like connect_node(), but also accepts the positional argument [NODE].
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
 // Returns this user's running nodes, plus the node created by `init` or `join` if it is running.
@@ -84,8 +86,12 @@ enum class Target : std::uint8_t {
 base::Status check_target(std::string_view name, Target target);
 // Like connect_any(), but picks the node nearest to the command's first argument, NAME.
 base::Result<Respondent> connect_nearest(const cli::Parsed& parsed, Target target);
-base::Result<Respondent> connect_to(const std::string& data_dir, base::Duration timeout,
+base::Result<Respondent> connect_to(const host::ControlRoute& route, base::Duration timeout,
                                     io::ControlPeer peer = io::ControlPeer::node);
+// Returns the route with a patience below `timeout`, so that the reason for a failure arrives in time.
+host::ControlRoute within(host::ControlRoute route, base::Duration timeout);
+// Whether `init` or `join` has made the node in its default place.
+bool is_hosts_own(const host::NodeRecord& node);
 base::Result<host::NodeRecord> running_node(const NodeSelector& selector);
 // The nodes that match --node, or all running nodes. With --data-dir, only the node's directory is known.
 base::Result<std::vector<host::NodeRecord>> asked_nodes(const cli::Parsed& parsed);

@@ -16,62 +16,66 @@ base::Result<std::unique_ptr<ControlServer>> ControlServer::listen(io::Runtime& 
                                                                    const std::filesystem::path& data_dir,
                                                                    LineHandler& handler, telemetry::Ledger& ledger,
                                                                    base::Duration idle, io::ControlPeer peer) {
-    auto socket = io::listen_control_socket(data_dir, static_cast<int>(kClientsMax), peer);
-    if (!socket) return tl::unexpected(socket.error());
-    std::unique_ptr<ControlServer> server(
-        new ControlServer(runtime, handler, ledger, idle, std::move(*socket), data_dir / io::socket_name(peer), peer));
-    if (const auto status = server->begin(); !status) return tl::unexpected(status.error());
+    auto server = std::make_unique<ControlServer>(runtime, data_dir, handler, ledger, idle, peer);
+    if (const auto status = server->stay_reachable(); !status) return tl::unexpected(status.error());
     return server;
 }
 
-ControlServer::ControlServer(io::Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle,
-                             io::Fd socket, std::filesystem::path path, io::ControlPeer peer)
+ControlServer::ControlServer(io::Runtime& runtime, const std::filesystem::path& data_dir, LineHandler& handler,
+                             telemetry::Ledger& ledger, base::Duration idle, io::ControlPeer peer)
     : runtime_(runtime),
       handler_(handler),
       ledger_(ledger),
       idle_(idle),
-      socket_(std::move(socket)),
-      path_(std::move(path)),
-      file_(io::socket_file(path_)),
+      path_(data_dir / io::socket_name(peer)),
       peer_(peer) {}
-
-base::Status ControlServer::begin() {
-    auto watch = runtime_.watch(socket_.get(), [this] { on_acceptable(); });
-    if (!watch) return tl::unexpected(watch.error());
-    watch_ = std::move(*watch);
-    return {};
-}
 
 base::Status ControlServer::stay_reachable() {
     if (file_ != io::SocketFile{} && io::socket_file(path_) == file_) return {};
     auto socket = io::listen_control_socket(path_.parent_path(), static_cast<int>(kClientsMax), peer_);
     if (!socket) return tl::unexpected(socket.error());
-    on_acceptable();  // Accept clients that connected before the file was removed.
+    if (socket_.valid()) on_acceptable();  // Accept clients that connected before the file was removed.
     watch_.reset();
     socket_ = std::move(*socket);
     file_ = {};
-    auto begun = begin();
-    if (begun) file_ = io::socket_file(path_);
-    if (is_open_to_group_) open_to_group();
-    return begun;
+    auto watch = runtime_.watch(socket_.get(), [this] { on_acceptable(); });
+    if (!watch) return tl::unexpected(watch.error());
+    watch_ = std::move(*watch);
+    file_ = io::socket_file(path_);
+    if (is_open_to_group_) io::set_mode(path_, 0660);
+    return {};
 }
 
 // The kernel then decides who may connect, by the file's mode.
 void ControlServer::open_to_group() {
     is_open_to_group_ = true;
-    io::set_mode(path_, 0660);
+    if (socket_.valid()) io::set_mode(path_, 0660);
+}
+
+std::optional<base::EndpointId> ControlServer::node_of(ClientId id) const {
+    const auto client = clients_.find(id);
+    return client != clients_.end() ? client->second.node : std::nullopt;
+}
+
+std::optional<std::uint32_t> ControlServer::user_of(ClientId id) const {
+    const auto client = clients_.find(id);
+    return client != clients_.end() ? io::user_of_client(client->second.socket.get()) : std::nullopt;
+}
+
+void ControlServer::dismiss(ClientId id, const base::Error& error) {
+    if (Client* client = find(id); client != nullptr && !std::exchange(client->ending, true)) refuse(id, error);
 }
 
 ControlServer::~ControlServer() {
     while (!clients_.empty())
         forget(clients_.begin()->first);
-    if (io::socket_file(path_) == file_)
+    if (socket_.valid() && io::socket_file(path_) == file_)
         io::remove_file(path_);  // If the file was replaced, it belongs to the directory's new owner.
 }
 
 std::size_t ControlServer::watchers() const {
-    return static_cast<std::size_t>(std::count_if(
-        clients_.begin(), clients_.end(), [](const auto& entry) { return entry.second.watching == Feed::published; }));
+    return static_cast<std::size_t>(
+        std::ranges::count_if(clients_, [](const auto& entry) { return entry.second.watching.has_value(); }));
 }
 
 ControlServer::Client* ControlServer::find(ClientId id) {
@@ -83,7 +87,7 @@ void ControlServer::on_acceptable() {
     for (std::size_t i = 0; i < kClientsMax; ++i) {
         auto client = io::accept_on(socket_);
         if (client && client->socket.valid()) {
-            admit(std::move(client->socket));
+            admit(std::move(client->socket), std::nullopt);
             continue;
         }
         if (!client) {
@@ -95,8 +99,8 @@ void ControlServer::on_acceptable() {
     }
 }
 
-void ControlServer::admit(io::Fd socket) {
-    if (!is_open_to_group_ && !io::is_own_user(socket.get())) {
+void ControlServer::admit(io::Fd socket, const std::optional<base::EndpointId>& node) {
+    if (!node && !is_open_to_group_ && !io::is_own_user(socket.get())) {
         ++counters_.refused_user;
         return;
     }
@@ -114,6 +118,7 @@ void ControlServer::admit(io::Fd socket) {
     Client& client = clients_[id];
     client.socket = std::move(socket);
     client.watch = std::move(*watch);
+    client.node = node;
     ledger_.set_now(runtime_.now());
     client.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::control_client);
     restart_idle(id, client);
@@ -171,13 +176,12 @@ void ControlServer::take_requests(ClientId id) {
     }
     if (client != nullptr && client->in.size() >= kControlLineMax) {
         ++counters_.dropped_overlong;
-        client->ending = true;
-        refuse(id, {base::ErrorCode::invalid, "request: longer than " + std::to_string(kControlLineMax) + " bytes"});
+        dismiss(id, {base::ErrorCode::invalid, "request: longer than " + std::to_string(kControlLineMax) + " bytes"});
     }
 }
 
 void ControlServer::serve(ClientId id, std::string_view line) {
-    if (line.size() >= kControlLineMax) return refuse(id, {base::ErrorCode::invalid, "request: too long"});
+    if (line.size() >= kControlLineMax) return dismiss(id, {base::ErrorCode::invalid, "request: too long"});
     if (!has_room_for(line)) {
         ++counters_.refused_full;
         return refuse(
@@ -251,7 +255,7 @@ void ControlServer::publish(std::string_view line) {
 
 void ControlServer::tell(ClientId id, std::string_view line) {
     Client* client = find(id);
-    if (client == nullptr || !client->watching) return;
+    if (client == nullptr || !client->watching || client->ending) return;
     if (client->out.size() + line.size() > kWatchBacklogMax) {
         ++counters_.dropped_slow;
         return drop(id);

@@ -2,7 +2,7 @@
 
 // The server of a control socket. It passes lines between local clients and a handler, which interprets them.
 //
-//  1. Only processes of the server's own user or root are served (SO_PEERCRED).
+//  1. Only processes of the server's own user or root are served (SO_PEERCRED), and the connections of adopt().
 //  2. It serves at most kClientsMax clients; further ones get an error. At most kLongMax of them may watch or wait, so
 //     that a short request always finds a slot.
 //  3. A malformed line is answered with an error. A client is closed if a line, or all its waiting requests, exceed
@@ -72,6 +72,9 @@ public:
                                                                LineHandler& handler, telemetry::Ledger& ledger,
                                                                base::Duration idle = kIdle,
                                                                io::ControlPeer peer = io::ControlPeer::node);
+    // A server that does not listen until stay_reachable() is called.
+    ControlServer(io::Runtime& runtime, const std::filesystem::path& data_dir, LineHandler& handler,
+                  telemetry::Ledger& ledger, base::Duration idle = kIdle, io::ControlPeer peer = io::ControlPeer::node);
     ~ControlServer();
     ControlServer(const ControlServer&) = delete;
     ControlServer& operator=(const ControlServer&) = delete;
@@ -81,12 +84,21 @@ public:
     base::Status stay_reachable();
     // Also serves the members of the socket file's group.
     void open_to_group();
+    // Serves a connection that another node has made.
+    void adopt(io::Fd socket, const base::EndpointId& node) { admit(std::move(socket), node); }
+    // The node that adopt() was given for this client; nothing for a local one.
+    [[nodiscard]] std::optional<base::EndpointId> node_of(ClientId client) const;
+    [[nodiscard]] std::optional<std::uint32_t> user_of(ClientId client) const;
+    // Disconnects the client, once it has read this error.
+    void dismiss(ClientId client, const base::Error& error);
 
     // Sends one line, given without its newline. An answer above kControlAnswerMax becomes an error. Does nothing if
     // the client has disconnected.
     void answer(ClientId client, std::string_view line);
     // Transfers the client's socket to the caller. Call while serving a request, instead of answering it.
     io::Fd detach(ClientId client);
+    // What the client has sent after the request that is being served.
+    [[nodiscard]] const std::string& unread(ClientId client) const { return clients_.at(client).in; }
     // Sends a line ahead of the answer. It is dropped if the client is too far behind (kWatchBacklogMax).
     void say(ClientId client, std::string_view line);
     // Start and end the client's lease. Call before answering the corresponding request.
@@ -106,6 +118,7 @@ private:
     struct Client {
         io::Fd socket;
         io::FdWatch watch;
+        std::optional<base::EndpointId> node;
         std::string in;
         std::string out;
         bool asked = false;  // A request waits for its answer.
@@ -118,11 +131,8 @@ private:
         telemetry::LedgerEntry ledger_entry;
     };
 
-    ControlServer(io::Runtime& runtime, LineHandler& handler, telemetry::Ledger& ledger, base::Duration idle,
-                  io::Fd socket, std::filesystem::path path, io::ControlPeer peer);
-    base::Status begin();
     void on_acceptable();
-    void admit(io::Fd socket);
+    void admit(io::Fd socket, const std::optional<base::EndpointId>& node);
     void on_readable(ClientId id);
     void take_requests(ClientId id);
     void serve(ClientId id, std::string_view line);

@@ -4,22 +4,22 @@
 
 namespace grapevine::host {
 
-void ControlStream::open(const std::filesystem::path& dir, const std::vector<std::string>& requests, Handler handler) {
+void ControlStream::open(const ControlRoute& route, const std::vector<std::string>& requests, Handler handler) {
     close();
     handler_ = std::move(handler);
-    if (const auto status = connect(dir, requests); !status)
+    if (const auto status = connect(route, requests); !status)
         next_.defer(runtime_, [this, status] { finish(tl::unexpected(status.error())); });
 }
 
-void ControlStream::ask(const std::filesystem::path& dir, const std::string& request, base::Duration deadline,
+void ControlStream::ask(const ControlRoute& route, const std::string& request, base::Duration deadline,
                         Handler handler) {
-    open(dir, {request}, std::move(handler));
+    open(route, {request}, std::move(handler));
     deadline_.after(runtime_, deadline, {},
                     [this] { finish(base::fail(base::ErrorCode::busy, "control socket: no answer in time")); });
 }
 
-base::Status ControlStream::connect(const std::filesystem::path& dir, const std::vector<std::string>& requests) {
-    auto client = ControlClient::connect(dir, kSendDeadline, peer_);
+base::Status ControlStream::connect(const ControlRoute& route, const std::vector<std::string>& requests) {
+    auto client = ControlClient::connect(route, kSendDeadline, peer_);
     if (!client) return tl::unexpected(client.error());
     client_ = std::move(*client);
     for (const std::string& request : requests)

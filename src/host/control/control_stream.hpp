@@ -23,16 +23,16 @@ public:
     explicit ControlStream(io::Runtime& runtime, io::ControlPeer peer = io::ControlPeer::node)
         : runtime_(runtime), peer_(peer) {}
 
-    // Connects to the socket in `dir`, and sends the requests at once. Closes an earlier connection.
-    void open(const std::filesystem::path& dir, const std::vector<std::string>& requests, Handler handler);
+    // Connects, and sends the requests at once. Closes an earlier connection.
+    void open(const ControlRoute& route, const std::vector<std::string>& requests, Handler handler);
     // Like open(), for one request and one answer. Fails with `busy` if no answer arrives within `deadline`.
-    void ask(const std::filesystem::path& dir, const std::string& request, base::Duration deadline, Handler handler);
+    void ask(const ControlRoute& route, const std::string& request, base::Duration deadline, Handler handler);
     void close();
     // Whether the handler is still to be called.
     [[nodiscard]] bool is_open() const { return handler_ != nullptr; }
 
 private:
-    base::Status connect(const std::filesystem::path& dir, const std::vector<std::string>& requests);
+    base::Status connect(const ControlRoute& route, const std::vector<std::string>& requests);
     void read();
     void finish(const base::Result<std::string>& last);
 

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "base/json.hpp"
+#include "services/common/operation.hpp"
 
 namespace grapevine::host {
 
-NodeFollower::NodeFollower(io::Runtime& runtime, std::filesystem::path data_dir, Handlers handlers,
-                           base::Duration retry_max)
-    : runtime_(runtime), data_dir_(std::move(data_dir)), handlers_(std::move(handlers)), retry_max_(retry_max) {
+NodeFollower::NodeFollower(io::Runtime& runtime, ControlRoute route, Handlers handlers, base::Duration retry_max)
+    : runtime_(runtime), route_(std::move(route)), handlers_(std::move(handlers)), retry_max_(retry_max) {
     timer_.defer(runtime_, [this] { connect(); });
 }
 
@@ -26,10 +26,14 @@ void NodeFollower::lose(const base::Error& error) {
     handlers_.lost(error);
 }
 
+base::Duration NodeFollower::answer_within() const {
+    return route_.remote.empty() ? kAnswerWithin : kAnswerWithin + route_.patience;
+}
+
 void NodeFollower::connect() {
-    events_.open(data_dir_, {R"({"op":"watch"})"},
+    events_.open(route_, {handlers_.watch_request ? handlers_.watch_request() : R"({"op":"watch"})"},
                  [this](const auto& line) { line ? on_line(*line) : lose(line.error()); });
-    timer_.after(runtime_, kAnswerWithin, {},
+    timer_.after(runtime_, answer_within(), {},
                  [this] { lose({base::ErrorCode::busy, "control socket: no answer in time"}); });
 }
 
@@ -37,8 +41,8 @@ void NodeFollower::on_line(std::string_view line) {
     const auto object = base::parse_json_object("event", line);
     if (!object) return;
     if (!object->contains("ok")) return handlers_.event(*object);
-    if (!base::flag_in(*object, "ok"))
-        return lose({base::ErrorCode::denied, "control socket: refused the watch request"});
+    if (const auto answer = services::decode_control_answer("node", line); !answer) return lose(answer.error());
+    if (open_) return;
     timer_.cancel();
     open_ = true;
     retry_after_ = kRetryFirst;
@@ -59,10 +63,15 @@ void NodeFollower::ask_later(Query question, base::Duration delay) {
 }
 
 void NodeFollower::pump() {
-    for (const Query question : {Query::status, Query::directory}) {
+    static constexpr std::pair<Query, const char*> kRequests[] = {{Query::status, R"({"op":"status","brief":true})"},
+                                                                  {Query::directory, R"({"op":"ls"})"},
+                                                                  {Query::members, R"({"op":"members"})"},
+                                                                  {Query::meshes, R"({"op":"meshes"})"},
+                                                                  {Query::metrics, R"({"op":"metrics"})"}};
+    for (const auto& request : kRequests) {
+        const Query question = request.first;
         if (is_asking(question) || !std::exchange(pending(question).wanted, false)) continue;
-        const char* request = question == Query::status ? R"({"op":"status"})" : R"({"op":"ls"})";
-        pending(question).stream.ask(data_dir_, request, kAnswerWithin, [this, question](const auto& line) {
+        pending(question).stream.ask(route_, request.second, answer_within(), [this, question](const auto& line) {
             if (!line) return lose(line.error());
             handlers_.answer(question, *line);
             pump();

@@ -1,5 +1,6 @@
 // The operations that belong to no service.
 
+#include "base/encoding.hpp"
 #include "host/control/control_request.hpp"
 #include "host/control/fault_request.hpp"
 #include "host/control/health_view.hpp"
@@ -7,10 +8,12 @@
 #include "host/control/network_view.hpp"
 #include "host/control/node_control.hpp"
 #include "host/control/node_views.hpp"
+#include "host/telemetry/exporter_gzip.hpp"
 #include "kernel/wire/names.hpp"
 #include "services/delivery/operations.hpp"
 #include "services/delivery/wire/delivery.hpp"
 #include "services/fabric/lookup/lookup.hpp"
+#include "services/fabric/watch/watch.hpp"
 
 namespace grapevine::host {
 
@@ -31,7 +34,20 @@ CallResult show(const Call& call) {
 }
 
 CallResult show_status(const Call& call) {
-    return call.use<NodeControl>().status();
+    boost::json::object status = call.use<NodeControl>().status();
+    if (!call.flag("brief")) return status;
+    for (const char* member : {"ticket", "ledger", "control"})
+        status.erase(member);
+    boost::json::object& counters = status["counters"].as_object();
+    counters = {{"gossip.payload_sent", counters["gossip.payload_sent"]},
+                {"gossip.payload_received", counters["gossip.payload_received"]}};
+    return status;
+}
+
+CallResult show_network(const Call& call) {
+    boost::json::object answer = network_result(call.use<Host>());
+    answer["version"] = call.use<NodeControl>().version();
+    return answer;
 }
 
 CallResult show_why(const Call& call) {
@@ -67,7 +83,55 @@ void ping_node(const Call& call, const Reply& reply) {
 }
 
 void begin_watching(const Call& call, const Reply& /*reply*/) {
-    call.use<NodeControl>().watch({call.client()});
+    call.use<NodeControl>().observers().add({call.client()}, {true, !call.flag("own"), call.flag("telemetry")},
+                                            R"({"ok":true,"watching":true})", call.integer<std::uint64_t>("after"));
+}
+
+void show_logs(const Call& call, const Reply& reply) {
+    const auto records = call.use<Host>().node_telemetry().tap().logs(call.integer<std::size_t>("lines"));
+    const boost::json::object answer{{"lines", base::array_of(records, log_text)}};
+    if (!call.flag("follow")) return reply(answer);
+    if (call.client() == 0) return reply(base::invalid("request: 'follow' needs the control socket"));
+    call.use<NodeControl>().observers().add({call.client()}, {.logs = true}, services::encode_control_answer(answer));
+}
+
+CallResult show_metrics(const Call& call) {
+    const std::string body = gzip(call.use<Host>().node_telemetry().metrics_request());
+    return boost::json::object{{"body", base::base64_encode(base::as_bytes(body))}};
+}
+
+// Without a gateway in this mesh there is nobody to ask.
+CallResult list_meshes(const Call& call) {
+    services::Watch& watch = call.use<services::Watch>();
+    const node::Node& node = call.use<services::NodeView>().node();
+    const std::string own = node.own_name();
+    if (node.members_of_type(node::kGatewayType) > 0) (void)watch.lease(own.substr(0, own.find('.')), call.now());
+    std::set<std::string> meshes;
+    std::ranges::move(watch.known_meshes(), std::inserter(meshes, meshes.end()));
+    for (const fabric::Pin& pin : call.use<services::Credentials>().pins())
+        meshes.insert(pin.mesh);
+    return boost::json::object{{"meshes", boost::json::array(meshes.begin(), meshes.end())}};
+}
+
+void list_watched(const Call& call, const Reply& reply) {
+    const std::string mesh = call.text("mesh");
+    const Host& host = call.use<Host>();
+    if (host.stack().node().own_name().starts_with(mesh + '.'))
+        return reply(base::invalid("mesh " + mesh + ": is this node's own"));
+    const base::Status leased = call.use<services::Watch>().lease(
+        mesh, call.now(), [&host, reply](const services::WatchSource& source) { reply(watched_result(host, source)); });
+    if (!leased) reply(tl::unexpected(leased.error()));
+}
+
+// A type is refused, because a change must not go to whichever of its nodes answers first.
+CallResult connect_to_node(const Call& call) {
+    const std::string given = call.text("node");
+    const auto name = base::EndpointId::parse(given) ? given : call.use<services::NodeView>().node().full_name(given);
+    if (!name) return tl::unexpected(name.error());
+    if (const auto parts = wire::split_name(*name); parts ? parts->digits.empty() : !base::EndpointId::parse(*name))
+        return base::invalid("'" + base::printable(given) + "': is not the name or id of one node");
+    call.use<NodeControl>().connect({call.client()}, *name, call.milliseconds("deadline_ms"));
+    return {};
 }
 
 CallResult set_log_level(const Call& call) {
@@ -118,10 +182,10 @@ std::vector<Operation> inspecting_operations() {
         {"status",
          "show this node, its neighbours and its counters",
          reads,
-         {},
+         {P::flag("brief", "leave out the ticket, the ledger and nearly all counters")},
          "name, id, mesh, type, host, version, ticket, addrs[], pid, data_dir, started_unix_ms, uptime_ms, "
          "directory_size, "
-         "neighbors[], load, health, allows_faults, faults[], counters, ledger, control",
+         "neighbors[], udp, keeps[], load, health, allows_faults, faults[], counters, ledger, control",
          show_status},
         {"health",
          "say what is wrong with this node",
@@ -146,21 +210,58 @@ std::vector<Operation> inspecting_operations() {
          "show this node's NAT type, relays and addresses",
          reads,
          {},
-         "name, bound[], announced[], peers, seen[], udp, nat, port_mapping, port_mapping_why_not, relays[]",
-         show<network_result>},
+         "name, version, bound[], announced[], peers, seen[], udp, nat, port_mapping, port_mapping_why_not, relays[]",
+         show_network},
         {"ledger",
          "count the live objects by kind, to find leaks",
          reads,
          {},
          "name, kinds[], invariants_broken, invariants_broken_ever, kernel",
          show<ledger_result>},
+    };
+}
+
+std::vector<Operation> observing_operations() {
+    using enum Operation::Access;
+    using P = Parameter;
+    return {
         {"watch",
          "receive the events of this node on this connection",
          reads,
-         {},
+         {P::flag("own", "only those about its own health, neighbours and faults"),
+          P::flag("telemetry", "also its spans and log records"),
+          P::integer("after", "with telemetry: the last sequence number received", {0, services::kExactInJsonMax})},
          "watching",
          begin_watching,
          "on_event or watch"},
+        {"logs",
+         "show the last lines of this node's log",
+         reads,
+         {P::integer("lines", "how many, of the last 32 KiB", {0, 1000}, 100),
+          P::flag("follow", "then receive new lines on this connection")},
+         "lines[]",
+         show_logs},
+        {"metrics", "show all metrics as an OTLP request, in gzip and base64", reads, {}, "body", show_metrics},
+        {"meshes",
+         "list the other meshes that are known, and follow that list for 30 s",
+         uses,
+         {},
+         "meshes[]",
+         list_meshes},
+        {"watched",
+         "list the members of another mesh, and watch it for 30 s",
+         uses,
+         {P::text("mesh", "its name", wire::kNameMax).required()},
+         "mesh, state, gateway, text, nodes[]",
+         list_watched},
+        {"connect",
+         "turn this control connection into one to another node",
+         uses,
+         {P::text("node", "its name or id", services::kNameArgumentMax).required(),
+          P::integer("deadline_ms", "how long to try", {1, base::in_ms(delivery::kDeadlineMax)}, 8000)},
+         "name, id, host",
+         connect_to_node,
+         "the control socket"},
     };
 }
 
@@ -170,6 +271,7 @@ std::vector<Operation> node_operations() {
     using enum Operation::Access;
     using P = Parameter;
     std::vector<Operation> all = inspecting_operations();
+    std::ranges::move(observing_operations(), std::back_inserter(all));
     all.insert(all.end(),
                {{"log-level",
                  "show or set what this node logs and traces",
@@ -177,12 +279,12 @@ std::vector<Operation> node_operations() {
                  {P::text("filter", "a level and exceptions, such as info,gossip=debug")},
                  "filter",
                  set_log_level},
-                {"produce", "send messages at a given rate, and measure them", changes, load_parameters(),
+                {"produce", "send messages at a given rate, and measure them", uses, load_parameters(),
                  "elapsed_ms, due, submitted, unanswered, ended, acknowledged_per_s, latency_us, unsubmitted, lost",
                  produce_load},
-                {"fault", "inject faults until the caller disconnects; needs --allow-faults", changes,
-                 fault_parameters(), "fault, ended", inject_fault},
-                {"stop", "leave the mesh, as after SIGTERM", changes, {}, "stopping", stop_node}});
+                {"fault", "inject faults until the caller disconnects; needs --allow-faults", uses, fault_parameters(),
+                 "fault, ended", inject_fault},
+                {"stop", "leave the mesh, as after SIGTERM", changes_locally, {}, "stopping", stop_node}});
     return all;
 }
 

@@ -194,6 +194,7 @@ json::object directory_result(const Host& host) {
     const auto with_host = [&](const stack::DirectoryRow& row) {
         json::object object = row_object(row);
         object["host"] = host.stack().services()->admission.host_of(row.id);
+        object["is_issuer"] = host.stack().services()->issuing.present_issuers().contains(row.id);
         return object;
     };
     return {{"name", host.stack().node().own_name()},
@@ -201,12 +202,30 @@ json::object directory_result(const Host& host) {
             {"health", health_object(host)}};
 }
 
-json::object status_result(Host& host, const NodeRecord& record, const ControlServer* server,
+json::object watched_result(const Host& host, const services::WatchSource& source) {
+    const services::Watch& watch = host.stack().services()->watch;
+    const auto with_host = [&](const stack::DirectoryRow& row) {
+        const auto ticket = wire::read_ticket(watch.ticket_of(source.mesh, row.id));
+        json::object object = row_object(row);
+        object["host"] = ticket ? ticket->value.host() : "";
+        object["is_issuer"] = ticket && ticket->value.is_issuers_own();
+        return object;
+    };
+    return {{"mesh", source.mesh},
+            {"state", services::name(source.state)},
+            {"gateway", source.gateway ? source.gateway->hex() : ""},
+            {"text", source.text},
+            {"nodes", base::array_of(watch.watched(source.mesh, host.now()), with_host)}};
+}
+
+json::object status_result(Host& host, const NodeRecord& record, const ControlServer& server,
                            const NodeFaults* faults) {
     json::object counters;
     for (const stack::NamedCounter& counter : host.named_counters())
         counters[counter.name] = counter.value;
     const std::uint64_t now_ms = host.runtime().wall_now().unix_ms;
+    const std::vector<std::string>& keeps = host.stack().services()->topics.engine().config().keep;
+    const stack::UdpState udp = host.stack().udp();
     return {{"name", host.stack().node().own_name()},
             {"id", record.id},
             {"mesh", record.mesh},
@@ -221,6 +240,8 @@ json::object status_result(Host& host, const NodeRecord& record, const ControlSe
             {"uptime_ms", now_ms > record.started_unix_ms ? now_ms - record.started_unix_ms : 0},
             {"directory_size", host.stack().node().directory_size()},
             {"neighbors", base::array_of(host.stack().neighbors(host.now()), neighbor_object)},
+            {"udp", udp == stack::UdpState::unknown ? json::value() : json::value(udp == stack::UdpState::works)},
+            {"keeps", json::array(keeps.begin(), keeps.end())},
             {"load", load_value(host.load())},
             {"health", health_object(host)},
             {"allows_faults", faults != nullptr},
@@ -228,7 +249,7 @@ json::object status_result(Host& host, const NodeRecord& record, const ControlSe
                                       [&](const ActiveFault& fault) { return fault_object(fault, host.now()); })},
             {"counters", std::move(counters)},
             {"ledger", ledger_object(host.leak_watch().census())},
-            {"control", server != nullptr ? control_object(*server) : json::object()}};
+            {"control", control_object(server)}};
 }
 
 services::CallResult ping_result(const stack::PingDone& done, const std::string& name) {

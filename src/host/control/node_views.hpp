@@ -14,8 +14,10 @@
 namespace grapevine::host {
 
 boost::json::object directory_result(const Host& host);
-// `server` is null without a control socket. `faults` is null if fault injection is not allowed.
-boost::json::object status_result(Host& host, const NodeRecord& record, const ControlServer* server,
+// The members of a mesh that this node watches.
+boost::json::object watched_result(const Host& host, const services::WatchSource& source);
+// `faults` is null if fault injection is not allowed.
+boost::json::object status_result(Host& host, const NodeRecord& record, const ControlServer& server,
                                   const NodeFaults* faults);
 services::CallResult ping_result(const stack::PingDone& done, const std::string& name);
 // Returns nullopt for events that watchers do not see, such as application streams.

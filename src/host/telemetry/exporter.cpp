@@ -14,13 +14,6 @@ namespace grapevine::host {
 
 namespace {
 
-HttpServer server_of(const SignalTarget& target) {
-    return {target.https,
-            target.host,
-            target.port,
-            {target.ca_file, target.client_certificate_file, target.client_key_file}};
-}
-
 std::size_t count_points(const std::vector<telemetry::Metric>& metrics) {
     std::size_t points = 0;
     for (const telemetry::Metric& metric : metrics)

@@ -121,6 +121,13 @@ private:
     ExportLaneCounters counters_;
 };
 
+inline HttpServer server_of(const SignalTarget& target) {
+    return {target.https,
+            target.host,
+            target.port,
+            {target.ca_file, target.client_certificate_file, target.client_key_file}};
+}
+
 // Parses Retry-After (RFC 9110, section 10.2.3), in seconds or as a date. Returns zero if it is invalid or in the past.
 base::Duration parse_retry_after(std::string_view value, base::WallTime now);
 

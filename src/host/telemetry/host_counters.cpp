@@ -3,6 +3,7 @@
 #include "base/units.hpp"
 #include "host/host.hpp"
 #include "services/forward/forwarder.hpp"
+#include "services/management/control_tunnels.hpp"
 
 namespace grapevine::host {
 
@@ -49,6 +50,7 @@ std::vector<stack::NamedCounter> Host::own_counters() const {
     for (stack::NamedCounter& counter : relays_->named_counters())
         all.push_back(std::move(counter));
     if (forwarding_) forwarder().add_counters(all);
+    if (forwarding_) control_tunnels().add_counters(all);
     all.push_back({"loop.turns", runtime_.turns()});
     all.push_back({"loop.exceptions", runtime_.exceptions()});
     all.push_back({"host.turns", turns_});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "platform/files/fd.hpp"
+#include "telemetry/otlp/encode.hpp"
 
 namespace grapevine::host {
 
@@ -30,7 +31,9 @@ NodeTelemetry::NodeTelemetry(io::Runtime& runtime, const OtelEnvironment& enviro
     : runtime_(runtime),
       config_(environment.config),
       clock_(clock_offset),
+      tap_(runtime),
       recorder_(recorder_config(config_), io::seeded_rng(), clock_) {
+    recorder_.set_tap(&tap_);
     runtime_.log().set_recorder(recorder_);
     for (const std::string& warning : environment.warnings)
         runtime_.log().write(io::LogLevel::warn, "telemetry", "%s", warning.c_str());
@@ -41,18 +44,24 @@ NodeTelemetry::~NodeTelemetry() {
 }
 
 void NodeTelemetry::start_export(telemetry::Resource resource, Exporter::Collect collect) {
-    if (!config_.any()) return;
     for (const auto& [key, value] : config_.resource)
         set(resource, key, value);
     if (!config_.service_name.empty()) set(resource, "service.name", config_.service_name);
-    exporter_ = std::make_unique<Exporter>(runtime_, config_, std::move(resource), recorder_, std::move(collect));
+    tap_.begin(resource);
+    collect_ = collect;
+    started_unix_ns_ = recorder_.unix_ns();
+    if (config_.any())
+        exporter_ = std::make_unique<Exporter>(runtime_, config_, std::move(resource), recorder_, std::move(collect));
+}
+
+std::string NodeTelemetry::metrics_request() const {
+    return otlp::encode_metrics(tap_.resource(), collect_(), started_unix_ns_, recorder_.unix_ns());
 }
 
 // Realigns with the system clock here rather than on export, which may be late or disabled.
 void NodeTelemetry::poke() {
-    if (!exporter_) return;
-    clock_.realign(runtime_.wall_skew());
-    exporter_->poke();
+    if (exporter_ || tap_.wants_spans()) clock_.realign(runtime_.wall_skew());
+    if (exporter_) exporter_->poke();
 }
 
 void NodeTelemetry::stop(base::Duration limit, std::function<void()> done) {

@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <sys/inotify.h>
 #include "base/encoding.hpp"
 #include "platform/files/fd.hpp"
 
@@ -233,14 +232,6 @@ FileEnd read_end(const std::filesystem::path& path, std::size_t bytes_max) {
     const ssize_t got = ::pread(file.get(), out.text.data(), out.text.size(), static_cast<off_t>(from));
     out.text.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
     return out;
-}
-
-base::Result<Fd> watch_folder(std::string_view what, const std::filesystem::path& folder) {
-    Fd watch(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
-    if (!watch.valid() ||
-        ::inotify_add_watch(watch.get(), folder.c_str(), IN_CREATE | IN_MOVED_TO | IN_DELETE | IN_CLOSE_WRITE) < 0)
-        return tl::unexpected(system_error(file_subject(what, folder), "watch", errno));
-    return watch;
 }
 
 }  // namespace grapevine::io

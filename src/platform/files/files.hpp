@@ -73,7 +73,4 @@ struct FileEnd {
 // Reads the last `bytes_max` bytes of a file. The result is empty unless `path` is a regular file.
 FileEnd read_end(const std::filesystem::path& path, std::size_t bytes_max);
 
-// Returns a descriptor that is readable once a file in `folder` was created, written or removed, until it is drained.
-base::Result<Fd> watch_folder(std::string_view what, const std::filesystem::path& folder);
-
 }  // namespace grapevine::io

@@ -81,11 +81,22 @@ base::Result<Fd> connect_control_socket(const std::filesystem::path& data_dir, C
     return tl::unexpected(system_error(subject, "its control socket cannot be reached", errno));
 }
 
-bool is_own_user(int fd) {
+std::optional<std::uint32_t> user_of_client(int fd) {
     ucred peer{};
     socklen_t length = sizeof peer;
-    if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) != 0) return false;
-    return peer.uid == ::geteuid() || peer.uid == 0;
+    return ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0 ? std::optional(peer.uid) : std::nullopt;
+}
+
+bool is_own_user(int fd) {
+    const auto user = user_of_client(fd);
+    return user == ::geteuid() || user == 0U;
+}
+
+base::Result<std::pair<Fd, Fd>> socket_pair() {
+    int ends[2];
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0)
+        return tl::unexpected(system_error("socket pair", "cannot be made", errno));
+    return std::pair(Fd(ends[0]), Fd(ends[1]));
 }
 
 }  // namespace grapevine::io

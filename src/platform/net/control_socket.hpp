@@ -4,6 +4,8 @@
 // of its directory.
 
 #include <filesystem>
+#include <optional>
+#include <utility>
 
 #include "base/result.hpp"
 #include "platform/files/fd.hpp"
@@ -38,5 +40,10 @@ base::Result<Fd> connect_control_socket(const std::filesystem::path& data_dir, C
 
 // Whether the client runs as this process's user, or as root.
 [[nodiscard]] bool is_own_user(int fd);
+// The client's numeric user id, or nothing if the system does not tell it.
+[[nodiscard]] std::optional<std::uint32_t> user_of_client(int fd);
+
+// Two non-blocking sockets that are connected to each other.
+base::Result<std::pair<Fd, Fd>> socket_pair();
 
 }  // namespace grapevine::io

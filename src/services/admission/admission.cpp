@@ -183,6 +183,14 @@ void Admission::on_record_taken(base::ByteView envelope) {
         listener();
 }
 
+wire::Control Admission::control_of(const base::EndpointId& peer) const {
+    const auto ticket = wire::read_ticket(state_.closed() ? ticket_of(peer) : base::ByteView());
+    if (!ticket) return wire::Control::none;
+    if (ticket->value.mesh == config_.mesh) return ticket->value.control;
+    const wire::Peering* with = peering(ticket->value.mesh);
+    return with != nullptr ? std::min(ticket->value.control, with->visitors.control) : wire::Control::none;
+}
+
 std::vector<fabric::Pin> Admission::pins() const {
     std::vector<fabric::Pin> pins;
     for (const auto& [mesh, kept] : state_.gatekeeper().records().peerings())

@@ -84,6 +84,7 @@ public:
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const override {
         return state_.ticket_of(peer);
     }
+    [[nodiscard]] wire::Control control_of(const base::EndpointId& peer) const override;
     [[nodiscard]] bool trusts(const base::EndpointId& authority) const override {
         return state_.gatekeeper().trusts(authority);
     }

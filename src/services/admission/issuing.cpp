@@ -92,12 +92,13 @@ base::Result<admission::Issuer> Issuing::issuer() const {
                                           : "type this on the host of " + name_of(others.front().id)));
 }
 
-// Signs a ticket with this node's type and topic grants. Uses the certificate's grants if the node's exceed them.
+// Signs a ticket with this node's type and topic grants, or with the certificate's grants if the node's exceed them. An
+// issuer has all the control that it may grant.
 base::Result<wire::SignedTicket> Issuing::own_ticket_by(const wire::SignedCertificate& certificate) const {
     const auto own = wire::read_ticket(admission_.own_ticket());
-    wire::Rights rights{{config_.type}, own ? own->value.topics : certificate.value.rights.topics};
-    if (!wire::check_within({rights.types, rights.topics}, certificate.value.rights))
-        rights.topics = certificate.value.rights.topics;
+    wire::Rights rights{
+        {config_.type}, own ? own->value.topics : certificate.value.rights.topics, certificate.value.rights.control};
+    if (!wire::check_within(rights, certificate.value.rights)) rights.topics = certificate.value.rights.topics;
     return admission::Issuer(key_, certificate)
         .admit_self(std::move(rights), wall(), own ? own->value.host() : admission_.host_of(key_.id()));
 }
@@ -147,7 +148,7 @@ base::Result<wire::SignedInvitation> Issuing::invite(const base::EndpointId& key
           "token " + key.short_hex() + " admits " + std::to_string(terms.uses) + " of type " + terms.type +
               (terms.makes_issuer ? " as an issuer" : "") + " until " +
               admission::utc_text(invitation->value.expires_unix_s) + ", with " +
-              grants_text(invitations_.at(key).terms.topics));
+              grants_text(invitations_.at(key).terms.rights()));
     return invitation;
 }
 
@@ -162,6 +163,21 @@ base::Status Issuing::withdraw(const base::EndpointId& key, base::TimePoint now)
     return change_invitations(key, found->second);
 }
 
+// If that cannot be saved, it is done again before the next token is redeemed.
+void Issuing::withdraw_tokens_of_former_managers() {
+    for (auto& [key, state] : invitations_) {
+        if (!state.terms.asked_by || state.is_withdrawn || state.used >= state.terms.uses) continue;
+        const admission::RosterEntry* manager = roster_.find(*state.terms.asked_by);
+        const auto ticket = wire::read_ticket(manager != nullptr ? manager->ticket : base::ByteView());
+        if (ticket && ticket->value.control == wire::Control::manage && !admission_.names().is_removed(*manager))
+            continue;
+        state.is_withdrawn = true;
+        audit("withdraw", key_.id(),
+              "token " + key.short_hex() + ", because " + name_of(*state.terms.asked_by) + " may no longer manage");
+        (void)change_invitations(key, state);
+    }
+}
+
 base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     const auto self = issuer();
@@ -171,6 +187,7 @@ base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) 
     const auto record = self->remove(node, ticket ? &ticket->value : nullptr, wall());
     if (!record) return base::fail(record.error().code, name_of(node) + ": " + record.error().message);
     const base::Status told = exchange_.publish(record->envelope, now);
+    withdraw_tokens_of_former_managers();
     return told ? check_removed(node) : told;
 }
 
@@ -223,7 +240,7 @@ void Issuing::on_record(const wire::SignedRecord& record) {
                                     if (!peering.authority) return audit("unpeer", by, "mesh " + peering.mesh);
                                     audit("peer", by,
                                           "mesh " + peering.mesh + " of authority " + peering.authority->short_hex() +
-                                              ", with " + grants_text(peering.visitors.topics));
+                                              ", with " + grants_text(peering.visitors));
                                 }},
                record.value.content);
 }
@@ -234,12 +251,12 @@ void Issuing::prolong(const wire::SignedRecord& record) {
         (void)exchange_.publish(longer->envelope, kernel_.now());
 }
 
-std::string Issuing::grants_text(const std::vector<wire::TopicGrant>& topics) {
-    if (topics == wire::all_topics()) return "all topics";
+std::string Issuing::grants_text(const wire::Rights& rights) {
     std::string text;
-    for (const wire::TopicGrant& grant : topics)
+    for (const wire::TopicGrant& grant : rights.topics)
         text += (text.empty() ? "" : ", ") + std::string(wire::name(grant.right)) + ' ' + grant.pattern;
-    return text.empty() ? "no topics" : text;
+    if (text.empty() || rights.topics == wire::all_topics()) text = text.empty() ? "no topics" : "all topics";
+    return rights.control == wire::Control::none ? text : text + "; may " + std::string(wire::name(rights.control));
 }
 
 void Issuing::audit(std::string action, const base::EndpointId& by, std::string text) {

@@ -86,6 +86,7 @@ private:
                                                       const base::EndpointId& peer);
     [[nodiscard]] std::optional<wire::TicketAnswer> renew(const base::EndpointId& peer, base::ByteView ticket);
     [[nodiscard]] wire::TicketAnswer with_issuers(wire::TicketAnswer answer) const;
+    void withdraw_tokens_of_former_managers();
     base::Status change_invitations(const base::EndpointId& key,
                                     const std::optional<admission::InvitationState>& before);
     void note(const base::EndpointId& node);
@@ -99,7 +100,7 @@ private:
     void prolong(const wire::SignedRecord& record);
     void load_certificate();
     void look_after_certificate();
-    static std::string grants_text(const std::vector<wire::TopicGrant>& topics);
+    static std::string grants_text(const wire::Rights& rights);
     void audit(std::string action, const base::EndpointId& by, std::string text);
 
     node::Kernel& kernel_;

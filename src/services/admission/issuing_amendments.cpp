@@ -1,4 +1,4 @@
-// Issuing: changes to the host name, type and topics of members, by this issuer and by others.
+// Issuing: changes to the host name, type and grants of members, by this issuer and by others.
 
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/issuing.hpp"
@@ -24,8 +24,10 @@ base::Status Issuing::amend(const base::EndpointId& node, const admission::Amend
     const std::string host = amendment.host.value_or(member->host), type = amendment.type.value_or(member->type);
     if (auto free = admission_.names().check_free(node, type, host); !free) return free;
     if (node == key_.id()) {
-        if (amendment.topics) return refuse(base::ErrorCode::denied, "is an issuer, and can grant itself any topic");
-        const auto own = self->admit_self({{type}, ticket->value.topics}, wall(), host);
+        if (amendment.topics || amendment.control)
+            return refuse(base::ErrorCode::denied,
+                          "is an issuer, whose certificate decides its topics and its control");
+        const auto own = self->admit_self({{type}, ticket->value.topics, ticket->value.control}, wall(), host);
         const base::Status taken = own ? admission_.take_ticket(*own, now) : tl::unexpected(own.error());
         if (taken) note(roster_.note(*own, type, {}, wall()));
         return taken;
@@ -34,7 +36,10 @@ base::Status Issuing::amend(const base::EndpointId& node, const admission::Amend
     admission::Amendment change = amendment;
     if (current.types.size() != 1) change.type = type;  // The authority's tickets may allow several.
     const auto record = self->amend(current, change, gatekeeper().records(), wall());
-    return record ? exchange_.publish(record->envelope, now) : refuse(record.error().code, record.error().message);
+    if (!record) return refuse(record.error().code, record.error().message);
+    base::Status told = exchange_.publish(record->envelope, now);
+    withdraw_tokens_of_former_managers();
+    return told;
 }
 
 // Adds the decisions of all records that void the ticket. Each round makes some field later, so the loop ends.
@@ -70,7 +75,7 @@ void Issuing::on_removal(const wire::SignedRecord& record, const wire::Removal& 
     if (next) {
         const bool holds = gatekeeper().records().voiding(next->authority, next->value) == nullptr;
         text += (holds ? " is now '" : " was earlier '") + next->value.host() + "' of type " +
-                next->value.types.front() + ", with " + grants_text(next->value.topics);
+                next->value.types.front() + ", with " + grants_text(next->value.rights());
     }
     if (record.value.sponsors.empty())
         audit(next ? "set" : removal.is_replacement ? "replace" : "remove", wire::signer_of(record), text);

@@ -31,6 +31,7 @@ wire::TicketAnswer Issuing::redeem(const base::EndpointId& peer, base::ByteView 
     const auto application = wire::read_application(envelope);
     if (!application || !certificate_) return {Verdict::unknown};
     const base::EndpointId& key = application->invitation.value.key;
+    if (invitations_.contains(key)) withdraw_tokens_of_former_managers();
     const auto found = invitations_.find(key);
     const auto before = found != invitations_.end() ? std::optional(found->second) : std::nullopt;
     const auto self = issuer();

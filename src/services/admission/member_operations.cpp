@@ -21,17 +21,20 @@ namespace json = boost::json;
 constexpr std::size_t kTokenIdDigits = 16;  // The eight bytes of the token's id that a ticket stores.
 constexpr std::size_t kIdDigitsMin = 4;
 
-void add_grants(const std::vector<wire::TopicGrant>& topics, json::object& row) {
+void add_grants(const wire::Rights& rights, json::object& row) {
+    row["control"] = wire::name(rights.control);
     for (const wire::TopicRight right : wire::kTopicRights)
         row[wire::name(right)] = json::array();
-    for (const wire::TopicGrant& grant : topics)
+    for (const wire::TopicGrant& grant : rights.topics)
         row[wire::name(grant.right)].as_array().emplace_back(grant.pattern);
 }
 
 std::vector<Parameter> with_grants(std::vector<Parameter> own) {
     own.insert(own.end(), {Parameter::texts("publish", "topic patterns that the admitted nodes may publish"),
                            Parameter::texts("subscribe", "topic patterns that the admitted nodes may read"),
-                           Parameter::texts("keep", "topic patterns that the admitted nodes may keep")});
+                           Parameter::texts("keep", "topic patterns that the admitted nodes may keep"),
+                           Parameter::choice("control", "what the admitted nodes may ask of other nodes",
+                                             {"none", "observe", "manage"})});
     return own;
 }
 
@@ -43,6 +46,11 @@ std::vector<wire::TopicGrant> grants_in(const Arguments& arguments) {
     return topics;
 }
 
+wire::Control control_in(const Arguments& arguments) {
+    const std::string text = arguments.text("control");
+    return text == "manage" ? wire::Control::manage : text == "observe" ? wire::Control::observe : wire::Control::none;
+}
+
 base::Result<wire::Peering> peering_in(const Arguments& arguments) {
     if (arguments.has("card") == arguments.has("end")) return base::invalid("request: takes either 'card' or 'end'");
     if (arguments.has("end")) {
@@ -52,7 +60,8 @@ base::Result<wire::Peering> peering_in(const Arguments& arguments) {
     }
     auto peering = wire::parse_card(arguments.text("card"));
     if (!peering) return peering;
-    peering->visitors = {arguments.texts("visit"), grants_in(arguments)};
+    if (control_in(arguments) == wire::Control::manage) return base::invalid("control: visitors may at most observe");
+    peering->visitors = {arguments.texts("visit"), grants_in(arguments), control_in(arguments)};
     std::vector<std::string>& types = peering->visitors.types;
     if (types.empty()) types = {std::string(wire::kGatewayType)};
     if (std::ranges::count(types, "*") > 0) types.clear();
@@ -166,7 +175,7 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
     if (ticket.issuance && ticket.issuance->invitation != 0) wire::write_eight(token, ticket.issuance->invitation);
     row["token_id"] = base::hex_encode(token.take());
     if (member.is_issuer) row["issuer_until_unix_s"] = ticket.issuance->certificate.value.expires_unix_s;
-    add_grants(ticket.topics, row);
+    add_grants(ticket.rights(), row);
     return row;
 }
 
@@ -182,7 +191,7 @@ json::object MemberHandler::invitation_row(const base::EndpointId& key, const ad
                      {"uses", state.terms.uses},
                      {"is_ephemeral", state.terms.lifetime == admission::Lifetime::ephemeral},
                      {"expires_unix_s", state.expires_unix_s()}};
-    add_grants(state.terms.topics, row);
+    add_grants(state.terms.rights(), row);
     return row;
 }
 
@@ -193,7 +202,7 @@ json::array MemberHandler::peer_rows() const {
         json::object row{{"mesh", pin.mesh}, {"authority", pin.authority.hex()}};
         row["visit"] =
             visitors.types.empty() ? json::array{"*"} : json::array(visitors.types.begin(), visitors.types.end());
-        add_grants(visitors.topics, row);
+        add_grants(visitors, row);
         rows.push_back(std::move(row));
     }
     return rows;
@@ -251,6 +260,9 @@ CallResult MemberHandler::invite() {
     if (call_.flag("ephemeral")) terms.lifetime = admission::Lifetime::ephemeral;
     terms.host = call_.text("host");
     terms.makes_issuer = call_.has("authority_secret");
+    terms.control = control_in(call_);
+    if (const auto& asker = call_.asker(); asker && admission_.control_of(*asker) == wire::Control::manage)
+        terms.asked_by = asker;
     std::optional<base::SecretKey> authority;
     if (terms.makes_issuer) {
         const auto secret =
@@ -258,6 +270,7 @@ CallResult MemberHandler::invite() {
         if (!secret || call_.flag("ephemeral"))
             return base::invalid("request: a hub needs a secret of 64 hex digits, and is not ephemeral");
         authority = *secret;
+        if (issuing_.certificate() != nullptr) terms.control = issuing_.certificate()->value.rights.control;
     }
     if (call_.flag("no_topics") && !terms.topics.empty())
         return base::invalid("no topics: cannot be combined with publish, subscribe or keep");
@@ -301,6 +314,7 @@ CallResult MemberHandler::remove() {
     if (!id) return tl::unexpected(id.error());
     json::object answer{{"name", issuing_.name_of(*id)}, {"id", id->hex()}, {"host", admission_.host_of(*id)}};
     answer["was_keeper"] = view_.is_keeper(*id);
+    const base::Status removed = issuing_.remove(*id, call_.now());
     // List the join tokens that are still usable, because whoever controls the removed node may hold one.
     json::array tokens;
     for (const auto& [key, state] : issuing_.invitations())
@@ -311,7 +325,7 @@ CallResult MemberHandler::remove() {
     answer["away"] = std::ranges::count_if(issuing_.roster().members(), [&](const auto& other) {
         return other.first != *id && !is_present(other.first) && !is_removed(other.second);
     });
-    return done(issuing_.remove(*id, call_.now()), std::move(answer));
+    return done(removed, std::move(answer));
 }
 
 CallResult MemberHandler::amend() {
@@ -324,8 +338,9 @@ CallResult MemberHandler::amend() {
     if (call_.flag("no_topics") && !topics.empty())
         return base::invalid("no topics: cannot be combined with publish, subscribe or keep");
     if (call_.flag("no_topics") || !topics.empty()) amendment.topics = topics;
-    if (!amendment.host && !amendment.type && !amendment.topics)
-        return base::invalid("request: changes nothing; give a name, a type or topics");
+    if (call_.has("control")) amendment.control = control_in(call_);
+    if (!amendment.host && !amendment.type && !amendment.topics && !amendment.control)
+        return base::invalid("request: changes nothing; give a name, a type or grants");
     const std::string before = admission_.host_of(*id);
     const bool is_new_type = amendment.type && !issuing_.roster().was_type(*amendment.type);
     if (const auto amended = issuing_.amend(*id, amendment, call_.now()); !amended)
@@ -395,20 +410,19 @@ std::vector<Operation> member_operations() {
               P::integer("for_s", "how long it can be used", {1, wire::kIssuerPeriodMaxS},
                          static_cast<std::int64_t>(usual.life_s)),
               P::text("host", "the node's host name; the default is its machine's name"),
-              P::text("authority_secret", "the secret from the authority's file; the node then becomes an issuer"),
+              P::text("authority_secret", "the secret from the authority's file; the node then becomes an issuer")
+                  .secret(),
               P::flag("ephemeral", "its nodes are forgotten when they leave"),
               P::flag("no_topics", "grant no topics; the default is all")}),
          "token, leads_from_outside, id, type, host, is_hub, state, used, uses, is_ephemeral, expires_unix_s, "
-         "publish[], "
-         "subscribe[], keep[], node, mesh, has_neighbor",
+         "publish[], subscribe[], keep[], control, node, mesh, has_neighbor",
          at_desk<&MemberHandler::invite>},
         {"withdraw",
          "make a token invalid; needs the issuer that made it",
          changes,
          {P::text("id", "the token's id, or its beginning", 2 * base::kIdBytes).required()},
          "admitted[], id, type, host, is_hub, state, used, uses, is_ephemeral, expires_unix_s, publish[], subscribe[], "
-         "keep[], node, "
-         "mesh, has_neighbor",
+         "keep[], control, node, mesh, has_neighbor",
          at_desk<&MemberHandler::withdraw>},
         {"remove",
          "remove a member; needs an issuer",
@@ -416,11 +430,11 @@ std::vector<Operation> member_operations() {
          {P::text("name", "its name or id", kNameArgumentMax).required()},
          "name, id, host, open_token_ids[], was_keeper, away, node, mesh, has_neighbor",
          at_desk<&MemberHandler::remove>},
-        {"set", "change a member's host name, type or topics; needs an issuer", changes,
+        {"set", "change a member's host name, type or grants; needs an issuer", changes,
          with_grants({P::text("name", "its name or id", kNameArgumentMax).required(),
                       P::text("host", "its new host name", wire::kNameMax),
                       P::text("type", "its new type", wire::kNameMax), P::flag("no_topics", "take all topics away")}),
-         "name, id, host, former_host, type, is_new_type, state, publish[], subscribe[], keep[], node, mesh, "
+         "name, id, host, former_host, type, is_new_type, state, publish[], subscribe[], keep[], control, node, mesh, "
          "has_neighbor",
          at_desk<&MemberHandler::amend>},
         {"peer", "let another closed mesh visit this one, or end that; needs an issuer", changes,

@@ -13,7 +13,16 @@ CallResult show_admission(const Call& call) {
     answer["closed"] = view.authority.has_value();
     if (view.authority) answer["authority"] = view.authority->hex();
     if (view.second_authority) answer["second_authority"] = view.second_authority->hex();
-    if (const auto ticket = wire::read_ticket(view.ticket)) answer["ticket"] = wire::admission_text(*ticket);
+    const auto ticket = wire::read_ticket(view.ticket);
+    if (ticket) answer["ticket"] = wire::admission_text(*ticket);
+    answer["control"] = wire::name(ticket ? ticket->value.control : wire::Control::none);
+    const Issuing& issuing = call.use<Issuing>();
+    answer["is_issuer"] = issuing.certificate() != nullptr;
+    // Those that may manage come first, because the others are limited.
+    std::vector issuers(issuing.present_issuers().begin(), issuing.present_issuers().end());
+    std::ranges::stable_sort(issuers, std::greater(),
+                             [&](const auto& id) { return call.use<Admission>().control_of(id); });
+    answer["present_issuers"] = base::array_of(issuers, &base::EndpointId::hex);
     return answer;
 }
 
@@ -82,32 +91,32 @@ std::vector<Operation> admission_operations() {
           "show this node's ticket and the authorities of its mesh",
           reads,
           {},
-          "closed, authority, second_authority, ticket",
+          "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           show_admission},
          {"admit",
           "give this node a ticket, for its own mesh or for one that it visits",
-          changes,
+          changes_locally,
           {P::text("ticket", "the ticket that grapevine mesh admit prints").required(),
            P::text("authority", "close the mesh with this authority, and expel the nodes that it has not admitted")},
-          "closed, authority, second_authority, ticket",
+          "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           admit},
          {"finish_restore",
           "let a restored node go on without the members that it waits for",
-          changes,
+          changes_locally,
           {},
           "was_catching_up",
           finish_restore},
          {"trust",
           "accept the tickets of a second authority too",
-          changes,
+          changes_locally,
           {P::text("authority", "its public id").required()},
-          "closed, authority, second_authority, ticket",
+          "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           trust},
          {"distrust",
           "stop accepting the tickets of an authority",
-          changes,
+          changes_locally,
           {P::text("authority", "its public id").required(), P::flag("force", "even if members are expelled")},
-          "closed, authority, second_authority, ticket",
+          "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           distrust}});
     return all;
 }

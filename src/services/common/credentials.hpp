@@ -33,6 +33,8 @@ public:
     [[nodiscard]] virtual bool is_guest(const base::EndpointId& peer) const = 0;
     // Returns the peer's member ticket, or else its visitor ticket. Empty if it is not admitted.
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& peer) const = 0;
+    // What the peer's ticket lets it ask of this node; for a member of a peered mesh, no more than the peering allows.
+    [[nodiscard]] virtual wire::Control control_of(const base::EndpointId& peer) const = 0;
     // Whether this node's mesh accepts tickets from `authority`.
     [[nodiscard]] virtual bool trusts(const base::EndpointId& authority) const = 0;
 

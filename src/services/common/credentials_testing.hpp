@@ -15,6 +15,7 @@ public:
     [[nodiscard]] bool is_member(const base::EndpointId&) const override { return true; }
     [[nodiscard]] bool is_guest(const base::EndpointId&) const override { return true; }
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId&) const override { return {}; }
+    [[nodiscard]] wire::Control control_of(const base::EndpointId&) const override { return wire::Control::none; }
     [[nodiscard]] bool trusts(const base::EndpointId&) const override { return false; }
     [[nodiscard]] std::string host_of(const base::EndpointId&) const override { return {}; }
     [[nodiscard]] base::Result<std::string> meaning_of(const std::string& who, Hosts) const override { return who; }

@@ -14,6 +14,18 @@ Parameter Parameter::required() const {
     return copy;
 }
 
+Parameter Parameter::local() const {
+    Parameter copy = *this;
+    copy.is_local = true;
+    return copy;
+}
+
+Parameter Parameter::secret() const {
+    Parameter copy = *this;
+    copy.is_secret = true;
+    return copy;
+}
+
 bool Parameter::accepts(const boost::json::value& value) const {
     const auto fits = [&](auto number) {
         return std::cmp_less_equal(range.low, number) && std::cmp_less_equal(number, range.high);

@@ -10,11 +10,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <typeindex>
 #include <variant>
 #include <vector>
+#include "base/ids.hpp"
 #include "base/json.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
@@ -36,6 +38,8 @@ struct Parameter {
     std::int64_t fallback = 0;  // The default for an absent integer.
     std::vector<std::string_view> choices{};
     bool is_required = false;
+    bool is_local = false;   // Another node may not give it.
+    bool is_secret = false;  // It is left out of the audit log.
 
     static Parameter text(std::string_view name, std::string_view help, std::int64_t bytes_max = 0) {
         return {name, help, Type::text, {bytes_max > 0 ? 1 : 0, bytes_max}};
@@ -49,6 +53,8 @@ struct Parameter {
         return {name, help, Type::integer, range, fallback};
     }
     [[nodiscard]] Parameter required() const;
+    [[nodiscard]] Parameter local() const;
+    [[nodiscard]] Parameter secret() const;
 
     [[nodiscard]] bool accepts(const boost::json::value& value) const;
     // Describes the accepted values: "a number from 1 to 10".
@@ -61,7 +67,14 @@ using CallResult = base::Result<boost::json::object>;
 using Reply = std::function<void(CallResult)>;
 
 struct Operation {
-    enum class Access : std::uint8_t { reads, changes };
+    // What an operation does. That decides which other nodes may ask for it, and whether it is in the audit log.
+    enum class Access : std::uint8_t {
+        reads,            // For nodes that may observe.
+        changes,          // For nodes that may manage.
+        opens_network,    // Likewise, but only if this node has agreed to remote rules.
+        changes_locally,  // For no other node.
+        uses,             // For no other node: it acts in this node's name, and changes no setting.
+    };
     using Immediate = CallResult (*)(const Call& call);
     using Waiting = void (*)(const Call& call, const Reply& reply);  // Copy `reply` to keep it.
 
@@ -72,6 +85,8 @@ struct Operation {
     std::variant<Immediate, Waiting> run;
     // For an operation that turns its control connection into a stream: the equivalent library function.
     std::string_view library_function{};
+
+    [[nodiscard]] bool is_change() const { return access != Access::reads && access != Access::uses; }
 };
 
 // The checked arguments of one operation. An absent one is empty, false, or its parameter's fallback.
@@ -131,25 +146,31 @@ private:
     std::map<std::type_index, void*> all_;
 };
 
+// Where a call comes from.
+struct Asker {
+    std::uint64_t client = 0;                // The connection to the control socket; 0 for the application.
+    std::optional<base::EndpointId> node{};  // Set if that connection comes from another node.
+};
+
 // The argument of a handler. It is valid until the handler returns; the components live as long as the node.
 class Call : public Arguments {
 public:
-    Call(Arguments arguments, const Components& components, base::TimePoint now, std::uint64_t client)
-        : Arguments(std::move(arguments)), components_(components), now_(now), client_(client) {}
+    Call(Arguments arguments, const Components& components, base::TimePoint now, const Asker& asker)
+        : Arguments(std::move(arguments)), components_(components), now_(now), asker_(asker) {}
 
     template <typename T>
     [[nodiscard]] T& use() const {
         return components_.get<T>();
     }
     [[nodiscard]] base::TimePoint now() const { return now_; }
-    // Identifies the connection to the control socket; 0 for a call from the application.
-    [[nodiscard]] std::uint64_t client() const { return client_; }
+    [[nodiscard]] std::uint64_t client() const { return asker_.client; }
+    [[nodiscard]] const std::optional<base::EndpointId>& asker() const { return asker_.node; }
     void run(const Reply& reply) const;
 
 private:
     const Components& components_;
     base::TimePoint now_;
-    std::uint64_t client_;
+    Asker asker_;
 };
 
 // A result as a line of the control socket: {"ok":true,...} or {"ok":false,"error":{"code":...,"message":...}}.

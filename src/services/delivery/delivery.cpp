@@ -138,7 +138,8 @@ void Delivery::resolve(const delivery::Resolve& asked) {
     if (!full) return resolved(tl::unexpected(delivery::ResolveFailure::ambiguous));
     const auto parts = wire::split_name(*full);
     if (!parts || parts->mesh == config_.mesh) return resolved(mesh_.candidates(*full, service));
-    lookups_.find(node, Lookups::Traced::yes, [resolved, name = asked.name](const fabric::Outcome& outcome) {
+    const auto traced = asked.name.ends_with(kControlService) ? Lookups::Traced::no : Lookups::Traced::yes;
+    lookups_.find(node, traced, [resolved, name = asked.name](const fabric::Outcome& outcome) {
         resolved(resolution_of(outcome, wire::split_service(name).service));
     });
 }
@@ -149,7 +150,7 @@ void Delivery::on_finished(delivery::Finished& finished) {
     const delivery::MessageSequence message = finished.message;
     const delivery::Ending ending = finished.ending;
     spans_.finished(finished);
-    failing_.on_finished(finished, kernel_.now());
+    if (!finished.name.ends_with(kControlService)) failing_.on_finished(finished, kernel_.now());
     if (const auto observer = observers_.extract(message)) {
         report_(finished);
         observer.mapped()(finished);
@@ -211,7 +212,7 @@ tl::expected<delivery::MessageId, delivery::SubmitRefusal> Delivery::submit(deli
                                                                             base::TimePoint now, OnFinished observer) {
     const node::Kernel::Input input(kernel_, now);
     std::string followed = failing_.follows(submission.target.name) ? submission.target.name : std::string();
-    spans_.submitting(submission, now);
+    if (!submission.target.name.ends_with(kControlService)) spans_.submitting(submission, now);
     const auto id = mesh_.outbox().submit(std::move(submission), now, outbox_wants_);
     id ? spans_.submitted(id->sequence) : spans_.refused(id.error());
     if (id && observer) observers_[id->sequence] = std::move(observer);
@@ -240,6 +241,11 @@ base::Admitted Delivery::serve(const std::string& name, const delivery::Service&
         return base::Admitted::no;
     if (offered != offered_) kernel_.offer(offered_ = std::move(offered));
     return base::Admitted::yes;
+}
+
+void Delivery::serve_control(const delivery::Service& service, base::TimePoint now) {
+    const node::Kernel::Input input(kernel_, now);
+    (void)mesh_.inbox().serve(std::string(kControlService), service, now, inbox_wants_);
 }
 
 void Delivery::stop_serving(const std::string& name, base::TimePoint now) {

@@ -20,6 +20,10 @@
 
 namespace grapevine::services {
 
+// The service by which nodes ask each other for operations. Every node has it, so it is not advertised. Its streams
+// carry telemetry, so they get no spans; and their failures are told to the asker, not to health.
+inline constexpr std::string_view kControlService = "/_control";
+
 class Carrier {
 public:
     using Request =
@@ -50,6 +54,7 @@ public:
     // Registers a handler name; the empty name is the fallback. Its messages are reported as Handle, which the
     // application answers. A name "/service" is also advertised in the directory.
     [[nodiscard]] base::Admitted serve(const std::string& name, const delivery::Service& service, base::TimePoint now);
+    void serve_control(const delivery::Service& service, base::TimePoint now);
     void stop_serving(const std::string& name, base::TimePoint now);
     [[nodiscard]] const std::vector<std::string>& offered() const { return offered_; }
     delivery::Answered answer(delivery::HandleId handle, delivery::Answer answer, base::TimePoint now);

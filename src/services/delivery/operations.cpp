@@ -46,11 +46,11 @@ std::vector<Operation> delivery_operations() {
     using enum Operation::Access;
     using P = Parameter;
     return {
-        {"send", "deliver a message, and wait for its outcome", changes,
+        {"send", "deliver a message, and wait for its outcome", uses,
          delivery_parameters({P::text("payload_base64", "up to 60 KiB")}),
          "name, ending, why_not, handled, attempts, peer, peer_name, elapsed_us, payload_base64",
          deliver<delivery::MessageKind::send>},
-        {"request", "deliver a message, and wait for the reply", changes,
+        {"request", "deliver a message, and wait for the reply", uses,
          delivery_parameters({P::text("payload_base64", "up to 60 KiB")}),
          "name, ending, why_not, handled, attempts, peer, peer_name, elapsed_us, payload_base64",
          deliver<delivery::MessageKind::request>},

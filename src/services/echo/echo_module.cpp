@@ -39,7 +39,7 @@ Module echo_module() {
                       "how long an echo may take", check_time<kEchoTimeouts>, "5s"}},
         .operations = {{"echo",
                         "have a node write a text back",
-                        Operation::Access::reads,
+                        Operation::Access::uses,
                         {Parameter::text("name", "the full name of a node of this mesh", kNameArgumentMax).required(),
                          Parameter::text("text", "what to send")},
                         "text",

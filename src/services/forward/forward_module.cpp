@@ -43,7 +43,7 @@ Module forward_module() {
             forward_settings(),
             forward::forward_operations(),
             {kMetrics},
-            {kRuleInactive, kRulesFileTrouble}};
+            {kRuleInactive, kRulesFileTrouble, kBackendDown}};
 }
 
 }  // namespace grapevine::services

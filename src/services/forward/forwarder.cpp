@@ -4,8 +4,10 @@
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "kernel/wire/names.hpp"
 #include "services/common/access_rules.hpp"
 #include "services/delivery/operations.hpp"
+#include "services/forward/health_codes.hpp"
 #include "services/forward/operations.hpp"
 #include "services/forward/proxy_header.hpp"
 #include "telemetry/catalogue.hpp"
@@ -197,7 +199,20 @@ void Forwarder::dial_backend(const Key& key, const StreamAddr& backend) {
         backend, [this, key](base::Result<SocketPtr> socket) { on_backend(key, std::move(socket)); });
 }
 
+void Forwarder::note_backend(const std::string& service, const base::Result<SocketPtr>& socket) {
+    if (socket) return forget_backend(service);
+    parts_.health.raise(kBackendDown, service,
+                        "the backend of " + service + " refused the last connection: " + socket.error().message,
+                        parts_.view.now());
+    backends_down_[service] = parts_.port.after(kBackendDownFor, [this, service] { forget_backend(service); });
+}
+
+void Forwarder::forget_backend(std::string service) {
+    if (backends_down_.erase(service) > 0) parts_.health.clear(kBackendDown, service);
+}
+
 void Forwarder::on_backend(const Key& key, base::Result<SocketPtr> socket) {
+    note_backend(std::string(wire::split_service(connections_.at(key).row.name).service.value_or("")), socket);
     if (!socket)
         return end(key, ForwardEnd::backend_refused, std::string(kBackendRefuses) + ": " + socket.error().message);
     Connection& connection = connections_.at(key);

@@ -63,6 +63,8 @@ public:
     static constexpr std::size_t kOpeningMax = 512;
 
     static constexpr base::Duration kRetryEvery = std::chrono::seconds(3);
+    // How long health names a backend after it has refused a connection, unless it accepts one.
+    static constexpr base::Duration kBackendDownFor = std::chrono::minutes(5);
 
     struct Config {
         std::uint64_t unread_max = 0;    // Bytes.
@@ -193,6 +195,8 @@ private:
     void on_call(const delivery::Handle& call, const ExposeRule& rule);
     void dial_backend(const Key& key, const StreamAddr& backend);
     void on_backend(const Key& key, base::Result<SocketPtr> socket);
+    void note_backend(const std::string& service, const base::Result<SocketPtr>& socket);
+    void forget_backend(std::string service);
     void join_client(const Key& key);
     void join(const Key& key, SocketPtr socket, base::Bytes first);
     void pass_on(Connection& connection, ByteStreamEvent& event);
@@ -215,6 +219,7 @@ private:
     bool is_draining_ = false;
     std::map<std::uint64_t, ProxyClient> proxy_clients_;  // By number. They count as opening at their listener.
     std::map<StreamAddr, Listening> listeners_;
+    std::map<std::string, std::unique_ptr<Pending>> backends_down_;  // By service. The timer ends the issue.
     std::map<Key, Connection> connections_;
     std::map<quic::ConnectionRef, base::EndpointId> dumbpipes_;  // Incoming dumbpipes allowed by a rule.
     std::list<ForwardedRow> failures_, dials_;

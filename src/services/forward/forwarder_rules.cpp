@@ -254,8 +254,11 @@ base::Status Forwarder::check_listening(const ForwardRules& rules) const {
 
 void Forwarder::offer(const ForwardRules& rules) {
     Delivery& delivery = parts_.delivery;
-    for (const auto& [service, rule] : rules_.exposed)
-        if (!rules.exposed.contains(service)) delivery.stop_serving('/' + service, parts_.view.now());
+    for (const auto& [service, rule] : rules_.exposed) {
+        const auto next = rules.exposed.find(service);
+        if (next == rules.exposed.end()) delivery.stop_serving('/' + service, parts_.view.now());
+        if (next == rules.exposed.end() || next->second.backend != rule.backend) forget_backend(service);
+    }
     for (const auto& [service, rule] : rules.exposed) {
         if (const ExposeRule* before = rule_for('/' + service); before != nullptr && *before == rule) continue;
         if (delivery.serve('/' + service, kBackendQueue, parts_.view.now()) == base::Admitted::no)

@@ -67,6 +67,18 @@ base::Status change_callers(Forwarder& forwarder, const Call& call, Forwarder::L
                    : tl::unexpected(service.error());
 }
 
+// Whether the request sets, changes or removes a rule with a Unix socket.
+bool concerns_a_file(const ForwardRules& present, const ForwardRules& added, const Call& call) {
+    const auto is_file = [&](const std::string& service) {
+        return present.exposed.contains(service) && present.exposed.at(service).backend.is_unix();
+    };
+    const auto removed = StreamAddr::parse(call.text("remove_forward"));
+    return is_file(call.text("service")) || is_file(call.text("remove_service")) || (removed && removed->is_unix()) ||
+           std::ranges::any_of(added.exposed,
+                               [&](const auto& one) { return one.second.backend.is_unix() || is_file(one.first); }) ||
+           std::ranges::any_of(added.forwards, [](const auto& one) { return one.first.is_unix(); });
+}
+
 base::Status change_rules(Forwarder& forwarder, const Call& arguments) {
     ForwardTexts texts{arguments.texts("expose"), arguments.texts("allow"), arguments.texts("proxy_protocol"),
                        arguments.texts("forward"), arguments.texts("proxy")};
@@ -82,6 +94,11 @@ base::Status change_rules(Forwarder& forwarder, const Call& arguments) {
                                       arguments.has("remove_forward")},
                            true) > 1)
         return base::invalid("request: adds rules, changes one or removes one, but not several of these");
+    auto rules = parse_forward_rules(texts);
+    if (!rules) return tl::unexpected(rules.error());
+    if (arguments.asker() && concerns_a_file(forwarder.rules(), *rules, arguments))
+        return base::fail(base::ErrorCode::denied,
+                          "a rule with a Unix socket can be changed only on the node's own host");
     if (arguments.has("service")) return change_callers(forwarder, arguments, lasts);
     if (arguments.has("remove_service")) {
         const auto service = wire::parse_name("service", arguments.text("remove_service"));
@@ -91,9 +108,7 @@ base::Status change_rules(Forwarder& forwarder, const Call& arguments) {
         const auto listen = StreamAddr::parse(arguments.text("remove_forward"));
         return listen ? forwarder.remove_forward(*listen, lasts) : base::invalid("forward: " + listen.error().message);
     }
-    if (!adds) return {};
-    auto rules = parse_forward_rules(texts);
-    return rules ? forwarder.add(std::move(*rules), lasts) : tl::unexpected(rules.error());
+    return adds ? forwarder.add(std::move(*rules), lasts) : base::Status();
 }
 
 // Where a rule in effect comes from.
@@ -120,9 +135,8 @@ std::string warning_about_target(const Call& call, const std::string& target) {
     return meaning ? "" : meaning.error().message;
 }
 
-CallResult change_forwarding(const Call& call) {
-    Forwarder& forwarder = call.use<Forwarder>();
-    if (const auto changed = change_rules(forwarder, call); !changed) return tl::unexpected(changed.error());
+CallResult list_rules(const Call& call) {
+    const Forwarder& forwarder = call.use<Forwarder>();
     const ForwardRules &settings = forwarder.lasting().pinned, &lasting = forwarder.lasting().rules;
     json::array exposed, forwards;
     for (const auto& entry : forwarder.rules().exposed) {
@@ -148,6 +162,11 @@ CallResult change_forwarding(const Call& call) {
                                         {"warnings", warnings}});
     }
     return json::object{{"exposed", exposed}, {"forwards", forwards}, {"node", call.use<NodeView>().node().own_name()}};
+}
+
+CallResult change_forwarding(const Call& call) {
+    const base::Status changed = change_rules(call.use<Forwarder>(), call);
+    return changed ? list_rules(call) : tl::unexpected(changed.error());
 }
 
 CallResult list_connections(const Call& call) {
@@ -185,7 +204,7 @@ std::vector<Operation> forward_operations() {
     return {
         {"forwarding",
          "add or remove rules, and list all of them",
-         changes,
+         opens_network,
          {P::texts("expose", "SERVICE=ADDR"), P::texts("allow", "SERVICE=WHO"), P::texts("proxy_protocol", "SERVICE"),
           P::texts("forward", "ADDR=NAME"), P::texts("proxy", "ADDR"),
           P::flag("temporary", "do not keep the change over a restart"),
@@ -194,6 +213,7 @@ std::vector<Operation> forward_operations() {
           P::text("remove_forward", "stop listening at this address")},
          "exposed[], forwards[], node",
          change_forwarding},
+        {"rules", "list the rules of forwarding", reads, {}, "exposed[], forwards[], node", list_rules},
         {"connections",
          "list the forwarded connections, and the last that failed",
          reads,
@@ -202,14 +222,14 @@ std::vector<Operation> forward_operations() {
          list_connections},
         {"dial",
          "turn this control connection into a stream to a service",
-         changes,
+         uses,
          {P::text("name", "the service, as home.db/pg", wire::kTicketTextMax).required()},
          "number, name, direction, local, peer, peer_id, path, age_ms, bytes_sent, bytes_received",
          begin_dial,
          "open_stream or connect"},
         {"dialled",
          "say how one of the last 256 dials has ended",
-         reads,
+         uses,
          {P::integer("number", "from the result of dial", {0, kExactInJsonMax}).required()},
          "open",
          show_dial},

@@ -28,7 +28,7 @@ public:
 };
 
 // A stream by name, on the session with another node.
-class NamedStream final : public TunnelStream {
+class NamedStream : public TunnelStream {
 public:
     NamedStream(const Parts& parts, ByteStreamRef stream) : parts_(parts), stream_(stream) {}
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cctype>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -31,6 +30,7 @@
 
 #include <grapevine/loop.hpp>
 #include <grapevine/node.hpp>
+#include "platform/files/fd.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
@@ -168,6 +168,19 @@ base::Result<std::string> load_or_mint_token(const std::filesystem::path& direct
     return written ? base::Result<std::string>(token) : tl::unexpected(written.error());
 }
 
+// The other OTEL_* variables apply, such as those for headers and certificates.
+base::Result<host::ExportConfig> forwarding_of(const cli::Parsed& parsed) {
+    if (!parsed.has("--otlp-endpoint")) return host::ExportConfig();
+    const std::string url = parsed.text("--otlp-endpoint");
+    const host::OtelEnvironment environment = host::read_otel_environment([&](const char* name) -> const char* {
+        return std::string_view(name) == "OTEL_EXPORTER_OTLP_ENDPOINT" ? url.c_str() : std::getenv(name);
+    });
+    if (!environment.config.any())
+        return base::invalid("--otlp-endpoint: " + (environment.warnings.empty() ? "the environment turns export off"
+                                                                                 : environment.warnings.front()));
+    return environment.config;
+}
+
 base::Result<ConsoleOptions> parse_options(const cli::Parsed& parsed) {
     auto collector = collector_options(parsed, kListen, kStore);
     if (!collector) return tl::unexpected(collector.error());
@@ -182,6 +195,8 @@ base::Result<ConsoleOptions> parse_options(const cli::Parsed& parsed) {
     if (!node) return tl::unexpected(node.error());
     auto alerts = alert_options(parsed);
     if (!alerts) return tl::unexpected(alerts.error());
+    auto forward = forwarding_of(parsed);
+    if (!forward) return tl::unexpected(forward.error());
     auto token = load_or_mint_token(collector->directory);
     if (!token) return tl::unexpected(token.error());
     ConsoleOptions out;
@@ -193,6 +208,8 @@ base::Result<ConsoleOptions> parse_options(const cli::Parsed& parsed) {
     out.config.access = parsed.has("--read-only") ? httpd::Access::read_only : httpd::Access::full;
     out.config.token = std::move(*token);
     out.config.fabric = parsed.text("--fabric", "default");
+    out.config.forward = std::move(*forward);
+    out.config.roaming = parsed.text("--roaming", console::World::kRoamingTypes);
     out.config.pages = pages_of(parsed);
     out.config.certificate_file = parsed.text("--tls-cert");
     out.config.key_file = parsed.text("--tls-key");
@@ -209,8 +226,7 @@ std::string ready_line(const cli::Parsed& parsed, const console::CollectorRecord
                                {"store", cli::json_text(record.store)},
                                {"pid", record.pid}});
     }
-    return "console at " + link + "\nstores its data in " + record.store +
-           "\nnodes export to it with OTEL_EXPORTER_OTLP_ENDPOINT=" + record.url + "\n";
+    return "console at " + link + "\nstores its data in " + record.store + "\n";
 }
 
 int run_console(const cli::Parsed& parsed) {
@@ -226,10 +242,8 @@ int run_console(const cli::Parsed& parsed) {
     console::Console& shown = **console;
     std::optional<ConsoleNode> own;
     if (options->node) own.emplace(loop, shown, std::move(*options->node), options->supervisor);
-    const auto meshes_here = [&own](const std::set<std::string>& meshes) {
-        if (own) own->on_meshes(meshes);
-    };
-    if (const auto followed = shown.start_feed(meshes_here); !followed) return cli::fail_with(followed.error());
+    io::raise_descriptor_limit();
+    shown.start_feed([&] { return own ? own->as_seat() : local_seats(parsed.text("--node"), options->supervisor); });
     if (const auto begun = own ? own->begin() : base::Status{}; !begun) return cli::fail_with(begun.error());
     shown.on_alert([&hook](const console::AlertNotice& notice) { hook.tell(notice); });
     supervisor.start({&shown.input(), [&shown] { return shown.moment(); }, [&shown] { shown.changed(); }});
@@ -252,8 +266,14 @@ int run_console(const cli::Parsed& parsed) {
 
 Command console_command() {
     const std::vector<cli::Flag> own = {
-        {"--mesh", cli::Arity::one, "MESH", "be a node of this mesh, of type console (default: no node)"},
-        {"--join", cli::Arity::one, "TOKEN|FILE", "be a node of a closed mesh; from grapevine invite --type console"},
+        {"--node", cli::Arity::one, "NAME", "ask through this node of this machine (default: the host's own)"},
+        {"--roaming", cli::Arity::one, "LIST", "types whose nodes may be away without an alert",
+         console::World::kRoamingTypes},
+        {"--otlp-endpoint", cli::Arity::one, "URL", "pass the telemetry of all nodes on to this OTLP/HTTP receiver"},
+        {"--mesh", cli::Arity::one, "MESH",
+         "run a node of its own in this mesh, of type console, and ask through that"},
+        {"--join", cli::Arity::one, "TOKEN|FILE",
+         "likewise for a closed mesh; from grapevine invite --type console --observe"},
         {"--seed", cli::Arity::many, "TICKET",
          "a node through which it joins its mesh (default: its nodes on this machine, once there is one)"},
         {"--bind", cli::Arity::many, "IP:PORT", "where its node listens (default: 0.0.0.0:0 and [::]:0)"},
@@ -270,19 +290,20 @@ Command console_command() {
         {"--read-only", cli::Arity::none, "", "nothing can be changed, with or without the token"},
         {"--assets", cli::Arity::one, "DIR", "the pages (default: those that came with the program)"},
         {"--json", cli::Arity::none, "", "report the start as a JSON object"}};
-    return {.name = "console",
-            .details =
-                "Shows all your nodes on this machine and their meshes. It starts and stops nodes through the "
-                "supervisor of `grapevine up`, and collects telemetry on the same port, like `grapevine telemetry "
-                "collect`. The printed link has the token for making changes; without it the pages are read-only. With "
-                "--mesh the console joins that mesh, and watches the other meshes of its fabric through one gateway "
-                "each. Stopping it does not affect other nodes. `grapevine up` starts one by itself.\n\n"
-                "On a non-loopback address it needs --tls-cert and --tls-key, and viewing also requires the token.",
-            .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
-            .flags = joined_flags(
-                joined_flags(store_flags(kListen, "where to keep it (default: 'console' in the state directory)"), own),
-                alert_flags()),
-            .run = run_console};
+    return {
+        .name = "console",
+        .details =
+            "Shows the whole mesh of this host's node, and the meshes that it may visit. It asks every node over the "
+            "mesh, so the host's node must be allowed to observe, as that of `grapevine init` is. While it runs, it "
+            "collects their telemetry; /metrics has the metrics of all, for Prometheus. It also receives OTLP on the "
+            "same port. The printed link has the token for making changes; without it the pages are read-only. "
+            "`grapevine up` starts one by itself.\n\n"
+            "On a non-loopback address it needs --tls-cert and --tls-key, and viewing also requires the token.",
+        .codes = "0 ended as asked, 1 failed, 2 usage, 5 denied",
+        .flags = joined_flags(
+            joined_flags(store_flags(kListen, "where to keep it (default: 'console' in the state directory)"), own),
+            alert_flags()),
+        .run = run_console};
 }
 
 }  // namespace grapevine::apps

@@ -1,109 +1,102 @@
 #pragma once
 
-// Feeds the state of the local nodes into the world. It finds this user's nodes in the registry
-// (host/control/registry.hpp), and follows each through its control socket.
+// Feeds the world through one local node, the *seat*. The seat's directory and roster say who is in its mesh, and it
+// watches each other mesh through a gateway. Every node is asked about itself through the seat, over the mesh
+// (node_reports.hpp). So it makes no difference whether a node runs on this machine.
 //
 // Rules
-//  1. A node's events update its own directory in the world. The full rows of a mesh come from one node, the *speaker*:
-//     the console's own node, or else a gateway, or else the first that connected. After a change it is asked at most
-//     every kRowsEvery. Changes of load cause no event, so it is also asked every kRefreshEvery. While no page is open,
-//     both intervals are kRowsIdle.
-//  2. `status` tells which links are eager and which health issues a node has. It is asked when a link or an issue
-//     comes or goes, and every kRefreshEvery while a page is open.
-//  3. The directory of a node that does not answer is ignored, and the node is tried again. After kUnheardAfter it is
-//     shown as a source that is down. If its process is gone, it is shown as ended.
-//  4. At most kNodesMax nodes are followed. The source reports how many more there are.
+//  1. The seat is the first candidate. If it does not answer, the candidates are listed again, with a backoff.
+//  2. Events update a directory at once. Its rows are read kRowsSoon after a join, and at most every kRowsEvery after
+//     another change. Changes of load cause no event, so they are also read every kRefreshEvery. While no page is open,
+//     the last two intervals are kRowsIdle. That also renews the seat's watches.
+//  3. While the seat seeks another gateway of a mesh, the rows stay. If it finds none, they become unknown.
+//  4. A roster is read after a member has come or gone, and every kRosterEvery. That of another mesh comes from one of
+//     its issuers.
 
-#include <cstdint>
-#include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
-#include "base/result.hpp"
 #include "host/control/node_follower.hpp"
 #include "host/control/node_registry.hpp"
-#include "platform/files/fd.hpp"
-#include "platform/loop/process_ledger.hpp"
-#include "platform/loop/task.hpp"
-#include "tools/console/world/world_input.hpp"
+#include "tools/console/world/node_reports.hpp"
 
 namespace grapevine::console {
 
 class Feed {
 public:
-    static constexpr std::size_t kNodesMax = 512;
     static constexpr base::Duration kRowsSoon = std::chrono::milliseconds(50);
     static constexpr base::Duration kRowsEvery = std::chrono::seconds(1);
     static constexpr base::Duration kRowsIdle = std::chrono::seconds(10);
     static constexpr base::Duration kRefreshEvery = std::chrono::seconds(5);
-    // How long attend() keeps a user counted as watching. Longer than Live::kAlive.
-    static constexpr base::Duration kLooked = std::chrono::seconds(20);
-    static constexpr base::Duration kUnheardAfter = std::chrono::seconds(3);
-    static constexpr base::Duration kScanDelay = std::chrono::milliseconds(20);
-    static constexpr base::Duration kRetryMax = std::chrono::seconds(2);
+    static constexpr base::Duration kRosterEvery = std::chrono::minutes(1);
+    static constexpr base::Duration kSeekMax = std::chrono::seconds(1);
 
-    // `changed` is called after each update of the world.
-    Feed(io::Runtime& runtime, WorldInput& world, std::function<void()> changed);
+    // Lists the local nodes that could be the seat, best first.
+    using Seats = std::function<std::vector<host::NodeRecord>()>;
+
+    // `changed` is called after each update of the world. Without `telemetry`, none is asked for.
+    Feed(io::Runtime& runtime, World& world, Seats seats, std::function<void()> changed,
+         NodeReports::Telemetry telemetry = {});
     Feed(const Feed&) = delete;
     Feed& operator=(const Feed&) = delete;
 
-    // `listener` gets the set of meshes with local nodes when it changes, before new nodes are followed.
-    void on_meshes(std::function<void(std::set<std::string>)> listener) { on_meshes_ = std::move(listener); }
-    // Starts watching the registry. Fails if it is unavailable.
-    base::Status start();
-    // Sets the id of the console's own node.
-    void set_self(const base::EndpointId& self) { self_ = self; }
     // Signals that a user is watching.
     void attend();
-    // The data directory of a node that runs here.
-    [[nodiscard]] std::optional<std::filesystem::path> data_dir(const base::EndpointId& id) const;
-    [[nodiscard]] std::size_t followed() const { return nodes_.size(); }
+    // The way to a node; nothing if there is no seat, or the node is not known.
+    [[nodiscard]] std::optional<host::ControlRoute> route_to(const base::EndpointId& id) const;
+    [[nodiscard]] std::optional<base::EndpointId> seat() const;
+    // Whether a seat has listed every mesh, and each node has answered or failed to.
+    [[nodiscard]] bool is_complete() const;
+    [[nodiscard]] const NodeReports& reports() const { return reports_; }
 
 private:
-    struct Node {
-        host::NodeRecord record;
-        std::unique_ptr<host::NodeFollower> follower;
-        std::optional<base::TimePoint> lost_at;  // When the running node stopped answering.
-        bool unheard = false;                    // It has been reported as unresponsive.
-    };
     using Id = base::EndpointId;
     using Query = host::NodeFollower::Query;
+    struct OtherMesh {
+        explicit OtherMesh(io::Runtime& runtime) : rows(runtime), roster(runtime) {}
+        std::optional<Id> gateway, issuer;
+        bool was_listed = false, is_stale = false;  // is_stale: an event came while the rows were being read.
+        host::ControlStream rows, roster;
+        io::Task rows_due, roster_due;
+        base::TimePoint rows_at{};
+    };
 
-    void scan_soon();
-    void scan();
-    void follow(const Id& id, host::NodeRecord record);
-    void on_opened(const Id& id);
-    void on_event(const Id& id, const boost::json::object& event);
-    void on_answer(const Id& id, Query question, std::string_view line);
-    void on_lost(const Id& id, const base::Error& error);
-    void tell_unheard(Node& node);
-    void tell_start();
-    void forget_unheard(Node& node);
-    [[nodiscard]] std::optional<Id> speaker(const std::string& mesh) const;
-    [[nodiscard]] bool looked() const;
-    void tell_source(const std::string& mesh);
+    void seek();
+    void on_opened();
+    void on_lost(const base::Error& error);
+    void on_event(const boost::json::object& event);
+    void on_answer(Query question, std::string_view line);
     void refresh();
+    void updated();
+    [[nodiscard]] base::Duration delay_after(const std::optional<MeshEvent>& event) const;
     [[nodiscard]] Moment moment() const { return {runtime_.now(), runtime_.wall_now()}; }
 
+    // feed_meshes.cpp
+    void set_meshes(const std::set<std::string>& names);
+    void on_watched(const std::string& name, const boost::json::object& event);
+    void read_rows_within(const std::string& name, base::Duration delay);
+    void on_rows(const std::string& name, const base::Result<std::string>& line);
+    void lose_gateway(OtherMesh& mesh);
+    void read_roster_after(const std::string& name, base::Duration delay);
+
     io::Runtime& runtime_;
-    WorldInput& world_;
-    Id self_{};
+    World& world_;
+    Seats seats_;
     std::function<void()> changed_;
-    std::function<void(std::set<std::string>)> on_meshes_;
-    std::filesystem::path registry_;
-    io::Fd registry_changes_;
-    io::FdWatch watch_;
-    io::Task scan_;
-    io::Task refresh_;
-    std::optional<base::TimePoint> looked_;
-    std::size_t left_out_ = 0;
-    bool starting_ = false;
-    io::ConnectionRoom room_{kNodesMax};
-    std::map<Id, Node> nodes_;
+    host::NodeRecord record_;  // Of the seat, or of the last one.
+    Id seat_id_{};
+    std::unique_ptr<host::NodeFollower> follower_;
+    bool is_viewer_ = false, has_directory_ = false, has_meshes_ = false;
+    base::Duration seek_after_ = host::NodeFollower::kRetryFirst;
+    io::Task seek_, refresh_;
+    base::TimePoint roster_read_{};
+    std::map<std::string, OtherMesh> meshes_;
+    NodeReports reports_;
 };
 
 }  // namespace grapevine::console

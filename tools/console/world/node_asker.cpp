@@ -14,10 +14,12 @@ base::Status NodeAsker::ask(const std::vector<Query>& questions, Done done) {
     Job& job = jobs_[id];
     job.done = std::move(done);
     job.open = questions.size();
-    for (const Query& question : questions)
+    for (Query question : questions) {
+        question.route.patience = question.deadline * 4 / 5;
         job.asks.emplace_back(runtime_).ask(
-            question.data_dir, question.request, question.deadline,
+            question.route, question.request, question.deadline,
             [this, id, member = question.member](const auto& line) { finish_one(id, member, line); });
+    }
     return {};
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-// Sends several requests to the control sockets of local nodes, and returns the answers together. For example, a node's
+// Sends several requests to nodes, and returns the answers together. For example, a node's
 // page needs its `status`, `ledger` and `network`, and another node's `why`. The answer to a request that fails or
 // times out is null.
 //
@@ -27,14 +27,14 @@ namespace grapevine::console {
 
 class NodeAsker {
 public:
-    static constexpr base::Duration kDeadline = std::chrono::seconds(3);
+    static constexpr base::Duration kDeadline = std::chrono::seconds(5);
     static constexpr std::size_t kAsksMax = 32;
     static constexpr std::size_t kQueriesMax = 4;
 
     struct Query {
         std::string member;   // The key under which the answer is returned.
         std::string request;  // The line.
-        std::filesystem::path data_dir;
+        host::ControlRoute route;
         base::Duration deadline = kDeadline;
     };
     // `errors` has the reason for each null answer.

@@ -9,6 +9,7 @@
 
 #include "base/encoding.hpp"
 #include "base/json.hpp"
+#include "base/utf8.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -16,6 +17,8 @@ namespace {
 namespace json = boost::json;
 
 constexpr std::uint64_t kAgeMsMax = 30ULL * 24 * 3600 * 1000;
+constexpr std::uint64_t kUnixSMax = 1ULL << 40U;
+constexpr std::size_t kNameShownMax = 256;
 
 const json::array* list_of(const json::object& object, std::string_view name) {
     const json::value* value = object.if_contains(name);
@@ -46,7 +49,10 @@ Load load_of(const json::object& object) {
 }
 
 KnownVia via_of(std::string_view text) {
-    return text == "self" ? KnownVia::self : text == "sync" ? KnownVia::sync : KnownVia::gossip;
+    return text == "self"    ? KnownVia::self
+           : text == "sync"  ? KnownVia::sync
+           : text == "watch" ? KnownVia::watch
+                             : KnownVia::gossip;
 }
 
 base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint now) {
@@ -72,6 +78,10 @@ base::Result<DirectoryRow> decode_row(const json::value& value, base::TimePoint 
     digest.messages_received = base::number_in(*object, "messages_received");
     digest.heard = now - std::chrono::milliseconds(std::min(base::number_in(*object, "age_ms"), kAgeMsMax));
     digest.via = via_of(base::text_in(*object, "known_via"));
+    digest.host = base::text_in(*object, "host");
+    digest.version = base::text_in(*object, "version");
+    digest.services = texts_of(*object, "services");
+    row.is_issuer = base::flag_in(*object, "is_issuer");
     row.suspected_by = ids_of(*object, "suspected_by");
     return row;
 }
@@ -85,11 +95,12 @@ std::optional<LinkPath> path_of(const json::object& neighbor) {
 }
 
 using Kind = MeshEvent::Kind;
-constexpr std::array<std::pair<std::string_view, Kind>, 13> kKinds{{{"joined", Kind::joined},
+constexpr std::array<std::pair<std::string_view, Kind>, 14> kKinds{{{"joined", Kind::joined},
                                                                     {"left", Kind::left},
                                                                     {"died", Kind::died},
                                                                     {"stale", Kind::stale},
                                                                     {"expelled", Kind::expelled},
+                                                                    {"unlisted", Kind::unlisted},
                                                                     {"suspected", Kind::suspected},
                                                                     {"refuted", Kind::refuted},
                                                                     {"neighbor_up", Kind::neighbor_up},
@@ -128,6 +139,39 @@ base::Result<std::vector<DirectoryRow>> decode_directory(std::string_view line, 
     return out;
 }
 
+base::Result<std::vector<RosterRow>> decode_roster(std::string_view line) {
+    const auto object = base::parse_json_object("members", line);
+    const json::array* members = object ? list_of(*object, "members") : nullptr;
+    if (members == nullptr || members->size() > kRowsOfAnswerMax)
+        return base::fail("members: no list of at most 16384 in the answer");
+    std::vector<RosterRow> out;
+    for (const json::object* row : base::objects_in(*object, "members")) {
+        const auto id = base::EndpointId::parse(base::text_in(*row, "id"));
+        if (!id) return tl::unexpected(id.error());
+        const std::string state = base::text_in(*row, "state");
+        if (state == "removed" || !base::flag_in(*row, "is_renewed")) continue;
+        const auto name = [&](std::string_view member) {
+            return base::printable(base::text_in(*row, member), kNameShownMax);
+        };
+        out.push_back({*id, name("name"), name("host"), name("type"), state == "away",
+                       base::flag_in(*row, "is_ephemeral"),
+                       std::min(base::number_in(*row, "last_seen_unix_s"), kUnixSMax) * 1000});
+    }
+    return out;
+}
+
+Profile decode_profile(std::string_view line, std::span<const NeighborFact> neighbors) {
+    const json::object status = base::parse_json_object("status", line).value_or(json::object());
+    Profile profile;
+    for (const std::string& pattern : texts_of(status, "keeps"))
+        profile.keeps.push_back(base::printable(pattern, kNameShownMax));
+    if (const json::value* udp = status.if_contains("udp"); udp != nullptr && udp->is_bool())
+        profile.has_udp = udp->get_bool();
+    for (const NeighborFact& neighbor : neighbors)
+        if (neighbor.path) ++(neighbor.path->relay.empty() ? profile.direct : profile.relayed);
+    return profile;
+}
+
 base::Result<std::vector<NeighborFact>> decode_neighbors(std::string_view line) {
     const auto object = base::parse_json_object("status", line);
     if (!object) return tl::unexpected(object.error());
@@ -157,6 +201,7 @@ base::Result<std::vector<IssueFact>> decode_issues(std::string_view line) {
         if (code.empty()) return base::invalid("status: an issue has no code");
         IssueFact& issue = out.emplace_back();
         issue.code = base::printable(code);
+        std::ranges::replace(issue.code, ':', '_');  // It would end the kind in an alert's key.
         issue.subject = base::printable(base::text_in(*row, "subject"), kIssueTextMax);
         issue.severity = base::string_member(*row, "severity") == "critical" ? Severity::critical : Severity::warning;
         issue.text = base::text_in(*row, "text").substr(0, kIssueTextMax);
@@ -175,7 +220,7 @@ std::optional<LoadFact> decode_load(std::string_view line) {
 }
 
 std::optional<MeshEvent> decode_event(const json::object& object) {
-    const std::string word = base::text_in(object, "event");
+    const std::string word = base::text_in(object, base::text_in(object, "event") == "watched" ? "change" : "event");
     const auto found = std::find_if(kKinds.begin(), kKinds.end(), [&](const auto& kind) { return kind.first == word; });
     if (found == kKinds.end()) return std::nullopt;
     MeshEvent out;
@@ -183,7 +228,7 @@ std::optional<MeshEvent> decode_event(const json::object& object) {
     out.name = base::text_in(object, "name");
     if (out.kind == Kind::invariant_broken || out.kind == Kind::invariant_kept) {
         out.name = base::text_in(object, "kind");
-        out.detail = invariant_text(object, out.kind);
+        out.detail = base::cut_utf8(invariant_text(object, out.kind), kIssueTextMax);
         return out;
     }
     if (out.kind == Kind::mesh_appeared || out.kind == Kind::mesh_gone) {

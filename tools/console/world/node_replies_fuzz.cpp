@@ -66,7 +66,10 @@ void process(const boost::json::object& object) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     if (size == 0) return 0;
     const std::string_view line = base::as_text({data + 1, size - 1});
-    if (data[0] % 5 == 0) directory(line);
+    if (data[0] % 5 == 0) {
+        directory(line);
+        if (const auto roster = console::decode_roster(line)) world_with_viewer().on_roster("m", *roster, kAt);
+    }
     if (data[0] % 5 == 1) {
         if (const auto issues = console::decode_issues(line)) {
             GRAPEVINE_ASSERT(issues->size() <= console::kIssuesOfAnswerMax, "issues are bounded");
@@ -76,6 +79,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         if (const auto load = console::decode_load(line)) world_with_viewer().on_load({}, *load, kAt);
         const auto neighbors = console::decode_neighbors(line);
         GRAPEVINE_ASSERT(!neighbors || neighbors->size() <= console::kIdsOfRowMax, "lists are bounded");
+        GRAPEVINE_ASSERT(!neighbors || console::decode_profile(line, *neighbors).keeps.size() <= console::kIdsOfRowMax,
+                         "lists are bounded");
     }
     if (data[0] % 5 == 4) {
         const auto answer = services::decode_control_answer("supervisor", line);

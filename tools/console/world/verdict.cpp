@@ -25,7 +25,7 @@ bool is_worse(const Concern& a, const Concern& b) {
 std::string name_of(const World& world, const AlertRow& alert) {
     const auto id = node_of(alert);
     const NodeRow* node = id ? world.nodes().find(*id) : nullptr;
-    return node == nullptr || node->digest.name.empty() ? alert.subject.substr(0, 10) : node->digest.name;
+    return node == nullptr || node->digest.name.empty() ? alert.subject.substr(0, 10) : label_of(*node);
 }
 
 std::string words_of_well(const World& world) {
@@ -39,16 +39,13 @@ std::string words_of_well(const World& world) {
 }
 
 std::string words_of_unknown(const World& world) {
-    const std::size_t unheard = world.unheard();
-    if (unheard == 0 && world.health_unknown() > 0) {
-        return "no problem is known, but the health of " + counted(world.health_unknown(), "member", "members") +
-               " is unknown: the console sees a node's health only if the node runs on this machine or exports its "
-               "metrics here";
-    }
-    return "the state is incomplete" +
-           (unheard == 0
-                ? std::string()
-                : ": " + counted(unheard, "node on this machine has", "nodes on this machine have") + " not answered");
+    if (world.health_unknown() == 0) return "the state is incomplete";
+    std::string why;
+    world.nodes().each([&](const base::EndpointId&, const NodeRow& node) {
+        if (why.empty() && !node.health_known) why = node.why_silent;
+    });
+    return "no problem is known, but the health of " + counted(world.health_unknown(), "member", "members") +
+           " is unknown" + (why.empty() ? "" : "; " + why);
 }
 
 // Dead nodes are reported together, since they often share a cause.
@@ -91,8 +88,10 @@ bool is_over_memory(const Load& load) {
 }
 
 Trouble trouble_of(const NodeRow& row) {
-    if (row.state == NodeState::left) return Trouble::left;
     if (is_down(row)) return row.end_was_asked ? Trouble::ended : Trouble::dead;
+    if (row.state == NodeState::left ||
+        (row.state == NodeState::dead && row.presence == Presence::optional && !row.here))
+        return Trouble::left;
     switch (row.process) {
         case ProcessState::wedged: return Trouble::wedged;
         case ProcessState::ended: return Trouble::ended;
@@ -125,7 +124,7 @@ Assessment verdict_of(const World& world) {
         else
             standing.push_back({key, row});
     });
-    bool known = world.meshes().size() > 0 && world.unheard() == 0 && world.health_unknown() == 0;
+    bool known = world.meshes().size() > 0 && world.health_unknown() == 0;
     bool runs = false;
     world.meshes().each([&](const std::string&, const MeshRow& mesh) {
         known = known && (mesh.known || mesh.over);

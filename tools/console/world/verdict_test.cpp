@@ -59,16 +59,12 @@ TEST_F(VerdictTest, WhatWasSeenIsNotCountedUntilItIsWorse) {
     EXPECT_EQ(verdict_of(world_).overall, Overall::critical);
 }
 
-// Its control socket is open until its silence is noticed, and its own directory still has it.
+// Its stream is open until its silence is noticed.
 TEST_F(VerdictTest, OneThatHangsIsNotWellOnceTheOthersBuryIt) {
     view();
-    world_.on_viewer(id_of(2), "m", at_);
-    const std::vector<DirectoryRow> rows{row_of(1), row_of(2), row_of(3), row_of(4), row_of(5)};
-    world_.on_directory(id_of(2), rows, at_);
+    world_.on_answer(id_of(2), {}, at_);
     EXPECT_EQ(verdict_of(world_).overall, Overall::well);
     die(2);
-    EXPECT_EQ(verdict_of(world_).text, "m.t.2 is suspected by 1");
-    world_.on_viewer_lost(id_of(2), WorldInput::Loss::silent, at_);
     EXPECT_EQ(verdict_of(world_).overall, Overall::critical);
 }
 
@@ -89,12 +85,14 @@ TEST_F(VerdictTest, WhatOnlyTheSupervisorKnowsIsTold) {
     EXPECT_EQ(world_.nodes().find(id_of(10)), nullptr) << "long over";
 }
 
-TEST_F(VerdictTest, NothingIsWellUntilAllHereHaveAnswered) {
+TEST_F(VerdictTest, NothingIsWellWhileAMemberIsSilent) {
     view();
-    world_.on_unheard(1);
+    world_.on_answer(id_of(2), {}, at_);
+    world_.on_silent(id_of(2), "m.t.2: it does not answer", at_);
     EXPECT_EQ(verdict_of(world_).overall, Overall::unknown);
-    EXPECT_EQ(verdict_of(world_).text, "the state is incomplete: 1 node on this machine has not answered");
-    world_.on_unheard(0);
+    EXPECT_EQ(verdict_of(world_).text,
+              "no problem is known, but the health of 1 member is unknown; m.t.2: it does not answer");
+    world_.on_answer(id_of(2), {}, at_);
     EXPECT_EQ(verdict_of(world_).overall, Overall::well);
 }
 

@@ -1,4 +1,5 @@
 #include "tools/console/world/world.hpp"
+#include "base/parsing.hpp"
 
 #include <algorithm>
 
@@ -18,7 +19,10 @@ std::size_t count_health_unknown(const NodeRow* row) {
 
 }  // namespace
 
-World::World(Version first, const Moment& at) : version_(first), first_(first), began_(at.wall), past_(at.wall) {
+World::World(Version first, const Moment& at, std::string_view roaming)
+    : version_(first), first_(first), began_(at.wall), past_(at.wall) {
+    while (!roaming.empty())
+        roaming_.emplace(base::take_until(roaming, ','));
     tidied_ = at.now;
     split_checked_ = at.now;
 }
@@ -50,35 +54,30 @@ void World::on_own_certificate(Severity severity, const std::string& problem, co
         set_alert("certificate_expiring", "console", severity, "console: " + problem, at);
 }
 
-void World::on_unheard(std::size_t nodes) {
-    if (std::exchange(unheard_, nodes) != nodes) next();
-}
-
 void World::on_source_gone(const std::string& name, const Moment&) {
     sources_.erase(name, next());
     clear_alert("source_down", name);
 }
 
-bool World::add_view(const Id& viewer, const std::string& mesh, Seat seat) {
+bool World::add_view(const Id& viewer, const std::string& mesh) {
     if (!views_.contains(viewer) && views_.size() >= kViewersMax) {
         ++counters_.viewers_refused;
         return false;
     }
-    View& view = views_[viewer];
-    view.mesh = mesh;
-    view.seat = seat;
+    views_[viewer].mesh = mesh;
     return true;
 }
 
 void World::on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) {
-    if (!add_view(gateway, mesh, Seat::elsewhere)) return;
+    if (!add_view(gateway, mesh)) return;
     refresh(gateway, at);
     settle_links(at);
     refresh_mesh(mesh, at);
 }
 
 void World::on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) {
-    if (!add_view(viewer, mesh, Seat::here)) return;
+    if (!add_view(viewer, mesh)) return;
+    reports_[viewer].answered = at.now;
     Info& info = infos_[viewer];
     const ProcessState process = info.process;
     if (process == ProcessState::none || process == ProcessState::starting || process == ProcessState::ended) {
@@ -98,6 +97,9 @@ void World::on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at)
         infos_[viewer].removal = loss == Loss::left ? Removal::left : infos_[viewer].removal;
         refresh(viewer, at);
     }
+    // A gateway through which a mesh is no longer watched may still answer.
+    if (const auto info = infos_.find(viewer); info != infos_.end() && info->second.process != ProcessState::none)
+        drop_report(viewer, at);
     const auto it = views_.find(viewer);
     if (it == views_.end()) {
         relink(viewer, at);
@@ -107,7 +109,6 @@ void World::on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at)
     }
     View view = std::move(it->second);
     views_.erase(it);
-    set_issues(viewer, {}, view.issues, at);
     for (const auto& [id, accusers] : view.members)
         refresh(id, at);
     refresh(viewer, at);
@@ -126,11 +127,7 @@ void World::on_directory(base::EndpointId viewer, std::span<const DirectoryRow> 
     for (const DirectoryRow& row : rows)
         if (row.digest.mesh == view.mesh && view.members.size() < kNodesMax)
             view.members.emplace(row.id, row.suspected_by);
-    if (before.size() != view.members.size() ||
-        !std::equal(before.begin(), before.end(), view.members.begin(),
-                    [](const auto& a, const auto& b) { return a.first == b.first; })) {
-        split_dirty_.emplace(view.mesh, at.now);
-    }
+    if (differ_since_.contains(view.mesh)) split_dirty_.emplace(view.mesh, at.now);
     for (const DirectoryRow& row : rows) {
         if (!view.members.contains(row.id)) {
             if (row.digest.mesh == view.mesh) refuse_node(at);
@@ -182,6 +179,11 @@ void World::learn(const DirectoryRow& row, const Id& viewer, const Moment& at) {
         if (known == nullptr || !keep_answer(row.id, known->digest, fresh.digest, at))
             remember_load(row.id, row.digest, at);
         put(row.id, std::move(fresh), at);
+    } else if (known->digest.host !=
+               row.digest.host) {  // It comes from the ticket, which may be newer than the digest.
+        NodeRow renamed = *known;
+        renamed.digest.host = row.digest.host;
+        put(row.id, std::move(renamed), at);
     }
     refresh(row.id, at);
     if (newer) {
@@ -199,27 +201,24 @@ bool World::mesh_known(const std::string& mesh) const {
 
 NodeState World::state_of(const Id& id, const std::string& mesh, const Info& info, std::vector<Id>& accusers) const {
     bool held = false;
-    std::size_t others = 0, others_hold = 0;  // Directories of other nodes, and those that list this one.
     for (const auto& [viewer, view] : views_) {
         if (!view.known || view.mesh != mesh) continue;
-        others += viewer != id ? 1U : 0U;
         if (const auto it = view.members.find(id); it != view.members.end()) {
             held = true;
-            others_hold += viewer != id ? 1U : 0U;
             accusers.insert(accusers.end(), it->second.begin(), it->second.end());
         }
     }
     std::sort(accusers.begin(), accusers.end());
     accusers.erase(std::unique(accusers.begin(), accusers.end()), accusers.end());
-    if (held && (others_hold == 0 || others_hold * 2 < others) && info.removal == Removal::died) {
-        accusers = info.declared_dead_by;  // The node may be hung, or cut off.
+    if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;
+    if (answers_while_dead(id, info)) {
+        accusers = info.declared_dead_by;
         return NodeState::suspected;
     }
-    if (held) return accusers.empty() ? NodeState::member : NodeState::suspected;
     switch (info.removal) {
         case Removal::died: return NodeState::dead;
         case Removal::left: return NodeState::left;
-        default: return NodeState::unknown;
+        default: return info.rostered && mesh_known(mesh) ? NodeState::left : NodeState::unknown;
     }
 }
 
@@ -236,13 +235,15 @@ void World::refresh(const Id& id, const Moment& at) {
     row.supervised = info.supervised;
     row.ended = info.ended;
     row.end_was_asked = info.end_was_asked;
-    const auto view = views_.find(id);
-    const bool can_be_asked = view != views_.end() && view->second.seat == Seat::here;
-    if (can_be_asked || !is_drawn_state(row.state)) drop_export(id, at);
-    row.health_known = can_be_asked || exports_.contains(id);
-    row.here = can_be_asked || (info.process != ProcessState::none && info.process != ProcessState::ended);
-    row.peers =
-        view != views_.end() && view->second.neighbors ? view->second.neighbors->size() : row.digest.neighbors.size();
+    const auto report = reports_.find(id);
+    const bool answers = report != reports_.end();
+    if (answers || !is_drawn_state(row.state)) drop_export(id, at);
+    row.health_known = answers || exports_.contains(id);
+    row.profile = answers ? std::optional(report->second.profile) : std::nullopt;
+    row.why_silent = answers || !is_drawn_state(row.state) ? std::string() : info.why_silent;
+    row.presence = roaming_.contains(row.digest.type) ? Presence::optional : info.rostered.value_or(Presence::unstated);
+    row.here = info.process != ProcessState::none && info.process != ProcessState::ended;
+    row.peers = answers && report->second.neighbors ? report->second.neighbors->size() : row.digest.neighbors.size();
     if (row.state != known->state) {
         row.since_unix_ms = at.wall.unix_ms;
         infos_[id].since = at.now;
@@ -280,6 +281,7 @@ void World::refuse_node(const Moment& at) {
 void World::drop_node(const Id& id, const Moment& at) {
     const NodeRow* row = nodes_.find(id);
     past_.replaced(id, brief_of(*row), at.wall);
+    if (auto report = reports_.extract(id)) set_issues(id, {}, report.mapped().issues, at);
     count_mesh(row, nullptr, at);
     judge(id, nullptr, at);
     const std::vector<Id> said = set_said(id, {});
@@ -341,7 +343,7 @@ void World::refresh_mesh(const std::string& mesh, const Moment& at) {
     put_mesh(mesh, row);
     if (row.over) on_source_gone("mesh " + mesh, at);
     if (!row.known && !row.over && was_known) {
-        set_alert("mesh_unknown", mesh, Severity::unknown, "nothing is known of " + mesh + ": no node of it answers",
+        set_alert("mesh_unknown", mesh, Severity::unknown, "nothing is known of " + mesh + ": no gateway of it answers",
                   at);
     } else {
         clear_alert("mesh_unknown", mesh);
@@ -395,7 +397,7 @@ void World::tidy(const Moment& at) {
     std::vector<Id> unshown;  // Nodes known only as processes.
     for (const auto& [id, info] : infos_) {
         const NodeRow* row = nodes_.find(id);
-        if (row == nullptr && !views_.contains(id)) unshown.push_back(id);
+        if (row == nullptr && !views_.contains(id) && !unseen_.contains(id)) unshown.push_back(id);
         if (row != nullptr && row->process == ProcessState::starting) judge(id, row, at);
         if (const auto exported = exports_.find(id);
             exported != exports_.end() && exported->second.came + kExportFresh <= at.now) {
@@ -406,7 +408,7 @@ void World::tidy(const Moment& at) {
         if (row == nullptr || row->state == NodeState::member || row->state == NodeState::suspected || missing)
             continue;
         const base::Duration shown = row->state == NodeState::unknown ? kUnknownShown : kGoneShown;
-        if (!row->here && info.since + shown <= at.now) old.push_back(id);
+        if (!row->here && !info.rostered && info.since + shown <= at.now) old.push_back(id);
     }
     std::set<std::string> meshes;
     for (const Id& id : old) {
@@ -424,6 +426,7 @@ void World::tidy(const Moment& at) {
 void World::on_deadline(const Moment& at) {
     if (!split_dirty_.empty() || !differ_since_.empty()) check_splits(at);
     if (flows_step_ && *flows_step_ + kFlowStep <= at.now) step_flows(at);
+    if (!unseen_.empty()) show_unseen(at);
     if (tidied_ + kTidyEvery <= at.now) tidy(at);
 }
 
@@ -436,6 +439,8 @@ std::optional<base::TimePoint> World::next_deadline() const {
         if (row == nullptr || !row->split)
             next = base::earliest(next, std::max(since + kSplitAfter, split_checked_ + kSplitEvery));
     }
+    for (const auto& [id, unseen] : unseen_)
+        next = base::earliest(next, unseen.first + kMeshSettled);
     if (flows_step_) next = base::earliest(next, *flows_step_ + kFlowStep);
     return next;
 }

@@ -5,17 +5,17 @@
 //
 // Rules
 //  1. A node's row comes from its newest digest. The node is a member while any known directory of its mesh holds it.
-//     It is suspected if a directory has accusers of it, or if most others say that it died. If no directory holds it,
-//     the last one that dropped it decides whether it is dead, has left or is unknown.
+//     It is suspected if a directory has accusers of it, or if it was declared dead and still answers. If no directory
+//     holds it, the last one that dropped it decides whether it is dead, has left or is unknown.
 //  2. If no directory of a mesh is known, the mesh is unknown, and so are its nodes that were not dead or gone before.
 //  3. A link is reported by its ends (said_by): by the neighbour table of a node that can be asked, and by the digest
 //     of any other running node. It is drawn while both ends are. Its eagerness is known if both ends can be asked, and
 //     its path if one can. It is relayed if either end says so.
 //  4. Alerts are derived from the state, and end with their cause. A stop that an operator requested is only
-//     information. Directories of one mesh that disagree for kSplitAfter indicate a partition.
+//     information. A node that was declared dead and answers for kSplitAfter indicates a partition.
 //  5. The bounds are kNodesMax nodes (an alert reports more), kNeighborsMax links per node, kFlowsMax flows, and
 //     kSamplesMax samples at kSampleRate. The row of a departed node is removed after kGoneShown, and that of an
-//     unknown one after kUnknownShown.
+//     unknown one after kUnknownShown, unless the node is in a roster.
 //  6. The timeline reports one join for each incarnation, at its first digest. It reports none for nodes that started
 //     before the console.
 //  7. Versions start at `first`, so that they differ from those of an earlier run of the console.
@@ -25,7 +25,10 @@
 //     mesh, only one with failed messages. Its rates are divided by the time since its first message, if that is less.
 //     A kFlowStep in which all messages of one direction arrived clears the failures of that direction.
 // 10. The health of a node is known if it can be asked, or for kExportFresh after it exported its issues.
+// 11. What a node answers changes only its own row, links and alerts.
+// 12. A member in a roster is expected to be there, unless it is ephemeral or of a roaming type.
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -78,18 +81,23 @@ public:
         std::uint64_t messages = 0, samples_left_out = 0;
     };
 
-    World(Version first, const Moment& at);
+    static constexpr std::string_view kRoamingTypes = "laptop,phone,tablet,sensor,console";
+
+    // `roaming` lists the types whose nodes may come and go, separated by commas.
+    World(Version first, const Moment& at, std::string_view roaming = kRoamingTypes);
 
     void on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) override;
     void on_source_gone(const std::string& name, const Moment& at) override;
     // Reports a problem with the console's own certificate. An empty `problem` clears it.
     void on_own_certificate(Severity severity, const std::string& problem, const Moment& at);
-    void on_unheard(std::size_t nodes) override;
     void on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) override;
     void on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) override;
     void on_viewer_lost(base::EndpointId viewer, Loss loss, const Moment& at) override;
     void on_directory(base::EndpointId viewer, std::span<const DirectoryRow> rows, const Moment& at) override;
     void on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) override;
+    void on_roster(const std::string& mesh, std::span<const RosterRow> rows, const Moment& at) override;
+    void on_answer(base::EndpointId node, const Profile& profile, const Moment& at) override;
+    void on_silent(base::EndpointId node, const std::string& why, const Moment& at) override;
     void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) override;
     void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) override;
     void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) override;
@@ -130,8 +138,10 @@ public:
     // Reconstructs a past state. Returns nullopt if the time predates the retained history.
     [[nodiscard]] std::optional<PastWorld> at(std::uint64_t unix_ms) const;
     [[nodiscard]] std::uint64_t past_since_unix_ms() const { return past_.since_unix_ms(); }
-    // The number of local nodes found at startup that have not answered yet.
-    [[nodiscard]] std::size_t unheard() const { return unheard_; }
+    // Whether the supervisor runs a node that has no row yet.
+    [[nodiscard]] bool has_unseen() const {
+        return std::ranges::any_of(unseen_, [this](const auto& one) { return nodes_.find(one.first) == nullptr; });
+    }
     // Members whose health is not known.
     [[nodiscard]] std::size_t health_unknown() const { return health_unknown_; }
     [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -139,8 +149,6 @@ public:
 private:
     using Id = base::EndpointId;
     enum class Removal : std::uint8_t { none, died, left, other };
-
-    enum class Seat : std::uint8_t { here, elsewhere };
 
     using Issues = std::set<std::pair<std::string, std::string>>;  // The alerts of a node: kind and subject.
     struct Export {
@@ -151,9 +159,13 @@ private:
     // A directory as one node has it.
     struct View {
         std::string mesh;
-        Seat seat = Seat::here;
         bool known = false;
         std::map<Id, std::vector<Id>> members;  // Each member, with its accusers.
+    };
+    // What a node that answers has said about itself.
+    struct Report {
+        base::TimePoint answered{};
+        Profile profile;
         std::optional<std::map<Id, NeighborFact>> neighbors;
         Issues issues;
     };
@@ -162,6 +174,8 @@ private:
         ProcessState process = ProcessState::none;
         base::TimePoint process_since{};
         bool supervised = false;
+        std::optional<Presence> rostered;  // Set while it is in a roster.
+        std::string why_silent;
         std::string ended;  // How its process ended.
         bool end_was_asked = false;
         std::vector<Id> declared_dead_by;       // Its accusers when it was declared dead.
@@ -182,7 +196,7 @@ private:
 
     Version next() { return version_ = version_ + 1; }
     // world.cpp
-    [[nodiscard]] bool add_view(const Id& viewer, const std::string& mesh, Seat seat);
+    [[nodiscard]] bool add_view(const Id& viewer, const std::string& mesh);
     void learn(const DirectoryRow& row, const Id& viewer, const Moment& at);
     void tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment& at);
     void refresh(const Id& id, const Moment& at);
@@ -197,12 +211,17 @@ private:
     void count_mesh(const NodeRow* before, const NodeRow* after, const Moment& at);
     void put_mesh(const std::string& mesh, const MeshRow& row);
     void tidy(const Moment& at);
+    // world_reports.cpp
+    [[nodiscard]] bool answers_while_dead(const Id& id, const Info& info) const;
+    void drop_report(const Id& id, const Moment& at);
+    void show_away(const std::string& mesh, const RosterRow& member, const Moment& at);
     // world_loads.cpp
     [[nodiscard]] bool keep_answer(const Id& id, const Digest& known, Digest& fresh, const Moment& at);
     void remember_load(const Id& id, const Digest& digest, const Moment& at);
     // world_processes.cpp
     void set_process(const Id& id, ProcessState state, const Moment& at);
     void show_unheard(const Id& id, const ProcessFact& process, const Moment& at);
+    void show_unseen(const Moment& at);
     void refresh_unknown_mesh(const Id& of, const Moment& at);
     // world_links.cpp
     void relink(const Id& id, const Moment& at);
@@ -221,9 +240,10 @@ private:
     [[nodiscard]] std::optional<LinkRow> row_of_flow(const LinkId& id, const Flow& flow, const Moment& at) const;
     void step_flows(const Moment& at);
     // world_events.cpp
-    void tell(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);
+    void tell(const MeshEvent& event, const Id& viewer, const std::string& mesh, const Moment& at);
     void apply(const MeshEvent& event, View& view, const Moment& at);
-    void tell_invariant(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at);
+    void on_own_event(const Id& node, const MeshEvent& event, const Moment& at);
+    void tell_invariant(const MeshEvent& event, const Id& viewer, const std::string& mesh, const Moment& at);
     // world_experiments.cpp
     [[nodiscard]] std::string id_named(const std::string& name) const;
     void end_fault(const Moment& at);
@@ -245,13 +265,15 @@ private:
     ChangeTable<std::string, MeshRow> meshes_;
     ChangeTable<std::string, SourceRow> sources_;
     ChangeTable<std::string, AlertRow> alerts_;
-    std::size_t unheard_ = 0;
+    std::set<std::string> roaming_;
     std::size_t health_unknown_ = 0;
     Timeline timeline_;
     Past past_;
     std::map<Id, View> views_;
+    std::map<Id, Report> reports_;
     std::map<Id, Info> infos_;
-    std::map<Id, Export> exports_;       // Only for members that cannot be queried directly.
+    std::map<Id, std::pair<base::TimePoint, ProcessFact>> unseen_;  // Running processes without a row, and since when.
+    std::map<Id, Export> exports_;                                  // Only for members that cannot be queried directly.
     std::set<std::pair<Id, Id>> named_;  // (neighbour, reporter) pairs: the reverse index of Info::said.
     std::map<LinkId, Flow> flows_;
     std::optional<base::TimePoint> flows_step_;

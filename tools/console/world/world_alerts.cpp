@@ -13,8 +13,9 @@ std::string how_it_ended(const NodeRow& node) {
 }
 
 std::string words_of_end(const NodeRow& node) {
+    if (node.state == NodeState::left) return label_of(node) + " is away, and is expected to be there";
     const bool dead = node.state == NodeState::dead;
-    std::string out = node.digest.name + (dead ? " died" : " has ended");
+    std::string out = label_of(node) + (dead ? " died" : " has ended");
     if (!node.ended.empty()) out += ": " + how_it_ended(node);
     if (!dead) return node.state == NodeState::unknown ? out : out + "; its mesh has not noticed yet";
     return node.suspected_by.empty() ? out : out + "; accused by " + std::to_string(node.suspected_by.size());
@@ -68,15 +69,15 @@ void World::judge(const Id& id, const NodeRow* row, const Moment& at) {
     const NodeRow none;
     const NodeRow& node = row != nullptr ? *row : none;
     const Load& load = node.digest.load;
-    const std::string& name = node.digest.name;
+    const std::string name = label_of(node);
     const bool down = is_down(node);
     const bool wedged = node.process == ProcessState::wedged;
     const bool runs = !down && !wedged && (node.state == NodeState::member || node.state == NodeState::suspected);
-    say(runs && node.state == NodeState::suspected, "node_suspected",
+    say(runs && node.state == NodeState::suspected && node.presence != Presence::optional, "node_suspected",
         node.end_was_asked ? Severity::info : Severity::warning,
         name + " is suspected by " + std::to_string(node.suspected_by.size()));
     Moment end = at;
-    if (node.state == NodeState::dead || node.state == NodeState::unknown)
+    if (node.state != NodeState::member && node.state != NodeState::suspected)
         end.wall.unix_ms = std::min(node.since_unix_ms, at.wall.unix_ms);  // The console may have learned of it late.
     say(down, "node_dead", node.end_was_asked ? Severity::info : Severity::critical, words_of_end(node), end);
     const auto info = infos_.find(id);
@@ -96,10 +97,15 @@ void World::judge(const Id& id, const NodeRow* row, const Moment& at) {
 // Clears the issues that are no longer listed.
 void World::set_issues(const Id& id, std::span<const IssueFact> issues, Issues& standing, const Moment& at) {
     const NodeRow* row = nodes_.find(id);
-    const std::string name = row != nullptr && !row->digest.name.empty() ? row->digest.name : id.short_hex();
+    const std::string name = row != nullptr && !row->digest.name.empty() ? label_of(*row) : id.short_hex();
     Issues before = std::exchange(standing, {});
     for (const IssueFact& issue : issues) {
         const std::string subject = id.hex() + (issue.subject.empty() ? "" : " " + issue.subject);
+        if (alerts_.size() >= kAlertsMax - kAlertsMax / 4 && !before.contains({issue.code, subject}) &&
+            !standing.empty()) {
+            ++counters_.alerts_refused;  // The rest of the table is left for other nodes' first alerts.
+            continue;
+        }
         set_alert(issue.code, subject, issue.severity, name + ": " + issue.text, at);
         standing.emplace(issue.code, subject);
         before.erase({issue.code, subject});
@@ -109,8 +115,8 @@ void World::set_issues(const Id& id, std::span<const IssueFact> issues, Issues& 
 }
 
 void World::on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) {
-    if (const auto view = views_.find(viewer); view != views_.end())
-        set_issues(viewer, issues, view->second.issues, at);
+    if (const auto report = reports_.find(viewer); report != reports_.end())
+        set_issues(viewer, issues, report->second.issues, at);
 }
 
 void World::on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) {
@@ -138,25 +144,18 @@ void World::check_splits(const Moment& at) {
         split.split = true;
         put_mesh(mesh, split);
         set_alert("mesh_split", mesh, Severity::critical,
-                  mesh + ": its nodes have disagreed about who is in it for over " +
+                  mesh + ": nodes that it has declared dead have been answering for over " +
                       std::to_string(kSplitAfter / std::chrono::seconds(1)) + " s",
                   at);
     }
 }
 
 void World::check_split(const std::string& mesh, base::TimePoint since) {
-    const View* first = nullptr;
-    bool differ = false;
-    for (const auto& [id, view] : views_) {
-        if (!view.known || view.mesh != mesh) continue;
-        if (first == nullptr) {
-            first = &view;
-            continue;
-        }
-        differ = differ || first->members.size() != view.members.size() ||
-                 !std::equal(first->members.begin(), first->members.end(), view.members.begin(),
-                             [](const auto& a, const auto& b) { return a.first == b.first; });
-    }
+    const bool differ = std::ranges::any_of(reports_, [&](const auto& report) {
+        const NodeRow* row = nodes_.find(report.first);
+        return row != nullptr && row->digest.mesh == mesh && row->state == NodeState::suspected &&
+               answers_while_dead(report.first, infos_[report.first]);
+    });
     if (differ) {
         differ_since_.emplace(mesh, since);
         return;

@@ -53,18 +53,26 @@ std::string shown(const std::string& name, const base::EndpointId& id) {
 }  // namespace
 
 void World::on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) {
+    if (is_about_reporter(event.kind)) return on_own_event(viewer, event, at);
     const auto it = views_.find(viewer);
     if (it == views_.end()) return;
-    if (event.kind == Kind::invariant_broken || event.kind == Kind::invariant_kept) {
-        tell_invariant(event, viewer, it->second, at);
-        return;
-    }
-    tell(event, viewer, it->second, at);
+    tell(event, viewer, it->second.mesh, at);
     // Ignore a node's report that it is itself suspected, because it never reports the end of that suspicion.
     if (event.kind != Kind::suspected || event.id != viewer) apply(event, it->second, at);
-    if (event.kind == Kind::neighbor_down && it->second.neighbors && it->second.neighbors->erase(event.id) > 0) {
-        refresh(viewer, at);
-        relink(viewer, at);
+    settle_links(at);
+}
+
+void World::on_own_event(const Id& node, const MeshEvent& event, const Moment& at) {
+    const auto report = reports_.find(node);
+    const NodeRow* row = nodes_.find(node);
+    if (report == reports_.end() || row == nullptr) return;
+    if (event.kind == Kind::invariant_broken || event.kind == Kind::invariant_kept)
+        return tell_invariant(event, node, row->digest.mesh, at);
+    tell(event, node, row->digest.mesh, at);
+    if (event.kind == Kind::neighbor_down && report->second.neighbors &&
+        report->second.neighbors->erase(event.id) > 0) {
+        refresh(node, at);
+        relink(node, at);
     }
     settle_links(at);
 }
@@ -82,6 +90,7 @@ void World::apply(const MeshEvent& event, View& view, const Moment& at) {
         split_dirty_.emplace(view.mesh, at.now);
     } else if (event.kind == Kind::joined) {
         if (view.members.size() >= kNodesMax || !view.members.emplace(event.id, std::vector<Id>{}).second) return;
+        infos_[event.id].removal = Removal::none;
         split_dirty_.emplace(view.mesh, at.now);
     } else if (event.kind == Kind::suspected || event.kind == Kind::refuted) {
         const auto member = view.members.find(event.id);
@@ -125,12 +134,12 @@ void World::tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment
 
 // Adds one timeline event, however many nodes report it. The key identifies the event and its subject; the contrary key
 // identifies the event that it undoes.
-void World::tell(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at) {
+void World::tell(const MeshEvent& event, const Id& viewer, const std::string& mesh, const Moment& at) {
     const std::string word = word_of(event.kind);
     const std::string hex = event.id.hex();
     TimelineEvent out;
     out.kind = word;
-    out.mesh = view.mesh;
+    out.mesh = mesh;
     for (const Id& id : event.who)
         out.who.push_back(id.hex());
     const auto label = [&](const Id& id) {
@@ -178,8 +187,8 @@ void World::tell(const MeshEvent& event, const Id& viewer, const View& view, con
             break;
         }
         default:
-            key = word + event.detail + view.mesh;
-            contrary = (event.kind == Kind::mesh_appeared ? "mesh_gone" : "mesh_appeared") + event.detail + view.mesh;
+            key = word + event.detail + mesh;
+            contrary = (event.kind == Kind::mesh_appeared ? "mesh_gone" : "mesh_appeared") + event.detail + mesh;
             out.node = viewer.hex();
             out.text = label(viewer) + (event.kind == Kind::mesh_appeared ? " hears of " : " no longer hears of ") +
                        event.detail;
@@ -188,16 +197,11 @@ void World::tell(const MeshEvent& event, const Id& viewer, const View& view, con
     timeline_.add_once(key, contrary, std::move(out), at);
 }
 
-void World::tell_invariant(const MeshEvent& event, const Id& viewer, const View& view, const Moment& at) {
+// Its alert comes with the node's health issues.
+void World::tell_invariant(const MeshEvent& event, const Id& viewer, const std::string& mesh, const Moment& at) {
     const NodeRow* row = nodes_.find(viewer);
     const std::string label = shown(row != nullptr ? row->digest.name : std::string{}, viewer);
-    const std::string subject = viewer.hex() + " " + event.name;
-    const bool broken = event.kind == Kind::invariant_broken;
-    if (broken)
-        set_alert("invariant_broken", subject, Severity::warning, label + ": " + event.detail, at);
-    else
-        clear_alert("invariant_broken", subject);
-    timeline_.add({0, 0, word_of(event.kind), viewer.hex(), view.mesh, label + ": " + event.detail, {}}, at);
+    timeline_.add({0, 0, word_of(event.kind), viewer.hex(), mesh, label + ": " + event.detail, {}}, at);
 }
 
 }  // namespace grapevine::console

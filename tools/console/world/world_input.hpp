@@ -16,6 +16,15 @@ struct DirectoryRow {
     base::EndpointId id;
     Digest digest;
     std::vector<base::EndpointId> suspected_by;
+    bool is_issuer = false;
+};
+
+// A member of a closed mesh that an issuer has admitted, and that is not removed.
+struct RosterRow {
+    base::EndpointId id;
+    std::string name, host, type;
+    bool is_away = false, is_ephemeral = false;
+    std::uint64_t last_seen_unix_ms = 0;
 };
 
 struct NeighborFact {
@@ -64,6 +73,12 @@ struct MeshEvent {
     std::string detail{};                 // A reason, an invariant, a mesh.
 };
 
+// Whether the event is about the node that reports it, and not about other members or meshes.
+inline bool is_about_reporter(MeshEvent::Kind kind) {
+    using enum MeshEvent::Kind;
+    return kind == neighbor_up || kind == neighbor_down || kind == invariant_broken || kind == invariant_kept;
+}
+
 // A process of the supervisor's.
 struct ProcessFact {
     std::string name;
@@ -93,9 +108,7 @@ public:
     // Reports the state of a data source: "supervisor", "nodes here", ...
     virtual void on_source(const std::string& name, SourceState state, const std::string& text, const Moment& at) = 0;
     virtual void on_source_gone(const std::string& name, const Moment& at) = 0;
-    // The number of local nodes found at startup that have not answered yet.
-    virtual void on_unheard(std::size_t nodes) = 0;
-    // Adds a viewer: a node of `mesh` whose control socket can be queried.
+    // Adds a viewer, a node whose directory of `mesh` is known, that runs on this machine and answers.
     virtual void on_viewer(base::EndpointId viewer, const std::string& mesh, const Moment& at) = 0;
     // Adds a remote gateway as a viewer of its mesh, until it is lost.
     virtual void on_watch(base::EndpointId gateway, const std::string& mesh, const Moment& at) = 0;
@@ -106,13 +119,20 @@ public:
     virtual void on_directory(base::EndpointId viewer, std::span<const DirectoryRow> rows, const Moment& at) = 0;
     // Reports one new or changed row of a viewer's directory.
     virtual void on_row(base::EndpointId viewer, const DirectoryRow& row, const Moment& at) = 0;
-    // All overlay neighbours of a viewer.
+    // Reports the whole roster of a closed mesh.
+    virtual void on_roster(const std::string& mesh, std::span<const RosterRow> rows, const Moment& at) = 0;
+
+    // A node has answered. Until on_silent(), the next three functions take its word, but only about itself.
+    virtual void on_answer(base::EndpointId node, const Profile& profile, const Moment& at) = 0;
+    virtual void on_silent(base::EndpointId node, const std::string& why, const Moment& at) = 0;
+    // All overlay neighbours of a node.
     virtual void on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) = 0;
     virtual void on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) = 0;
-    // All health issues of a viewer.
+    // All health issues of a node.
     virtual void on_issues(base::EndpointId viewer, std::span<const IssueFact> issues, const Moment& at) = 0;
-    // A node's health issues from its exported metrics. A viewer's direct answers take precedence.
+    // A node's health issues from its exported metrics. Its direct answers take precedence.
     virtual void on_exported_issues(base::EndpointId node, std::span<const IssueFact> issues, const Moment& at) = 0;
+    // Events about other nodes count only if they come from a viewer.
     virtual void on_event(base::EndpointId viewer, const MeshEvent& event, const Moment& at) = 0;
     virtual void on_process(const ProcessFact& process, const Moment& at) = 0;
     // Reports a finished message. It is counted in a flow, and may be kept as a sample.

@@ -99,7 +99,7 @@ json::array gone(const ChangeTable<Key, Row>& table, Version since, Tell tell) {
 }  // namespace
 
 json::object node_json(const base::EndpointId& id, const NodeRow& row, const Moment& at, json::storage_ptr storage) {
-    constexpr std::size_t kMembers = 25;
+    constexpr std::size_t kMembers = 31;
     const Digest& digest = row.digest;
     json::object out(kMembers, std::move(storage));
     out["id"] = id.hex();
@@ -122,6 +122,16 @@ json::object node_json(const base::EndpointId& id, const NodeRow& row, const Mom
     out["peers"] = row.peers;
     out["suspected_by"] = ids(row.suspected_by);
     out["here"] = row.here;
+    out["host"] = text(digest.host);
+    out["version"] = text(digest.version);
+    out["services"] = texts(digest.services);
+    out["presence"] = name(row.presence);
+    if (!row.why_silent.empty()) out["why_silent"] = text(row.why_silent);
+    if (const auto& profile = row.profile)
+        out["profile"] = {{"keeps", texts(profile->keeps)},
+                          {"has_udp", profile->has_udp ? json::value(*profile->has_udp) : json::value()},
+                          {"direct", profile->direct},
+                          {"relayed", profile->relayed}};
     out["health_known"] = row.health_known;
     out["since_unix_ms"] = row.since_unix_ms;
     out["trouble"] = name(trouble_of(row));
@@ -182,6 +192,7 @@ json::object world_json(const World& world, const ConsoleFacts& facts, const Mom
     out["now_unix_ms"] = at.wall.unix_ms;
     out["fabric"] = text(facts.fabric);
     out["self"] = facts.self.empty() ? json::value(nullptr) : json::value(facts.self);
+    out["seat"] = facts.seat.empty() ? json::value(nullptr) : json::value(facts.seat);
     out["supervisor"] = supervisor_json(facts);
     out["read_only"] = facts.read_only;
     out["jaeger"] = facts.jaeger.empty() ? json::value(nullptr) : json::value(text(facts.jaeger));

@@ -22,6 +22,7 @@ struct ConsoleFacts {
     std::string why_not;
     bool read_only = false;
     std::string jaeger{};
+    std::string seat{};  // The id of the local node through which the others are asked; may be empty.
 };
 
 // Whether to include overlay links; a large fabric has three per node. Links between meshes are always sent.

@@ -35,9 +35,9 @@ void World::relink(const Id& id, const Moment& at) {
     const NodeRow* row = nodes_.find(id);
     if (row == nullptr) return;
     std::vector<Id> says_now;
-    const auto view = views_.find(id);
-    if (view != views_.end() && view->second.neighbors)
-        for (const auto& [other, fact] : *view->second.neighbors)
+    const auto report = reports_.find(id);
+    if (report != reports_.end() && report->second.neighbors)
+        for (const auto& [other, fact] : *report->second.neighbors)
             says_now.push_back(other);
     else if (row->digest.sequence > infos_[id].ended_with)
         says_now = row->digest.neighbors;
@@ -92,9 +92,10 @@ void World::update_link(const Id& one, const Id& other, const Moment& at) {
 }
 
 Eager World::eager_of(const LinkId& link) const {
-    const auto a = views_.find(link.a);
-    const auto b = views_.find(link.b);
-    if (a == views_.end() || b == views_.end() || !a->second.neighbors || !b->second.neighbors) return Eager::unknown;
+    const auto a = reports_.find(link.a);
+    const auto b = reports_.find(link.b);
+    if (a == reports_.end() || b == reports_.end() || !a->second.neighbors || !b->second.neighbors)
+        return Eager::unknown;
     const auto eager = [](const std::map<Id, NeighborFact>& neighbors, const Id& id) {
         const auto it = neighbors.find(id);
         return it != neighbors.end() && it->second.eager;
@@ -109,10 +110,10 @@ std::optional<LinkPath> World::path_of(const LinkId& link) const {
     const auto rank = [](const LinkPath& path) { return std::pair(!path.relay.empty(), path.rtt_us); };
     std::optional<LinkPath> out;
     for (const auto& [end, other] : {std::pair(link.a, link.b), std::pair(link.b, link.a)}) {
-        const auto view = views_.find(end);
-        if (view == views_.end() || !view->second.neighbors) continue;
-        const auto fact = view->second.neighbors->find(other);
-        if (fact == view->second.neighbors->end() || !fact->second.path) continue;
+        const auto report = reports_.find(end);
+        if (report == reports_.end() || !report->second.neighbors) continue;
+        const auto fact = report->second.neighbors->find(other);
+        if (fact == report->second.neighbors->end() || !fact->second.path) continue;
         if (out && !out->relay.empty() && !fact->second.path->relay.empty()) continue;  // Each may use another relay.
         if (!out || rank(*out) < rank(*fact->second.path)) out = fact->second.path;
     }
@@ -143,8 +144,8 @@ void World::put_link(const LinkId& id, const std::optional<LinkRow>& row, const 
 }
 
 void World::on_neighbors(base::EndpointId viewer, std::span<const NeighborFact> neighbors, const Moment& at) {
-    const auto it = views_.find(viewer);
-    if (it == views_.end()) return;
+    const auto it = reports_.find(viewer);
+    if (it == reports_.end()) return;
     std::map<Id, NeighborFact> all;
     for (const NeighborFact& neighbor : neighbors.first(std::min(neighbors.size(), kNeighborsMax)))
         all.emplace(neighbor.id, neighbor);

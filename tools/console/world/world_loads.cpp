@@ -14,7 +14,7 @@ constexpr base::Duration kLoadEvery = std::chrono::seconds(2);
 
 void World::on_load(base::EndpointId viewer, const LoadFact& fact, const Moment& at) {
     const NodeRow* known = nodes_.find(viewer);
-    if (known == nullptr || !views_.contains(viewer)) return;
+    if (known == nullptr || !reports_.contains(viewer)) return;
     Info& info = infos_[viewer];
     if (info.answered && at.now - *info.answered < kLoadEvery) return;
     info.answered = at.now;

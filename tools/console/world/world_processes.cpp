@@ -37,6 +37,9 @@ void World::on_process(const ProcessFact& process, const Moment& at) {
         info.removal = Removal::none;  // Forget that it left, because this start may fail.
     set_process(*id, process.state, at);
     show_unheard(*id, process, at);
+    unseen_.erase(*id);
+    if (process.state == ProcessState::ready && nodes_.find(*id) == nullptr && unseen_.size() < kNodesMax)
+        unseen_.emplace(*id, std::pair(at.now, process));
     if (nodes_.find(*id) != nullptr) {
         refresh(*id, at);
         relink(*id, at);
@@ -64,6 +67,23 @@ void World::show_unheard(const Id& id, const ProcessFact& process, const Moment&
     row.digest.heard = at.now - ago;
     row.since_unix_ms = at.wall.unix_ms - std::min(process.ended_ago_ms, at.wall.unix_ms);
     put(id, std::move(row), at);
+}
+
+// Adds rows for running nodes that no directory has shown in time, as in a mesh without a gateway.
+void World::show_unseen(const Moment& at) {
+    std::erase_if(unseen_, [&](const auto& one) {
+        const auto& [since, process] = one.second;
+        if (at.now < since + kMeshSettled) return false;
+        if (nodes_.find(one.first) != nullptr || nodes_.size() >= kNodesMax) return true;
+        NodeRow row;
+        std::tie(row.digest.name, row.digest.mesh, row.digest.type) =
+            std::tie(process.name, process.mesh, process.type);
+        row.digest.heard = since;
+        put(one.first, std::move(row), at);
+        refresh(one.first, at);
+        refresh_mesh(process.mesh, at);
+        return true;
+    });
 }
 
 void World::refresh_unknown_mesh(const Id& of, const Moment& at) {

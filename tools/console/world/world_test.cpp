@@ -213,41 +213,55 @@ TEST_F(WorldTest, RemembersWhatNodesSaidOfTheirLoad) {
     EXPECT_EQ(points, World::kLoadsMax);
 }
 
-// Those on the small side of a partition still have each other.
-TEST_F(WorldTest, WhomMostHaveBuriedIsSuspected) {
-    for (std::uint32_t node = 1; node <= 5; ++node)
-        view(node, {row_of(1), row_of(2), row_of(3), row_of(4), row_of(5)});
-    for (std::uint32_t many = 1; many <= 3; ++many)
-        for (std::uint32_t few = 4; few <= 5; ++few) {
-            world_.on_event(id_of(many), {Kind::died, id_of(few), "", {id_of(1)}, ""}, at_);
-            world_.on_event(id_of(few), {Kind::died, id_of(many), "", {id_of(4)}, ""}, at_);
-        }
-    EXPECT_EQ(state(1), NodeState::member);
-    EXPECT_EQ(state(4), NodeState::suspected);
-    world_.on_event(id_of(1), {Kind::joined, id_of(4), "", {}, ""}, at_);
-    EXPECT_EQ(state(4), NodeState::member);
-}
-
-TEST_F(WorldTest, OnlyALastingDisagreementIsASplit) {
+TEST_F(WorldTest, ADeadNodeThatGoesOnAnsweringIsASplit) {
     view(1, {row_of(1), row_of(2)});
-    view(2, {row_of(2)});
+    world_.on_answer(id_of(2), {}, at_);
+    pass(std::chrono::seconds(1));
+    world_.on_event(id_of(1), {Kind::died, id_of(2), "", {id_of(1)}, ""}, at_);
+    pass(World::kSplitAfter * 2);
+    EXPECT_EQ(state(2), NodeState::dead) << "its answer is older than its death";
+    EXPECT_EQ(alert("mesh_split:m"), nullptr);
+    world_.on_answer(id_of(2), {}, at_);
+    EXPECT_EQ(state(2), NodeState::suspected);
     pass(World::kSplitAfter / 2);
     EXPECT_EQ(alert("mesh_split:m"), nullptr);
-    view(2, {row_of(1), row_of(2)});
-    pass(World::kSplitAfter * 2);
-    EXPECT_EQ(alert("mesh_split:m"), nullptr);
-    view(2, {row_of(2)});
-    pass(World::kSplitAfter + World::kSplitEvery * 2);
+    pass(World::kSplitAfter);
     ASSERT_NE(alert("mesh_split:m"), nullptr);
     EXPECT_EQ(alert("mesh_split:m")->severity, Severity::critical);
     EXPECT_TRUE(world_.meshes().find("m")->split);
-    view(2, {row_of(1), row_of(2)});
+    view(1, {row_of(1), row_of(2)});
     pass(World::kSplitEvery);
     EXPECT_EQ(alert("mesh_split:m"), nullptr);
     EXPECT_FALSE(world_.meshes().find("m")->split);
 }
 
-TEST_F(WorldTest, BudgetsAndInvariantsAndSourcesAlarm) {
+TEST_F(WorldTest, ARosterSaysWhoseAbsenceIsAnAlert) {
+    view(1, {row_of(1)});
+    const auto away = [&](std::uint32_t node, const char* type, bool is_ephemeral) {
+        return RosterRow{id_of(node), "m.t.x", "host", type, true, is_ephemeral, at_.wall.unix_ms - 60'000};
+    };
+    const std::vector<RosterRow> roster{away(2, "nas", false), away(3, "laptop", false), away(4, "job", true)};
+    world_.on_roster("m", roster, at_);
+    pass(World::kGoneShown + World::kTidyEvery);
+    ASSERT_NE(alert("node_dead:" + id_of(2).hex()), nullptr);
+    EXPECT_EQ(alert("node_dead:" + id_of(2).hex())->since_unix_ms, roster[0].last_seen_unix_ms);
+    EXPECT_EQ(world_.alerts().size(), 1U);
+    EXPECT_EQ(state(3), NodeState::left);
+    world_.on_roster("m", std::span(roster).subspan(1), at_);
+    EXPECT_EQ(world_.alerts().size(), 0U);
+}
+
+TEST_F(WorldTest, ANodeThatAnswersSpeaksOnlyForItself) {
+    view(1, {row_of(1), row_of(2), row_of(3)});
+    world_.on_answer(id_of(2), {}, at_);
+    world_.on_event(id_of(2), {Kind::died, id_of(3), "", {id_of(2)}, ""}, at_);
+    world_.on_directory(id_of(2), std::vector{row_of(2), row_of(9)}, at_);
+    EXPECT_EQ(state(3), NodeState::member);
+    EXPECT_EQ(world_.nodes().find(id_of(9)), nullptr);
+    EXPECT_EQ(world_.alerts().size(), 0U);
+}
+
+TEST_F(WorldTest, BudgetsAndSourcesAlarm) {
     DirectoryRow row = row_of(2);
     row.digest.load = {501, 500, 10, 10};
     view(1, {row_of(1), row});
@@ -257,10 +271,6 @@ TEST_F(WorldTest, BudgetsAndInvariantsAndSourcesAlarm) {
     ++row.digest.sequence;
     view(1, {row_of(1), row});
     EXPECT_EQ(alert("cpu_budget:" + id_of(2).hex()), nullptr);
-    world_.on_event(id_of(1), {Kind::invariant_broken, {}, "timer", {}, "65 of 64"}, at_);
-    EXPECT_NE(alert("invariant_broken:" + id_of(1).hex() + " timer"), nullptr);
-    world_.on_event(id_of(1), {Kind::invariant_kept, {}, "timer", {}, "kept"}, at_);
-    EXPECT_EQ(alert("invariant_broken:" + id_of(1).hex() + " timer"), nullptr);
     world_.on_source("supervisor", SourceState::down, "gone", at_);
     EXPECT_EQ(alert("source_down:supervisor")->severity, Severity::unknown);
     world_.on_source("supervisor", SourceState::up, "here", at_);

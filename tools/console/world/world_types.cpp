@@ -24,7 +24,13 @@ std::string_view name(LinkKind kind) {
     return kind == LinkKind::overlay ? "overlay" : "delivery";
 }
 
+std::string label_of(const NodeRow& node) {
+    return node.digest.host.empty() ? node.digest.name : node.digest.host + " (" + node.digest.name + ")";
+}
+
 bool is_down(const NodeRow& node) {
+    if (node.presence == Presence::optional && !node.supervised) return false;
+    if (node.presence == Presence::expected && node.state == NodeState::left) return true;
     if (node.process == ProcessState::wedged || node.process == ProcessState::starting)
         return false;  // Reported as wedged or starting instead.
     const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !host::ended_in_order(node.ended);

@@ -61,14 +61,33 @@ struct Digest {
     base::TimePoint heard{};  // On the console's clock.
     KnownVia via = KnownVia::gossip;
     base::EndpointId source{};  // Who reported it.
+    std::string host{}, version{};
+    std::vector<std::string> services{};
     friend bool operator==(const Digest&, const Digest&) = default;
 };
+
+// What a node says about itself when it is asked.
+struct Profile {
+    std::vector<std::string> keeps{};  // Patterns of events.
+    std::optional<bool> has_udp{};
+    std::size_t direct = 0, relayed = 0;  // Its neighbours, by path.
+    friend bool operator==(const Profile&, const Profile&) = default;
+};
+
+// Whether a node's absence is a problem.
+GRAPEVINE_NAMED_ENUM(Presence,
+                     unstated,   // It is if the node has died, but not if it has left.
+                     expected,   // A server of a closed mesh: it is, however the node has gone.
+                     optional);  // A laptop or a sensor: it never is.
 
 struct NodeRow {
     Digest digest;
     NodeState state = NodeState::unknown;
     ProcessState process = ProcessState::none;
-    bool here = false;
+    bool here = false;               // Its process is known to run on this machine.
+    std::optional<Profile> profile;  // Set while it answers.
+    std::string why_silent;          // Why it does not, if it was asked.
+    Presence presence = Presence::unstated;
     bool health_known = false;                   // Its health issues, if any, are visible as alerts.
     bool supervised = false;                     // The supervisor can stop and restart it.
     std::string ended;                           // How its process ended; empty while it runs, or where nobody knows.
@@ -79,7 +98,9 @@ struct NodeRow {
     friend bool operator==(const NodeRow&, const NodeRow&) = default;
 };
 
-// Whether the mesh has declared the node dead, or its process has ended unexpectedly.
+// "nas (home.nas.239dc9)", or only the name.
+std::string label_of(const NodeRow& node);
+// Whether the mesh has declared the node dead, its process has ended unexpectedly, or it is expected and has left.
 bool is_down(const NodeRow& node);
 
 // One sample of a node's reported load.

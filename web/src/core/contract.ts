@@ -9,6 +9,14 @@ export type Severity = 'info' | 'warning' | 'critical' | 'unknown';
 export type Trouble = 'dead' | 'suspected' | 'wedged' | 'over' | 'unknown' | 'ended' | 'starting' | 'member' | 'left';
 export type Overall = 'critical' | 'warning' | 'unknown' | 'info' | 'well';
 
+// What a node says about itself.
+export interface Profile {
+  keeps: string[];
+  has_udp: boolean | null;
+  direct: number; // Its neighbours, by path.
+  relayed: number;
+}
+
 export interface NodeRow {
   id: string;
   name: string;
@@ -30,6 +38,12 @@ export interface NodeRow {
   peers: number;
   suspected_by: string[];
   here: boolean;
+  host: string; // Its name for people; empty if it has none.
+  version: string;
+  services: string[];
+  presence: 'unstated' | 'expected' | 'optional'; // Whether it is meant to be there.
+  profile?: Profile; // Present while it answers.
+  why_silent?: string;
   health_known: boolean; // If it had health issues, they would be alerts.
   since_unix_ms: number; // Of the state.
   trouble: Trouble;
@@ -48,7 +62,7 @@ export interface LinkRow {
   rate_from_a?: number;
   failed_from_a?: number; // The parts of these rates that failed.
   failed_from_b?: number;
-  rtt_us?: number; // With it the path is known: an end runs on the console's machine.
+  rtt_us?: number; // With it the path is known: an end answers.
   relay?: string; // Its URL, if the packets go through one.
 }
 
@@ -110,6 +124,7 @@ export interface World {
   now_unix_ms: number;
   fabric: string;
   self: string | null;
+  seat?: string | null; // The local node through which the others are asked.
   supervisor: SupervisorRow;
   read_only: boolean;
   sources: SourceRow[];

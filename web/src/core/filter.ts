@@ -28,7 +28,7 @@ export function passes(node: NodeRow, filter: NodeFilter): boolean {
   }
   if (filter.text === '') return true;
   return (
-    node.name.toLowerCase().includes(filter.text) ||
+    `${node.name} ${node.host}`.toLowerCase().includes(filter.text) ||
     node.id.startsWith(filter.text) ||
     node.addrs.some((addr) => addr.includes(filter.text))
   );

@@ -95,6 +95,11 @@ export function shortId(id: string): string {
   return id.slice(0, 10);
 }
 
+// The name by which people know a node: that of its host, if it has one. Commands accept both.
+export function fullLabel(node: { host: string; mesh: string; name: string }): string {
+  return node.host ? `${node.mesh}.${node.host}` : node.name;
+}
+
 // A node's name without its mesh, where the mesh is already said.
 export function inMesh(name: string, mesh: string): string {
   return name.startsWith(`${mesh}.`) ? name.slice(mesh.length + 1) : name;

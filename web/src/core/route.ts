@@ -4,6 +4,7 @@
 import { useCallback, useSyncExternalStore } from 'react';
 
 export const PAGES = [
+  'hosts',
   'topology',
   'nodes',
   'paths',
@@ -32,7 +33,7 @@ export function parseRoute(pathname: string, search: string): Route {
   const [, first = '', ...others] = pathname.split('/');
   const query = new URLSearchParams(search);
   const rest = decodeSafely(others.join('/'));
-  if (first === '') return { page: 'topology', rest: '', query };
+  if (first === '') return { page: 'hosts', rest: '', query };
   const page = PAGES.find((name) => name === first);
   return { page: page ?? 'missing', rest, query };
 }

@@ -58,6 +58,14 @@ export function useWorld(): WorldStore {
   return store;
 }
 
+export function useHasSupervisor(): boolean {
+  const { store } = useLive();
+  return useSyncExternalStore(
+    useCallback((listener) => store.subscribe(listener), [store]),
+    () => store.supervisor.present,
+  );
+}
+
 export function useLinkState(): LinkState {
   const { connection } = useLive();
   return useSyncExternalStore(

@@ -7,6 +7,7 @@
 // 4. Ages count on this machine's monotonic clock from the moment a row came.
 // 5. What pages ask often has an index: the nodes of a mesh, the links of a node, who is not well.
 
+import { fullLabel } from '../core/format';
 import type {
   AlertRow,
   Delta,
@@ -70,6 +71,10 @@ const NOT_KEPT = {
   peers: NaN,
   suspected_by: [],
   here: false,
+  host: '',
+  version: '',
+  services: [],
+  presence: 'unstated' as const,
   health_known: true, // The past is shown without health.
   since_unix_ms: NaN,
   supervised: false,
@@ -117,6 +122,7 @@ export class WorldStore {
   version = -1;
   fabric = '';
   self: string | null = null;
+  seat: string | null = null;
   readOnly = true;
   jaeger: string | null = null;
   loaded = false;
@@ -151,6 +157,7 @@ export class WorldStore {
     this.version = world.version;
     this.fabric = world.fabric;
     this.self = world.self;
+    this.seat = world.seat ?? null;
     this.readOnly = world.read_only;
     this.jaeger = jaegerBase(world.jaeger);
     this.supervisor = world.supervisor;
@@ -305,11 +312,11 @@ export class WorldStore {
 
   // The id of a name; what is none, or of nobody that was ever here, stays as it is.
   idOf(name: string): string {
-    for (const [id, each] of this.names) if (each === name) return id;
+    for (const [id, each] of this.names) if (each === name || this.nodes.get(id)?.name === name) return id;
     return name;
   }
 
-  // Of an id, also of one that is gone; what is none stays as it is.
+  // Its host name with its mesh, or else its node name. Also of one that is gone; what is none stays as it is.
   nameOf(id: string): string {
     return this.names.get(id) ?? (/^[0-9a-f]{64}$/.test(id) ? id.slice(0, 10) : id);
   }
@@ -327,7 +334,7 @@ export class WorldStore {
     }
     this.hold({ ...row, received, issue: undefined });
     this.history.add(row, received);
-    this.names.set(row.id, row.name);
+    this.names.set(row.id, fullLabel(row));
     if (this.names.size <= NAMES_MAX) return;
     for (const id of this.names.keys()) {
       if (!this.nodes.has(id)) this.names.delete(id);

@@ -3,7 +3,7 @@
 import { useState } from 'react';
 import { messageOf, postJson } from '../core/api';
 import type { NodeRow } from '../core/contract';
-import { useWorld } from '../live/hooks';
+import { useHasSupervisor, useWorld } from '../live/hooks';
 import { Dialog } from '../ui/Dialog';
 import { rightsText, withCode } from '../ui/Shell';
 
@@ -63,10 +63,11 @@ export function useActionBar(node: Pick<NodeRow, 'here' | 'supervised'> | null):
   return null;
 }
 
-export function NodeActions({ node }: { node: NodeRow }): React.JSX.Element {
+export function NodeActions({ node }: { node: NodeRow }): React.JSX.Element | null {
   const [asked, setAsked] = useState<Action | null>(null);
   const [said, setSaid] = useState('');
   const why = useActionBar(node);
+  if (!useHasSupervisor()) return null;
   return (
     <div className="actions" role="group" aria-label={`Actions on ${node.name}`}>
       {actionsFor(node).map((action) => (

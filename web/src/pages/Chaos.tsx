@@ -78,7 +78,7 @@ function Targets({
 }): React.JSX.Element {
   const store = useWorld();
   const names = [...store.nodes.values()]
-    .filter((node) => node.here && node.process === 'ready')
+    .filter((node) => node.supervised && node.process === 'ready')
     .map((node) => node.name)
     .sort();
   if (primitive.target === 'relay')

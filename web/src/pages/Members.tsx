@@ -1,4 +1,4 @@
-// Who is admitted to a closed mesh, and its tokens, as a node on this machine knows them. An issuer can change both.
+// Who is admitted to a closed mesh, and its tokens, as one of its nodes knows them. An issuer can change both.
 
 import { useState } from 'react';
 import { messageOf, postJson, withParameters } from '../core/api';
@@ -15,6 +15,8 @@ const EVERY_MS = 2000;
 
 interface Member {
   name: string;
+  host: string;
+  control: string;
   id: string;
   state: 'present' | 'away' | 'removed';
   is_issuer: boolean;
@@ -61,19 +63,25 @@ function withdrawal(token: Token): Change | null {
 
 export function Members({ query }: { query: URLSearchParams }): React.JSX.Element {
   const store = useWorld();
-  const local = [...store.nodes.values()]
-    .filter((node) => node.here && node.type !== 'console')
-    .sort((a, b) => Number(b.type === 'hub') - Number(a.type === 'hub') || a.name.localeCompare(b.name));
-  const node = local.find(({ name }) => name === query.get('node')) ?? local[0];
+  const ownMesh = store.nodes.get(store.seat ?? '')?.mesh;
+  const answering = [...store.nodes.values()]
+    .filter((node) => node.profile && node.type !== 'console')
+    .sort(
+      (a, b) =>
+        Number(b.mesh === ownMesh) - Number(a.mesh === ownMesh) ||
+        Number(b.type === 'hub') - Number(a.type === 'hub') ||
+        a.name.localeCompare(b.name),
+    );
+  const node = answering.find(({ name }) => name === query.get('node')) ?? answering[0];
   return (
     <section className="page" aria-labelledby="title">
       <div className="head">
         <h1 id="title">Members {node && <small>as {node.name} knows them</small>}</h1>
         <div className="filters">
-          <Choice query={query} name="node" label="Node" all="any" options={local.map(({ name }) => name)} />
+          <Choice query={query} name="node" label="Node" all="any" options={answering.map(({ name }) => name)} />
         </div>
       </div>
-      {!node && store.loaded && <Empty>No node runs on this machine. On its own, type `grapevine members`.</Empty>}
+      {!node && store.loaded && <Empty>No node answers. On a member, type `grapevine members`.</Empty>}
       {node && <Tables key={node.id} path={withParameters('/api/members', { node: node.id })} query={query} />}
     </section>
   );
@@ -85,9 +93,7 @@ function Tables({ path, query }: { path: string; query: URLSearchParams }): Reac
   const [asked, setAsked] = useState<Change | 'invite' | null>(null);
   if (error) return <Empty>{error}</Empty>;
   if (!data) return <p role="status">Asking the node…</p>;
-  const whyNot = data.is_issuer
-    ? rightsText(store.readOnly, true, '')
-    : 'This node is not an issuer. Choose one, or run the console on the host of one.';
+  const whyNot = data.is_issuer ? rightsText(store.readOnly, true, '') : 'This node is not an issuer. Choose one.';
   function action<Row>(of: (row: Row) => Change | null): Column<Row> {
     const cell = (row: Row): React.ReactNode => {
       const change = whyNot ? null : of(row);
@@ -104,8 +110,10 @@ function Tables({ path, query }: { path: string; query: URLSearchParams }): Reac
   const role = (member: Member): string => (member.is_issuer ? 'issuer' : member.is_ephemeral ? 'ephemeral' : 'member');
   const members: Column<Member>[] = [
     { key: 'name', name: 'Name', sort: (m) => m.name, cell: (m) => m.name },
+    { key: 'host', name: 'Host', sort: (m) => m.host, cell: (m) => m.host },
     { key: 'state', name: 'State', sort: (m) => m.state, cell: (m) => m.state },
     { key: 'role', name: 'Role', minor: true, sort: role, cell: role },
+    { key: 'control', name: 'May', minor: true, cell: (m) => (m.control === 'none' ? '–' : m.control) },
     date('seen', 'Last seen', (m) => m.last_seen_unix_s),
     date('ends', 'Ticket ends', (m) => m.expires_unix_s),
     action(removal),

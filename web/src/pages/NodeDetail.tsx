@@ -1,4 +1,4 @@
-// One node: the row of the directory, and, of a node that runs on this machine, what its control socket says.
+// One node: the row of the directory, and what the node answers about itself.
 
 import { useEffect } from 'react';
 import type { NodeDetail as Detail } from '../core/contract';
@@ -47,7 +47,7 @@ export function NodeDetail({ id }: { id: string }): React.JSX.Element {
     <section className="page" aria-labelledby="title">
       <div className="head">
         <h1 id="title">
-          {row.name} <StateBadge node={row} />
+          {row.host ? `${row.host} (${row.name})` : row.name} <StateBadge node={row} />
         </h1>
         <div className="filters">
           <Link to={href('topology', '', { node: row.id, mesh: row.mesh })}>In the topology</Link>
@@ -69,24 +69,15 @@ export function NodeDetail({ id }: { id: string }): React.JSX.Element {
           </section>
         )}
         <Loads row={row} store={store} />
-        {row.supervised && <Log id={row.id} />}
+        {(row.supervised || row.profile) && <Log id={row.id} />}
         <Facts row={row} store={store} now={now} detail={detail.data} />
         <Links row={row} store={store} detail={detail.data} />
         {detail.data?.why && <Paths why={detail.data.why} />}
         <Spans name={row.name} />
-        {!row.here && !row.supervised && (
+        {!row.profile && row.why_silent && (
           <section>
-            <h2>Not on this machine</h2>
-            <p>
-              Counters, ledger and log are told by a node&apos;s control socket, which only its own machine can ask.
-              There: <code>grapevine status --node {row.name}</code>
-            </p>
-            {!row.health_known && (
-              <p>
-                Its health is unknown, because it does not export its metrics to this console (
-                <code>OTEL_EXPORTER_OTLP_ENDPOINT</code>).
-              </p>
-            )}
+            <h2>It does not answer</h2>
+            <p>So its counters, ledger and log are not shown. {row.why_silent}</p>
           </section>
         )}
         {detail.data?.ledger && <Ledger ledger={detail.data.ledger} />}
@@ -119,6 +110,8 @@ function Facts({
         </dd>
         <dt>mesh</dt>
         <dd>{row.mesh}</dd>
+        <dt>version</dt>
+        <dd>{row.version || 'unknown'}</dd>
         <dt>id</dt>
         <dd className="mono">{row.id}</dd>
         <dt>addresses</dt>

@@ -36,11 +36,7 @@ export function Story({ row, why, loading }: { row: HeldNode; why: Why | null; l
         <p className="note">Each node judges for itself: one may have declared it dead while others only suspect it.</p>
       )}
       {!why && (
-        <p>
-          {loading
-            ? 'Asking a neighbour…'
-            : 'No other node of its mesh runs on this machine, so that nobody here can be asked about it.'}
-        </p>
+        <p>{loading ? 'Asking a neighbour…' : 'No other node of its mesh answers, so nobody can be asked about it.'}</p>
       )}
       {why && <Events why={why} />}
     </section>

@@ -2,7 +2,7 @@
 
 import { useState } from 'react';
 import { filterOf, passes, STATE_CHOICES } from '../core/filter';
-import { age, kib, millicores, ofBudget, perSecond } from '../core/format';
+import { fullLabel, age, kib, millicores, ofBudget, perSecond } from '../core/format';
 import { href, useQueryChange } from '../core/route';
 import { useSeconds, useWorld } from '../live/hooks';
 import type { HeldNode, WorldStore } from '../live/store';
@@ -66,7 +66,7 @@ export function knownText(node: HeldNode): string {
 function columnsOf(store: WorldStore): Column<HeldNode>[] {
   const part = (used: number, budget: number): number => (budget > 0 ? used / budget : -1);
   return [
-    { key: 'name', name: 'Name', sort: (n) => n.name, cell: (n) => <Link to={href('nodes', n.id)}>{n.name}</Link> },
+    { key: 'name', name: 'Name', sort: fullLabel, cell: (n) => <Link to={href('nodes', n.id)}>{fullLabel(n)}</Link> },
     { key: 'type', minor: true, name: 'Type', sort: (n) => n.type, cell: (n) => <TypeName type={n.type} /> },
     {
       key: 'state',
@@ -178,7 +178,7 @@ export function Nodes({ query }: { query: URLSearchParams }): React.JSX.Element 
           </button>
         </div>
       </div>
-      <div className="actions" style={{ marginBottom: 10 }}>
+      <div className="actions" style={store.supervisor.present ? { marginBottom: 10 } : { display: 'none' }}>
         <button
           type="button"
           className="primary"

@@ -145,9 +145,7 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
       <Pair query={query} />
       {lacking && <Problem error={lacking} />}
       {taking('unknown') > 0 && (
-        <p className="note">
-          The path of a link is known if one of its ends runs on the console’s machine, as a process of its own.
-        </p>
+        <p className="note">The path of a link is known if one of its ends answers the console.</p>
       )}
       <div className="stage">
         <div className="view">
@@ -156,7 +154,15 @@ export function Paths({ query }: { query: URLSearchParams }): React.JSX.Element 
           ) : store.loaded && store.knowsLinksOf(mesh) && rows.length === 0 ? (
             <Empty>{all.length === 0 ? 'No node is known to have a neighbour.' : 'No link fits these filters.'}</Empty>
           ) : (
-            <Table label="Links" columns={columns} rows={rows} keyOf={linkKey} query={query} first="-path" tall />
+            <Table
+              label="Links"
+              columns={columns.filter(({ key }) => key !== 'fault' || store.supervisor.present)}
+              rows={rows}
+              keyOf={linkKey}
+              query={query}
+              first="-path"
+              tall
+            />
           )}
         </div>
         {ends && (

@@ -1,4 +1,4 @@
-// Who calls whom, how often, and how it goes: callers on the left, called on the right, so that no two marks overlap.
+// What is offered; and who calls whom, how often, and how it goes: callers on the left, called on the right, so that no two marks overlap.
 
 import type { ServiceCall, Services as Answer } from '../core/contract';
 import { count, microseconds, perSecond } from '../core/format';
@@ -9,6 +9,7 @@ import { Choice } from '../ui/fields';
 import { Empty, Problem } from '../ui/Empty';
 import { Link } from '../ui/Link';
 import { Table, type Column } from '../ui/Table';
+import { Offered } from './Offered';
 
 const ROW = 34;
 const WIDTH = 760;
@@ -18,7 +19,8 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
   const window = Number(query.get('since') || 300);
   const services = useFetched<Answer>(`/api/services?since_s=${window}`, 5000);
   const now = Date.now() + store.clockAheadMs;
-  const rateOf = (call: ServiceCall): number => call.count / Math.max(1, (now - call.since_unix_ms) / 1000);
+  const rateOf = (call: ServiceCall): number =>
+    call.count / (call.since_unix_ms > now + 60_000 ? window : Math.max(1, (now - call.since_unix_ms) / 1000)); // A caller's clock may be ahead.
   const calls = services.data?.calls ?? [];
   const columns: Column<ServiceCall>[] = [
     { key: 'from', name: 'Caller', sort: (c) => c.from, cell: (c) => c.from },
@@ -51,9 +53,7 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
   return (
     <section className="page" aria-labelledby="title">
       <div className="head">
-        <h1 id="title">
-          Services <small>traced messages and connections</small>
-        </h1>
+        <h1 id="title">Services</h1>
         <div className="filters">
           <Choice
             query={query}
@@ -68,12 +68,13 @@ export function Services({ query }: { query: URLSearchParams }): React.JSX.Eleme
           />
         </div>
       </div>
+      <Offered />
+      <h2>
+        Calls <small>traced messages, and connections that have ended</small>
+      </h2>
       {services.error && <Problem error={services.error} />}
       {calls.length === 0 && !services.loading && !services.error ? (
-        <Empty>
-          No call was seen. Send something: `grapevine request mesh1.broker hello`, or `grapevine debug bench
-          mesh1.broker`.
-        </Empty>
+        <Empty>No call was seen. Send something: `grapevine request NAME hello`.</Empty>
       ) : (
         <>
           <ServiceMap calls={calls} rateOf={rateOf} />

@@ -67,6 +67,7 @@ export function SpawnDialog({ onClose }: { onClose: (said: string) => void }): R
     event.preventDefault();
     setBusy(true);
     setFailure(null);
+    const needsGateway = type !== 'gateway' && !store.nodesOf(mesh).some((node) => node.state === 'member');
     try {
       const answer = await postJson<{ nodes: NodeRow[] }>('/api/spawn', {
         mesh,
@@ -75,7 +76,11 @@ export function SpawnDialog({ onClose }: { onClose: (said: string) => void }): R
         ...(cpu === '' ? {} : { cpu_millicores: Number(cpu) }),
         ...(memory === '' ? {} : { memory_kib: Number(memory) * 1024 }),
       });
-      onClose(`Started ${plural(answer.nodes.length, 'node')} in ${mesh}.`);
+      // The console sees another mesh through one of its gateways.
+      if (needsGateway) await postJson('/api/spawn', { mesh, type: 'gateway' });
+      onClose(
+        `Started ${plural(answer.nodes.length, 'node')} in ${mesh}${needsGateway ? ', and a gateway through which it is seen' : ''}.`,
+      );
     } catch (problem) {
       setFailure(failureOf(problem));
       setBusy(false);

@@ -101,22 +101,27 @@ function keyOf(event: TailEvent): string {
 
 export function Topics({ query }: { query: URLSearchParams }): React.JSX.Element {
   const store = useWorld();
-  // Gateways first: in closed meshes only they may read other meshes.
-  const local = [...store.nodes.values()]
-    .filter((node) => node.here && node.type !== 'console')
-    .sort((a, b) => Number(b.type === 'gateway') - Number(a.type === 'gateway') || a.name.localeCompare(b.name));
-  const node = local.find(({ name }) => name === query.get('node')) ?? local[0];
+  // The console's own seat first, and then gateways, which may read other meshes.
+  const answering = [...store.nodes.values()]
+    .filter((node) => node.profile && node.type !== 'console')
+    .sort(
+      (a, b) =>
+        Number(b.id === store.seat) - Number(a.id === store.seat) ||
+        Number(b.type === 'gateway') - Number(a.type === 'gateway') ||
+        a.name.localeCompare(b.name),
+    );
+  const node = answering.find(({ name }) => name === query.get('node')) ?? answering[0];
   const tail = query.get('tail');
   return (
     <section className="page" aria-labelledby="title">
       <div className="head">
         <h1 id="title">Topics {node && <small>as {node.name} sees them</small>}</h1>
         <div className="filters">
-          <Choice query={query} name="node" label="Node" all="any" options={local.map(({ name }) => name)} />
+          <Choice query={query} name="node" label="Node" all="any" options={answering.map(({ name }) => name)} />
           <TextFilter query={query} name="tail" label="Tail" placeholder="acme/**" />
         </div>
       </div>
-      {!node && store.loaded && <Empty>No node runs on this machine. On its own, type `grapevine topics`.</Empty>}
+      {!node && store.loaded && <Empty>No node answers. On a member, type `grapevine topics`.</Empty>}
       {node && tail && <Tail key={`${node.id} ${tail}`} node={node.id} pattern={tail} />}
       {node && <Tables key={node.id} node={node.id} query={query} />}
     </section>

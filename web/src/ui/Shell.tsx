@@ -4,7 +4,7 @@ import { createContext, useContext, useEffect, useState } from 'react';
 import { age, moment } from '../core/format';
 import { currentToken } from '../core/token';
 import { href, type Route } from '../core/route';
-import { useFreshness, useLinkState, useSeconds, useWorld } from '../live/hooks';
+import { useFreshness, useHasSupervisor, useLinkState, useSeconds, useWorld } from '../live/hooks';
 import { summary } from '../pages/alertRules';
 import { Search } from '../search/Search';
 import { Link } from './Link';
@@ -26,6 +26,7 @@ export function titleOf(route: Route): string {
 export function Shell({ route, children }: { route: Route; children: React.ReactNode }): React.JSX.Element {
   const [choice, choose, key] = useTheme();
   const [open, setOpen] = useState(false);
+  const hasSupervisor = useHasSupervisor();
   useEffect(() => {
     document.title = `${titleOf(route)} · grapevine`;
     setOpen(false);
@@ -40,14 +41,14 @@ export function Shell({ route, children }: { route: Route; children: React.React
           <button className="menu" aria-expanded={open} aria-controls="nav" onClick={() => setOpen(!open)}>
             ☰ <span>Pages</span>
           </button>
-          <Link to="/topology" className="brand">
+          <Link to="/" className="brand">
             grapevine
           </Link>
           <FabricLine />
           <Search />
         </header>
         <nav id="nav" aria-label="Pages">
-          {GROUPS.map((group) => (
+          {GROUPS.filter((group) => hasSupervisor || !group.needsSupervisor).map((group) => (
             <ul key={group.name} aria-label={group.name} data-name={group.name}>
               {group.pages.map(({ page, name }) => (
                 <li key={page}>
@@ -123,7 +124,7 @@ function AlertCount(): React.JSX.Element | null {
 // Whether this tab may change anything, and if not, why.
 export function rightsText(readOnly: boolean, can: boolean, whyNot: string | null | undefined): string | null {
   if (readOnly) return 'This console was started read-only.';
-  if (currentToken() === null) return 'Read-only: open the link that `grapevine up` printed; it carries the token.';
+  if (currentToken() === null) return 'Read-only: open the link that the console printed; it carries the token.';
   if (!can) return `Nothing can be started here: ${whyNot ?? 'no `grapevine up` runs'}.`;
   return null;
 }
@@ -131,7 +132,11 @@ export function rightsText(readOnly: boolean, can: boolean, whyNot: string | nul
 function Rights(): React.JSX.Element | null {
   const store = useWorld();
   if (!store.loaded) return null;
-  const text = rightsText(store.readOnly, store.supervisor.can_spawn, store.supervisor.why_not);
+  const text = rightsText(
+    store.readOnly,
+    store.supervisor.can_spawn || !store.supervisor.present,
+    store.supervisor.why_not,
+  );
   return text ? <p className="rights">{withCode(text)}</p> : null;
 }
 

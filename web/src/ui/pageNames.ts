@@ -8,10 +8,12 @@ export interface PageName {
   key: string;
 }
 
-export const GROUPS: { name: string; pages: PageName[] }[] = [
+export const GROUPS: { name: string; needsSupervisor?: boolean; pages: PageName[] }[] = [
   {
     name: 'Now',
     pages: [
+      { page: 'hosts', name: 'Hosts', key: 'h' },
+      { page: 'services', name: 'Services', key: 's' },
       { page: 'topology', name: 'Topology', key: 'o' },
       { page: 'nodes', name: 'Nodes', key: 'n' },
       { page: 'paths', name: 'Paths', key: 'p' },
@@ -27,13 +29,13 @@ export const GROUPS: { name: string; pages: PageName[] }[] = [
       { page: 'timeline', name: 'Timeline', key: 't' },
       { page: 'messages', name: 'Messages', key: 'm' },
       { page: 'traces', name: 'Traces', key: 'r' },
-      { page: 'services', name: 'Services', key: 's' },
       { page: 'charts', name: 'Metrics', key: 'e' },
       { page: 'boot', name: 'Boot', key: 'b' },
     ],
   },
   {
     name: 'Experiments',
+    needsSupervisor: true,
     pages: [
       { page: 'chaos', name: 'Chaos', key: 'c' },
       { page: 'tests', name: 'Tests', key: 'x' },

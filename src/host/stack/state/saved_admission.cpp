@@ -152,7 +152,8 @@ base::Status save_ticket(Files& files, const wire::SignedTicket& ticket, std::st
 base::Status save_first_issuer(Files& files, const base::SecretKey& key, const wire::SignedCertificate& certificate,
                                const std::string& type, base::WallTime now, std::string host) {
     const auto ticket =
-        admission::Issuer(key, certificate).admit_self({{type}, wire::all_topics()}, now, std::move(host));
+        admission::Issuer(key, certificate)
+            .admit_self({{type}, wire::all_topics(), certificate.value.rights.control}, now, std::move(host));
     if (!ticket) return tl::unexpected(ticket.error());
     if (auto done = write_stored(files, services::kCertificateStore, certificate.envelope); !done) return done;
     return save_ticket(files, *ticket);

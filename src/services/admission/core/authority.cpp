@@ -55,6 +55,7 @@ std::vector<TextRow> describe(const wire::SignedTicket& signed_ticket, base::Wal
     if (!ticket.host().empty()) rows.push_back({"host name", ticket.host()});
     for (const wire::TopicGrant& grant : ticket.topics)
         rows.push_back({std::string(wire::name(grant.right)), grant.pattern});
+    if (ticket.control != wire::Control::none) rows.push_back({"control", std::string(wire::name(ticket.control))});
     rows.push_back({"signed", utc_text(ticket.signed_unix_ms / 1000)});
     rows.push_back({"expires", expiry_text(ticket.expires_unix_s, wall)});
     if (ticket.issuance) rows.push_back({"issuer", ticket.issuer()->hex()});

@@ -51,7 +51,7 @@ void Gatekeeper::expel_voided(const std::optional<base::EndpointId>& node, Effec
 bool Gatekeeper::move_to_successor(const Holder& holder, HolderEntry& entry, const wire::AdmissionTicket& ticket) {
     const auto next = successor_of(holder.id);
     if (!next || next->value.types.front() != entry.type ||
-        !wire::check_within({{entry.type}, ticket.topics}, next->value.rights()))
+        !wire::check_within({{entry.type}, ticket.topics, ticket.control}, next->value.rights()))
         return false;
     entry.ticket = next->envelope;
     entry.grant.expires_unix_s = next->value.expires_unix_s;
@@ -83,7 +83,9 @@ Decision Gatekeeper::examine_peered(const wire::Peering& peering, const Applican
     const auto ticket = examine({peering.mesh, *peering.authority, &records_}, at_home, wall, memo());
     if (!ticket) return ticket.error();
     const std::vector<std::string>& types = peering.visitors.types;
-    if (!types.empty() && applicant.type != wire::kGatewayType && std::ranges::count(types, applicant.type) == 0)
+    const bool has_control = std::min(ticket->value.control, peering.visitors.control) != wire::Control::none;
+    if (!types.empty() && !has_control && applicant.type != wire::kGatewayType &&
+        std::ranges::count(types, applicant.type) == 0)
         return Denial{Cause::wrong_type, "type '" + std::string(applicant.type) + "' of mesh '" + peering.mesh +
                                              "' may not visit mesh '" + policy_.mesh + "' (grapevine peer)"};
     return Grant{Use::visitor, {}, ticket->value.expires_unix_s};

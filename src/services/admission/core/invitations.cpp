@@ -15,7 +15,7 @@ InvitationState read_invitation_state(wire::Reader& in) {
     if (!in.ok()) return {};
     InvitationState state{{rights.types.front(), std::move(rights.topics), in.u32("life"), in.u32("uses"),
                            static_cast<Lifetime>(in.boolean("ephemeral")),
-                           base::to_text(in.bytes("host name", wire::kNameMax)), in.boolean("issuer")},
+                           base::to_text(in.bytes("host name", wire::kNameMax)), in.boolean("issuer"), rights.control},
                           in.u64("made"),
                           in.u32("used"),
                           in.boolean("withdrawn")};
@@ -24,6 +24,7 @@ InvitationState read_invitation_state(wire::Reader& in) {
         node = in.id<base::EndpointId>("redeemer");
         unix_ms = in.u64("redeemed");
     }
+    if (in.boolean("has manager")) state.terms.asked_by = in.id<base::EndpointId>("manager");
     return state;
 }
 
@@ -35,7 +36,7 @@ base::Bytes encode_invitations(const Invitations& invitations) {
     out.varint(invitations.size());
     for (const auto& [key, state] : invitations) {
         out.raw(key.view());
-        wire::write(out, wire::Rights{{state.terms.type}, state.terms.topics});
+        wire::write(out, state.terms.rights());
         out.varint(state.terms.life_s);
         out.varint(state.terms.uses);
         out.u8(static_cast<std::uint8_t>(state.terms.lifetime));
@@ -49,6 +50,8 @@ base::Bytes encode_invitations(const Invitations& invitations) {
             out.raw(node.view());
             out.varint(unix_ms);
         }
+        out.boolean(state.terms.asked_by.has_value());
+        if (state.terms.asked_by) out.raw(state.terms.asked_by->view());
     }
     return out.take();
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,9 @@ struct InvitationTerms {
     Lifetime lifetime = Lifetime::lasting;
     std::string host{};         // The node's host name. If empty, the node proposes one.
     bool makes_issuer = false;  // The node also gets an issuer's certificate.
+    wire::Control control = wire::Control::none;
+    std::optional<base::EndpointId> asked_by{};  // The manager that had it made. The token ends with that grant.
+    [[nodiscard]] wire::Rights rights() const { return {{type}, topics, control}; }
     friend bool operator==(const InvitationTerms&, const InvitationTerms&) = default;
 };
 
@@ -49,7 +53,7 @@ struct InvitationState {
 using Invitations = std::map<base::EndpointId, InvitationState>;
 
 // Encodes for saving. In postcard: version u8 · list of (key, rights, life u64, uses u32, ephemeral bool, host name,
-// issuer bool, made u64, used u32, withdrawn bool, list of (node, time u64)).
+// issuer bool, made u64, used u32, withdrawn bool, list of (node, time u64), Option of the manager).
 base::Bytes encode_invitations(const Invitations& invitations);
 base::Result<Invitations> decode_invitations(base::ByteView bytes);
 

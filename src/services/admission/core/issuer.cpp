@@ -42,6 +42,7 @@ base::Result<wire::SignedTicket> Issuer::issue(const base::EndpointId& node, wir
     ticket.node = node;
     ticket.types = std::move(rights.types);
     ticket.topics = std::move(rights.topics);
+    ticket.control = rights.control;
     ticket.expires_unix_s = std::min(wall.unix_ms / 1000 + limits().ticket_life_s, limits().expires_unix_s);
     if (node == key_.id()) ticket.expires_unix_s = limits().expires_unix_s;
     issuance.certificate = certificate_;
@@ -58,13 +59,18 @@ base::Result<wire::SignedInvitation> Issuer::invite(Invitations& invitations, co
                                                     InvitationTerms terms, std::vector<wire::TransportAddr> addrs,
                                                     base::WallTime wall) const {
     if (const auto valid = check_valid(wall); !valid) return tl::unexpected(valid.error());
-    const wire::Rights rights = wire::normalized({{terms.type}, std::move(terms.topics)});
+    const wire::Rights rights = wire::normalized(terms.rights());
     terms.topics = rights.topics;
     if (const auto valid = wire::check(rights); !valid) return tl::unexpected(valid.error());
     if (const auto valid = wire::check_within(rights, limits().rights); !valid)
         return base::fail(base::ErrorCode::denied, valid.error().message);
-    const wire::Issuance largest{
-        {}, wall.unix_ms, 0, false, {}, std::string(wire::kNameMax, 'a'), {wall.unix_ms, wall.unix_ms, wall.unix_ms}};
+    const wire::Issuance largest{{},
+                                 wall.unix_ms,
+                                 0,
+                                 false,
+                                 {},
+                                 std::string(wire::kNameMax, 'a'),
+                                 {wall.unix_ms, wall.unix_ms, wall.unix_ms, wall.unix_ms}};
     if (!issue(key, rights, largest, wall)) return base::invalid("topics: are too long for one ticket");
     if (terms.uses == 0 || terms.uses > kInvitationUsesMax) return base::invalid("uses: must be 1 to 1000000");
     if (terms.uses > 1 && (!terms.host.empty() || terms.makes_issuer))
@@ -99,7 +105,7 @@ wire::TicketAnswer Issuer::redeem(Invitations& invitations, const base::Endpoint
     const bool is_ephemeral = state.terms.lifetime == Lifetime::ephemeral;
     const std::uint64_t admitted = is_repeated ? before->second : std::max(wall.unix_ms, state.made_unix_ms);
     const auto ticket =
-        issue(peer, {{state.terms.type}, state.terms.topics},
+        issue(peer, state.terms.rights(),
               {{}, admitted, wire::first_eight(invitation.key.view()), is_ephemeral, {}, std::move(host)}, wall);
     if (!ticket) return answer_with(ticket);
     wire::AdmissionTicket as_invited = ticket->value;
@@ -176,6 +182,10 @@ base::Result<wire::SignedRecord> Issuer::amend(wire::AdmissionTicket ticket, con
     if (amendment.host) {
         issuance.host = *amendment.host;
         issuance.amended.host = after(before.host);
+    }
+    if (amendment.control) {
+        ticket.control = *amendment.control;
+        issuance.amended.control = after(before.control);
     }
     return reissue(ticket, wall);
 }

@@ -30,6 +30,7 @@ inline constexpr std::uint64_t kCertificateEndsS = 60 * 86'400;
 struct Amendment {
     std::optional<std::string> host{}, type{};
     std::optional<std::vector<wire::TopicGrant>> topics{};
+    std::optional<wire::Control> control{};
 };
 
 class Issuer {

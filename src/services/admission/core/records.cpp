@@ -41,7 +41,7 @@ bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& 
 auto removal_rank(const wire::SignedRecord& record) {
     const auto& removal = std::get<wire::Removal>(record.value.content);
     const wire::AdmissionTicket next = wire::read_ticket(removal.successor).value_or(wire::SignedTicket{}).value;
-    return std::tuple(!removal.is_replacement, next.decided(), next.types, next.topics, next.host());
+    return std::tuple(!removal.is_replacement, next.decided(), next.types, next.topics, next.host(), next.control);
 }
 
 bool revocation_voids(const wire::IssuerRevocation& revocation, const wire::AdmissionTicket& ticket) {

@@ -46,6 +46,7 @@ base::Bytes body_of(const AdmissionTicket& ticket) {
         out.u8(static_cast<std::uint8_t>(grant.right));
         out.text(grant.pattern);
     }
+    out.u8(static_cast<std::uint8_t>(ticket.control));
     out.boolean(ticket.issuance.has_value());
     if (const auto& issuance = ticket.issuance) {
         out.bytes(issuance->certificate.envelope);
@@ -54,7 +55,8 @@ base::Bytes body_of(const AdmissionTicket& ticket) {
         out.boolean(issuance->is_ephemeral);
         write_sponsors(out, issuance->sponsors);
         out.text(issuance->host);
-        for (const std::uint64_t unix_ms : {issuance->amended.type, issuance->amended.topics, issuance->amended.host})
+        const DecisionTimes& amended = issuance->amended;
+        for (const std::uint64_t unix_ms : {amended.type, amended.topics, amended.host, amended.control})
             out.varint(unix_ms);
     }
     return out.take();
@@ -101,6 +103,7 @@ void Fields::read(AdmissionTicket& ticket) {
     for (TopicGrant& grant : ticket.topics)
         grant = {static_cast<TopicRight>(in_.discriminant("right", 3)),
                  base::to_text(in_.bytes("pattern", kTopicBytesMax))};
+    ticket.control = static_cast<Control>(in_.discriminant("control", 3));
     if (in_.boolean("issued")) {
         ticket.issuance = {read_certificate_field(in_),
                            in_.u64("admitted"),
@@ -108,7 +111,8 @@ void Fields::read(AdmissionTicket& ticket) {
                            in_.boolean("ephemeral"),
                            read_sponsors(in_),
                            base::to_text(in_.bytes("host name", kNameMax)),
-                           {in_.u64("type amended"), in_.u64("topics amended"), in_.u64("host name amended")}};
+                           {in_.u64("type amended"), in_.u64("topics amended"), in_.u64("host name amended"),
+                            in_.u64("control amended")}};
     }
 }
 

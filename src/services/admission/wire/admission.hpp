@@ -4,9 +4,9 @@
 // issuer (issuer_certificate.hpp). A record revokes it (mesh_record.hpp).
 //
 // The envelope is that of envelope.hpp, under "grapevine admission ticket 1". Body, in postcard: version u8 · mesh ·
-// node id (32 bytes) · use u8 · list of types · expiry u64 · signed u64 · list of grants (right u8, pattern) · Option
-// of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), ephemeral bool, sponsors, host name,
-// three times of amendment u64).
+// node id (32 bytes) · use u8 · list of types · expiry u64 · signed u64 · list of grants (right u8, pattern) · control
+// u8 · Option of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), ephemeral bool, sponsors, host
+// name, four times of amendment u64).
 //
 // Rules
 //  1. The encoding is canonical: shortest varints, strictly ascending types and grants, and no trailing bytes. An
@@ -44,11 +44,11 @@ inline constexpr std::uint64_t kHandSignedLifeMaxS = 731ULL * 86'400;
 enum class AdmissionUse : std::uint8_t { member = 0, visitor = 1 };
 std::string_view name(AdmissionUse use);
 
-// When a member's type, its topics and its host name were decided, in Unix milliseconds. Each field is a
+// When a member's type, topics, host name and control were decided, in Unix milliseconds. Each field is a
 // last-writer-wins register (Shapiro et al., "A comprehensive study of CRDTs", 2011, section 3.2.1), so issuers need
 // not agree on an order.
 struct DecisionTimes {
-    std::uint64_t type = 0, topics = 0, host = 0;
+    std::uint64_t type = 0, topics = 0, host = 0, control = 0;
     friend auto operator<=>(const DecisionTimes&, const DecisionTimes&) = default;
 };
 
@@ -73,7 +73,8 @@ struct AdmissionTicket {
     std::uint64_t signed_unix_ms = 0;
     std::vector<TopicGrant> topics{};    // At most kPatternsMax.
     std::optional<Issuance> issuance{};  // Absent: the authority has signed it.
-    [[nodiscard]] Rights rights() const { return {types, topics}; }
+    Control control = Control::none;
+    [[nodiscard]] Rights rights() const { return {types, topics, control}; }
     // When the node was admitted. It is compared with removals, so neither a renewal nor an amendment changes it.
     [[nodiscard]] std::uint64_t admitted_unix_ms() const {
         return issuance ? issuance->admitted_unix_ms : signed_unix_ms;

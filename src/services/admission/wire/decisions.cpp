@@ -10,7 +10,7 @@ namespace grapevine::wire {
 namespace {
 
 struct LaterFields {
-    bool type = false, topics = false, host = false;
+    bool type = false, topics = false, host = false, control = false;
 };
 
 // The fields in which `other` has the later decision. The values break ties, in the same way on every node.
@@ -18,7 +18,8 @@ LaterFields later_fields(const AdmissionTicket& ticket, const AdmissionTicket& o
     const DecisionTimes ours = ticket.decided(), theirs = other.decided();
     return {std::tie(ours.type, ticket.types) < std::tie(theirs.type, other.types),
             std::tie(ours.topics, ticket.topics) < std::tie(theirs.topics, other.topics),
-            std::pair(ours.host, ticket.host()) < std::pair(theirs.host, other.host())};
+            std::pair(ours.host, ticket.host()) < std::pair(theirs.host, other.host()),
+            std::tie(ours.control, ticket.control) < std::tie(theirs.control, other.control)};
 }
 
 }  // namespace
@@ -26,12 +27,13 @@ LaterFields later_fields(const AdmissionTicket& ticket, const AdmissionTicket& o
 DecisionTimes AdmissionTicket::decided() const {
     const DecisionTimes amended = issuance ? issuance->amended : DecisionTimes{};
     const std::uint64_t admitted = admitted_unix_ms();
-    return {std::max(admitted, amended.type), std::max(admitted, amended.topics), std::max(admitted, amended.host)};
+    return {std::max(admitted, amended.type), std::max(admitted, amended.topics), std::max(admitted, amended.host),
+            std::max(admitted, amended.control)};
 }
 
 bool is_behind(const AdmissionTicket& ticket, const AdmissionTicket& other) {
     const LaterFields later = later_fields(ticket, other);
-    return later.type || later.topics || later.host;
+    return later.type || later.topics || later.host || later.control;
 }
 
 AdmissionTicket merged(AdmissionTicket ticket, AdmissionTicket other) {
@@ -46,6 +48,7 @@ AdmissionTicket merged(AdmissionTicket ticket, AdmissionTicket other) {
     if (later.type) std::tie(ticket.types, issuance.amended.type) = std::tie(other.types, theirs.type);
     if (later.topics) std::tie(ticket.topics, issuance.amended.topics) = std::tie(other.topics, theirs.topics);
     if (later.host) std::tie(issuance.host, issuance.amended.host) = std::tie(other.issuance->host, theirs.host);
+    if (later.control) std::tie(ticket.control, issuance.amended.control) = std::tie(other.control, theirs.control);
     Sponsors& sponsors = issuance.sponsors;
     for (const std::uint64_t sponsor : renewed(other.issuance->sponsors, *other.issuer(), *ticket.issuer())) {
         std::erase(sponsors, sponsor);

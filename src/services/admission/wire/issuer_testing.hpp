@@ -14,7 +14,8 @@ namespace grapevine::wire::testing {
 
 inline constexpr std::uint64_t kIssuedS = 1'800'000'000;
 
-inline SignedCertificate sample_certificate(Rights rights = {{}, all_topics()}, std::uint8_t issuer = 100) {
+inline SignedCertificate sample_certificate(Rights rights = {{}, all_topics(), Control::manage},
+                                            std::uint8_t issuer = 100) {
     return *sign_certificate(key_of(200), {"home", key_of(issuer).id(), std::move(rights), kIssuedS,
                                            kIssuedS + 86'400'000, 86'400, 604'800});
 }

@@ -115,7 +115,7 @@ base::Status check_content(const MeshRecord& record, const Peering& peering) {
     if (peering.mesh == record.mesh) return base::invalid("other mesh: has this mesh's own name");
     if (peering.gateways.size() > kPeeringGatewaysMax) return base::invalid("gateways: at most 3");
     if (auto valid = check(peering.visitors); !valid || !record.certificate) return valid;
-    return check_within({{}, peering.visitors.topics}, record.certificate->value.rights);
+    return check_within({{}, peering.visitors.topics, peering.visitors.control}, record.certificate->value.rights);
 }
 
 base::Status check_record_fields(const MeshRecord& record) {
@@ -152,7 +152,8 @@ KeptNode kept_as(const AdmissionTicket& ticket) {
     Writer out;
     write(out, ticket.rights());
     const DecisionTimes decided = ticket.decided();
-    for (const std::uint64_t unix_ms : {ticket.admitted_unix_ms(), decided.type, decided.topics, decided.host})
+    for (const std::uint64_t unix_ms :
+         {ticket.admitted_unix_ms(), decided.type, decided.topics, decided.host, decided.control})
         out.varint(unix_ms);
     out.text(ticket.host());
     out.boolean(ticket.issuance && ticket.issuance->is_ephemeral);

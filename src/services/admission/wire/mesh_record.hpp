@@ -12,7 +12,7 @@
 //  1. Only the authority revokes an issuer.
 //  2. An issuer's record expires by record_expiry_max(), and a removal kHandSignedLifeMaxS later. After that, an
 //     expired certificate gives no power.
-//  3. Only an issuer that may grant every type signs a peering, and only for topics that it may grant.
+//  3. Only an issuer that may grant every type signs a peering, and only for the topics and control that it may grant.
 //  4. A ticket that the authority has signed can also be read as a record. It replaces the node's earlier tickets. So
 //     any member that sees a node's rights narrowed can tell the mesh, without a key.
 

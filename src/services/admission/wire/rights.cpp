@@ -70,6 +70,8 @@ base::Status check_within(const Rights& rights, const Rights& limit) {
         if (!grants(limit.topics, grant.right, grant.pattern))
             return base::invalid("topics: the issuer may not grant " + std::string(name(grant.right)) + " for '" +
                                  grant.pattern + "'");
+    if (rights.control > limit.control)
+        return base::invalid("control: the issuer may not grant " + std::string(name(rights.control)));
     return {};
 }
 
@@ -89,6 +91,7 @@ void write(Writer& out, const Rights& rights) {
         out.u8(static_cast<std::uint8_t>(grant.right));
         out.text(grant.pattern);
     }
+    out.u8(static_cast<std::uint8_t>(rights.control));
 }
 
 Rights read_rights(Reader& in) {
@@ -100,6 +103,7 @@ Rights read_rights(Reader& in) {
     for (TopicGrant& grant : rights.topics)
         grant = {static_cast<TopicRight>(in.discriminant("right", 3)),
                  base::to_text(in.bytes("pattern", kTopicBytesMax))};
+    rights.control = static_cast<Control>(in.discriminant("control", 3));
     return rights;
 }
 

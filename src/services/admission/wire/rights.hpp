@@ -1,6 +1,6 @@
 #pragma once
 
-// The node types and topic grants that an admission ticket allows, or that an issuer may grant.
+// The node types, topic grants and control that an admission ticket allows, or that an issuer may grant.
 
 #include <compare>
 #include <cstddef>
@@ -11,6 +11,7 @@
 
 #include "base/bytes.hpp"
 #include "base/ids.hpp"
+#include "base/named_enum.hpp"
 #include "base/result.hpp"
 
 namespace grapevine::wire {
@@ -28,10 +29,15 @@ struct TopicGrant {
     friend auto operator<=>(const TopicGrant&, const TopicGrant&) = default;
 };
 
-// In postcard: a list of types, and a list of grants (right u8, pattern). Both ascend strictly.
+// What a node may ask of other nodes: nothing, the operations that only read, or also those that change. Each level
+// includes the one before.
+GRAPEVINE_NAMED_ENUM(Control, none, observe, manage);
+
+// In postcard: a list of types, a list of grants (right u8, pattern), and control u8. The lists ascend strictly.
 struct Rights {
     std::vector<std::string> types{};  // At most kTicketTypesMax. Empty: any.
     std::vector<TopicGrant> topics{};  // At most kPatternsMax. Empty: none.
+    Control control = Control::none;
     friend bool operator==(const Rights&, const Rights&) = default;
 };
 

@@ -66,9 +66,11 @@ void MeshWatches::remove(const WatchKey& key, WatchEffects& out) {
 }
 
 void MeshWatches::seek(const WatchKey& key, Watch& watch, base::TimePoint now, WatchEffects& out) {
-    watch.phase = Phase::seeking;
+    // A watch that is up while it waits is on the backbone. It only checks whether that still holds.
+    const bool had_stream = std::exchange(watch.phase, Phase::seeking) != Phase::waiting;
     watch.due.reset();
-    if (watch.source.state == WatchState::up) set_state(watch, WatchState::seeking, watch.source.text, now, out);
+    if (had_stream && watch.source.state == WatchState::up)
+        set_state(watch, WatchState::seeking, watch.source.text, now, out);
     out.emplace_back(SeekGateways{key});
 }
 
@@ -329,6 +331,11 @@ std::optional<base::TimePoint> MeshWatches::next_deadline() const {
 std::vector<directory::Row> MeshWatches::rows(std::string_view mesh, base::TimePoint now) const {
     const auto it = watches_.find({wire::WatchSubject::directory, std::string(mesh)});
     return it == watches_.end() ? std::vector<directory::Row>{} : it->second.directory->rows(now);
+}
+
+base::ByteView MeshWatches::ticket_of(std::string_view mesh, const base::EndpointId& member) const {
+    const auto it = watches_.find({wire::WatchSubject::directory, std::string(mesh)});
+    return it == watches_.end() ? base::ByteView() : it->second.directory->ticket_of(member);
 }
 
 std::vector<WatchSource> MeshWatches::sources() const {

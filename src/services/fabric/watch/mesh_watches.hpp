@@ -117,6 +117,7 @@ public:
 
     [[nodiscard]] bool owns(delivery::MessageSequence stream) const { return streams_.contains(stream); }
     [[nodiscard]] std::vector<directory::Row> rows(std::string_view mesh, base::TimePoint now) const;
+    [[nodiscard]] base::ByteView ticket_of(std::string_view mesh, const base::EndpointId& member) const;
     [[nodiscard]] std::vector<WatchSource> sources() const;  // Directory watches first, then the mesh list watch.
     [[nodiscard]] std::set<std::string> meshes() const;      // As reported by the gateway.
     [[nodiscard]] std::size_t entries() const;               // Total over all watches.

@@ -40,6 +40,21 @@ fabric::Authorities Watch::authorities_of(std::string_view mesh) const {
 void Watch::on_deadline(base::Now now, node::Work&) {
     watches_.on_deadline(now, watches_want_);
     server_.on_deadline(now, server_wants_);
+    for (auto it = leases_.begin(); it != leases_.end();) {
+        const auto lease = it++;
+        if (lease->second.ends > now.time()) continue;
+        const std::string mesh = lease->first;
+        settle({mesh, WatchState::down, {}, "no gateway has answered"});
+        leases_.erase(lease);
+        end_if_unwanted(mesh);
+    }
+}
+
+std::optional<base::TimePoint> Watch::next_deadline() const {
+    auto next = base::earliest(watches_.next_deadline(), server_.next_deadline());
+    for (const auto& [mesh, lease] : leases_)
+        next = base::earliest(next, lease.ends);
+    return next;
 }
 
 void Watch::on_directory_changed(const directory::Effects& changes) {
@@ -90,6 +105,10 @@ void Watch::carry_out(WatchEffects& effects) {
                                report_(fabric::MeshAppeared{e.mesh});
                            else
                                report_(fabric::MeshGone{e.mesh, fabric::GoneCause::stale});
+                       },
+                       [&](WatchSourceChanged& e) {
+                           settle(e.source);
+                           report_(WatchReport(std::move(e)));
                        },
                        [&](auto& report) { report_(WatchReport(std::move(report))); },
                    },
@@ -165,32 +184,66 @@ void Watch::on_over(const OwnStream& stream, std::string_view why) {
     watches_.on_over(delivery::MessageSequence{stream.value}, why, kernel_.now(), watches_want_);
 }
 
-base::Status Watch::watch(std::string_view mesh, base::TimePoint now) {
+base::Status Watch::begin(const std::string& mesh, base::TimePoint now) {
     if (kernel_.has_left()) return base::invalid("this node has left its mesh");
-    const auto name = wire::parse_name("mesh", mesh);
-    if (!name) return tl::unexpected(name.error());
-    if (*name == config_.mesh) return base::invalid("mesh " + *name + ": is this node's own");
+    if (const auto name = wire::parse_name("mesh", mesh); !name) return tl::unexpected(name.error());
     const node::Kernel::Input input(kernel_, now);
-    if (watches_.watch(*name, now, watches_want_) == base::Admitted::yes) return {};
-    return base::fail(base::ErrorCode::exhausted,
-                      "mesh " + *name + ": " + std::to_string(kWatchesMax) + " are watched already");
+    const bool is_list = mesh == config_.mesh;
+    if ((is_list ? watches_.watch_meshes(now, watches_want_) : watches_.watch(mesh, now, watches_want_)) ==
+        base::Admitted::yes)
+        return {};
+    return base::fail(base::ErrorCode::exhausted, (is_list ? "meshes: " : "mesh " + mesh + ": ") +
+                                                      std::to_string(kWatchesMax) + " are watched already");
+}
+
+void Watch::end_if_unwanted(const std::string& mesh) {
+    if (lasting_.contains(mesh) || leases_.contains(mesh)) return;
+    mesh == config_.mesh ? watches_.unwatch_meshes(watches_want_) : watches_.unwatch(mesh, watches_want_);
+}
+
+base::Status Watch::watch(std::string_view mesh, base::TimePoint now) {
+    if (mesh == config_.mesh) return base::invalid("mesh " + config_.mesh + ": is this node's own");
+    const base::Status begun = begin(std::string(mesh), now);
+    if (begun) lasting_.emplace(mesh);
+    return begun;
 }
 
 void Watch::unwatch(std::string_view mesh, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
-    watches_.unwatch(std::string(mesh), watches_want_);
+    if (mesh != config_.mesh && lasting_.erase(std::string(mesh)) > 0) end_if_unwanted(std::string(mesh));
 }
 
 base::Status Watch::watch_meshes(base::TimePoint now) {
-    if (kernel_.has_left()) return base::invalid("this node has left its mesh");
-    const node::Kernel::Input input(kernel_, now);
-    if (watches_.watch_meshes(now, watches_want_) == base::Admitted::yes) return {};
-    return base::fail(base::ErrorCode::exhausted, "meshes: " + std::to_string(kWatchesMax) + " are watched already");
+    const base::Status begun = begin(config_.mesh, now);
+    if (begun) lasting_.insert(config_.mesh);
+    return begun;
 }
 
 void Watch::unwatch_meshes(base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
-    watches_.unwatch_meshes(watches_want_);
+    lasting_.erase(config_.mesh);
+    end_if_unwanted(config_.mesh);
+}
+
+base::Status Watch::lease(const std::string& mesh, base::TimePoint now, Settled settled) {
+    if (auto begun = begin(mesh, now); !begun) return begun;
+    Lease& lease = leases_[mesh];
+    lease.ends = now + kLease;
+    if (settled) lease.waiting.push_back(std::move(settled));
+    for (const WatchSource& source : sources())
+        if (source.mesh == mesh) settle(source);
+    return {};
+}
+
+void Watch::settle(const WatchSource& source) {
+    const auto lease = leases_.find(source.mesh);
+    if (lease == leases_.end() || source.state == WatchState::seeking) return;
+    for (const Settled& settled : std::exchange(lease->second.waiting, {}))
+        settled(source);
+}
+
+base::ByteView Watch::ticket_of(std::string_view mesh, const base::EndpointId& member) const {
+    return authorities_of(mesh).empty() ? base::ByteView() : watches_.ticket_of(mesh, member);
 }
 
 std::vector<node::DirectoryRow> Watch::watched(std::string_view mesh, base::TimePoint now) const {

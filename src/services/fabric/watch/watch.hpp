@@ -4,6 +4,7 @@
 // gateway it also serves such watchers (watch_server.hpp). Each watch is one stream by name.
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <variant>
@@ -32,6 +33,14 @@ public:
     base::Status watch_meshes(base::TimePoint now);
     void unwatch_meshes(base::TimePoint now);
 
+    // Like watch(), but only for kLease after the last call, unless watch() is called too. This node's own mesh stands
+    // for the list of meshes. `settled` is called once, now or later, when the watch is no longer seeking a gateway.
+    static constexpr base::Duration kLease = std::chrono::seconds(30);
+    using Settled = std::function<void(const WatchSource&)>;
+    base::Status lease(const std::string& mesh, base::TimePoint now, Settled settled = nullptr);
+
+    // The member's verified ticket; empty if it has none, or its mesh is open.
+    [[nodiscard]] base::ByteView ticket_of(std::string_view mesh, const base::EndpointId& member) const;
     [[nodiscard]] std::vector<node::DirectoryRow> watched(std::string_view mesh, base::TimePoint now) const;
     [[nodiscard]] std::vector<WatchSource> sources() const { return watches_.sources(); }
     // The other meshes of the fabric that are known here, from a watch or from the backbone.
@@ -39,10 +48,13 @@ public:
     [[nodiscard]] const MeshWatches& watches() const { return watches_; }
 
 private:
+    struct Lease {
+        base::TimePoint ends{};
+        std::vector<Settled> waiting{};
+    };
+
     void on_deadline(base::Now now, node::Work& work) override;
-    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override {
-        return base::earliest(watches_.next_deadline(), server_.next_deadline());
-    }
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
     void on_drain() override { watches_.leave(watches_want_); }
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_directory_changed(const directory::Effects& changes) override;
@@ -63,6 +75,9 @@ private:
     void on_backbone_change(const fabric::Effects& changes);
     void carry_out(WatchEffects& effects);
     void carry_out(ServerEffects& effects);
+    base::Status begin(const std::string& mesh, base::TimePoint now);
+    void end_if_unwanted(const std::string& mesh);
+    void settle(const WatchSource& source);
     void seek_gateways(const WatchKey& watch);
     void open_watch(const OpenWatch& open);
     void close_watch(delivery::MessageSequence stream);
@@ -79,6 +94,9 @@ private:
     WatchServer server_;
     MeshWatches watches_;
     std::set<delivery::MessageSequence> opening_;  // One for each watch at most.
+    // By mesh; this node's own stands for the list of meshes.
+    std::set<std::string> lasting_;
+    std::map<std::string, Lease> leases_;
     node::Outputs<WatchEffects> watches_want_;
     node::Outputs<ServerEffects> server_wants_;
 };

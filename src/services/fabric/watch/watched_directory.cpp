@@ -237,6 +237,11 @@ std::optional<base::TimePoint> WatchedDirectory::next_deadline() const {
     return due && *due - heard_at_ <= kWatchedFresh ? due : std::nullopt;
 }
 
+base::ByteView WatchedDirectory::ticket_of(const base::EndpointId& member) const {
+    const directory::Entry* entry = directory_ ? directory_->find(member) : nullptr;
+    return entry != nullptr ? base::ByteView(entry->digest().ticket) : base::ByteView();
+}
+
 std::vector<directory::Row> WatchedDirectory::rows(base::TimePoint now) const {
     return directory_ ? directory_->snapshot(now) : std::vector<directory::Row>{};
 }

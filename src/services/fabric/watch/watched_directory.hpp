@@ -73,6 +73,7 @@ public:
     [[nodiscard]] bool whole() const { return whole_; }
     [[nodiscard]] std::size_t size() const { return directory_ ? directory_->size() : 0; }
     [[nodiscard]] std::vector<directory::Row> rows(base::TimePoint now) const;
+    [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& member) const;
     [[nodiscard]] const WatchedCounters& counters() const { return counters_; }
 
 private:

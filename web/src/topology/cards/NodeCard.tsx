@@ -1,7 +1,7 @@
 // One node: how it is, what it uses of its budgets, its traffic, and its place in the tree. A short card has one line.
 
 import { useState } from 'react';
-import { age, inMesh, kib, millicores, ofBudget, perSecond } from '../../core/format';
+import { age, fullLabel, inMesh, kib, millicores, ofBudget, perSecond } from '../../core/format';
 import type { HeldNode, WorldStore } from '../../live/store';
 import { actionsFor, Confirm, useActionBar } from '../../pages/Actions';
 import { Meter, StateBadge, TypeMark } from '../../ui/marks';
@@ -39,7 +39,7 @@ export function NodeCard({ node, store, full, title, messages, withMesh }: CardP
     <>
       <div className="card-title">
         <TypeMark type={node.type} />
-        {title(<Name text={withMesh ? node.name : inMesh(node.name, node.mesh)} />)}
+        {title(<Name text={withMesh ? fullLabel(node) : inMesh(fullLabel(node), node.mesh)} />)}
         {fault && (
           <b className="ink-fault" role="img" aria-label={fault} title={fault}>
             ↯

@@ -1,6 +1,6 @@
 // Which nodes of the graph are named: all where there is room, and otherwise the worst, and the one that is pointed at.
 
-import { inMesh } from '../../core/format';
+import { fullLabel, inMesh } from '../../core/format';
 import { HEALTH, healthOf, healthRank, isCalm, isUntroubled } from '../looks';
 import { toScreen } from './camera';
 import { placeLabels, type Disc, type LabelWish, type PlacedLabel } from './labels';
@@ -27,7 +27,8 @@ export function namesOf(picture: Picture, radius: number, widthOf: (text: string
     if (crowded && isCalm(health) && !must) continue; // A name may cover it.
     obstacles.push({ x, y, radius: radius * REACH });
     if (!must && !shown(node)) continue;
-    const text = inMesh(node.name, node.mesh) + (isUntroubled(health) || crowded ? '' : ` · ${HEALTH[health].words}`);
+    const text =
+      inMesh(fullLabel(node), node.mesh) + (isUntroubled(health) || crowded ? '' : ` · ${HEALTH[health].words}`);
     const x0 = toScreen(camera, size, lane).x;
     const within = { x0, x1: x0 + lane.width * camera.k };
     wishes.push({

@@ -1,0 +1,1 @@
+grapevine_layer(services_management DEPENDS services_forward)
