@@ -121,6 +121,12 @@ def draw(path, rows):
     figure.savefig(path, metadata={'Date': None, 'Creator': None})
 
 
+def enter_namespace():
+    if INSIDE not in os.environ:
+        os.execvpe('unshare', ['unshare', '-n', sys.executable, *sys.argv], {**os.environ, INSIDE: '1'})
+    subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+
+
 def main():
     parser = figures.parser(__doc__)
     sizes = {'type': lambda text: [int(word) for word in text.split(',')], 'metavar': 'N,N'}
@@ -132,9 +138,7 @@ def main():
     parser.add_argument('--starve', type=float, default=0, metavar='SECONDS')
     parser.add_argument('--svg', type=Path, metavar='FILE', help='draw the plot (needs python3-matplotlib)')
     options = parser.parse_args()
-    if INSIDE not in os.environ:
-        os.execvpe('unshare', ['unshare', '-n', sys.executable, *sys.argv], {**os.environ, INSIDE: '1'})
-    subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+    enter_namespace()
     report = figures.Figures('in_process', options)
     rows = {}
     for label, measure, counts in (('grapevine', measure_grapevine, options.nodes), ('serf', measure_serf, options.serf)):
