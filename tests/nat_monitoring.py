@@ -17,14 +17,16 @@ COLLECTOR = "127.0.0.1:4318"
 QUIET = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
 
 
-def nodes_by_trace(path):
-    found = collections.defaultdict(set)
+def nodes_by_request(path):
+    """For each trace of a request, the nodes that have spans in it."""
+    found, requests = collections.defaultdict(set), set()
     for line in path.read_text().split("\n")[:-1] if path.exists() else []:
         for resource in json.loads(line)["resourceSpans"]:
             (node,) = (one["value"]["stringValue"] for one in resource["resource"]["attributes"] if one["key"] == "service.instance.id")
             for span in (span for scope in resource["scopeSpans"] for span in scope["spans"]):
                 found[span["traceId"]].add(node)
-    return found
+                requests |= {span["traceId"]} if span["name"] == "mesh.deliver" else set()
+    return [found[trace] for trace in requests]
 
 
 def one_trace_and_the_metrics_of_all(home):
@@ -41,8 +43,8 @@ def one_trace_and_the_metrics_of_all(home):
         hub.popen([f"{programs}/prometheus", f"--config.file={home}/prometheus.yml", f"--storage.tsdb.path={home}/tsdb",
                    "--web.listen-address=127.0.0.1:9090"], **QUIET)
         hosts.start_console("--otlp-endpoint", f"http://{COLLECTOR}")
-        trace = json.loads(hosts.laptop.say("request", hosts.db.name, "hello", "--json"))["trace_id"]
-        cli.wait_until(lambda: {hosts.laptop.id, hosts.db.id} <= nodes_by_trace(home / "traces")[trace], SECONDS, "both ends are in one trace")
+        hosts.laptop.say("request", hosts.db.name, "hello")
+        cli.wait_until(lambda: any({hosts.laptop.id, hosts.db.id} <= nodes for nodes in nodes_by_request(home / "traces")), SECONDS, "both ends are in one trace")
 
         def has_all(metric):
             shown = hub.run([f"{programs}/promtool", "query", "instant", "http://127.0.0.1:9090", metric], capture_output=True, text=True).stdout

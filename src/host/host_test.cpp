@@ -15,6 +15,7 @@
 #include "host/stack/modules.hpp"
 #include "host/telemetry/load_runner_testing.hpp"
 #include "host/telemetry/node_metrics.hpp"
+#include "host/telemetry/node_telemetry.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "telemetry/metric_catalogue_testing.hpp"
@@ -28,8 +29,9 @@ const std::string kAlpn = "grapevine/test/1";
 
 // A host with the events it reported.
 struct Peer : HostListener {
-    Peer(io::Runtime& runtime, std::optional<stack::MeshConfig> mesh) {
+    Peer(io::Runtime& runtime, std::optional<stack::MeshConfig> mesh) : own_telemetry(runtime, {}, {}) {
         HostConfig config;
+        config.telemetry = &own_telemetry;
         config.stack.quic.alpns = {kAlpn};
         config.stack.mesh = std::move(mesh);
         config.bind = {base::SocketAddr::v4(127, 0, 0, 1, 0)};
@@ -55,6 +57,7 @@ struct Peer : HostListener {
         if (const auto* closed = std::get_if<quic::Closed>(&event)) close_text = closed->reason.text;
     }
 
+    NodeTelemetry own_telemetry;
     std::unique_ptr<Host> host;
     std::unique_ptr<NodeControl> control;
     std::optional<quic::ConnectionRef> connection;

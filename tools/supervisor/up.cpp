@@ -129,10 +129,17 @@ private:
     }
 
     // Starts a load from a gateway of the first mesh to the brokers of the second, or of the first if there is no
-    // second. It begins at the first convergence, and resumes if that gateway restarts.
+    // second. It begins once that gateway has heard of the second mesh, and resumes if it restarts.
     void start_load() {
         const Child* gateway = options_.produce > 0 ? cluster_.find_ready("mesh1", "gateway") : nullptr;
         if (gateway == nullptr || load_) return;
+        if (options_.cluster.meshes > 1 && !knows_second_mesh_)
+            return load_probe_.ask(gateway->spec.data_dir, R"({"op":"cache"})", std::chrono::seconds(5),
+                                   [this](const base::Result<std::string>& line) {
+                                       knows_second_mesh_ = line && line->find(R"("mesh":"mesh2")") != line->npos;
+                                       load_due_.after(runtime_, std::chrono::milliseconds(50), {},
+                                                       [this] { start_load(); });
+                                   });
         shown_.from = gateway->name;
         shown_.name = options_.cluster.meshes > 1 ? "mesh2.broker" : "mesh1.broker";
         shown_.rate = options_.produce;
@@ -269,6 +276,8 @@ private:
         load_.reset();
         events_.reset();
         service_.reset();
+        load_probe_.close();
+        load_due_.cancel();
         // Deferred, because control_ may be handling the request that caused this stop.
         runtime_.post([this] { control_.reset(); });
         cluster_.stop([this] {
@@ -296,6 +305,9 @@ private:
     std::optional<EventFlow> events_;
     std::optional<ServiceFlow> service_;
     std::list<host::ControlStream> admissions_;
+    host::ControlStream load_probe_{runtime_};
+    io::Task load_due_;
+    bool knows_second_mesh_ = false;
     Cluster cluster_;  // Its callbacks use the members above.
     std::unique_ptr<SupervisorControl> control_;
 };

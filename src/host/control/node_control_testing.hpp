@@ -12,6 +12,7 @@
 #include "host/control/control.hpp"
 #include "host/control/node_control.hpp"
 #include "host/telemetry/load_runner_testing.hpp"
+#include "host/telemetry/node_telemetry.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 
@@ -25,6 +26,7 @@ protected:
         config.stack.mesh->mesh = "m";
         config.stack.mesh->type = "t";
         config.bind = {base::SocketAddr::v4(127, 0, 0, 1, 0)};
+        config.telemetry = &telemetry_;
         host_ = *Host::start(runtime_, config, base::SecretKey::generate(), *this);
         NodeRecord record;
         record.data_dir = temp_.path().string();
@@ -59,6 +61,7 @@ protected:
 
     io::TempDir temp_;
     io::Runtime runtime_;
+    NodeTelemetry telemetry_{runtime_, {}, {}};
     std::unique_ptr<Host> host_;
     IdleLoadRunner loads_;
     std::unique_ptr<NodeControl> control_;

@@ -11,6 +11,7 @@
 #include "host/control/control.hpp"
 #include "host/control/node_control.hpp"
 #include "host/telemetry/load_runner_testing.hpp"
+#include "host/telemetry/node_telemetry.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "telemetry/health_codes.hpp"
@@ -22,8 +23,9 @@ using namespace std::chrono_literals;
 using boost::json::object;
 
 struct FaultyNode : HostListener {
-    FaultyNode(io::Runtime& runtime, const std::vector<wire::EndpointAddr>& seeds) {
+    FaultyNode(io::Runtime& runtime, const std::vector<wire::EndpointAddr>& seeds) : own_telemetry(runtime, {}, {}) {
         HostConfig config;
+        config.telemetry = &own_telemetry;
         config.stack.mesh.emplace();
         config.stack.mesh->mesh = "m";
         config.stack.mesh->type = "t";
@@ -44,6 +46,7 @@ struct FaultyNode : HostListener {
 
     io::TempDir temp;
     IdleLoadRunner loads;
+    NodeTelemetry own_telemetry;
     std::unique_ptr<Host> host;
     std::unique_ptr<NodeControl> control;
 };
