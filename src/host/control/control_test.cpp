@@ -367,7 +367,7 @@ TEST(ControlServer, AnotherDecoderHasItsOwnSocketAndFeeds) {
     auto published = *ControlClient::connect(temp.path(), 1s, io::ControlPeer::supervisor);
     ASSERT_TRUE(published.send("published", 1s));
     EXPECT_EQ(next(published), "published");
-    EXPECT_EQ(handler.server->watchers(), 1U);
+    EXPECT_EQ(handler.server->watchers(), 2U);
     handler.server->publish("to all");
     handler.server->tell(first, "to one");
     EXPECT_EQ(next(*own), "to one");

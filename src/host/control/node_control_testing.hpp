@@ -28,6 +28,7 @@ protected:
         config.bind = {base::SocketAddr::v4(127, 0, 0, 1, 0)};
         config.telemetry = &telemetry_;
         host_ = *Host::start(runtime_, config, base::SecretKey::generate(), *this);
+        telemetry_.start_export({}, [] { return std::vector<telemetry::Metric>(); });
         NodeRecord record;
         record.data_dir = temp_.path().string();
         control_ = std::make_unique<NodeControl>(*host_, record, loads_, [] {});

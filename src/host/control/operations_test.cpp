@@ -78,10 +78,10 @@ TEST_F(Operations, ReturnOnlyTheMembersThatTheyDeclare) {
 }
 
 TEST_F(Operations, FailWithTheSameWordsForTheSocketAndTheApplication) {
-    ControlClient socket = client();
     for (const services::Operation& operation : operations())
         for (const services::Parameter& parameter : operation.parameters) {
             const std::string member = '"' + std::string(parameter.name) + "\":null}";
+            ControlClient socket = client();
             const auto answer = ask(socket, R"({"op":")" + std::string(operation.name) + "\"," + member);
             const auto result = call(operation.name, '{' + member);
             ASSERT_FALSE(result);
