@@ -39,8 +39,10 @@ MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, ba
     const auto it = by_peer_.find(peer);
     if (it != by_peer_.end()) return &sessions_.at(it->second);
     const auto candidates = candidates_(peer);
+    // Sessions in use may be many more. A console keeps a stream to each of 1,024 nodes, and its node must still dial.
+    constexpr std::size_t kInUseMax = 1024 + kMeshConnectionsMax;
     if (!candidates.empty() && by_peer_.size() >= kMeshConnectionsMax) close_idlest(now, out);
-    if (candidates.empty() || by_peer_.size() >= kMeshConnectionsMax) {
+    if (candidates.empty() || by_peer_.size() >= kInUseMax) {
         error = candidates.empty() ? "unreachable: no address is known" : "busy: too many mesh connections";
         return nullptr;
     }
