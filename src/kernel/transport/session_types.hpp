@@ -28,7 +28,7 @@ inline constexpr base::Duration kMeshTurnsMax = std::chrono::seconds(60);  // Fo
 inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);
 inline constexpr base::Duration kHelloMax = std::chrono::seconds(5);
 inline constexpr std::size_t kMeshRequestsMax = 32;
-// Limit on sessions. It applies separately to outgoing sessions and to greeted incoming ones.
+// Limit on greeted incoming sessions. Beyond as many outgoing ones, an idle one is closed for each new one.
 inline constexpr std::size_t kMeshConnectionsMax = 256;
 inline constexpr std::string_view kDeadlinePassed = "deadline passed";  // The error of a request without an answer.
 
