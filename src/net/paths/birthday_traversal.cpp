@@ -175,11 +175,10 @@ void BirthdayTraversal::end(GuessState state, const std::optional<std::uint16_t>
     running_.reset();
 }
 
-// This is how the easy side learns of a hit. A late offer can start a second attempt just after the hard side has had a
-// hit. That attempt must not count as a miss, which would delay the next one by missed_wait.
+// This is how the easy side learns of a hit. The hard side gets here if a guess has hit its listening port, or if a
+// late offer has started a second attempt just after a hit. A miss would delay the next attempt by missed_wait.
 void BirthdayTraversal::on_direct(const base::EndpointId& id) {
-    if (running_ && running_->peer == id)
-        end(running_->from_side_ports && !kept_path(id) ? GuessState::missed : GuessState::hit);
+    if (running_ && running_->peer == id) end(GuessState::hit);
     Peer* peer = peers_.find(id);
     if (peer == nullptr) return;
     peer->prepare_at.reset();

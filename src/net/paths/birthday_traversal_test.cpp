@@ -174,6 +174,15 @@ TEST_F(BirthdayTraversalTest, TheHardSideKeepsThePortThatWasHitAlone) {
     EXPECT_EQ(take<SidePortClosed>(), (std::vector{SidePortClosed{kPeer, port}}));
 }
 
+TEST_F(BirthdayTraversalTest, AGuessThatHitsTheListeningPortIsAHit) {
+    begin(kPeer, NatMapping::random);
+    guessing_.on_direct(kPeer);
+    EXPECT_EQ(guessing_.row(kPeer)->state, GuessState::hit);
+    EXPECT_TRUE(guessing_.side_ports().empty());
+    begin(kPeer, NatMapping::random);
+    EXPECT_EQ(guessing_.row(kPeer)->state, GuessState::running) << "the next attempt need not wait";
+}
+
 TEST_F(BirthdayTraversalTest, WithoutAHitAllPortsAreClosedAndNothingIsTriedForHours) {
     begin(kPeer, NatMapping::random);
     pass(6s);
