@@ -156,7 +156,7 @@ int print_as_table(const Nodes& nodes, const std::vector<base::Result<Reply>>& r
 
 std::vector<host::NodeRecord> seats_among(std::vector<host::NodeRecord> running) {
     std::ranges::sort(running, {}, [](const host::NodeRecord& node) {
-        return std::tuple(!is_hosts_own(node), node.type != kObserverType, node.started_unix_ms, node.mesh);
+        return std::tuple(!is_hosts_own(node), node.type != kObserverType, node.mesh, node.started_unix_ms);
     });
     return running;
 }

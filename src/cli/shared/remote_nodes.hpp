@@ -29,7 +29,8 @@ struct ChosenNode {
     [[nodiscard]] std::string label() const { return host.empty() ? name : host + " (" + name + ")"; }
 };
 
-// The local nodes that could be the seat, best first: this host's own node, a console's, and then the oldest.
+// The local nodes that could be the seat, best first: this host's own node, a console's, and then the others by
+// mesh and age. Without a console, `grapevine up` lets the first of these observe its nodes.
 std::vector<host::NodeRecord> seats_among(std::vector<host::NodeRecord> running);
 
 // Returns the nodes that match `selector`, sorted by name. An empty one matches the seat's whole mesh. The seat is the
