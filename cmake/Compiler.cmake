@@ -2,6 +2,7 @@
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
@@ -14,10 +15,22 @@ add_library(grapevine_flags INTERFACE)
 target_compile_options(grapevine_flags INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wnon-virtual-dtor -fstack-protector-strong
     -ffunction-sections -fdata-sections)
-target_link_options(grapevine_flags INTERFACE -Wl,--as-needed -Wl,--gc-sections -Wl,-z,relro -Wl,-z,now)
 
-# Line tables are most of a program's size. Debuggers and profilers read them compressed, and packages are stripped.
-target_link_options(grapevine_flags INTERFACE $<$<CONFIG:Release>:-Wl,--compress-debug-sections=zlib>)
+if(WIN32)
+    # For Windows 10 and later. Its headers get as few macros as they allow.
+    add_compile_definitions(_WIN32_WINNT=0x0A00 WIN32_LEAN_AND_MEAN NOMINMAX NOGDI __USE_MINGW_ANSI_STDIO=1)
+    add_compile_options(-Wa,-mbig-obj)
+    # g++ checks formats against Microsoft's printf(), which is not the one in use. Its linker keeps all sections.
+    target_compile_options(grapevine_flags INTERFACE -Wno-format -fno-function-sections -fno-data-sections)
+    target_link_options(grapevine_flags INTERFACE -static -fstack-protector-strong -Wl,--no-insert-timestamp)
+elseif(APPLE)
+    target_link_options(grapevine_flags INTERFACE -Wl,-dead_strip)
+else()
+    target_link_options(grapevine_flags INTERFACE -Wl,--as-needed -Wl,--gc-sections -Wl,-z,relro -Wl,-z,now
+        -Wl,--build-id=sha1)
+    # Line tables are most of a program's size. Debuggers and profilers read them compressed, and packages are stripped.
+    target_link_options(grapevine_flags INTERFACE $<$<CONFIG:Release>:-Wl,--compress-debug-sections=zlib>)
+endif()
 
 # The formatter's indentation shows to which `if` an `else` belongs, also inside the macros of GoogleTest.
 target_compile_options(grapevine_flags INTERFACE -Wno-dangling-else)
@@ -48,7 +61,7 @@ function(grapevine_compile_in_groups target size)
 endfunction()
 
 # libstdc++ 12 uses its own deprecated functions in std::stable_sort.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     target_compile_options(grapevine_flags INTERFACE -Wno-deprecated-declarations)
 endif()
 
@@ -75,13 +88,16 @@ endif()
 
 # The target prefers the libraries that are installed with it (Packaging.cmake), also for what those need in turn.
 function(grapevine_use_private_libraries target)
+    if(GRAPEVINE_TARGET OR APPLE)
+        return()
+    endif()
     set_target_properties(${target} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/grapevine" BUILD_WITH_INSTALL_RPATH ON)
     target_link_options(${target} PRIVATE -Wl,--disable-new-dtags)
 endfunction()
 
 # Not for releases: mold keeps the imports of code that it has dropped, so they would need a newer glibc.
 find_program(GRAPEVINE_MOLD mold)
-if(GRAPEVINE_MOLD AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+if(GRAPEVINE_MOLD AND NOT CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT GRAPEVINE_TARGET)
     add_link_options(-fuse-ld=mold)
 endif()
 

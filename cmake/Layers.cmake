@@ -57,7 +57,8 @@ list(TRANSFORM GRAPEVINE_SERVICES PREPEND services_)
 list(APPEND GRAPEVINE_ALLOWED_services_forward services_delivery)  # It uses delivery as an application does.
 list(APPEND GRAPEVINE_ALLOWED_services_management services_delivery services_forward)  # It uses their tunnels.
 
-grapevine_place(platform src/platform ABOVE quic paths EXTERNAL asio cares json)
+grapevine_place(platform src/platform ABOVE quic paths EXTERNAL asio cares json system)
+grapevine_place(fork src/platform/fork ABOVE base)
 
 grapevine_place(stack src/host/stack ABOVE services_common ${GRAPEVINE_SERVICES})
 grapevine_place(host src/host ABOVE stack platform otlp relay EXTERNAL asio beast gnutls json toml zlib)
@@ -70,7 +71,7 @@ grapevine_place(node_types src/cli/node_types ABOVE api)
 grapevine_place(cli src/cli ABOVE node_types EXTERNAL json)
 
 grapevine_place(chaos tools/chaos ABOVE base EXTERNAL json)
-grapevine_place(sim tools/sim ABOVE stack relay chaos EXTERNAL toml)
+grapevine_place(sim tools/sim ABOVE stack relay chaos fork EXTERNAL toml)
 grapevine_place(supervisor_requests tools/supervisor/requests ABOVE services_common chaos)
 grapevine_place(console tools/console ABOVE host supervisor_requests EXTERNAL json sqlite)
 grapevine_place(tools tools ABOVE cli sim console EXTERNAL json)
@@ -90,6 +91,7 @@ endif()
 #   *_testing.cpp              the library grapevine_<name>_testing, for the tests, fuzzers and benchmarks of the layer
 #   *_fuzz.cpp                 one fuzz target each
 #   *_bench.cpp                one benchmark program each
+#   *_posix.cpp, *_linux.cpp, *_windows.cpp   only on such a system; also before _test and the other endings
 #   main.cpp                   nothing; the folder makes a program of it
 #   all others                 the static library grapevine_<name>
 function(grapevine_layer name)
@@ -100,6 +102,7 @@ function(grapevine_layer name)
     list(TRANSFORM ARG_DEPENDS PREPEND grapevine_ OUTPUT_VARIABLE depends)
     list(TRANSFORM ARG_EXTERNAL PREPEND grapevine_external_ OUTPUT_VARIABLE external)
     grapevine_library(grapevine_${name} "${SOURCES}" ${depends} ${external})
+    add_dependencies(layers grapevine_${name})
     list(TRANSFORM ARG_HELPERS REPLACE ".+" "grapevine_\\0_testing")
     grapevine_library(grapevine_${name}_testing "${TESTING}" grapevine_${name} ${ARG_HELPERS})
     set_target_properties(grapevine_${name}_testing PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -125,6 +128,7 @@ endfunction()
 # Sorts a folder's sources, without those of the layers inside it, into SOURCES, TESTS, TESTING, FUZZERS and BENCHES of the caller.
 function(grapevine_sources folder)
     file(GLOB_RECURSE all CONFIGURE_DEPENDS "${folder}/*.cpp")
+    list(FILTER all EXCLUDE REGEX "_(${GRAPEVINE_OTHER_SYSTEMS})(_test|_testing|_fuzz|_bench)?\\.cpp$")
     foreach(layer IN LISTS GRAPEVINE_LAYERS)
         set(inner "${PROJECT_SOURCE_DIR}/${GRAPEVINE_DIR_${layer}}")
         cmake_path(IS_PREFIX folder "${inner}" is_inside)

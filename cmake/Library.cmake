@@ -26,6 +26,45 @@ if(NOT library_objects OR GRAPEVINE_FUZZ)
     return()
 endif()
 
+# For the wheel, and for Windows: only the C interface, with the C++ runtime inside.
+set(c_map "${PROJECT_SOURCE_DIR}/packaging/grapevine-c.map")
+add_library(grapevine_c SHARED EXCLUDE_FROM_ALL ${library_objects})
+set_target_properties(grapevine_c PROPERTIES LINKER_LANGUAGE CXX)
+target_link_libraries(grapevine_c PRIVATE grapevine_flags ${library_external})
+file(STRINGS "${c_map}" c_functions REGEX "^ +grapevine_[a-z_]+;")
+list(TRANSFORM c_functions REPLACE "^ +([a-z_]+).*" "\\1")
+list(REMOVE_ITEM c_functions "")
+if(WIN32)
+    list(JOIN c_functions "\n" exported)
+    file(CONFIGURE OUTPUT grapevine_c.def CONTENT "EXPORTS\n${exported}\n")
+    target_sources(grapevine_c PRIVATE "${PROJECT_BINARY_DIR}/grapevine_c.def")
+    target_link_libraries(grapevine_c PRIVATE grapevine_utf8_paths)
+    set_target_properties(grapevine_c PROPERTIES PREFIX "")
+elseif(APPLE)
+    list(TRANSFORM c_functions PREPEND "-Wl,-exported_symbol,_" OUTPUT_VARIABLE exported)
+    target_link_options(grapevine_c PRIVATE ${exported})
+else()
+    target_link_options(grapevine_c PRIVATE -Wl,-z,nodelete "-Wl,--version-script=${c_map}"
+        $<$<CXX_COMPILER_ID:GNU>:-static-libstdc++>)
+endif()
+
+install(DIRECTORY scenarios DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools
+    FILES_MATCHING PATTERN "*.toml")
+install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright COMPONENT programs)
+install(FILES CHANGELOG.md SECURITY.md DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT programs)
+install(DIRECTORY docs/ DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT programs
+    FILES_MATCHING PATTERN "*.md" PATTERN design EXCLUDE PATTERN img EXCLUDE)
+if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    install(DIRECTORY tests/nat_lab DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools
+        FILES_MATCHING PATTERN "*.py")
+    include(Units)
+endif()
+
+# The library for C++ needs the application's C++ runtime, and a linker that takes version scripts.
+if(GRAPEVINE_TARGET OR NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
+    return()
+endif()
+
 add_library(grapevine SHARED ${library_objects})
 add_library(grapevine::grapevine ALIAS grapevine)
 # Before 1.0 each minor release may change the binary interface, and so has a name of its own (docs/upgrading.md).
@@ -34,6 +73,7 @@ set_target_properties(grapevine PROPERTIES VERSION ${PROJECT_VERSION}
 target_link_libraries(grapevine PRIVATE grapevine_flags ${library_external})
 grapevine_use_private_libraries(grapevine)
 # The public headers' Result is made of tl::expected.
+find_package(tl-expected REQUIRED)
 target_link_libraries(grapevine PUBLIC tl::expected)
 target_compile_features(grapevine INTERFACE cxx_std_20)
 target_include_directories(grapevine INTERFACE
@@ -48,13 +88,6 @@ if(NOT GRAPEVINE_SANITIZE)
 endif()
 # Its threads and its handlers of fork() and exit() must not outlive its code.
 target_link_options(grapevine PRIVATE -Wl,-z,nodelete)
-
-# For the wheel: only the C interface, with the C++ runtime inside. scripts/wheel builds it.
-add_library(grapevine_c SHARED EXCLUDE_FROM_ALL ${library_objects})
-set_target_properties(grapevine_c PROPERTIES LINKER_LANGUAGE CXX)
-target_link_libraries(grapevine_c PRIVATE grapevine_flags ${library_external})
-target_link_options(grapevine_c PRIVATE -static-libstdc++ -Wl,--exclude-libs,ALL -Wl,-z,nodelete
-    "-Wl,--version-script=${PROJECT_SOURCE_DIR}/packaging/grapevine-c.map")
 
 set(package_folder "${CMAKE_INSTALL_LIBDIR}/cmake/grapevine")
 configure_package_config_file(packaging/grapevine-config.cmake.in "${PROJECT_BINARY_DIR}/grapevine-config.cmake"
@@ -73,14 +106,7 @@ install(FILES "${PROJECT_BINARY_DIR}/grapevine.pc" DESTINATION "${CMAKE_INSTALL_
 install(DIRECTORY include/grapevine DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT library
     FILES_MATCHING PATTERN "*.hpp")
 install(FILES include/grapevine.h DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" COMPONENT library)
-install(DIRECTORY scenarios DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools
-    FILES_MATCHING PATTERN "*.toml")
-install(DIRECTORY tests/nat_lab DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools
-    FILES_MATCHING PATTERN "*.py")
-install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DOCDIR}" RENAME copyright COMPONENT programs)
-install(FILES CHANGELOG.md SECURITY.md DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT programs)
 
-include(Units)
 include(Packaging)
 
 # The test of all this: install into a stage, then build and run the example against it, as a stranger would.

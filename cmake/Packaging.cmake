@@ -3,7 +3,7 @@
 
 # Debian 12 has a recent ngtcp2 only in its backports, and its static library cannot go into a shared one.
 foreach(library IN ITEMS ngtcp2 ngtcp2_crypto_gnutls)
-    file(GLOB versions "${pkgcfg_lib_NGTCP2_${library}}.*")
+    file(GLOB versions "${pkgcfg_lib_ngtcp2_${library}}.*")
     install(FILES ${versions} DESTINATION lib/grapevine COMPONENT programs)
 endforeach()
 # The licences of what is bundled or compiled in, which scripts/release collects.
@@ -13,7 +13,7 @@ install(DIRECTORY "${PROJECT_BINARY_DIR}/bundled" DESTINATION "${CMAKE_INSTALL_D
 execute_process(COMMAND getconf GNU_LIBC_VERSION OUTPUT_VARIABLE glibc OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
 string(REPLACE "glibc " "" glibc "${glibc}")
 set(CPACK_DEBIAN_PROGRAMS_PACKAGE_DEPENDS
-    "libc6 (>= ${glibc}), libgcc-s1, libgnutls30 (>= ${GNUTLS_VERSION}), libsodium23, libc-ares2 (>= ${CARES_VERSION}), zlib1g")
+    "libc6 (>= ${glibc}), libgcc-s1, libgnutls30 (>= ${gnutls_VERSION}), libsodium23, libc-ares2 (>= ${cares_VERSION}), zlib1g")
 if(NOT GRAPEVINE_STATIC_RUNTIME)
     string(APPEND CPACK_DEBIAN_PROGRAMS_PACKAGE_DEPENDS ", libstdc++6 (>= 12)")
 endif()

@@ -1,13 +1,23 @@
-# Libraries from the distribution, each as one target grapevine_external_<name> that layers name after EXTERNAL.
+# Libraries from the distribution or from scripts/deps, each as one target grapevine_external_<name> that layers name after EXTERNAL.
 # Boost.Asio, Boost.JSON and toml++ are compiled here, once, from their installed headers: their shared libraries would
 # bring a second C++ runtime beside the static one of the programs.
+if(GRAPEVINE_TARGET)  # Its libraries are static, so theirs are needed too.
+    set(PKG_CONFIG_ARGN --static)
+    add_compile_definitions(NGTCP2_STATICLIB SODIUM_STATIC CARES_STATICLIB $<$<BOOL:${WIN32}>:GNUTLS_INTERNAL_BUILD>)
+endif()
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-find_package(Boost 1.81 REQUIRED)
 
 function(grapevine_external name)
     add_library(grapevine_external_${name} INTERFACE)
     target_link_libraries(grapevine_external_${name} INTERFACE ${ARGN})
+endfunction()
+
+# A library of which only headers are used, found by one of them.
+function(grapevine_headers name header)
+    find_path(GRAPEVINE_INCLUDE_${name} ${header} REQUIRED)
+    grapevine_external(${name})
+    target_include_directories(grapevine_external_${name} SYSTEM INTERFACE "${GRAPEVINE_INCLUDE_${name}}")
 endfunction()
 
 function(grapevine_compiled_external name)
@@ -19,33 +29,43 @@ function(grapevine_compiled_external name)
     grapevine_external(${name} grapevine_compiled_${name})
 endfunction()
 
-pkg_check_modules(SODIUM REQUIRED IMPORTED_TARGET libsodium)
-pkg_check_modules(NGTCP2 REQUIRED IMPORTED_TARGET libngtcp2>=1.11 libngtcp2_crypto_gnutls>=1.11 gnutls>=3.7.9)
-grapevine_external(sodium PkgConfig::SODIUM)
-grapevine_external(ngtcp2 PkgConfig::NGTCP2)
-grapevine_compiled_external(asio LINK Boost::headers Threads::Threads
-    DEFINES BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
+# A library that pkg-config knows. With GRAPEVINE_HEADERS_ONLY, this machine's headers of it will do.
+function(grapevine_package name)
+    if(GRAPEVINE_HEADERS_ONLY)
+        grapevine_external(${name})
+        target_include_directories(grapevine_external_${name} SYSTEM INTERFACE "${GRAPEVINE_DEPS}/borrowed")
+        return()
+    endif()
+    pkg_check_modules(${name} REQUIRED IMPORTED_TARGET ${ARGN})
+    grapevine_external(${name} PkgConfig::${name})
+endfunction()
+
+grapevine_package(sodium libsodium)
+grapevine_package(ngtcp2 libngtcp2_crypto_gnutls>=1.11 libngtcp2>=1.11 gnutls>=3.7.9)
+grapevine_package(gnutls gnutls>=3.7.9)
+grapevine_package(cares libcares)
+grapevine_package(sqlite sqlite3)
+grapevine_package(zlib zlib)
+
+grapevine_headers(boost boost/json/src.hpp)
+grapevine_headers(toml_headers toml++/toml.h)
+grapevine_headers(expected tl/expected.hpp)
+grapevine_headers(protozero protozero/pbf_writer.hpp)
+grapevine_headers(cli11 CLI/CLI.hpp)
+link_libraries($<BUILD_INTERFACE:grapevine_external_expected>)
+file(STRINGS "${GRAPEVINE_INCLUDE_boost}/boost/version.hpp" boost_version REGEX "^#define BOOST_VERSION ")
+string(REGEX MATCH "[0-9]+" boost_version "${boost_version}")
+if(boost_version LESS 108100)
+    message(FATAL_ERROR "Boost 1.81 or later is needed; ${GRAPEVINE_INCLUDE_boost} has ${boost_version}")
+endif()
+
+grapevine_external(system Threads::Threads ${CMAKE_DL_LIBS} "$<$<BOOL:${WIN32}>:ws2_32;mswsock;iphlpapi;netapi32;bcrypt>")
+grapevine_compiled_external(asio LINK grapevine_external_boost grapevine_external_system
+    DEFINES BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_DISABLE_IOCP)
 # Headers only. Its compiled half includes WebSocket, whose std::random_device would make the programs need glibc 2.36.
 grapevine_external(beast grapevine_external_asio)
-grapevine_compiled_external(json LINK Boost::headers DEFINES BOOST_JSON_NO_LIB BOOST_CONTAINER_NO_LIB)
-grapevine_compiled_external(toml DEFINES TOML_HEADER_ONLY=0 TOML_ENABLE_FORMATTERS=0)
-
-pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
-pkg_check_modules(SQLITE REQUIRED IMPORTED_TARGET sqlite3)
-pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls>=3.7.9)
-find_package(ZLIB REQUIRED)
-grapevine_external(cares PkgConfig::CARES)
-grapevine_external(sqlite PkgConfig::SQLITE)
-grapevine_external(gnutls PkgConfig::GNUTLS)
-grapevine_external(zlib ZLIB::ZLIB)
-find_path(GRAPEVINE_PROTOZERO_INCLUDE protozero/pbf_writer.hpp REQUIRED)
-grapevine_external(protozero)
-target_include_directories(grapevine_external_protozero SYSTEM INTERFACE "${GRAPEVINE_PROTOZERO_INCLUDE}")
-
-find_package(tl-expected REQUIRED)
-find_path(GRAPEVINE_CLI11_INCLUDE CLI/CLI.hpp REQUIRED)
-grapevine_external(cli11)
-target_include_directories(grapevine_external_cli11 SYSTEM INTERFACE "${GRAPEVINE_CLI11_INCLUDE}")
+grapevine_compiled_external(json LINK grapevine_external_boost DEFINES BOOST_JSON_NO_LIB BOOST_CONTAINER_NO_LIB)
+grapevine_compiled_external(toml LINK grapevine_external_toml_headers DEFINES TOML_HEADER_ONLY=0 TOML_ENABLE_FORMATTERS=0)
 
 if(GRAPEVINE_TESTS AND NOT GRAPEVINE_FUZZ)
     find_package(GTest REQUIRED)

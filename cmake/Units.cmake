@@ -13,5 +13,3 @@ grapevine_install_unit(grapevine-console.service tools)
 install(FILES packaging/systemd/grapevine.sysusers DESTINATION lib/sysusers.d RENAME grapevine.conf COMPONENT programs)
 install(DIRECTORY packaging/monitoring packaging/containers DESTINATION "${CMAKE_INSTALL_DATADIR}/grapevine" COMPONENT tools
     PATTERN "*_test.yml" EXCLUDE)
-install(DIRECTORY docs/ DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT programs
-    FILES_MATCHING PATTERN "*.md" PATTERN design EXCLUDE PATTERN img EXCLUDE)

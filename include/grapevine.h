@@ -31,7 +31,9 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+#ifdef __GNUC__
 #pragma GCC visibility push(default)
+#endif
 
 typedef uint64_t grapevine_node;
 typedef uint64_t grapevine_handle; /* A service, message, listener, stream, subscription or watch of one node. */
@@ -212,7 +214,7 @@ grapevine_error* grapevine_leave(grapevine_node node);
  * does so also if it returns the error of GRAPEVINE_STOPPED. */
 grapevine_error* grapevine_stop(grapevine_node node);
 
-/* A descriptor that is readable while the queue has items. Do not read or close it. */
+/* A descriptor that is readable while the queue has items. Do not read or close it. On Windows it is a SOCKET. */
 grapevine_error* grapevine_descriptor(grapevine_node node, int* descriptor);
 
 /* Takes items from the queue, about 1,000 or 1 MiB at most. It waits up to `timeout_ms` for the first, or without limit
@@ -325,7 +327,9 @@ grapevine_error* grapevine_cursor(grapevine_node node, grapevine_handle subscrip
 /* One GRAPEVINE_NOTE for each holder that has not answered, or has events that are still to come. */
 grapevine_error* grapevine_waiting_for(grapevine_node node, grapevine_handle subscription, grapevine_batch** batch);
 
+#ifdef __GNUC__
 #pragma GCC visibility pop
+#endif
 #ifdef __cplusplus
 }
 #endif

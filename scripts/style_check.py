@@ -31,10 +31,9 @@ TEXT_SUFFIXES = {'.cpp', '.hpp', '.c', '.h', '.md', '.cmake', '.txt', '.json', '
                  '.in', '.yml', '.yaml', '.lock', ''}
 PROGRAMS = {'node_types', 'cli', 'tools'}
 OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'api', 'capi', 'tests', 'bench', 'examples', 'public', 'console'}
-EDGE = PROGRAMS | {'platform', 'host', 'toolkit', 'api', 'capi', 'console', 'tests', 'bench', 'examples', 'interop'}
+EDGE = PROGRAMS | {'platform', 'fork', 'host', 'toolkit', 'api', 'capi', 'console', 'tests', 'bench', 'examples', 'interop'}
 LIBRARY_HEADER = re.compile(r'gnutls/|ngtcp2/|toml\+\+/|sodium|sqlite3|zlib|grapevine')
-# The simulator must not link the platform, and forks to survive a crash of what it runs.
-PORTABLE_FILE = re.compile(r'(?:src|include|tools)/(?!platform/|sim/hunters|sim/workload_process)(?!.*_(?:test|testing|fuzz|bench)\.)')
+PORTABLE_FILE = re.compile(r'(?:src|include|tools)/(?!platform/)(?!.*_(?:test|testing|fuzz|bench)\.)')
 
 # Where a file exists to do what its layer otherwise must not.
 EXCUSED_FILES = {('src/base/assert.cpp', 'log')}

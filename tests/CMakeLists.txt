@@ -1,6 +1,9 @@
 # Tests that cross modules. Each *_test.cpp is a GoogleTest program linked to everything; each *_test.py runs the built
 # programs, passes with exit code 0 and is skipped with 77. Each has a home of its own, so several run at a time.
 # All start in the root of the sources and find the programs in $GRAPEVINE_BIN_DIR.
+if(GRAPEVINE_TARGET OR NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")  # They look into /proc, and use the tools of Linux.
+    return()
+endif()
 grapevine_sources("${CMAKE_CURRENT_SOURCE_DIR}")
 # Programs that tests start: tests_NAME. Scripts that measure use them, too.
 set(nodes attacker stream_node)

@@ -49,6 +49,8 @@ base::Result<std::vector<std::string>> lab_words(const cli::Parsed& parsed) {
 }
 
 int run_lab_nat(const cli::Parsed& parsed) {
+    if (!io::kIsLinux)
+        return cli::fail_with({base::ErrorCode::failed, "lab nat: needs the network namespaces of Linux"});
     if (parsed.has("--json") && !parsed.has("--for") && !parsed.has("--list"))
         return cli::fail_with(base::Error{base::ErrorCode::invalid, "--json: needs --for or --list"});
     auto words = lab_words(parsed);

@@ -11,7 +11,7 @@ namespace json = boost::json;
 Result<json::object> parse_json_object(std::string_view subject, std::string_view text) {
     json::parse_options options;
     options.max_depth = kJsonDepthMax;
-    json::error_code error;
+    boost::system::error_code error;
     json::value value = json::parse(text, error, {}, options);
     if (error) return invalid(std::string(subject) + ": not JSON: " + error.message());
     if (!value.is_object()) return invalid(std::string(subject) + ": must be a JSON object");
@@ -42,7 +42,7 @@ std::uint64_t number_in(const json::object& object, std::string_view name) {
 }
 
 std::int64_t integer_in(const json::object& object, std::string_view name) {
-    json::error_code error;
+    boost::system::error_code error;
     const auto number = has_number(object, name) ? object.at(name).to_number<std::int64_t>(error) : 0;
     return error ? 0 : number;
 }

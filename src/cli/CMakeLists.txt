@@ -6,4 +6,6 @@ endif()
 # The target cannot be called like the library, so the file is named here.
 grapevine_program(grapevine_program main.cpp programs LINK grapevine_cli)
 set_target_properties(grapevine_program PROPERTIES OUTPUT_NAME grapevine)
-grapevine_install_completion(grapevine-tools)
+if(NOT WIN32)
+    grapevine_install_completion(grapevine-tools)
+endif()

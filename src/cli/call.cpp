@@ -67,7 +67,7 @@ base::Status add_argument(const services::Operation& operation, const std::strin
         given.emplace(name, boost::json::array()).first->value().get_array().emplace_back(text);
         return {};
     }
-    boost::json::error_code error;
+    boost::system::error_code error;
     boost::json::value value = boost::json::parse(text, error);
     if (error || type == Parameter::Type::text) value = text;
     return given.emplace(name, std::move(value)).second ? base::Status()

@@ -48,7 +48,7 @@ std::string as_table(const cli::Settings& settings) {
 }
 
 int run_config(const cli::Parsed& parsed) {
-    auto settings = cli::Settings::load(parsed, [](const char* name) { return std::getenv(name); }, {});
+    auto settings = cli::Settings::load(parsed, io::variable, {});
     if (!settings) return cli::fail_with(settings.error());
     settings->add_saved_state();
     for (const std::string& name : cli::unknown_variables(io::environment_entries()))

@@ -1,6 +1,5 @@
 
 #include <algorithm>
-#include <csignal>
 #include <span>
 #include <string>
 #include <utility>

@@ -7,8 +7,6 @@
 #include <vector>
 
 #include <gtest/gtest.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
 
 #include "host/control/control.hpp"
 #include "host/control/node_control.hpp"
@@ -18,6 +16,7 @@
 #include "host/telemetry/node_telemetry.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
+#include "platform/net/sockaddr.hpp"
 #include "telemetry/metric_catalogue_testing.hpp"
 
 namespace grapevine::host {
@@ -248,9 +247,8 @@ TEST(Host, AnEchoIsAnsweredWithoutATurn) {
 TEST(Host, ARelayFindsAPortThatIsFreeForTcpToo) {
     std::vector<io::Fd> taken;
     for (int n = 0; n < 800; ++n) {
-        taken.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-        const sockaddr_in any_port{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
-        ASSERT_EQ(::bind(taken.back().get(), reinterpret_cast<const sockaddr*>(&any_port), sizeof any_port), 0);
+        taken.push_back(io::open_socket(AF_INET, SOCK_STREAM));
+        ASSERT_EQ(io::bind_socket(taken.back(), io::to_native(base::SocketAddr::v4(127, 0, 0, 1, 0))), 0);
     }
     io::Runtime runtime;
     Peer listener(runtime, std::nullopt);

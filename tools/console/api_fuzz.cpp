@@ -79,7 +79,7 @@ void check_lists(const json::value& value) {
 
 void check(const httpd::HttpRequest& request, const httpd::HttpResponse& response) {
     if (request.path == "/healthz") return;
-    json::error_code error;
+    boost::system::error_code error;
     const json::value body = json::parse(response.body, error);
     GRAPEVINE_ASSERT(!error && body.is_object(), "an answer is an object of JSON");
     const bool limited = request.path == "/api/traces" || request.path == "/api/logs";

@@ -9,6 +9,7 @@
 
 #include "base/json.hpp"
 #include "platform/files/temp_dir_testing.hpp"
+#include "platform/process/process.hpp"
 #include "tools/console/collector/open_metrics_testing.hpp"
 #include "tools/console/http/gunzip.hpp"
 #include "tools/console/http/plain_client_testing.hpp"
@@ -66,7 +67,8 @@ public:
 class ConsoleTest : public ::testing::Test {
 protected:
     ConsoleTest() {
-        ::setenv("XDG_RUNTIME_DIR", dir_.path().c_str(), 1);
+        for (const char* name : {"XDG_RUNTIME_DIR", "LOCALAPPDATA"})
+            io::set_variable(name, dir_.path().string().c_str());
         start();
     }
     void start() {

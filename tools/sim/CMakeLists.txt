@@ -1,4 +1,4 @@
-grapevine_layer(sim DEPENDS stack fabric relay chaos EXTERNAL toml LABELS sim SHARDS 10 TIMEOUT 600)
+grapevine_layer(sim DEPENDS stack fabric relay chaos fork EXTERNAL toml LABELS sim SHARDS 10 TIMEOUT 600)
 
 # The build fails for a public operation of a node that no workload uses.
 find_package(Python3 COMPONENTS Interpreter)

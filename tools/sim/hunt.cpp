@@ -42,6 +42,7 @@ public:
 
     base::Status run() {
         Hunters hunters(command_, first_, end_);
+        if (!hunters.failure().empty()) return base::fail("a hunt " + hunters.failure());
         while (hunters.wait([this](const Catch& one) { take(one); })) {
             if (command_.is_interrupted && command_.is_interrupted()) break;
             show_progress();

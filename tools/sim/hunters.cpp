@@ -1,14 +1,5 @@
 #include "tools/sim/hunters.hpp"
 
-#include <poll.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <array>
-#include <csignal>
-#include <cstdlib>
 #include <fstream>
 #include <map>
 #include <sstream>
@@ -95,63 +86,35 @@ private:
     std::map<std::string, std::uint64_t> known_;  // The first seed of each kind of finding.
 };
 
-void send(int pipe, const Catch& one) {
-    std::string text = to_text(one.done) + kEndOfCatch + one.text + kEndOfCatch;
-    for (std::size_t sent = 0; sent < text.size();) {
-        const auto taken = ::write(pipe, text.data() + sent, text.size() - sent);
-        if (taken <= 0) std::_Exit(1);
-        sent += static_cast<std::size_t>(taken);
-    }
-}
-
 }  // namespace
 
 // style: allow clock, because a hunt has a real time
 Hunters::Hunters(const HuntCommand& command, std::uint64_t first_seed, std::chrono::steady_clock::time_point end) {
     for (std::size_t job = 0; job < command.jobs; ++job) {
-        std::array<int, 2> ends{};
-        if (::pipe(ends.data()) != 0) return;
-        const pid_t process = ::fork();
-        if (process == 0) {
-            (void)::signal(SIGINT, SIG_DFL);
-            (void)::signal(SIGTERM, SIG_DFL);
-            (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);
-            ::close(ends[0]);
+        auto process = io::ForkedProcess::start([&] {
             SeedHunter hunter(command);
             std::uint64_t seed = first_seed + job;
             do {
-                send(ends[1], hunter.hunt(seed));
+                const Catch one = hunter.hunt(seed);
+                io::tell_parent(to_text(one.done) + kEndOfCatch + one.text + kEndOfCatch);
                 seed += command.jobs;
             } while (std::chrono::steady_clock::now() < end);  // style: allow clock, because a hunt has a real time
-            std::_Exit(0);
-        }
-        ::close(ends[1]);
-        hunters_.push_back({process, ends[0], {}});
+        });
+        if (process)
+            hunters_.push_back({std::move(*process), {}});
+        else if (hunters_.empty())
+            failure_ = process.error().message;
     }
 }
 
-Hunters::~Hunters() {
-    for (const Hunter& hunter : hunters_) {
-        if (hunter.process > 0) (void)::kill(hunter.process, SIGKILL);
-        ::close(hunter.pipe);
-    }
-    for (const Hunter& hunter : hunters_)
-        if (hunter.process > 0) (void)::waitpid(hunter.process, nullptr, 0);
-}
-
-void Hunters::read(Hunter& hunter, const std::function<void(const Catch&)>& take) {
-    std::array<char, 65536> buffer{};
-    const auto got = ::read(hunter.pipe, buffer.data(), buffer.size());
-    if (got <= 0) {
-        ::close(hunter.pipe);
-        hunter.pipe = -1;
-        return;
-    }
-    hunter.unread.append(buffer.data(), static_cast<std::size_t>(got));
+bool Hunters::read(Hunter& hunter, std::chrono::milliseconds limit, const std::function<void(const Catch&)>& take) {
+    const auto text = hunter.process->read(limit);
+    if (!text) return false;
+    hunter.unread += *text;
     while (true) {
         const std::size_t middle = hunter.unread.find(kEndOfCatch);
         const std::size_t end = middle == std::string::npos ? middle : hunter.unread.find(kEndOfCatch, middle + 1);
-        if (end == std::string::npos) return;
+        if (end == std::string::npos) return true;
         const auto done = parse_totals(std::string_view(hunter.unread).substr(0, middle), "hunter");
         take({done.value_or(HuntTotals{}), hunter.unread.substr(middle + 1, end - middle - 1)});
         hunter.unread.erase(0, end + 1);
@@ -159,13 +122,10 @@ void Hunters::read(Hunter& hunter, const std::function<void(const Catch&)>& take
 }
 
 bool Hunters::wait(const std::function<void(const Catch&)>& take) {
-    std::vector<pollfd> open;
-    for (const Hunter& hunter : hunters_)
-        open.push_back({hunter.pipe, POLLIN, 0});  // poll() skips a negative descriptor.
-    (void)::poll(open.data(), open.size(), 1000);
-    for (std::size_t i = 0; i < open.size(); ++i)
-        if (open[i].revents != 0) read(hunters_[i], take);
-    return std::any_of(hunters_.begin(), hunters_.end(), [](const Hunter& hunter) { return hunter.pipe >= 0; });
+    const auto share = std::chrono::milliseconds(1 + 100 / (1 + hunters_.size()));
+    for (auto hunter = hunters_.begin(); hunter != hunters_.end();)
+        hunter = read(*hunter, share, take) ? hunter + 1 : hunters_.erase(hunter);
+    return !hunters_.empty();
 }
 
 }  // namespace grapevine::sim

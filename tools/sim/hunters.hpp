@@ -3,13 +3,13 @@
 // The worker processes of a hunt (hunt.hpp). Each tries its share of the seeds, each in a child process, and shrinks
 // the failures.
 
-#include <sys/types.h>
-
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "platform/fork/forked_process.hpp"
 #include "tools/sim/hunt.hpp"
 
 namespace grapevine::sim {
@@ -25,22 +25,22 @@ public:
     // No seed is started after `end`.
     // style: allow clock, because a hunt has a real time
     Hunters(const HuntCommand& command, std::uint64_t first_seed, std::chrono::steady_clock::time_point end);
-    ~Hunters();  // Kills workers that are still running.
-    Hunters(const Hunters&) = delete;
-    Hunters& operator=(const Hunters&) = delete;
+    // Why no worker could be started; empty if one was.
+    [[nodiscard]] const std::string& failure() const { return failure_; }
 
-    // Waits up to a second and passes results to `take`. Returns false once all workers have exited.
+    // Waits a moment, and passes results to `take`. Returns false once all workers have exited.
     bool wait(const std::function<void(const Catch&)>& take);
 
 private:
     struct Hunter {
-        pid_t process = 0;
-        int pipe = -1;
+        std::unique_ptr<io::ForkedProcess> process;
         std::string unread;
     };
-    static void read(Hunter& hunter, const std::function<void(const Catch&)>& take);
+    // Returns false once the worker has ended.
+    static bool read(Hunter& hunter, std::chrono::milliseconds limit, const std::function<void(const Catch&)>& take);
 
     std::vector<Hunter> hunters_;
+    std::string failure_;
 };
 
 }  // namespace grapevine::sim

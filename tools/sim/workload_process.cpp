@@ -1,10 +1,5 @@
 #include "tools/sim/workload_process.hpp"
 
-#include <sys/prctl.h>
-#include <sys/time.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <array>
 #include <csignal>
 #include <cstdlib>
@@ -14,6 +9,7 @@
 
 #include "base/ids.hpp"
 #include "base/rng.hpp"
+#include "platform/fork/forked_process.hpp"
 
 namespace grapevine::sim {
 
@@ -26,7 +22,6 @@ volatile std::sig_atomic_t beats = 0;
 volatile std::sig_atomic_t operation = 0;
 volatile std::sig_atomic_t silent_ticks = 0;
 volatile std::sig_atomic_t beats_seen = 0;
-int report_to = -1;
 
 // Runs once per second of CPU time. Must be async-signal-safe.
 void on_tick(int) {
@@ -37,16 +32,8 @@ void on_tick(int) {
     int number = operation;
     for (std::size_t at = 6; at > 1; --at, number /= 10)
         line[at] = static_cast<char>('0' + number % 10);
-    (void)!::write(report_to, line.data(), 8);
+    io::tell_parent({line.data(), 8});
     std::_Exit(1);
-}
-
-void watch_time() {
-    struct sigaction action{};
-    action.sa_handler = on_tick;
-    (void)::sigaction(SIGVTALRM, &action, nullptr);
-    const itimerval second{{1, 0}, {1, 0}};
-    (void)::setitimer(ITIMER_VIRTUAL, &second, nullptr);
 }
 
 std::string one_line(std::string text) {
@@ -85,36 +72,18 @@ void jumble_memory() {
         blocks[i].reset();
 }
 
-[[noreturn]] void be_child(const WorkloadOptions& options, Memory memory, int pipe) {
-    (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);  // Die with the parent.
+void be_child(const WorkloadOptions& options, Memory memory) {
     if (memory == Memory::jumbled) jumble_memory();
-    report_to = pipe;
-    (void)::dup2(pipe, STDERR_FILENO);
-    watch_time();
+    io::on_each_cpu_second(on_tick);
     WorkloadHooks hooks;
     hooks.beat = [](std::size_t doing) {
         beats = (beats + 1) & 0xffffff;
         operation = static_cast<int>(doing);
     };
-    const std::string text = to_lines(run_workload(options, hooks));
-    for (std::size_t sent = 0; sent < text.size();) {
-        const auto taken = ::write(pipe, text.data() + sent, text.size() - sent);
-        if (taken <= 0) break;
-        sent += static_cast<std::size_t>(taken);
-    }
-    std::_Exit(0);
+    io::tell_parent(to_lines(run_workload(options, hooks)));
 }
 
-std::string read_all(int pipe) {
-    std::string text;
-    std::array<char, 65536> buffer{};
-    for (auto got = ::read(pipe, buffer.data(), buffer.size()); got > 0;
-         got = ::read(pipe, buffer.data(), buffer.size()))
-        text.append(buffer.data(), static_cast<std::size_t>(got));
-    return text;
-}
-
-WorkloadReport from_lines(const std::string& text, int status) {
+WorkloadReport from_lines(const std::string& text, int signal) {
     WorkloadReport report;
     std::string words;
     std::istringstream in(text);
@@ -142,7 +111,7 @@ WorkloadReport from_lines(const std::string& text, int status) {
             words += (words.empty() ? "" : " ") + line;
         }
     }
-    const std::string how = WIFSIGNALED(status) ? "by signal " + std::to_string(WTERMSIG(status)) : "early";
+    const std::string how = signal != 0 ? "by signal " + std::to_string(signal) : "early";
     if (!is_whole) report.findings.push_back("the process ended " + how + (words.empty() ? "" : ": ") + words);
     return report;
 }
@@ -150,23 +119,12 @@ WorkloadReport from_lines(const std::string& text, int status) {
 }  // namespace
 
 WorkloadReport run_workload_apart(const WorkloadOptions& options, Memory memory) {
-    WorkloadReport broken;
-    std::array<int, 2> ends{};
-    if (::pipe(ends.data()) != 0) {
-        broken.findings.emplace_back("cannot create a pipe to the child process");
-        return broken;
-    }
-    const pid_t child = ::fork();
-    if (child == 0) {
-        ::close(ends[0]);
-        be_child(options, memory, ends[1]);
-    }
-    ::close(ends[1]);
-    const std::string text = child > 0 ? read_all(ends[0]) : "cannot fork";
-    ::close(ends[0]);
-    int status = 0;
-    if (child > 0) (void)::waitpid(child, &status, 0);
-    return from_lines(text, status);
+    const auto child = io::ForkedProcess::start([&] { be_child(options, memory); });
+    if (!child) return run_workload(options, {});
+    std::string text;
+    while (const auto more = (*child)->read(std::chrono::hours(1)))
+        text += *more;
+    return from_lines(text, (*child)->await_end());
 }
 
 }  // namespace grapevine::sim

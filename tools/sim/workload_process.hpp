@@ -1,7 +1,7 @@
 #pragma once
 
 // Runs a workload in a child process. So a failed assertion, a crash or a hang is an ordinary finding, which can be
-// replayed and shrunk.
+// replayed and shrunk. Where there can be no child, as on Windows, it runs in this process.
 
 #include "tools/sim/workload.hpp"
 

@@ -26,7 +26,7 @@ base::Status ChildLog::reopen() {
 void ChildLog::append(std::string_view text) {
     if (!file_.valid() && !reopen()) return;
     if (size_ + text.size() > kBytesMax) {
-        std::rename(path_.c_str(), (path_.string() + kOlder).c_str());
+        io::rename_file(path_, path_.string() + kOlder);
         if (!reopen()) return;
     }
     if (io::write_fully(file_.get(), text) == 0) size_ += text.size();

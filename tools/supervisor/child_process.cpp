@@ -1,6 +1,5 @@
 #include "tools/supervisor/child_process.hpp"
 
-#include <csignal>
 #include <utility>
 
 #include "platform/files/files.hpp"
@@ -42,7 +41,7 @@ void ChildProcess::watch() {
     };
     out_watch_ = watched(process_.out.get(), [this] { on_output(); });
     err_watch_ = watched(process_.err.get(), [this] { on_errors(); });
-    exit_watch_ = watched(process_.pidfd.get(), [this] { on_exit(); });
+    exit_watch_ = watched(process_.ended.get(), [this] { on_exit(); });
 }
 
 void ChildProcess::unwatch() {
@@ -54,7 +53,7 @@ void ChildProcess::unwatch() {
 void ChildProcess::on_output() {
     io::Chunk chunk;
     const auto text = io::read_chunk(process_.out.get(), chunk);
-    if (!text) return out_watch_.reset();  // The process itself is watched by its pidfd.
+    if (!text) return out_watch_.reset();  // The process itself has a watch of its own.
     take_output(*text);
     if (const auto line = first_line()) {
         const auto handler = std::exchange(handlers_.on_first_line, {});

@@ -8,7 +8,6 @@
 //   goes to the log.
 // - A child that is still running kStopGrace after a request to stop is killed.
 
-#include <csignal>
 #include <cstddef>
 #include <filesystem>
 #include <functional>

@@ -7,6 +7,7 @@
 #include "cli/mesh/mesh_options.hpp"
 #include "platform/files/files.hpp"
 #include "platform/files/key_file.hpp"
+#include "platform/files/places.hpp"
 #include "tools/supervisor/cluster.hpp"
 
 namespace grapevine::apps {
@@ -51,7 +52,7 @@ void ConsoleChild::begin() {
 
 base::Status ConsoleChild::launch() {
     if (auto made = io::make_private_dir("console directory", config_.directory); !made) return made;
-    std::vector<std::string> command{(config_.programs / "grapevine").string(),
+    std::vector<std::string> command{(config_.programs / io::program_file("grapevine")).string(),
                                      "console",
                                      "--json",
                                      "--listen",

@@ -12,6 +12,7 @@
 #include "base/json.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/text.hpp"
+#include "platform/files/places.hpp"
 #include "services/common/operation.hpp"
 #include "tools/supervisor/experiment_views.hpp"
 
@@ -49,7 +50,7 @@ Experiments::Experiments(io::Runtime& runtime, Config config, Effects effects)
     : runtime_(runtime),
       config_(std::move(config)),
       effects_(std::move(effects)),
-      tests_(runtime, config_.programs / "grapevine", config_.run_dir / "experiments.log") {}
+      tests_(runtime, config_.programs / io::program_file("grapevine"), config_.run_dir / "experiments.log") {}
 
 base::Status Experiments::check_idle() const {
     if (!is_busy()) return {};
@@ -102,7 +103,7 @@ base::Status Experiments::start(host::ClientId client, const ExperimentRequest& 
         return base::fail(base::ErrorCode::denied,
                           "these nodes do not allow faults; start them with grapevine up --allow-faults");
     }
-    std::vector<std::string> command{(config_.programs / "grapevine").string()};
+    std::vector<std::string> command{(config_.programs / io::program_file("grapevine")).string()};
     command.insert(command.end(), wanted.words.begin(), wanted.words.end());
     command.insert(command.end(), {"--events", "--up", config_.run_dir.string()});
     ChildProcess::Handlers handlers;

@@ -15,6 +15,7 @@
 #include "cli/node_types/presets.hpp"
 #include "host/host.hpp"
 #include "platform/loop/process_ledger.hpp"
+#include "platform/process/process.hpp"
 #include "tools/supervisor/cluster.hpp"
 
 namespace grapevine::apps {
@@ -58,7 +59,7 @@ private:
     void run() {
         const io::ProcessLedgerEntry ledger_entry(telemetry::Kind::thread);
         // Log only errors by default; otherwise every node would log about every other.
-        if (std::getenv("MESH_LOG") == nullptr)
+        if (io::variable("MESH_LOG") == nullptr)
             loop_.runtime().log().set_filter(telemetry::Filter(telemetry::Level::error));
         loop_.post([this] { boot(); });
         loop_.post([this] { count(); });

@@ -1,9 +1,9 @@
 #include "tools/supervisor/in_process_plan.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <ranges>
 #include <string>
+#include "platform/process/kernel_tables.hpp"
 #include "platform/process/process.hpp"
 
 namespace grapevine::apps {
@@ -18,33 +18,6 @@ constexpr std::size_t kProbeSecondsMax = 15;
 constexpr std::uint64_t kBytesOfNode = 550 * 1024;
 constexpr std::uint64_t kBytesOfEntry = 1500;      // Per directory entry, including its cached gossip.
 constexpr std::uint64_t kDescriptorsBeside = 200;  // For loops, control sockets and the console. Each node adds one.
-
-// The number after the first `key` in the file, or at its start if `key` is empty.
-std::optional<std::uint64_t> number_after(const std::string& path, std::string_view key) {
-    std::ifstream file(path);
-    for (std::string word; !key.empty() && file >> word && word != key;) {
-    }
-    std::uint64_t number = 0;
-    return file >> number ? std::optional(number) : std::nullopt;
-}
-
-// The smallest remaining memory allowance of this process's cgroup and its ancestors.
-std::optional<std::uint64_t> left_in_control_group() {
-    std::ifstream groups("/proc/self/cgroup");
-    std::string line;
-    while (std::getline(groups, line) && !line.starts_with("0::/")) {
-    }
-    std::optional<std::uint64_t> least;
-    for (std::string group = groups ? line.substr(3) + '/' : ""; !group.empty();) {
-        group.resize(group.rfind('/'));
-        const std::string folder = "/sys/fs/cgroup" + group;
-        const auto most = number_after(folder + "/memory.max", "");
-        if (!most) continue;
-        const std::uint64_t left = *most - std::min(*most, number_after(folder + "/memory.stat", "anon").value_or(0));
-        least = std::min(left, least.value_or(left));
-    }
-    return least;
-}
 
 std::string gibibytes(std::uint64_t bytes) {
     const std::uint64_t tenths = bytes * 10 >> 30U;
@@ -74,9 +47,7 @@ std::uint64_t InProcessPlan::memory_bytes() const {
 MachineRoom machine_room() {
     MachineRoom room;
     room.descriptors = io::descriptor_limit();
-    if (const auto kib = number_after("/proc/meminfo", "MemAvailable:")) room.memory_bytes = *kib * 1024;
-    if (const auto left = left_in_control_group())
-        room.memory_bytes = std::min(*left, room.memory_bytes.value_or(*left));
+    room.memory_bytes = io::available_memory();
     return room;
 }
 

@@ -7,6 +7,7 @@
 
 #include "api/cpp/node_main_settings.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/places.hpp"
 #include "platform/process/process.hpp"
 
 namespace grapevine::apps {
@@ -29,7 +30,7 @@ void remove_leftovers(const fs::path& parent) {
 }
 
 base::Result<fs::path> fresh_path() {
-    fs::path state = cli::default_state_dir([](const char* name) { return std::getenv(name); });
+    fs::path state = io::state_dir(io::variable);
     if (state.empty()) return base::invalid("--data-dir: is required where HOME is not set");
     const fs::path parent = state / "up";
     if (const auto made = io::make_private_dir("data directory", parent); !made) return tl::unexpected(made.error());
@@ -52,8 +53,10 @@ base::Result<RunDir> RunDir::open(const fs::path& given) {
 
 RunDir::~RunDir() {
     if (!lock_ || !fresh_) return;
+    const fs::path path = lock_->path();
+    lock_.reset();  // Windows does not remove a folder in which a file is open.
     std::error_code ignored;
-    fs::remove_all(lock_->path(), ignored);
+    fs::remove_all(path, ignored);
 }
 
 }  // namespace grapevine::apps

@@ -8,6 +8,7 @@
 #include "cli/node_types/presets.hpp"
 #include "cli/shared/numbers.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/places.hpp"
 
 namespace grapevine::apps {
 std::string_view name(ChildState state) {
@@ -91,7 +92,7 @@ Supervisor::~Supervisor() {
 }
 
 std::vector<std::string> Supervisor::command_of(const NodeSpec& spec, const Seeds& seeds) const {
-    std::vector<std::string> command{(programs_ / "grapevine").string(), "node", "--type", spec.type};
+    std::vector<std::string> command{(programs_ / io::program_file("grapevine")).string(), "node", "--type", spec.type};
     const auto append = [&command](std::string flag, std::string value) {
         command.push_back(std::move(flag));
         command.push_back(std::move(value));

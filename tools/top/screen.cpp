@@ -43,18 +43,19 @@ base::Result<std::unique_ptr<TopScreen>> TopScreen::open(io::Runtime& runtime, H
         return base::invalid(
             "no terminal to draw on: `grapevine top --once` prints one frame, `--once --json` one object");
     }
-    auto fd = io::open_terminal();
-    if (!fd) return tl::unexpected(fd.error());
-    std::unique_ptr<TopScreen> screen(new TopScreen(std::move(*fd), std::move(handlers)));
-    auto watch = runtime.watch(screen->fd_.get(), [raw = screen.get()] { raw->on_readable(); });
+    auto terminal = io::open_terminal();
+    if (!terminal) return tl::unexpected(terminal.error());
+    std::unique_ptr<TopScreen> screen(new TopScreen(std::move(*terminal), std::move(handlers)));
+    auto watch = runtime.watch(screen->terminal_.input.get(), [raw = screen.get()] { raw->on_readable(); });
     if (!watch) return tl::unexpected(watch.error());
     screen->watch_ = std::move(*watch);
     screen->enter();
     return screen;
 }
 
-TopScreen::TopScreen(io::Fd fd, Handlers handlers) : handlers_(std::move(handlers)), fd_(std::move(fd)) {
-    utf8_ = io::use_locale();
+TopScreen::TopScreen(io::OpenTerminal terminal, Handlers handlers)
+    : handlers_(std::move(handlers)), terminal_(std::move(terminal)) {
+    utf8_ = io::terminal_shows_utf8();
     color_ = inspect_terminal(io::kStdout).color;
 }
 
@@ -63,7 +64,7 @@ TopScreen::~TopScreen() {
 }
 
 void TopScreen::enter() {
-    io::enter_raw_mode(fd_, kLeave);
+    io::enter_raw_mode(terminal_, kLeave);
     pending_.clear();
     forget();
     write(std::string(kEnter));
@@ -73,17 +74,17 @@ void TopScreen::enter() {
 void TopScreen::leave() {
     pending_ += kLeave;
     while (!pending_.empty() &&
-           io::wait_for(io::Awaited{.fd = fd_.get(), .to_read = false, .to_write = true}, kLeaveWithin)) {
-        const std::size_t written = io::write_some(fd_.get(), pending_).bytes;
+           io::wait_for(io::Awaited{.fd = terminal_.output.get(), .to_read = false, .to_write = true}, kLeaveWithin)) {
+        const std::size_t written = io::write_some(terminal_.output.get(), pending_).bytes;
         if (written == 0) break;
         pending_.erase(0, written);
     }
     pending_.clear();
-    io::leave_raw_mode(fd_);
+    io::leave_raw_mode(terminal_);
 }
 
 TopSize TopScreen::size() const {
-    const auto size = io::terminal_size(fd_.get());
+    const auto size = io::terminal_size(terminal_.output.get());
     if (!size || size->columns == 0 || size->rows == 0) return {};
     return {std::min(size->columns, kColumnsMax), std::min(size->rows, kRowsMax)};
 }
@@ -141,7 +142,7 @@ void TopScreen::on_readable() {
     std::array<char, kReadBytes> bytes{};
     std::vector<TopKey> keys;
     for (;;) {
-        const io::Transfer got = io::read_some(fd_.get(), bytes);
+        const io::Transfer got = io::read_some(terminal_.input.get(), bytes);
         if (got.would_block) break;
         if (got.is_end()) return handlers_.gone();
         keys_.feed({bytes.data(), got.bytes}, keys);
@@ -156,7 +157,7 @@ void TopScreen::write(std::string bytes) {
 
 void TopScreen::flush() {
     while (!pending_.empty()) {
-        const io::Transfer put = io::write_some(fd_.get(), pending_);
+        const io::Transfer put = io::write_some(terminal_.output.get(), pending_);
         if (put.would_block) return watch_.when_writable([this] { flush(); });
         if (put.is_end()) return handlers_.gone();
         pending_.erase(0, put.bytes);

@@ -18,6 +18,7 @@
 #include "base/result.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/raw_terminal.hpp"
 #include "tools/top/draw.hpp"
 #include "tools/top/keys.hpp"
 
@@ -47,7 +48,7 @@ public:
     void resume();
 
 private:
-    TopScreen(io::Fd fd, Handlers handlers);
+    TopScreen(io::OpenTerminal terminal, Handlers handlers);
     void enter();
     void leave();
     void on_readable();
@@ -56,7 +57,7 @@ private:
     [[nodiscard]] std::string line_text(const TopLine& line) const;
 
     Handlers handlers_;
-    io::Fd fd_;
+    io::OpenTerminal terminal_;
     io::FdWatch watch_;
     TopKeys keys_;
     std::vector<std::string> shown_;

@@ -5,25 +5,14 @@
 #include <thread>
 
 #include <gmock/gmock.h>
-#include <poll.h>
-#include <sys/resource.h>
 
 #include "api/c/api_testing.hpp"
-#include "platform/loop/process_ledger.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::capi {
 namespace {
 
 using testing::HasSubstr;
-
-std::string start_with(std::vector<const char*> settings) {
-    settings.push_back(nullptr);
-    grapevine_node node = 0;
-    std::string error = said(grapevine_start(settings.data(), &node));
-    EXPECT_EQ(node == 0, !error.empty());
-    grapevine_free(grapevine_stop(node));
-    return error;
-}
 
 TEST(CApi, ABadSettingIsNamed) {
     EXPECT_EQ(said(grapevine_start(nullptr, nullptr)), "2 node: is NULL");
@@ -94,8 +83,7 @@ TEST(CApi, ARequestIsAnsweredOnceAndCarriesItsTrace) {
     EXPECT_EQ(std::tuple(done.kind, done.tag, done.code, done.data), std::tuple(GRAPEVINE_DONE, 7U, 0U, "c"));
     int descriptor = -1;
     ASSERT_EQ(said(grapevine_descriptor(client.id, &descriptor)), "");
-    pollfd ready{descriptor, POLLIN, 0};
-    EXPECT_EQ(::poll(&ready, 1, 0), 0);
+    EXPECT_FALSE(io::wait_for({descriptor}, std::chrono::milliseconds(0)));
 }
 
 // Invariant 1, with operations of each kind that cannot end by themselves.
@@ -142,25 +130,6 @@ TEST(CApi, ThreadsShareANodeAndStoppingWakesThem) {
     }
     threads.clear();
     EXPECT_EQ(stored, kThreads * kEach);
-}
-
-TEST(CApi, WithoutDescriptorsStartingFailsAtEachStep) {
-#ifdef __SANITIZE_ADDRESS__
-    GTEST_SKIP() << "the sanitizer needs a pipe to check the type of an exception";
-#endif
-    EXPECT_EQ(start_with({"mesh=m", "type=t", "bind=127.0.0.1:0"}), "");
-    rlimit before{};
-    ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
-    const auto open = io::kernel_counts()->descriptors;
-    rlimit limit{open, before.rlim_max};
-    for (std::string error = "?"; !error.empty() && limit.rlim_cur < open + 64; ++limit.rlim_cur) {
-        ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &limit), 0);
-        error = start_with({"mesh=m", "type=t", "bind=127.0.0.1:0"});
-    }
-    ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &before), 0);
-    EXPECT_GT(limit.rlim_cur, open + 3);
-    EXPECT_LT(limit.rlim_cur, open + 64);
-    EXPECT_EQ(io::kernel_counts()->descriptors, open);
 }
 
 }  // namespace

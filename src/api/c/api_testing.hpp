@@ -89,4 +89,14 @@ private:
     std::deque<Item> items_;
 };
 
+// Starts a node and stops it. Returns the error, or "".
+inline std::string start_with(std::vector<const char*> settings) {
+    settings.push_back(nullptr);
+    grapevine_node node = 0;
+    std::string error = said(grapevine_start(settings.data(), &node));
+    EXPECT_EQ(node == 0, !error.empty());
+    grapevine_free(grapevine_stop(node));
+    return error;
+}
+
 }  // namespace grapevine::capi

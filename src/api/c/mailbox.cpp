@@ -191,8 +191,7 @@ bool Mailbox::has_ended() const {
 void Mailbox::update_descriptor() {
     const bool has_message = !messages_.empty() && messages_.rbegin()->first > last_received_;
     const bool is_ready = !items_.empty() || has_message || has_ended();
-    if (std::exchange(is_ready_, is_ready) == is_ready) return;
-    is_ready ? ready_.set() : ready_.clear();
+    ready_.set(is_ready);
 }
 
 }  // namespace grapevine::capi

@@ -87,7 +87,7 @@ private:
     std::function<void()> wake_;
     io::ReadyFlag ready_;
     std::mutex mutex_;
-    bool is_ready_ = false, is_stopped_ = false, is_closed_ = false;
+    bool is_stopped_ = false, is_closed_ = false;
     Failure end_{GRAPEVINE_OK, ""};
     std::vector<Command> commands_;
     std::deque<Item> items_;

@@ -1,7 +1,6 @@
 #include "api/c/node_thread.hpp"
 
 #include <atomic>
-#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
@@ -35,7 +34,7 @@ public:
 private:
     NodeTable() {
         io::on_fork(before_fork, after_fork_in_parent, after_fork_in_child);
-        static_cast<void>(std::atexit(stop_all));
+        io::at_exit(stop_all);
     }
 
     static void before_fork() {

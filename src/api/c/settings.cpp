@@ -9,6 +9,7 @@
 #include "api/cpp/node_reload.hpp"
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::capi {
 
@@ -58,7 +59,7 @@ T in_terms_of_keys(base::Result<T>&& result) {
 
 // As in the C++ API, only logging is configured from the environment.
 const char* log_variable(const char* name) {
-    return std::string_view(name).starts_with("MESH_LOG") ? std::getenv(name) : nullptr;
+    return std::string_view(name).starts_with("MESH_LOG") ? io::variable(name) : nullptr;
 }
 
 }  // namespace

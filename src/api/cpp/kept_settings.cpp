@@ -33,8 +33,8 @@ std::string kept_item(std::string_view key, const std::string& item) {
 }  // namespace
 
 std::filesystem::path default_node_dir(const Environment& environment) {
-    const std::filesystem::path state = default_state_dir(environment);
-    if (io::is_superuser() && (state.empty() || state == "/root/.local/state/grapevine")) return kHostNodeDir;
+    if (io::prefers_host_node(environment)) return io::host_node_dir();
+    const std::filesystem::path state = io::state_dir(environment);
     return state.empty() ? state : state / "default";
 }
 

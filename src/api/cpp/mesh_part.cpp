@@ -1,7 +1,5 @@
 #include "api/cpp/mesh_part.hpp"
 
-#include <csignal>
-
 #include "api/cpp/convert.hpp"
 #include "api/cpp/node_events.hpp"
 #include "api/toolkit/version.hpp"

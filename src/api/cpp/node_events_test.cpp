@@ -1,13 +1,13 @@
 // What the application hears and the log shows of members that come and go.
 
 #include "api/cpp/node_events.hpp"
+#include "platform/net/stream_io.hpp"
 
 #include <array>
 #include <cstdio>
 #include <string>
 
 #include <gtest/gtest.h>
-#include <unistd.h>
 
 namespace grapevine {
 namespace {
@@ -23,14 +23,13 @@ std::string name_of(const base::EndpointId& id) {
 
 // What is written at the level `warn`, at which many run their nodes.
 std::string logged(const stack::Event& event) {
-    std::FILE* file = std::tmpfile();
-    io::Log log(*telemetry::Filter::parse("warn"), io::LogFormat::human, ::fileno(file));
+    const auto [near_end, far_end] = io::socket_pair().value();
+    io::Log log(*telemetry::Filter::parse("warn"), io::LogFormat::human, near_end.get());
     log_event(log, event, name_of);
-    std::rewind(file);
+    io::finish_sending(near_end.get());
     std::array<char, 4096> text{};
-    const std::size_t size = std::fread(text.data(), 1, text.size(), file);
-    std::fclose(file);
-    return {text.data(), size};
+    io::wait_for({far_end.get()});
+    return {text.data(), io::read_some(far_end.get(), text).bytes};
 }
 
 stack::DirectoryChanged removal(stack::EntryChange change) {

@@ -32,6 +32,7 @@
 #include "net/wire/addr.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/places.hpp"
 #include "platform/log/output.hpp"
 #include "platform/loop/orphans.hpp"
 #include "platform/loop/runtime.hpp"
@@ -52,10 +53,6 @@ constexpr std::chrono::seconds kTrimFirst{10}, kTrimEvery{60};
 // First wait for a better ticket: about the time to join and find a relay.
 constexpr base::Duration kTicketFirst = std::chrono::milliseconds(250);
 constexpr base::Duration kTicketLast = std::chrono::seconds(8);  // The pause doubles up to this.
-
-const char* environment_of(const char* name) {
-    return std::getenv(name);
-}
 
 std::string line_of(std::string_view event, const Node& node) {
     boost::json::object line;
@@ -88,17 +85,18 @@ Reach reach_of(const std::string& ticket) {
 // its identity over restarts.
 Result<std::unique_ptr<Node>> start_in_free_dir(Loop& loop, NodeOptions options, const NodeStart::Before& before,
                                                 const NodeStart::Announce& announce) {
-    const std::filesystem::path state = cli::default_state_dir(environment_of);
+    const std::filesystem::path state = io::state_dir(io::variable);
     if (state.empty())
         return tl::unexpected(Error{Error::Code::invalid, "--data-dir: is required where HOME is not set"});
+    const std::filesystem::path folder = state / io::portable_name(options.mesh);
     for (int number = 1; number <= kDataDirsMax; ++number) {
-        options.data_dir = state / options.mesh / (options.type + (number == 1 ? "" : "-" + std::to_string(number)));
+        options.data_dir = folder / io::portable_name(options.type + (number == 1 ? "" : "-" + std::to_string(number)));
         if (host::data_dir_holder(options.data_dir)) continue;
         auto node = NodeStart(loop, options, before).run(announce);
         if (node || !host::data_dir_holder(options.data_dir)) return node;
     }
     return tl::unexpected(Error{Error::Code::busy, "--data-dir: all " + std::to_string(kDataDirsMax) + " under '" +
-                                                       (state / options.mesh).string() + "' are in use"});
+                                                       folder.string() + "' are in use"});
 }
 
 // Runs one node, from printing the ready line until it has left the mesh.
@@ -107,7 +105,7 @@ public:
     // Signals are deferred until run(), so that one sent right after the ready line still causes a graceful leave.
     explicit Service(Loop& loop)
         : loop_(loop),
-          report_(loop.runtime(), environment_of),
+          report_(loop.runtime(), io::variable),
           orphans_(loop.runtime()),
           has_terminal_(io::has_controlling_terminal()) {
         for (const char* name : {"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"})
@@ -221,12 +219,6 @@ int exit_code_of(const JoinError& failure) {
     return code;
 }
 
-// Erases MESH_TOKEN, so that it is visible neither in /proc nor to child processes.
-void forget_token_variable() {
-    if (char* value = std::getenv("MESH_TOKEN")) std::fill_n(value, std::strlen(value), 'x');
-    io::unset_variable("MESH_TOKEN");
-}
-
 // A data directory for an ephemeral node, which needs one for its control socket. make() also removes the directories
 // of dead processes.
 class TemporaryDataDir {
@@ -253,7 +245,7 @@ private:
 
 int run_plain(const NodePreset& preset, const cli::Parsed& parsed) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
-    const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
+    const auto load = [&] { return cli::Settings::load(parsed, io::variable, preset); };
     const auto settings = load();
     return settings ? run_settings(*settings, preset, began, load) : cli::fail_with(settings.error());
 }
@@ -286,11 +278,11 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
     TemporaryDataDir temporary;
     const auto data_dir = !options->data_dir.empty()    ? options->data_dir
                           : settings.is_on("ephemeral") ? temporary.make()
-                                                        : cli::default_node_dir(environment_of);
+                                                        : cli::default_node_dir(io::variable);
     if (!data_dir) return cli::fail_with(data_dir.error());
     if (data_dir->empty()) return cli::fail_usage("--data-dir: is required where HOME is not set");
     const auto token = settings.token();
-    forget_token_variable();
+    io::unset_variable("MESH_TOKEN");  // Neither other users nor child processes may see it.
     parsed.values.erase("--token");
     parsed.values["--data-dir"] = {data_dir->string()};
     const bool may_do_without = command == Command::node && has_kept_settings(*data_dir);
@@ -314,7 +306,7 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
 int run_any(const NodePreset& preset, const cli::Parsed& parsed, Command command, cli::Launcher* launcher) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
     io::ignore_write_signals();
-    const auto load = [&] { return cli::Settings::load(parsed, environment_of, preset); };
+    const auto load = [&] { return cli::Settings::load(parsed, io::variable, preset); };
     const auto settings = load();
     if (!settings) return cli::fail_with(settings.error());
     for (const std::string& name : cli::unknown_variables(io::environment_entries()))
@@ -356,14 +348,14 @@ int cli::run_join(const NodePreset& preset, const Parsed& parsed, Launcher* laun
 }
 
 void cli::act_as_service_user(const std::filesystem::path& data_dir) {
-    if (data_dir == kHostNodeDir && io::act_as_owner_of(data_dir))
+    if (data_dir == io::host_node_dir() && io::act_as_owner_of(data_dir))
         io::unset_variable("XDG_RUNTIME_DIR");  // That is root's.
 }
 
 // The settings are saved before the node starts, so that a crash cannot lose them.
 int cli::run_and_keep(const NodePreset& preset, const Parsed& parsed, Launcher* launcher) {
     const NodeStart::Instant began = std::chrono::steady_clock::now();
-    const auto load = [&] { return Settings::load(parsed, environment_of, preset); };
+    const auto load = [&] { return Settings::load(parsed, io::variable, preset); };
     const auto settings = load();
     if (!settings) return fail_with(settings.error());
     const std::filesystem::path data_dir = parsed.text("--data-dir");

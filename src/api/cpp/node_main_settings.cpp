@@ -23,14 +23,6 @@ constexpr std::size_t kListMax = 64;  // Seeds or addresses of one node.
 constexpr Flag kConfigFlag{"--config", Arity::one, "FILE",
                            "configuration file (default $XDG_CONFIG_HOME/grapevine/config.toml, if it exists)"};
 
-std::filesystem::path directory_of(const Environment& environment, const char* variable, const char* under_home) {
-    const char* set = environment(variable);
-    if (set != nullptr && *set == '/')  // The XDG specification says to ignore a relative path.
-        return set;
-    const char* home = environment("HOME");
-    return home != nullptr && *home == '/' ? std::filesystem::path(home) / under_home : std::filesystem::path{};
-}
-
 }  // namespace
 
 std::string SettingValue::text() const {
@@ -55,17 +47,8 @@ std::vector<Flag> node_flags(std::string_view fixed_type) {
 }
 
 std::filesystem::path default_config_file(const Environment& environment) {
-    const auto base = directory_of(environment, "XDG_CONFIG_HOME", ".config");
-    return base.empty() ? base : base / "grapevine" / "config.toml";
-}
-
-std::filesystem::path default_state_dir(const Environment& environment) {
-    if (const char* given = environment("STATE_DIRECTORY"); given != nullptr && *given == '/') {
-        const std::string_view all = given;  // systemd separates several by colons.
-        return all.substr(0, all.find(':'));
-    }
-    const auto base = directory_of(environment, "XDG_STATE_HOME", ".local/state");
-    return base.empty() ? base : base / "grapevine";
+    const auto base = io::config_dir(environment);
+    return base.empty() ? base : base / "config.toml";
 }
 
 std::vector<std::string> unknown_variables(char** environment) {

@@ -24,6 +24,7 @@
 #include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "platform/files/places.hpp"
 #include "services/common/setting.hpp"
 
 namespace grapevine {
@@ -45,11 +46,9 @@ struct SettingValue {
     [[nodiscard]] std::string text() const;  // Items joined by commas.
 };
 
-// The data directory of the host's own node, which the service grapevine@default runs.
-inline constexpr const char* kHostNodeDir = "/var/lib/grapevine/default";
 inline constexpr const char* kKeptSettingsFile = "settings.toml";
 
-using Environment = std::function<const char*(const char* name)>;
+using io::Environment;
 
 // Holds every setting's validated value and its origin. The node's options are derived from it.
 class Settings {
@@ -104,11 +103,7 @@ std::vector<std::string> unknown_variables(char** environment);
 
 // Returns $XDG_CONFIG_HOME/grapevine/config.toml, by default under ~/.config. Empty if there is no home directory.
 std::filesystem::path default_config_file(const Environment& environment);
-// Returns the first directory in $STATE_DIRECTORY (systemd), or else $XDG_STATE_HOME/grapevine, by default under
-// ~/.local/state. Empty if there is no home directory.
-std::filesystem::path default_state_dir(const Environment& environment);
-// The data directory of `init` and `join`: "default" in default_state_dir(). For root with its usual home or no home,
-// it is kHostNodeDir.
+// The data directory of `init` and `join`: "default" in io::state_dir(), or for root the host's.
 std::filesystem::path default_node_dir(const Environment& environment);
 
 }  // namespace cli

@@ -8,6 +8,7 @@
 
 #include <set>
 #include "api/toolkit/file.hpp"
+#include "platform/files/places.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -223,15 +224,15 @@ TEST(Settings, UnknownVariablesAreListed) {
 TEST(Settings, DirectoriesFollowXdg) {
     const Variables given{{"XDG_CONFIG_HOME", "/c"}, {"XDG_STATE_HOME", "/s"}, {"HOME", "/h"}};
     EXPECT_EQ(default_config_file(environment_of(given)), "/c/grapevine/config.toml");
-    EXPECT_EQ(default_state_dir(environment_of(given)), "/s/grapevine");
+    EXPECT_EQ(io::state_dir(environment_of(given)), "/s/grapevine");
     const Variables home{{"XDG_CONFIG_HOME", "relative"}, {"HOME", "/h"}};
     EXPECT_EQ(default_config_file(environment_of(home)), "/h/.config/grapevine/config.toml");
-    EXPECT_EQ(default_state_dir(environment_of(home)), "/h/.local/state/grapevine");
+    EXPECT_EQ(io::state_dir(environment_of(home)), "/h/.local/state/grapevine");
     const Variables service{{"STATE_DIRECTORY", "/var/lib/grapevine"}, {"HOME", "/h"}};
-    EXPECT_EQ(default_state_dir(environment_of(service)), "/var/lib/grapevine");
+    EXPECT_EQ(io::state_dir(environment_of(service)), "/var/lib/grapevine");
     const Variables several{{"STATE_DIRECTORY", "/var/lib/grapevine:/var/lib/more"}};
-    EXPECT_EQ(default_state_dir(environment_of(several)), "/var/lib/grapevine");
-    EXPECT_TRUE(default_state_dir(environment_of({})).empty());
+    EXPECT_EQ(io::state_dir(environment_of(several)), "/var/lib/grapevine");
+    EXPECT_TRUE(io::state_dir(environment_of({})).empty());
 }
 
 constexpr std::string_view kKeys[] = {"mesh", "seeds", "staleness_ms", "mdns"};

@@ -15,7 +15,7 @@ constexpr const char* kSite = "node.reload";
 constexpr std::string_view kAtOnce[] = {"log",   "log_format",     "ticket",  "expose",
                                         "allow", "proxy_protocol", "forward", "proxy"};
 
-bool is_file(const std::string& path) {
+bool is_file(const std::filesystem::path& path) {
     std::error_code error;
     return std::filesystem::is_regular_file(path, error);
 }

@@ -112,7 +112,7 @@ base::Result<host::DiscoveryConfig> discovery_config(const NodeOptions& options)
 }
 
 host::OtelEnvironment environment() {
-    return host::read_otel_environment([](const char* name) -> const char* { return std::getenv(name); });
+    return host::read_otel_environment(io::variable);
 }
 
 }  // namespace

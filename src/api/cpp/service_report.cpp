@@ -10,8 +10,7 @@
 
 namespace grapevine {
 
-ServiceReport::ServiceReport(io::Runtime& runtime, const io::ServiceManager::Environment& environment)
-    : runtime_(runtime) {
+ServiceReport::ServiceReport(io::Runtime& runtime, const io::Environment& environment) : runtime_(runtime) {
     std::vector<std::string> warnings;
     io::ServiceManager manager(environment, io::process_id(), warnings);
     for (const std::string& warning : warnings)

@@ -27,7 +27,7 @@ public:
     static constexpr base::Duration kStatusEvery = std::chrono::seconds(10);  // Check interval afterwards.
 
     // Warnings about the manager's variables go to the log.
-    ServiceReport(io::Runtime& runtime, const io::ServiceManager::Environment& environment);
+    ServiceReport(io::Runtime& runtime, const io::Environment& environment);
     ServiceReport(const ServiceReport&) = delete;
     ServiceReport& operator=(const ServiceReport&) = delete;
 

@@ -10,12 +10,13 @@
 #include <vector>
 
 #include <gtest/gtest.h>
-#include <poll.h>
 
 #include <grapevine/grapevine.hpp>
 
 #include "api/cpp/node_testing.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine {
 namespace {
@@ -135,13 +136,13 @@ void drive(Loop& loop, const std::function<bool()>& done) {
     ASSERT_TRUE(descriptor) << descriptor.error().message;
     ASSERT_TRUE(loop.run_ready());
     while (!done()) {
-        pollfd waiting{*descriptor, POLLIN, 0};
-        ASSERT_EQ(::poll(&waiting, 1, 30'000), 1) << "nothing wakes the loop";
+        ASSERT_TRUE(io::wait_for({*descriptor}, std::chrono::seconds(30))) << "nothing wakes the loop";
         ASSERT_TRUE(loop.run_ready());
     }
 }
 
 TEST(ForeignLoop, WakesForTimersAndForOtherThreads) {
+    if (!io::kIsLinux) GTEST_SKIP() << "a loop has a descriptor only on Linux";
     Loop loop;
     int timers = 0;
     loop.after(std::chrono::milliseconds(20), [&] {
@@ -158,6 +159,7 @@ TEST(ForeignLoop, WakesForTimersAndForOtherThreads) {
 }
 
 TEST(ForeignLoop, DrivesTwoNodesThatFindEachOther) {
+    if (!io::kIsLinux) GTEST_SKIP() << "a loop has a descriptor only on Linux";
     Loop loop;
     const auto broker = start(loop, "broker");
     const auto gateway = start(loop, "gateway", {broker->ticket()});
@@ -172,6 +174,7 @@ TEST(ForeignLoop, DrivesTwoNodesThatFindEachOther) {
 }
 
 TEST(ForeignLoop, WorkWithoutEndLetsTheOtherLoopHaveItsTurn) {
+    if (!io::kIsLinux) GTEST_SKIP() << "a loop has a descriptor only on Linux";
     Loop loop;
     std::function<void()> again = [&] { loop.post(again); };
     loop.post(again);

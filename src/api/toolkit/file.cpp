@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <memory>
 #include <stdexcept>
@@ -15,6 +14,7 @@
 #include "base/parsing.hpp"
 #include "base/toml_text.hpp"
 #include "base/utf8.hpp"
+#include "platform/files/file_calls.hpp"
 
 namespace grapevine::cli {
 namespace {
@@ -72,12 +72,8 @@ base::Error unreadable(const std::filesystem::path& path, int error) {
     const ErrorCode code = error == ENOENT || error == ENOTDIR ? ErrorCode::not_found
                            : error == EACCES                   ? ErrorCode::denied
                                                                : ErrorCode::failed;
-    return {code, path.string() + ": " + std::strerror(error)};
+    return {code, path.string() + ": " + io::errno_text(error)};
 }
-
-struct Closer {
-    void operator()(std::FILE* file) const { std::fclose(file); }
-};
 
 }  // namespace
 
@@ -99,11 +95,15 @@ base::Result<FileValues> parse_config(std::string_view text, const std::string& 
 }
 
 base::Result<FileValues> read_config_file(const std::filesystem::path& path, std::span<const std::string_view> keys) {
-    const std::unique_ptr<std::FILE, Closer> file(std::fopen(path.c_str(), "re"));
-    if (!file) return tl::unexpected(unreadable(path, errno));
+    const io::Fd file = io::open_file(path, io::FileUse::read);
+    if (!file.valid()) return tl::unexpected(unreadable(path, errno));
     std::string text(kConfigFileBytesMax + 1, '\0');
-    text.resize(std::fread(text.data(), 1, text.size(), file.get()));
-    if (std::ferror(file.get()) != 0) return tl::unexpected(unreadable(path, errno));
+    std::size_t length = 0;
+    for (io::Transfer got{1}; length < text.size() && !got.is_end(); length += got.bytes) {
+        got = io::read_some(file.get(), std::span(text).subspan(length));
+        if (got.error != 0) return tl::unexpected(unreadable(path, got.error));
+    }
+    text.resize(length);
     if (text.size() > kConfigFileBytesMax)
         return base::invalid(path.string() + ": larger than " + std::to_string(kConfigFileBytesMax) + " bytes");
     return parse_config(text, path.string(), keys);

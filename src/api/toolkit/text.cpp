@@ -10,6 +10,7 @@
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"
 #include "platform/net/stream_io.hpp"
+#include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::cli {
@@ -72,7 +73,7 @@ std::size_t help_columns() {
     std::size_t columns = kColumnsDefault;
     if (const auto size = io::terminal_size(io::kStdout))
         columns = size->columns;
-    else if (const char* text = std::getenv("COLUMNS"))
+    else if (const char* text = io::variable("COLUMNS"))
         columns = base::parse_number("COLUMNS", text, kColumnsMin, kColumnsMax).value_or(kColumnsDefault);
     return std::clamp(columns, kColumnsMin, kColumnsMax);
 }
@@ -92,7 +93,7 @@ bool write_all(int fd, std::string_view text) {
 
 void note_output_error(int fd, int error) {
     if (fd == io::kStdout && !output_lost.exchange(true) && error != EPIPE)
-        complain("standard output: " + std::generic_category().message(error));
+        complain("standard output: " + io::errno_text(error));
 }
 
 int closing_code(int code) {

@@ -2,7 +2,6 @@
 
 #include <array>
 #include <atomic>
-#include <csignal>
 
 #include <boost/json.hpp>
 
@@ -71,7 +70,7 @@ std::string cursor_path(const cli::Parsed& parsed) {
     const std::string path = parsed.text("--cursor");
     if (!std::filesystem::is_symlink(path, error) || !std::filesystem::exists(path, error)) return path;
     const std::filesystem::path target = std::filesystem::canonical(path, error);
-    return error ? path : target.native();
+    return error ? path : target.string();
 }
 
 // Locks a separate file, because each save replaces the cursor file.

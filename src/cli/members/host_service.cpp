@@ -1,75 +1,59 @@
 #include "cli/members/host_service.hpp"
 
 #include "api/cpp/node_main_settings.hpp"
-#include "base/encoding.hpp"
 #include "cli/command.hpp"
 #include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "host/files/data_dir.hpp"
+#include "platform/files/places.hpp"
 #include "platform/loop/clock.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/host_service.hpp"
 #include "platform/process/process.hpp"
-#include "platform/process/spawn_process.hpp"
 
 namespace grapevine::apps {
 namespace {
 
-constexpr const char* kHostUnit = "grapevine@default";
 constexpr base::Duration kServiceStartMax = std::chrono::seconds(20);
-
-base::Status systemctl(std::vector<std::string> words) {
-    const std::string subject = "systemctl " + base::joined(words, " ");
-    words.insert(words.begin(), "/bin/systemctl");
-    const auto child = io::spawn_process(words);
-    if (!child) return tl::unexpected(child.error());
-    std::string said;
-    while (!io::wait_for({child->pidfd.get()}, std::chrono::milliseconds(100)))
-        io::drain(child->out.get(), [](std::string_view) {});
-    io::drain(child->err.get(), [&](std::string_view text) { said += text; });
-    if (io::exit_code_of(io::reap(*child)) == 0) return {};
-    return base::fail(subject + ": " + base::printable(base::trimmed(said), 256));
-}
 
 }  // namespace
 
 std::unique_ptr<HostService> HostService::find(const cli::Parsed& parsed, const std::filesystem::path& data_dir) {
-    std::error_code ignored;
-    const bool applies = !parsed.has(kForegroundFlag.name) && io::is_superuser() && data_dir == cli::kHostNodeDir &&
-                         std::filesystem::exists("/run/systemd/system", ignored) && systemctl({"cat", kHostUnit});
+    const bool applies = !parsed.has(kForegroundFlag.name) && io::is_superuser() && data_dir == io::host_node_dir() &&
+                         io::has_host_service();
     return applies ? std::make_unique<HostService>() : nullptr;
 }
 
 HostService::~HostService() {
     if (!was_stopped_ || has_started_) return;
     io::act_as_superuser();
-    if (const auto started = systemctl({"start", "--no-block", kHostUnit}); !started)
-        cli::complain(started.error().message);
+    if (const auto started = io::start_host_service(); !started) cli::complain(started.error().message);
 }
 
 base::Status HostService::stop() {
-    if (!host::data_dir_holder(cli::kHostNodeDir)) return {};
+    if (!host::data_dir_holder(io::host_node_dir())) return {};
     io::defer_interrupts();
     was_stopped_ = true;
-    return systemctl({"stop", kHostUnit});
+    return io::stop_host_service();
 }
 
 // The service counts as started only when it has a neighbour, so wait for its control socket instead.
 int HostService::start() {
     io::act_as_superuser();
     has_started_ = true;
-    base::Status started = systemctl({"restart", "--no-block", kHostUnit});
-    if (started) started = systemctl({"enable", kHostUnit});
-    if (!started) return cli::fail_with(started.error());
+    if (const auto started = io::start_host_service(); !started) return cli::fail_with(started.error());
+    const io::HostServiceWords words = io::host_service_words();
     for (const base::TimePoint until = io::read_clock() + kServiceStartMax; io::read_clock() < until;) {
-        if (const auto status = ask(connect_to(cli::kHostNodeDir, kServiceStartMax), R"({"op":"status"})")) {
+        if (const auto status = ask(connect_to(io::host_node_dir(), kServiceStartMax), R"({"op":"status"})")) {
             const std::string host = text_in(status->value, "host");
             return print(text_in(status->value, "name") + (host.empty() ? "" : " (" + host + ")") +
-                         " runs as the service " + kHostUnit +
-                         ", also after a reboot\nto let a user use it: usermod -aG grapevine USER\n");
+                         " runs as the service " + words.name +
+                         ", also after a reboot\nto let a user use it: " + words.to_add_user + '\n');
         }
         io::wait_for(io::Awaited(), std::chrono::milliseconds(50));
     }
-    return cli::fail_with({base::ErrorCode::failed,
-                           std::string("the service has not started; 'journalctl -u ") + kHostUnit + "' says why"});
+    return cli::fail_with(
+        {base::ErrorCode::failed, "the service has not started; '" + words.to_read_log + "' says why"});
 }
 
 }  // namespace grapevine::apps

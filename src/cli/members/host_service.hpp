@@ -1,7 +1,7 @@
 #pragma once
 
-// Hands the host's own node to systemd, so that `sudo grapevine init`, `join` and `restore` leave a running, enabled
-// service and return.
+// Hands the host's own node to its service, so that `sudo grapevine init`, `join` and `restore` leave a running,
+// enabled service and return.
 //
 // The command may have been typed over a connection that the node carries. So once it has stopped the service, it
 // ignores hangups and interrupts, and starts the service again even if it fails.
@@ -15,11 +15,11 @@ namespace grapevine::apps {
 
 inline constexpr cli::Flag kForegroundFlag{
     "--foreground", cli::Arity::none, "",
-    "run the node in this process, even for root on a host with the systemd service"};
+    "run the node in this process, even where root or an administrator would start the service"};
 
 class HostService final : public cli::Launcher {
 public:
-    // Returns null unless root works on the host's data directory, and systemd has the service.
+    // Returns null unless root works on the host's data directory, and there is a service.
     static std::unique_ptr<HostService> find(const cli::Parsed& parsed, const std::filesystem::path& data_dir);
     HostService() = default;
     HostService(const HostService&) = delete;

@@ -45,7 +45,7 @@ std::vector<cli::Flag> node_flags_without(std::initializer_list<std::string_view
 }
 
 const char* variable_of(const char* name) {
-    return std::getenv(name);
+    return io::variable(name);
 }
 
 // The data directory that the options name, or else the default one.
@@ -105,7 +105,7 @@ int run_init(const cli::Parsed& given) {
     if (is_default("relays") && is_default("serve_relay")) parsed.values["--serve-relay"];
     if (is_default("keep") && !parsed.has("--no-keep")) parsed.values["--keep"] = {"**"};
     const fs::path authority_file =
-        parsed.text("--authority-file", (data_dir / (authority.mesh + ".authority")).string());
+        parsed.text("--authority-file", (data_dir / io::portable_name(authority.mesh + ".authority")).string());
     const auto service = HostService::find(parsed, data_dir);
     cli::act_as_service_user(data_dir);
     DataDirDraft draft(data_dir);

@@ -55,7 +55,7 @@ public:
         const bool watched = watch(in_watch_, process_.in, [this] { close_input(); }) &&
                              watch(out_watch_, process_.out, [this] { on_output(); }) &&
                              watch(err_watch_, process_.err, [this] { on_errors(); }) &&
-                             watch(exit_watch_, process_.pidfd, [this] { on_exit(); });
+                             watch(exit_watch_, process_.ended, [this] { on_exit(); });
         if (watched) feed();
         return watched;
     }
@@ -159,7 +159,7 @@ void ExecJobs::run(const Incoming& incoming, Answerer answer) {
 void ExecJobs::run(std::vector<std::uint8_t> input, const std::vector<std::string>& environment,
                    base::Duration time_left, Answerer answer) {
     if (jobs_.size() >= options_.jobs_max) return answer({Answer::Disposition::refused, {}});
-    auto process = io::spawn_process({"/bin/sh", "-c", options_.command}, io::ChildInput::pipe, environment);
+    auto process = io::spawn_process(io::shell_command(options_.command), io::ChildInput::pipe, environment);
     if (!process) return answer(failure(process.error().message));
     const std::uint64_t id = ++last_id_;
     const auto done = [this, id, answer](Answer given) {

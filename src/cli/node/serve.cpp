@@ -150,7 +150,7 @@ Command serve_command() {
             "opened",
         .flags = joined_flags(
             {{"--echo", cli::Arity::none, "", "answer a request with its own payload, acknowledge the rest"},
-             {"--exec", cli::Arity::one, "CMD", "answer each message by running this command in /bin/sh"},
+             {"--exec", cli::Arity::one, "CMD", "answer each message by running this command in the shell"},
              {"--exec-timeout", cli::Arity::one, "TIME", "kill a command that takes longer", "10s"},
              {"--callers", cli::Arity::many, "WHO",
               "who may call, as for --allow (default: all with --echo or in an open mesh, else nobody)"},

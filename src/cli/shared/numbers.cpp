@@ -8,7 +8,7 @@
 #include <ctime>
 
 #include "base/units.hpp"
-#include "platform/loop/wall_clock.hpp"
+#include "platform/loop/clock.hpp"
 
 namespace grapevine::apps {
 namespace {

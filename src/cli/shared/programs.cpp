@@ -1,10 +1,9 @@
 #include "cli/shared/programs.hpp"
 
-#include <algorithm>
-#include <cstdlib>
 #include <string>
 #include <system_error>
 #include <vector>
+#include "platform/files/places.hpp"
 #include "platform/process/process.hpp"
 
 namespace grapevine::apps {
@@ -13,14 +12,8 @@ namespace {
 namespace fs = std::filesystem;
 
 std::vector<fs::path> program_folders() {
-    std::vector<fs::path> folders;
-    if (const auto own = program_dir()) folders.push_back(*own);
-    const char* variable = std::getenv("PATH");
-    for (std::string_view rest = variable != nullptr ? variable : ""; !rest.empty();) {
-        const std::string_view entry = rest.substr(0, rest.find(':'));
-        if (entry.starts_with('/')) folders.emplace_back(entry);
-        rest.remove_prefix(std::min(entry.size() + 1, rest.size()));
-    }
+    std::vector<fs::path> folders = io::program_path();
+    if (const auto own = program_dir()) folders.insert(folders.begin(), *own);
     return folders;
 }
 
@@ -34,7 +27,7 @@ base::Result<fs::path> program_dir() {
 
 base::Result<fs::path> find_program(std::string_view name) {
     for (const fs::path& folder : program_folders()) {
-        const fs::path path = folder / name;
+        const fs::path path = folder / io::program_file(name);
         if (io::is_executable(path)) return path;
     }
     return base::fail(base::ErrorCode::not_found,

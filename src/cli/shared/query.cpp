@@ -21,7 +21,9 @@
 #include "host/files/data_dir.hpp"
 #include "kernel/wire/digest.hpp"
 #include "kernel/wire/names.hpp"
+#include "platform/files/places.hpp"
 #include "platform/net/stream_io.hpp"
+#include "platform/process/host_service.hpp"
 #include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "services/common/operation.hpp"
@@ -64,7 +66,7 @@ base::Result<Respondent> connect_through_mesh(const cli::Parsed& parsed, const N
 
 // The data directories in which `init` and `join` make a node: the user's own, and then the host's.
 std::array<std::filesystem::path, 2> own_node_dirs() {
-    return {cli::default_node_dir([](const char* name) { return std::getenv(name); }), cli::kHostNodeDir};
+    return {cli::default_node_dir(io::variable), io::host_node_dir()};
 }
 
 // Keeps only the node of `init` or `join`, if it runs, unless the target is in the mesh of another local node.
@@ -118,11 +120,11 @@ base::Result<std::vector<host::NodeRecord>> running_nodes() {
     for (const std::filesystem::path& data_dir : own_node_dirs()) {
         const auto text =
             io::read_file("state file", data_dir / "node.json", host::kRecordBytesMax, io::Privacy::anyone);
-        if (!text && text.error().code == base::ErrorCode::denied && running.empty() && data_dir == cli::kHostNodeDir)
+        if (!text && text.error().code == base::ErrorCode::denied && running.empty() && data_dir == io::host_node_dir())
             return base::fail(
                 base::ErrorCode::denied,
-                "this host's node belongs to a service; use sudo, or join its group with 'sudo usermod -aG "
-                "grapevine $USER' and log in again");
+                "this host's node belongs to a service; use it as root or an administrator, or let one run '" +
+                    io::host_service_words().to_add_user + "' and log in again");
         const auto own = text && !data_dir.empty() ? host::decode_record<host::NodeRecord>(*text) : base::invalid("");
         if (own && host::is_held_by(data_dir, own->pid) &&
             std::ranges::count(running, own->id, &host::NodeRecord::id) == 0)

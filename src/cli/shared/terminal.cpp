@@ -5,6 +5,7 @@
 #include <cstdlib>
 
 #include "api/toolkit/text.hpp"
+#include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
@@ -63,18 +64,6 @@ std::string line_of(const Terminal& terminal, const std::vector<Column>& columns
     return line;
 }
 
-bool locale_is_utf8() {
-    for (const char* name : {"LC_ALL", "LC_CTYPE", "LANG"}) {
-        const char* value = std::getenv(name);
-        if (value != nullptr && *value != '\0') {
-            const std::string_view text = value;
-            return text.find("UTF-8") != std::string_view::npos || text.find("utf8") != std::string_view::npos ||
-                   text.find("UTF8") != std::string_view::npos || text.find("utf-8") != std::string_view::npos;
-        }
-    }
-    return false;
-}
-
 std::string coloured(const Terminal& terminal, std::string_view code, std::string_view text) {
     if (!terminal.color || code.empty()) return std::string(text);
     return "\x1b[" + std::string(code) + "m" + std::string(text) + "\x1b[0m";
@@ -84,11 +73,10 @@ std::string coloured(const Terminal& terminal, std::string_view code, std::strin
 
 Terminal inspect_terminal(int fd) {
     Terminal terminal;
-    const char* kind = std::getenv("TERM");
-    terminal.live = io::is_terminal(fd) && kind != nullptr && std::string_view(kind) != "dumb";
-    const char* no_color = std::getenv("NO_COLOR");
+    terminal.live = io::understands_escapes(fd);
+    const char* no_color = io::variable("NO_COLOR");
     terminal.color = terminal.live && (no_color == nullptr || *no_color == '\0');
-    terminal.utf8 = terminal.live && locale_is_utf8();
+    terminal.utf8 = terminal.live && io::terminal_shows_utf8();
     if (const auto size = io::terminal_size(fd); size && size->rows > 0) {
         terminal.columns = size->columns;
         terminal.rows = size->rows;

@@ -16,6 +16,7 @@
 #include "cli/shared/stdio.hpp"
 #include "cli/streams/app_endpoint.hpp"
 #include "platform/loop/end_guard.hpp"
+#include "platform/net/stream_io.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
@@ -124,7 +125,7 @@ private:
     void on_terminate() {
         if (std::exchange(leaving_, true)) std::_Exit(cli::exit_code(cli::Exit::failed));
         if (input_) input_->pause();
-        const bool has_more = io::has_unread_input();
+        const bool has_more = io::unread_bytes(io::kStdin) > 0;
         if (!waiting_.empty() || has_more) {
             remark("standard input: " + std::to_string(waiting_.size()) + " lines were read and not sent" +
                    (has_more ? ", and more was not read" : ""));

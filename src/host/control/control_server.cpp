@@ -8,7 +8,6 @@
 #include "host/control/control.hpp"
 #include "platform/files/files.hpp"
 #include "platform/net/stream_io.hpp"
-#include "platform/net/tcp.hpp"
 
 namespace grapevine::host {
 
@@ -23,33 +22,28 @@ base::Result<std::unique_ptr<ControlServer>> ControlServer::listen(io::Runtime& 
 
 ControlServer::ControlServer(io::Runtime& runtime, const std::filesystem::path& data_dir, LineHandler& handler,
                              telemetry::Ledger& ledger, base::Duration idle, io::ControlPeer peer)
-    : runtime_(runtime),
-      handler_(handler),
-      ledger_(ledger),
-      idle_(idle),
-      path_(data_dir / io::socket_name(peer)),
-      peer_(peer) {}
+    : runtime_(runtime), handler_(handler), ledger_(ledger), idle_(idle), path_(data_dir / io::socket_name(peer)) {}
 
 base::Status ControlServer::stay_reachable() {
-    if (file_ != io::SocketFile{} && io::socket_file(path_) == file_) return {};
-    auto socket = io::listen_control_socket(path_.parent_path(), static_cast<int>(kClientsMax), peer_);
-    if (!socket) return tl::unexpected(socket.error());
-    if (socket_.valid()) on_acceptable();  // Accept clients that connected before the file was removed.
+    return watch_ && listener_->is_reachable() ? base::Status() : listen_again();
+}
+
+base::Status ControlServer::listen_again() {
+    auto listener = io::ControlListener::open(path_, static_cast<int>(kClientsMax), mode_);
+    if (!listener) return tl::unexpected(listener.error());
+    if (listener_) on_acceptable();  // Accept clients that connected before the file was removed.
     watch_.reset();
-    socket_ = std::move(*socket);
-    file_ = {};
-    auto watch = runtime_.watch(socket_.get(), [this] { on_acceptable(); });
+    listener_ = std::move(*listener);
+    auto watch = runtime_.watch(listener_->fd(), [this] { on_acceptable(); });
     if (!watch) return tl::unexpected(watch.error());
     watch_ = std::move(*watch);
-    file_ = io::socket_file(path_);
-    if (is_open_to_group_) io::set_mode(path_, 0660);
     return {};
 }
 
 // The kernel then decides who may connect, by the file's mode.
 void ControlServer::open_to_group() {
-    is_open_to_group_ = true;
-    if (socket_.valid()) io::set_mode(path_, 0660);
+    if (std::exchange(mode_, 0660) == 0660 || !listener_) return;
+    if (!listen_again()) watch_.reset();  // stay_reachable() tries again, and reports it.
 }
 
 std::optional<base::EndpointId> ControlServer::node_of(ClientId id) const {
@@ -57,9 +51,9 @@ std::optional<base::EndpointId> ControlServer::node_of(ClientId id) const {
     return client != clients_.end() ? client->second.node : std::nullopt;
 }
 
-std::optional<std::uint32_t> ControlServer::user_of(ClientId id) const {
+std::string ControlServer::user_of(ClientId id) const {
     const auto client = clients_.find(id);
-    return client != clients_.end() ? io::user_of_client(client->second.socket.get()) : std::nullopt;
+    return client != clients_.end() ? client->second.user : std::string();
 }
 
 void ControlServer::dismiss(ClientId id, const base::Error& error) {
@@ -69,8 +63,6 @@ void ControlServer::dismiss(ClientId id, const base::Error& error) {
 ControlServer::~ControlServer() {
     while (!clients_.empty())
         forget(clients_.begin()->first);
-    if (socket_.valid() && io::socket_file(path_) == file_)
-        io::remove_file(path_);  // If the file was replaced, it belongs to the directory's new owner.
 }
 
 std::size_t ControlServer::watchers() const {
@@ -85,9 +77,12 @@ ControlServer::Client* ControlServer::find(ClientId id) {
 
 void ControlServer::on_acceptable() {
     for (std::size_t i = 0; i < kClientsMax; ++i) {
-        auto client = io::accept_on(socket_);
+        auto client = listener_->accept();
         if (client && client->socket.valid()) {
-            admit(std::move(client->socket), std::nullopt);
+            if (client->is_allowed)
+                admit(std::move(client->socket), std::nullopt, std::move(client->user));
+            else
+                ++counters_.refused_user;
             continue;
         }
         if (!client) {
@@ -99,11 +94,7 @@ void ControlServer::on_acceptable() {
     }
 }
 
-void ControlServer::admit(io::Fd socket, const std::optional<base::EndpointId>& node) {
-    if (!node && !is_open_to_group_ && !io::is_own_user(socket.get())) {
-        ++counters_.refused_user;
-        return;
-    }
+void ControlServer::admit(io::Fd socket, const std::optional<base::EndpointId>& node, std::string user) {
     if (clients_.size() >= kClientsMax) {
         ++counters_.refused_full;
         const std::string line =
@@ -119,6 +110,7 @@ void ControlServer::admit(io::Fd socket, const std::optional<base::EndpointId>& 
     client.socket = std::move(socket);
     client.watch = std::move(*watch);
     client.node = node;
+    client.user = std::move(user);
     ledger_.set_now(runtime_.now());
     client.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::control_client);
     restart_idle(id, client);

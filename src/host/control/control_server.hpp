@@ -88,7 +88,7 @@ public:
     void adopt(io::Fd socket, const base::EndpointId& node) { admit(std::move(socket), node); }
     // The node that adopt() was given for this client; nothing for a local one.
     [[nodiscard]] std::optional<base::EndpointId> node_of(ClientId client) const;
-    [[nodiscard]] std::optional<std::uint32_t> user_of(ClientId client) const;
+    [[nodiscard]] std::string user_of(ClientId client) const;
     // Disconnects the client, once it has read this error.
     void dismiss(ClientId client, const base::Error& error);
 
@@ -119,6 +119,7 @@ private:
         io::Fd socket;
         io::FdWatch watch;
         std::optional<base::EndpointId> node;
+        std::string user;  // Of a local client.
         std::string in;
         std::string out;
         bool asked = false;  // A request waits for its answer.
@@ -132,7 +133,7 @@ private:
     };
 
     void on_acceptable();
-    void admit(io::Fd socket, const std::optional<base::EndpointId>& node);
+    void admit(io::Fd socket, const std::optional<base::EndpointId>& node, std::string user = {});
     void on_readable(ClientId id);
     void take_requests(ClientId id);
     void serve(ClientId id, std::string_view line);
@@ -141,6 +142,7 @@ private:
     void append(ClientId id, Client& client, std::string_view line);
     void write(ClientId id);
     void restart_idle(ClientId id, Client& client);
+    base::Status listen_again();
     void drop(ClientId id);
     void forget(ClientId id);
     Client* find(ClientId id);
@@ -149,11 +151,9 @@ private:
     LineHandler& handler_;
     telemetry::Ledger& ledger_;
     base::Duration idle_;
-    io::Fd socket_;
     std::filesystem::path path_;
-    io::SocketFile file_;
-    io::ControlPeer peer_;
-    bool is_open_to_group_ = false;
+    io::FileMode mode_ = 0600;
+    std::unique_ptr<io::ControlListener> listener_;
     io::FdWatch watch_;
     io::Task retry_;
     std::uint64_t last_id_ = 0;

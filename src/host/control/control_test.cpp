@@ -6,14 +6,14 @@
 #include <vector>
 
 #include <gtest/gtest.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
 
 #include "host/control/control_request.hpp"
 #include "host/control/control_server.hpp"
+#include "platform/files/files.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "platform/net/control_socket.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::host {
 namespace {
@@ -105,9 +105,11 @@ TEST(ControlSocket, IsPrivateAndWorksUnderALongPath) {
     const auto dir = temp.path() / std::string(120, 'd');
     std::filesystem::create_directory(dir);
     FakeNode node(dir);
-    struct stat info{};
-    ASSERT_EQ(::stat((dir / io::kControlSocketName).c_str(), &info), 0);
-    EXPECT_EQ(info.st_mode & 07777, 0600U);
+    const auto file = std::filesystem::status(dir / io::kControlSocketName);
+    if (std::filesystem::is_socket(file))
+        EXPECT_EQ(file.permissions(), std::filesystem::perms(0600));
+    else
+        EXPECT_TRUE(io::read_file("pipe's name", dir / io::kControlSocketName, 100, io::Privacy::owner_only));
     auto client = connected(dir);
     ASSERT_TRUE(client.send(R"({"op":"ls"})", 1s));
     EXPECT_EQ(*node.line(client), node.listing);
@@ -117,7 +119,8 @@ TEST(ControlSocket, ADeadNodesSocketIsReplacedAndNobodyIsNotFound) {
     const io::TempDir temp;
     EXPECT_EQ(ControlClient::connect(temp.path() / "none", 1s).error().code, base::ErrorCode::not_found);
     {
-        const auto dead = io::listen_control_socket(temp.path(), 1);
+        const auto dead = io::ControlListener::open(temp.path() / "dead", 1, 0600);
+        ASSERT_EQ(io::rename_file(temp.path() / "dead", temp.path() / io::kControlSocketName), 0);
     }
     EXPECT_TRUE(std::filesystem::exists(temp.path() / io::kControlSocketName));
     const auto refused = ControlClient::connect(temp.path(), 1s);
@@ -178,8 +181,7 @@ TEST(ControlServer, ALineWithoutEndIsRefusedAndEndsTheClient) {
     std::size_t sent = 0;
     base::Result<std::optional<std::string>> got = std::optional<std::string>();
     EXPECT_TRUE(io::run_until(node.runtime, [&] {
-        const ssize_t n = ::send(client.fd(), half.data(), half.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-        sent += n > 0 ? static_cast<std::size_t>(n) : 0;
+        sent += io::send_some(client.fd(), base::as_bytes(half)).bytes;
         got = client.try_line();
         return !got || got->has_value();
     }));

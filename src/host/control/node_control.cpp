@@ -10,6 +10,7 @@
 #include "host/forward_port.hpp"
 #include "host/stack/services.hpp"
 #include "platform/log/audit_log.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::host {
 
@@ -109,8 +110,8 @@ void NodeControl::call(std::string_view operation, std::string_view arguments, s
 std::string NodeControl::describe(const services::Asker& asker) const {
     if (asker.client == 0) return "the application";
     if (!asker.node) {
-        const auto user = server_.user_of({asker.client});
-        return user ? "local user " + std::to_string(*user) : "a local user";
+        const std::string user = server_.user_of({asker.client});
+        return user.empty() ? "a local user" : "local user " + user;
     }
     const std::string host = host_.stack().services()->admission.host_of(*asker.node);
     return host_.view().caller_of(*asker.node).name() + (host.empty() ? "" : " (" + host + ")");

@@ -1,12 +1,11 @@
 #include "host/control/registry.hpp"
 
-#include <cstdlib>
 #include <type_traits>
 
 #include <boost/json.hpp>
 
 #include "base/json.hpp"
-#include "platform/process/process.hpp"
+#include "platform/files/places.hpp"
 
 namespace grapevine::host {
 
@@ -42,10 +41,7 @@ base::Status decode_members(std::string_view subject, std::string_view text, con
 }
 
 base::Result<std::filesystem::path> registry_dir(std::string_view folder) {
-    const char* runtime_dir = std::getenv("XDG_RUNTIME_DIR");
-    const bool usable = runtime_dir != nullptr && runtime_dir[0] == '/';
-    std::filesystem::path dir = usable ? std::filesystem::path(runtime_dir) / "grapevine"
-                                       : std::filesystem::path("/tmp/grapevine-" + io::user_id());
+    std::filesystem::path dir = io::runtime_dir();
     auto status = io::make_private_dir("registry directory", dir);
     if (status && !folder.empty()) status = io::make_private_dir("registry directory", dir /= folder);
     return status ? base::Result<std::filesystem::path>(std::move(dir)) : tl::unexpected(status.error());

@@ -1,7 +1,7 @@
 #pragma once
 
 // A registry of this user's running processes of one kind: nodes, supervisors or collectors. Each has a small JSON file
-// in a private directory, ${XDG_RUNTIME_DIR}/grapevine or else /tmp/grapevine-<uid>.
+// in a private directory, io::runtime_dir().
 //
 // A process counts as alive while it holds the lock of its own directory, so a reused process id misleads nobody.
 // Readers remove the files of dead processes. A file that cannot be decoded is kept, because it may belong to a later

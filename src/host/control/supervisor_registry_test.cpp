@@ -4,10 +4,10 @@
 #include <string>
 
 #include <gtest/gtest.h>
-#include <unistd.h>
 
 #include "host/files/data_dir.hpp"
 #include "platform/files/temp_dir_testing.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::host {
 namespace {
@@ -29,14 +29,14 @@ TEST(SupervisorRegistry, OnlyWhoHoldsItsDirectoryCounts) {
     io::TempDir other;
     const SupervisorRegistry registry(files.path());
     EXPECT_EQ(only_supervisor(registry).error().code, base::ErrorCode::not_found);
-    ASSERT_TRUE(registry.add({run.path().string(), ::getpid(), 5}));
+    ASSERT_TRUE(registry.add({run.path().string(), io::process_id(), 5}));
     EXPECT_TRUE(registry.list().empty()) << "nobody has locked it";
     const DataDir lock = *DataDir::open(run.path());
-    ASSERT_TRUE(registry.add({run.path().string(), ::getpid(), 5}));
+    ASSERT_TRUE(registry.add({run.path().string(), io::process_id(), 5}));
     EXPECT_EQ(only_supervisor(registry)->run_dir, run.path().string());
-    ASSERT_TRUE(registry.add({other.path().string(), ::getpid() + 1, 6}));
+    ASSERT_TRUE(registry.add({other.path().string(), io::process_id() + 1, 6}));
     EXPECT_EQ(registry.list().size(), 1U) << "the other one is gone, and its file with it";
-    registry.remove({run.path().string(), ::getpid(), 5});
+    registry.remove({run.path().string(), io::process_id(), 5});
     EXPECT_TRUE(registry.list().empty());
 }
 

@@ -4,8 +4,6 @@
 #include <string>
 
 #include <gtest/gtest.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
 
 #include "base/encoding.hpp"
 #include "host/discovery/dns_finder.hpp"
@@ -15,6 +13,7 @@
 #include "net/wire/pkarr.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime_testing.hpp"
+#include "platform/net/sockets_testing.hpp"
 
 namespace grapevine::host {
 namespace {
@@ -75,36 +74,22 @@ TEST_F(PkarrFinderTest, WhatSomebodyElseSignedIsRefused) {
 // Answers each question for TXT records with one.
 class TxtServer {
 public:
-    explicit TxtServer(io::Runtime& runtime)
-        : runtime_(runtime), socket_(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) {
-        sockaddr_in addr{};
-        addr.sin_family = AF_INET;
-        addr.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        socklen_t length = sizeof addr;
-        EXPECT_EQ(::bind(socket_.get(), reinterpret_cast<sockaddr*>(&addr), length), 0);
-        ::getsockname(socket_.get(), reinterpret_cast<sockaddr*>(&addr), &length);
-        address_ = "127.0.0.1:" + std::to_string(ntohs(addr.sin_port));
-        watch_ = *runtime_.watch(socket_.get(), [this] { answer(); });
+    explicit TxtServer(io::Runtime& runtime) : runtime_(runtime), socket_(io::udp_on_loopback()) {
+        address_ = io::local_addr(socket_)->text();
+        watch_ = *runtime_.watch(socket_.get(), [this] { io::answer_datagram(socket_, answer); });
     }
     TxtServer(const TxtServer&) = delete;
     TxtServer& operator=(const TxtServer&) = delete;
     [[nodiscard]] const std::string& address() const { return address_; }
 
 private:
-    void answer() {
-        std::array<std::uint8_t, 512> buffer{};
-        sockaddr_storage from{};
-        socklen_t length = sizeof from;
-        const ssize_t size =
-            ::recvfrom(socket_.get(), buffer.data(), buffer.size(), 0, reinterpret_cast<sockaddr*>(&from), &length);
-        auto message =
-            wire::decode_dns(base::ByteView(buffer).first(static_cast<std::size_t>(std::max<ssize_t>(size, 0))));
-        if (!message || message->questions.size() != 1) return;
+    static base::Bytes answer(base::ByteView question) {
+        auto message = wire::decode_dns(question);
+        if (!message || message->questions.size() != 1) return {};
         message->kind = wire::DnsKind::response;
         message->additionals.clear();
         message->answers.push_back({message->questions[0].name, 30, wire::DnsText{{"addr=" + kPlace.text()}}});
-        const base::Bytes bytes = wire::encode(*message);
-        ::sendto(socket_.get(), bytes.data(), bytes.size(), 0, reinterpret_cast<sockaddr*>(&from), length);
+        return wire::encode(*message);
     }
     io::Runtime& runtime_;
     io::Fd socket_;

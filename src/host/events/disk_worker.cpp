@@ -1,8 +1,8 @@
 #include "host/events/disk_worker.hpp"
 
-#include <csignal>
 #include <utility>
 
+#include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
@@ -22,26 +22,29 @@ constexpr int kLogFolderDepth = 2;  // Logs are in <tenant>/<publisher>.
 
 // Relative to the folder that contains the root.
 fs::path place_of(const fs::path& root, const std::string& path) {
-    return path.find('/') == std::string::npos ? fs::path(path) : root.filename() / path;
+    if (path.find('/') == std::string::npos) return path;
+    fs::path place = root.filename();
+    for (std::string_view rest = path; !rest.empty();)
+        place /= io::portable_name(base::take_until(rest, '/'));
+    return place;
 }
 
 // Ignores anything that is not a tenant's folder, such as lost+found.
-base::Status list_log_files(const fs::path& root, const std::string& folder, int depth, DiskResult& result) {
+base::Status list_log_files(const fs::path& place, const std::string& folder, int depth, DiskResult& result) {
     std::error_code error, ignored;
-    for (fs::directory_iterator it(root / folder, error), end; !error && it != end; it.increment(error)) {
-        const std::string name = it->path().filename().string();
+    for (fs::directory_iterator it(place, error), end; !error && it != end; it.increment(error)) {
+        const std::string name = io::original_name(it->path().filename().string());
         if (depth > 0 && it->is_regular_file(ignored)) {
             result.files[folder + name] = it->file_size(ignored);
         } else if (depth < kLogFolderDepth && it->is_directory(ignored) &&
                    (depth > 0 || wire::parse_name("tenant", name))) {
-            const base::Status listed = list_log_files(root, folder + name + '/', depth + 1, result);
+            const base::Status listed = list_log_files(it->path(), folder + name + '/', depth + 1, result);
             if (!listed && listed.error().code == base::ErrorCode::exhausted) return listed;
             if (!listed) result.files[folder + name + '/'] = 0;
         }
     }
-    return !error || error == std::errc::no_such_file_or_directory
-               ? base::Status()
-               : io::log_file_error(root / folder, "list", error.value());
+    return !error || error == std::errc::no_such_file_or_directory ? base::Status()
+                                                                   : io::log_file_error(place, "list", error.value());
 }
 
 base::Status list_event_files(const fs::path& root, DiskResult& result) {

@@ -10,7 +10,7 @@ namespace grapevine::host {
 namespace {
 
 constexpr std::string_view kTicket = "ticket file";
-constexpr mode_t kMode = 0644;
+constexpr io::FileMode kMode = 0644;
 
 }  // namespace
 

@@ -147,7 +147,7 @@ bool ClientStream::finish_connect() {
 bool ClientStream::make_tunnel() {
     io::StreamStep step{io::StreamStep::State::done, 0, {}};
     while (!to_proxy_.empty() && step.state == io::StreamStep::State::done) {
-        step = stream_->write(to_proxy_, io::ByteStream::More::no);
+        step = stream_->write(to_proxy_, io::More::no);
         to_proxy_.erase(0, step.bytes);
     }
     ConnectAnswer answer;

@@ -71,9 +71,7 @@ public:
 
     // Requires an open stream.
     io::StreamStep read(std::span<std::uint8_t> out) { return stream_->read(out); }
-    io::StreamStep write(std::string_view data, io::ByteStream::More more = io::ByteStream::More::no) {
-        return stream_->write(data, more);
-    }
+    io::StreamStep write(std::string_view data, io::More more = io::More::no) { return stream_->write(data, more); }
     void await_writable();
     [[nodiscard]] std::optional<io::CertificateValidity> certificate() const { return stream_->certificate(); }
 

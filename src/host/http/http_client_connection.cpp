@@ -74,7 +74,7 @@ bool HttpConnection::send() {
         const std::string_view rest = in_head ? std::string_view(exchange_.head).substr(sent_)
                                               : exchange_.body.substr(sent_ - exchange_.head.size());
         const bool more = in_head && !exchange_.body.empty();
-        io::StreamStep step = stream_.write(rest, more ? io::ByteStream::More::yes : io::ByteStream::More::no);
+        io::StreamStep step = stream_.write(rest, more ? io::More::yes : io::More::no);
         if (step.state == io::StreamStep::State::want_write) stream_.await_writable();
         if (step.state == io::StreamStep::State::want_write || step.state == io::StreamStep::State::want_read)
             return true;

@@ -6,25 +6,17 @@
 #include <cstring>
 #include <utility>
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include "base/assert.hpp"
+#include "platform/net/tcp.hpp"
 
 namespace grapevine::host {
 
 namespace {
 
 io::Fd listen_on_loopback(std::uint16_t& port) {
-    io::Fd socket(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    sockaddr_in addr{};
-    addr.sin_family = AF_INET;
-    addr.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t length = sizeof addr;
-    GRAPEVINE_ASSERT(::bind(socket.get(), reinterpret_cast<sockaddr*>(&addr), length) == 0, "a port of loopback");
-    GRAPEVINE_ASSERT(::listen(socket.get(), 64) == 0, "a listener");
-    ::getsockname(socket.get(), reinterpret_cast<sockaddr*>(&addr), &length);
-    port = ntohs(addr.sin_port);
+    io::Fd socket = io::bind_tcp(base::SocketAddr::v4(127, 0, 0, 1, 0)).value();
+    GRAPEVINE_ASSERT(io::listen_on(socket).has_value(), "a listener");
+    port = io::local_addr(socket)->port;
     return socket;
 }
 
@@ -103,7 +95,7 @@ void TestHttpServer::drop(std::uint64_t id) {
 }
 
 void TestHttpServer::on_accept() {
-    io::Fd fd(::accept4(listener_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    io::Fd fd = io::accept_on(listener_).value_or(io::AcceptedSocket{}).socket;
     if (!fd.valid()) return;
     auto connection = std::make_unique<Connection>();
     const std::uint64_t id = ++accepted_;
@@ -170,7 +162,7 @@ bool TestHttpServer::write(Connection& connection) {
             return true;
         }
         const io::StreamStep step =
-            connection.stream->write(std::string_view(answer.bytes).substr(connection.sent), io::ByteStream::More::no);
+            connection.stream->write(std::string_view(answer.bytes).substr(connection.sent), io::More::no);
         if (step.state == State::want_write) {
             connection.watch.when_writable([this, id = connection.id] { on_event(id); });
             return true;
@@ -193,7 +185,7 @@ void TestHttpServer::drip(std::uint64_t id) {
         return on_event(id);
     }
     const io::StreamStep step =
-        connection.stream->write(std::string_view(bytes).substr(connection.sent, 1), io::ByteStream::More::no);
+        connection.stream->write(std::string_view(bytes).substr(connection.sent, 1), io::More::no);
     if (step.state != io::StreamStep::State::done) return drop(id);
     ++connection.sent;
     connection.timer =

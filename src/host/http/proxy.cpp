@@ -10,6 +10,7 @@
 #include "base/socket_addr.hpp"
 #include "host/http/text.hpp"
 #include "net/wire/http_head.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::host {
 
@@ -144,7 +145,7 @@ base::Result<std::optional<Proxy>> find_proxy(const ProxyVariables& variables, P
 }
 
 base::Result<std::optional<Proxy>> find_proxy(ProxiedProtocol protocol, std::string_view host, std::uint16_t port) {
-    return find_proxy([](const char* name) -> const char* { return std::getenv(name); }, protocol, host, port);
+    return find_proxy(io::variable, protocol, host, port);
 }
 
 std::string connect_request(const Proxy& proxy, std::string_view host, std::uint16_t port) {

@@ -24,7 +24,7 @@ base::Result<std::unique_ptr<ServedCertificate>> ServedCertificate::load(io::Run
 }
 
 ServedCertificate::Stamp ServedCertificate::stamp() const {
-    return {io::file_stamp(certificate_file_), io::file_stamp(key_file_)};
+    return {io::file_id(certificate_file_), io::file_id(key_file_)};
 }
 
 base::Status ServedCertificate::read() {

@@ -46,7 +46,7 @@ public:
 
 private:
     // Changes when a file is written or replaced, or its permissions change.
-    using Stamp = std::pair<io::FileStamp, io::FileStamp>;
+    using Stamp = std::pair<io::FileId, io::FileId>;
 
     ServedCertificate(io::Runtime& runtime, std::string certificate_file, std::string key_file);
     [[nodiscard]] Stamp stamp() const;

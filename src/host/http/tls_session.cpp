@@ -105,7 +105,7 @@ io::StreamStep TlsSession::read(std::span<std::uint8_t> out) {
     return {State::want_read, 0, {}};
 }
 
-io::StreamStep TlsSession::write(std::string_view data, More /*more*/) {
+io::StreamStep TlsSession::write(std::string_view data, io::More /*more*/) {
     if (taken_ == 0) {
         taken_ = std::min(data.size(), kRecordBytes);
         if (!encrypt(base::as_bytes(data).first(taken_))) return failure(GNUTLS_E_INVALID_SESSION);

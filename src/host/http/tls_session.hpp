@@ -35,7 +35,7 @@ public:
 
     io::StreamStep handshake() override;
     io::StreamStep read(std::span<std::uint8_t> out) override;
-    io::StreamStep write(std::string_view data, More more) override;
+    io::StreamStep write(std::string_view data, io::More more) override;
     void close() override;
 
     // Reads the socket once, into `sealed`, and decrypts that into `out`, which must hold at least 2 * kRecordBytes.

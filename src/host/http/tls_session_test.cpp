@@ -7,11 +7,12 @@
 #include <vector>
 
 #include <gtest/gtest.h>
-#include <sys/socket.h>
 
 #include "host/http/tls_stream_testing.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/files/file_calls.hpp"
 #include "platform/files/temp_dir_testing.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::host {
 namespace {
@@ -22,12 +23,9 @@ using StreamState = io::StreamStep::State;
 class TlsSessionTest : public ::testing::Test {
 protected:
     void SetUp() override {
-        std::array<int, 2> ends{};
-        ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
-        near_ = io::Fd(ends[0]);
-        far_ = io::Fd(ends[1]);
+        std::tie(near_, far_) = io::socket_pair().value();
         const TestCertificate own = authority_.issue("localhost");
-        std::filesystem::permissions(own.key_file, std::filesystem::perms(0600));
+        io::set_mode(own.key_file, 0600);
         auto identity = load_tls_identity(own.certificate_file, own.key_file);
         ASSERT_TRUE(identity) << identity.error().message;
         identity_ = std::move(*identity);
@@ -111,8 +109,7 @@ TEST_F(TlsSessionTest, RecordsMayComeInPieces) {
     std::string received;
     for (std::size_t written = 0; received.size() < text.size();) {
         if (written < text.size()) {
-            const io::StreamStep sent =
-                client_->write(std::string_view(text).substr(written), io::ByteStream::More::no);
+            const io::StreamStep sent = client_->write(std::string_view(text).substr(written), io::More::no);
             if (sent.state == StreamState::done) written += sent.bytes;
         }
         const io::StreamStep step = server_->read(sealed, out);
@@ -123,7 +120,7 @@ TEST_F(TlsSessionTest, RecordsMayComeInPieces) {
 }
 
 TEST_F(TlsSessionTest, WhatCameBeforeTheEndIsNotLost) {
-    ASSERT_EQ(client_->write("last words", io::ByteStream::More::no).state, StreamState::done);
+    ASSERT_EQ(client_->write("last words", io::More::no).state, StreamState::done);
     client_->close();
     std::vector<std::uint8_t> sealed(100'000), out(100'000);
     const io::StreamStep step = server_->read(sealed, out);
@@ -135,7 +132,7 @@ TEST_F(TlsSessionTest, WhatCameBeforeTheEndIsNotLost) {
 
 TEST_F(TlsSessionTest, GarbageFails) {
     const std::string garbage(100, 'x');
-    ASSERT_EQ(::send(far_.get(), garbage.data(), garbage.size(), 0), 100);
+    ASSERT_EQ(io::write_some(far_.get(), garbage).bytes, 100U);
     std::vector<std::uint8_t> sealed(100'000), out(100'000);
     const io::StreamStep step = server_->read(sealed, out);
     EXPECT_EQ(step.state, StreamState::failed);

@@ -14,6 +14,7 @@
 #include "base/ip_text.hpp"
 #include "host/http/tls_session.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/places.hpp"
 
 namespace grapevine::host {
 
@@ -60,14 +61,18 @@ base::Result<Trust> load_trust(const std::string& ca_file) {
     gnutls_x509_trust_list_t raw = nullptr;
     GRAPEVINE_ASSERT(gnutls_x509_trust_list_init(&raw, 0) == 0, "out of memory");
     Trust trust(raw);
-    const int added = ca_file.empty() ? gnutls_x509_trust_list_add_system_trust(raw, 0, 0)
-                                      : gnutls_x509_trust_list_add_trust_file(raw, ca_file.c_str(), nullptr,
-                                                                              GNUTLS_X509_FMT_PEM, 0, 0);
+    const std::string file = ca_file.empty() ? io::certificate_bundle().string() : ca_file;
+    const int added =
+        file.empty() ? gnutls_x509_trust_list_add_system_trust(raw, 0, 0)
+                     : gnutls_x509_trust_list_add_trust_file(raw, file.c_str(), nullptr, GNUTLS_X509_FMT_PEM, 0, 0);
     if (added > 0) return trust;
-    const std::string what = ca_file.empty() ? "the system's certificate authorities" : "authorities '" + ca_file + "'";
+    const std::string what = file.empty() ? "the system's certificate authorities" : "authorities '" + file + "'";
     // An unreadable file is not `invalid`, because it may be on a disk that is not mounted yet.
     return base::fail(added == GNUTLS_E_FILE_ERROR ? base::ErrorCode::failed : base::ErrorCode::invalid,
-                      what + ": " + (added == 0 ? "no certificate in it" : gnutls_strerror(added)));
+                      what + ": " +
+                          (file.empty() ? "none are installed; name a file of them in SSL_CERT_FILE"
+                           : added == 0 ? "no certificate in it"
+                                        : gnutls_strerror(added)));
 }
 
 base::Result<TlsIdentity> load_client_identity(const TlsFiles& files) {

@@ -5,11 +5,11 @@
 #include <fstream>
 #include <vector>
 
-#include <arpa/inet.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 
 #include "base/assert.hpp"
+#include "base/ip_text.hpp"
 
 namespace grapevine::host {
 
@@ -26,11 +26,9 @@ void write_file(const std::string& path, const gnutls_datum_t& text) {
 }
 
 std::string host_of(const std::string& host, std::vector<unsigned char>& ip) {
-    ip.resize(16);
-    if (::inet_pton(AF_INET, host.c_str(), ip.data()) == 1)
-        ip.resize(4);
-    else if (::inet_pton(AF_INET6, host.c_str(), ip.data()) != 1)
-        ip.clear();
+    const auto addr = base::parse_ip(host);
+    ip.clear();
+    if (addr) ip.assign(addr->ip.begin(), addr->ip.begin() + (addr->family == base::IpFamily::v4 ? 4 : 16));
     return host;
 }
 
@@ -65,7 +63,7 @@ public:
     io::StreamStep read(std::span<std::uint8_t> out) override {
         return step(gnutls_record_recv(session_, out.data(), out.size()));
     }
-    io::StreamStep write(std::string_view data, More) override {
+    io::StreamStep write(std::string_view data, io::More) override {
         return step(gnutls_record_send(session_, data.data(), data.size()));
     }
     void close() override { gnutls_bye(session_, GNUTLS_SHUT_WR); }

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
 #include <utility>
 #include <variant>
 
 #include "base/blake3.hpp"
+#include "platform/files/places.hpp"
 #include "platform/net/gateway.hpp"
 #include "platform/net/multicast_socket.hpp"
 
@@ -28,13 +28,12 @@ bool has_ip(const base::SocketAddr& addr, const wire::Ipv4& ip) {
     return addr.family == base::IpFamily::v4 && std::equal(ip.begin(), ip.end(), addr.ip.begin());
 }
 
-// The nonce must survive a restart and be unguessable for other hosts, so it is derived from the secret machine-id(5).
+// The nonce must survive a restart and be unguessable for other hosts, so it is derived from the machine's secret id.
 // It is random if the machine has no id.
 wire::MappingNonce mapping_nonce(std::uint16_t local_port) {
-    std::ifstream file("/etc/machine-id");
-    std::string machine;
+    const std::string machine = io::machine_secret();
     wire::MappingNonce nonce;
-    if (std::getline(file, machine) && !machine.empty()) {
+    if (!machine.empty()) {
         const std::string secret = machine + " " + std::to_string(local_port);
         base::blake3_derive_key_xof("grapevine 2026-12 nonce of a port mapping", base::as_bytes(secret), nonce);
     } else {

@@ -11,6 +11,7 @@
 #include "host/http/tls_stream_testing.hpp"
 #include "host/relay/relay_host.hpp"
 #include "host/relay/relay_links.hpp"
+#include "platform/files/file_calls.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "telemetry/health_codes.hpp"
@@ -48,7 +49,7 @@ protected:
     void install(const TestCertificate& issued) {
         served_.certificate_file = folder_.path() / "served.pem";
         served_.key_file = folder_.path() / "served.key";
-        std::filesystem::permissions(issued.key_file, std::filesystem::perms::owner_read);
+        io::set_mode(issued.key_file, 0600);
         std::filesystem::rename(issued.certificate_file, served_.certificate_file);
         std::filesystem::rename(issued.key_file, served_.key_file);
     }

@@ -53,7 +53,18 @@ struct RelayHost::Socket {
 };
 
 RelayHost::RelayHost(io::Runtime& runtime, RelayHostConfig config)
-    : runtime_(runtime), config_(std::move(config)), server_(config_.server, io::seeded_rng()) {}
+    : runtime_(runtime),
+      config_(std::move(config)),
+      server_(config_.server, io::seeded_rng()),
+      events_(runtime, {.visit =
+                            [this](std::uint64_t key, io::SocketSet::Events events) {
+                                key < listeners_.size() ? accept_from(key) : on_event(Ref{key}, events);
+                            },
+                        .after_visits =
+                            [this] {
+                                finish();
+                                advise();
+                            }}) {}
 
 base::Result<std::unique_ptr<RelayHost>> RelayHost::start(io::Runtime& runtime, RelayHostConfig config) {
     config.server.clients_max = clients_that_fit(config.server.clients_max);
@@ -75,9 +86,6 @@ base::Status RelayHost::open() {
     if (auto opened = events_.open(); !opened) return opened;
     for (const base::SocketAddr& addr : config_.listen)
         if (const auto status = listen(addr); !status) return status;
-    auto watch = runtime_.watch(events_.fd(), [this] { on_events(); });
-    if (!watch) return tl::unexpected(watch.error());
-    watch_ = std::move(*watch);
     return {};
 }
 
@@ -138,14 +146,6 @@ void RelayHost::advise() {
     if (is_due(about_certificate_, certificates_refused_) && !certificate_->is_invalid())
         warn("a client has refused the certificate '" + config_.certificate_file +
              "': it must be for the name in the relay's URL, and from an authority that clients trust");
-}
-
-void RelayHost::on_events() {
-    events_.each_ready([this](std::uint64_t key, io::SocketSet::Events events) {
-        key < listeners_.size() ? accept_from(key) : on_event(Ref{key}, events);
-    });
-    finish();
-    advise();
 }
 
 void RelayHost::accept_from(std::size_t listener) {
@@ -273,6 +273,7 @@ void RelayHost::drop(Ref ref) {
     server_.disconnect(ref, runtime_.now());
     if (socket == nullptr) return;
     if (socket->tls && socket->ready) socket->tls->close();
+    events_.remove(ref.value);
     sockets_[ref.value & kSlotMask].reset();
 }
 

@@ -96,7 +96,6 @@ private:
     void advise();
     [[nodiscard]] bool is_due(Advice& advice, std::uint64_t failures) const;
 
-    void on_events();
     void accept_from(std::size_t listener);
     void add_client(io::Fd fd, const base::SocketAddr& from);
     void pause_accepting(const base::Error& cause);
@@ -125,9 +124,8 @@ private:
     std::uint64_t certificates_refused_ = 0;
     Advice about_url_, about_upgrade_, about_certificate_;
     base::TimePoint files_seen_;
-    io::SocketSet events_;
-    io::FdWatch watch_;
     std::vector<std::unique_ptr<Socket>> sockets_;  // By the slot of the client.
+    io::SocketSet events_;
     std::vector<Ref> closing_;
     base::Bytes tls_spare_;  // Scratch buffer for TLS writes.
     RelayFault fault_ = RelayFault::none;

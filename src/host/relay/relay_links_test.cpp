@@ -9,11 +9,11 @@
 #include <vector>
 
 #include <gtest/gtest.h>
-#include <sys/socket.h>
 
 #include "host/http/http_client_testing.hpp"
 #include "host/http/tls_stream_testing.hpp"
 #include "host/relay/relay_host.hpp"
+#include "platform/files/file_calls.hpp"
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "platform/net/sockaddr.hpp"
@@ -282,8 +282,7 @@ TEST_F(RelayLinksTest, LoopbackIsForNodesOnLoopbackAndRelaysThatTheUserNamed) {
 
 RelayHostConfig with_certificate(TestAuthority& authority) {
     const TestCertificate own = authority.issue("127.0.0.1");
-    using Permissions = std::filesystem::perms;
-    std::filesystem::permissions(own.key_file, Permissions::owner_read | Permissions::owner_write);
+    io::set_mode(own.key_file, 0600);
     RelayHostConfig config;
     config.certificate_file = own.certificate_file;
     config.key_file = own.key_file;
@@ -368,8 +367,8 @@ std::vector<io::Fd> idle_connections(const base::SocketAddr& to, std::size_t cou
     std::vector<io::Fd> sockets;
     const io::NativeAddr native = io::to_native(to);
     for (std::size_t i = 0; i < count; ++i) {
-        sockets.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-        static_cast<void>(::connect(sockets.back().get(), native.get(), native.length) == 0);
+        sockets.push_back(io::open_socket(AF_INET, SOCK_STREAM));
+        static_cast<void>(io::connect_socket(sockets.back(), native));
     }
     return sockets;
 }

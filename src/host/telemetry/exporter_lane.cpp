@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "host/telemetry/exporter_gzip.hpp"
+#include "platform/loop/clock.hpp"
 #include "platform/loop/wall_clock.hpp"
 #include "telemetry/otlp/encode.hpp"
 

@@ -13,6 +13,7 @@
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "host/telemetry/exporter_lane.hpp"
+#include "platform/loop/clock.hpp"
 
 using namespace grapevine;
 
@@ -25,8 +26,7 @@ constexpr std::uint64_t kDatesEnd = 253'402'300'800;
 
 std::string_view date_text(std::uint64_t unix_s, std::array<char, 64>& buffer) {
     const auto time = static_cast<std::time_t>(unix_s);
-    std::tm parts{};
-    GRAPEVINE_ASSERT(::gmtime_r(&time, &parts) != nullptr, "a date");
+    const std::tm parts = io::utc_date(time);
     return {buffer.data(), std::strftime(buffer.data(), buffer.size(), "%a, %d %b %Y %H:%M:%S GMT", &parts)};
 }
 

@@ -1,15 +1,11 @@
 #include "platform/files/fd.hpp"
 
-#include <algorithm>
 #include <cerrno>
-#include <cstring>
 
-#include <sys/random.h>
-#include <sys/resource.h>
-#include <unistd.h>
+#include <sodium/randombytes.h>
 
-#include "base/assert.hpp"
 #include "platform/loop/process_ledger.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::io {
 
@@ -23,7 +19,9 @@ base::ErrorCode code_of(int error) {
         case ENOENT: return base::ErrorCode::not_found;
         case EADDRINUSE: return base::ErrorCode::busy;
         case ENOSPC:
+#ifdef EDQUOT
         case EDQUOT:
+#endif
         case EMFILE:
         case ENFILE: return base::ErrorCode::exhausted;
         default: return base::ErrorCode::failed;
@@ -50,16 +48,12 @@ Fd& Fd::operator=(Fd&& other) noexcept {
 }
 
 void Fd::reset() {
-    if (fd_ >= 0) {
-        note_closing(fd_);
-        ::close(fd_);
-    }
-    fd_ = -1;
+    if (fd_ >= 0) close_descriptor(release());
 }
 
-std::string errno_text(int error) {
-    const char* text = ::strerrordesc_np(error);
-    return text != nullptr ? text : "error " + std::to_string(error);
+int Fd::release() {
+    note_closing(fd_);
+    return std::exchange(fd_, -1);
 }
 
 base::Error system_error(std::string_view subject, std::string_view action, int error) {
@@ -71,41 +65,18 @@ base::Error system_error(std::string_view subject, std::string_view action, int 
     return base::Error{code_of(error), std::move(message)};
 }
 
-base::Status ensure_descriptors() {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= kDescriptorsMin) return {};
-    limit.rlim_cur = std::min<rlim_t>(limit.rlim_max, kDescriptorsMin);
-    if (::setrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur < kDescriptorsMin) {
-        return base::fail(base::ErrorCode::exhausted, "open files: the limit is " + std::to_string(limit.rlim_cur) +
-                                                          ", and at least " + std::to_string(kDescriptorsMin) +
-                                                          " are needed (ulimit -n)");
-    }
-    return {};
-}
-
-void raise_descriptor_limit() {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-    limit.rlim_cur = limit.rlim_max;
-    ::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 int write_fully(int fd, std::string_view data) {
     while (!data.empty()) {
-        const ssize_t written = ::write(fd, data.data(), data.size());
-        if (written < 0 && errno != EINTR) return errno;
-        if (written > 0) data.remove_prefix(static_cast<std::size_t>(written));
+        const Transfer written = write_some(fd, data);
+        if (written.error != 0) return written.error;
+        if (written.would_block) wait_for({.fd = fd, .to_read = false, .to_write = true});
+        data.remove_prefix(written.bytes);
     }
     return 0;
 }
 
 void fill_random(std::uint8_t* out, std::size_t size) {
-    std::size_t filled = 0;
-    while (filled < size) {
-        const ssize_t got = ::getrandom(out + filled, size - filled, 0);
-        GRAPEVINE_ASSERT(got > 0 || errno == EINTR, "the kernel has randomness");
-        if (got > 0) filled += static_cast<std::size_t>(got);
-    }
+    ::randombytes_buf(out, size);
 }
 
 base::Rng seeded_rng() {

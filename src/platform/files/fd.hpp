@@ -29,12 +29,18 @@ public:
     [[nodiscard]] int get() const { return fd_; }
     [[nodiscard]] bool valid() const { return fd_ >= 0; }
     void reset();
+    // Gives the descriptor up without closing it. The ledger no longer counts it.
+    [[nodiscard]] int release();
 
 private:
     int fd_ = -1;
 };
 
-// "Permission denied" for EACCES: the C library's text, without locale and safe in any thread.
+// For descriptors that no Fd owns.
+void close_descriptor(int fd);
+[[nodiscard]] bool is_socket(int fd);
+
+// "Permission denied" for EACCES. Safe in any thread.
 std::string errno_text(int error);
 
 // An error "<subject>: <what failed>: <errno_text>", coded denied for EACCES, EPERM and EROFS, not_found for ENOENT,
@@ -48,7 +54,7 @@ base::Status ensure_descriptors();
 // Raises the soft limit of open files to the hard one. For programs only: library code must not call it.
 void raise_descriptor_limit();
 
-// Writes all of `data` to a blocking descriptor; returns 0 or the errno.
+// Blocks until all of `data` is written; returns 0 or the errno.
 int write_fully(int fd, std::string_view data);
 
 // Fills `out` from the kernel's randomness.

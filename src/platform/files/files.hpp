@@ -8,11 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include <sys/types.h>
-
-#include <array>
 #include "base/result.hpp"
-#include "platform/files/fd.hpp"
+#include "platform/files/file_calls.hpp"
 
 namespace grapevine::io {
 
@@ -21,10 +18,6 @@ std::string file_subject(std::string_view what, const std::filesystem::path& pat
 
 // Who may have access to a file that we are about to trust.
 enum class Privacy { anyone, owner_only };
-
-// Whether to follow a symbolic link. Follow it for a file that the user names: Kubernetes mounts secrets as links, and
-// `<(...)` is one. Refuse it where others choose the names, as in a served folder, which a link could escape.
-enum class Links { follow, refuse };
 
 // read_file() reads a file of at most `bytes_max`, or a pipe that reaches its end within kPipePatience. With
 // owner_only, the file must either be ours and inaccessible to group and others, or root's and inaccessible to others.
@@ -39,7 +32,7 @@ enum class Durability { synced, process };
 
 // Writes a temporary file beside `path` and renames it over `path`.
 base::Status write_file_atomically(std::string_view what, const std::filesystem::path& path, std::string_view content,
-                                   mode_t mode, Durability durability);
+                                   FileMode mode, Durability durability);
 
 // Creates `path` with mode 0700, and its parents with the default mode. If it exists, it must be a directory that we
 // own and that nobody else can write.
@@ -49,15 +42,10 @@ base::Status make_private_dir(std::string_view what, const std::filesystem::path
 // checked.
 base::Status make_folder_of(std::string_view what, const std::filesystem::path& file);
 
-// Sets the permission bits. Errors are ignored: access then stays as narrow as it was.
-void set_mode(const std::filesystem::path& path, mode_t mode);
-
-// Errors are ignored.
-void remove_file(const std::filesystem::path& path);
-
-// A value that changes when the file is modified or replaced. All zero if there is no file.
-using FileStamp = std::array<std::int64_t, 3>;
-FileStamp file_stamp(const std::filesystem::path& path);
+// Windows takes names such as "con" and "aux.txt" for devices. portable_name() puts "_" before these, on every system,
+// so that a data directory can move. original_name() undoes that.
+std::string portable_name(std::string_view name);
+std::string original_name(std::string_view name);
 
 // A new file has mode 0600. append_whole() writes all of `record` or nothing. Errors begin with `subject`.
 base::Result<Fd> open_for_appending(std::string_view subject, const std::filesystem::path& path);

@@ -5,6 +5,7 @@
 //
 // It sets RLIMIT_FSIZE to 0 (setrlimit(2)), so a write fails with EFBIG instead of ENOSPC. As on a full disk, files can
 // still be created empty, renamed and removed. The limit affects all nodes of the process, and children inherit it.
+// Windows has no such limit, so there the functions of this layer fail by themselves, with ENOSPC.
 
 #include <utility>
 
@@ -24,6 +25,7 @@ public:
     FullDisk(const FullDisk&) = delete;
     FullDisk& operator=(const FullDisk&) = delete;
     ~FullDisk();
+    [[nodiscard]] static bool is_active();
 
 private:
     FullDisk() = default;

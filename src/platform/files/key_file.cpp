@@ -2,8 +2,6 @@
 
 #include <string>
 
-#include <string.h>
-
 #include "base/encoding.hpp"
 #include "platform/files/files.hpp"
 

@@ -16,4 +16,8 @@ std::optional<std::int64_t> lock_holder(const std::filesystem::path& path);
 // False if the file was removed or replaced after it was opened.
 [[nodiscard]] bool is_still_at(const Fd& file, const std::filesystem::path& path);
 
+// The part that each system has in its own way. On failure errno is set, to EAGAIN if someone else holds the lock.
+Fd open_locked(const std::filesystem::path& path);
+[[nodiscard]] bool is_locked(const std::filesystem::path& path);
+
 }  // namespace grapevine::io

@@ -1,11 +1,7 @@
 #include "platform/files/log_files.hpp"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-#include <algorithm>
-#include <utility>
-#include "platform/files/fd.hpp"
+#include <cerrno>
+#include <span>
 
 namespace grapevine::io {
 
@@ -17,7 +13,8 @@ namespace fs = std::filesystem;
 base::Status make_log_folders(fs::path folder, const fs::path& file) {
     for (const fs::path& part : file.parent_path()) {
         folder /= part;
-        if (::mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return log_file_error(folder, "make");
+        if (const int error = make_folder(folder); error != 0 && error != EEXIST)
+            return log_file_error(folder, "make", error);
     }
     return {};
 }
@@ -25,8 +22,7 @@ base::Status make_log_folders(fs::path folder, const fs::path& file) {
 // A new file survives a power cut only if the folders that lead to it are synced, too.
 base::Status sync_log_folders(fs::path folder, const fs::path& file) {
     for (const fs::path& part : file) {
-        const Fd opened(::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-        if (!opened.valid() || ::fsync(opened.get()) != 0) return log_file_error(folder, "sync");
+        if (const int error = sync_folder(folder); error != 0) return log_file_error(folder, "sync", error);
         folder /= part;
     }
     return {};
@@ -39,16 +35,15 @@ base::Status log_file_error(const fs::path& path, std::string_view action, int e
 }
 
 base::Status read_log_file(const fs::path& path, std::uint64_t at, std::size_t size, base::Bytes& data) {
-    const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!file.valid()) return log_file_error(path, "open");
+    const Fd file = open_file(path, FileUse::read);
+    if (!file.valid()) return log_file_error(path, "open", errno);
     data.resize(size);
     std::size_t done = 0;
-    ssize_t got = 1;
-    for (; done < size && got > 0; done += static_cast<std::size_t>(std::max<ssize_t>(got, 0)))
-        got = ::pread(file.get(), data.data() + done, size - done, static_cast<off_t>(at + done));
-    const int error = errno;
+    Transfer got{1};
+    for (; done < size && got.bytes > 0; done += got.bytes)
+        got = read_at(file, at + done, std::span(reinterpret_cast<char*>(data.data()), size).subspan(done));
     data.resize(done);
-    return got < 0 ? log_file_error(path, "read", error) : base::Status();
+    return got.error != 0 ? log_file_error(path, "read", got.error) : base::Status();
 }
 
 base::Status write_log_file(const fs::path& home, const fs::path& name, std::uint64_t at, base::ByteView data,
@@ -56,35 +51,34 @@ base::Status write_log_file(const fs::path& home, const fs::path& name, std::uin
     const fs::path path = home / name;
     const bool is_new = at == 0;
     if (auto made = is_new ? make_log_folders(home, name) : base::Status(); !made) return made;
-    const Fd file(::open(path.c_str(), O_WRONLY | O_CLOEXEC | (is_new ? O_CREAT : 0), 0600));
-    const off_t size = file.valid() ? ::lseek(file.get(), 0, SEEK_END) : -1;
-    if (size < 0) return log_file_error(path, "open");
-    if (std::cmp_less(size, at))
+    const Fd file = open_file(path, is_new ? FileUse::create : FileUse::update);
+    if (!file.valid()) return log_file_error(path, "open", errno);
+    const std::uint64_t size = file_size(file).value_or(0);
+    if (size < at)
         return base::fail(base::ErrorCode::not_found, file_subject("event log", path) + ": is shorter than it was");
-    if (std::cmp_greater(size, at) && ::lseek(file.get(), static_cast<off_t>(at), SEEK_SET) < 0)
-        return log_file_error(path, "seek");
-    if (const int error = write_fully(file.get(), base::as_text(data)); error != 0)
+    if (const int error = write_at(file, at, base::as_text(data)); error != 0)
         return log_file_error(path, "write", error);
     // Truncate only after writing: on a full disk, another file could take the freed blocks before the write.
-    if (is_new && std::cmp_greater(size, data.size()) && ::ftruncate(file.get(), static_cast<off_t>(data.size())) != 0)
-        return log_file_error(path, "truncate");
+    if (const int error = is_new && size > data.size() ? truncate_file(file, data.size()) : 0; error != 0)
+        return log_file_error(path, "truncate", error);
     if (durability != Durability::synced) return {};
-    if (::fdatasync(file.get()) != 0) return log_file_error(path, "sync");
+    if (const int error = sync_file(file); error != 0) return log_file_error(path, "sync", error);
     return is_new ? sync_log_folders(home, name) : base::Status();
 }
 
 // Syncs first, because after a process crash a complete file may exist only in the page cache.
 base::Status rename_log_file(const fs::path& home, const fs::path& name, const fs::path& to) {
     const fs::path path = home / name;
-    if (const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC)); file.valid()) ::fdatasync(file.get());
+    if (const Fd file = open_file(path, FileUse::update); file.valid()) sync_file(file);
     if (to.parent_path() != name.parent_path())
         if (auto made = make_log_folders(home, to); !made) return made;
-    return ::rename(path.c_str(), (home / to).c_str()) == 0 ? base::Status() : log_file_error(path, "rename");
+    const int error = rename_file(path, home / to);
+    return error == 0 ? base::Status() : log_file_error(path, "rename", error);
 }
 
 base::Status remove_log_file(const fs::path& path) {
-    if (::unlink(path.c_str()) != 0) return log_file_error(path, "remove");
-    if (::rmdir(path.parent_path().c_str()) == 0) ::rmdir(path.parent_path().parent_path().c_str());
+    if (const int error = remove_file(path); error != 0) return log_file_error(path, "remove", error);
+    if (remove_empty_folder(path.parent_path()) == 0) remove_empty_folder(path.parent_path().parent_path());
     return {};
 }
 

@@ -2,14 +2,13 @@
 
 // The files of event logs. Every function blocks. `name` is relative to `home`, a folder that exists.
 
-#include <cerrno>
 #include <filesystem>
 #include "base/bytes.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::io {
 
-base::Status log_file_error(const std::filesystem::path& path, std::string_view action, int error = errno);
+base::Status log_file_error(const std::filesystem::path& path, std::string_view action, int error);
 
 // Reads `size` bytes at offset `at`, or fewer at the end of the file.
 base::Status read_log_file(const std::filesystem::path& path, std::uint64_t at, std::size_t size, base::Bytes& data);

@@ -2,20 +2,20 @@
 
 // A directory of its own for each test, removed with all it holds.
 
-#include <cstdlib>
 #include <filesystem>
 #include <string>
 
 #include "base/assert.hpp"
+#include "platform/files/file_calls.hpp"
 
 namespace grapevine::io {
 
 class TempDir {
 public:
     TempDir() {
-        std::string name = (std::filesystem::temp_directory_path() / "grapevine-test-XXXXXX").string();
-        GRAPEVINE_ASSERT(::mkdtemp(name.data()) != nullptr, "a temporary directory can be made");
-        path_ = name;
+        path_ =
+            std::filesystem::temp_directory_path() / ("grapevine-test-" + std::to_string(seeded_rng().next() >> 24U));
+        GRAPEVINE_ASSERT(make_folder(path_) == 0, "a temporary directory can be made");
     }
     ~TempDir() {
         std::error_code ignored;

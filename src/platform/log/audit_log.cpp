@@ -1,14 +1,11 @@
 #include "platform/log/audit_log.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <system_error>
 
 #include <boost/json/serialize.hpp>
 
 #include "base/utf8.hpp"
-#include "platform/files/fd.hpp"
+#include "platform/files/file_calls.hpp"
 
 namespace grapevine::io {
 
@@ -22,10 +19,9 @@ void AuditLog::add(base::WallTime at, const std::string& from, const std::string
     const std::string line = boost::json::serialize(row) + "\n";
     std::error_code error;
     if (const auto size = std::filesystem::file_size(path_, error); !error && size + line.size() > kBytesMax)
-        std::filesystem::rename(path_, path_.string() + ".1", error);
-    const Fd file(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600));
-    const ssize_t written = file.valid() ? ::write(file.get(), line.data(), line.size()) : -1;
-    if (written != static_cast<ssize_t>(line.size())) ++lost_;
+        rename_file(path_, path_.string() + ".1");
+    const Fd file = open_file(path_, FileUse::append, Links::refuse);
+    if (!file.valid() || write_some(file.get(), line).bytes != line.size()) ++lost_;
 }
 
 }  // namespace grapevine::io

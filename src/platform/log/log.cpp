@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <cstdarg>
 #include <cstdio>
-#include <cstdlib>
-#include <ctime>
 #include <utility>
+
+#include "platform/loop/clock.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::io {
 
@@ -30,14 +31,8 @@ Target target_of(std::string_view site) {
     return Target::io;
 }
 
-std::uint64_t unix_now() {
-    timespec time{};
-    ::clock_gettime(CLOCK_REALTIME, &time);
-    return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000 + static_cast<std::uint64_t>(time.tv_nsec);
-}
-
-std::string_view variable(const char* name) {
-    const char* text = std::getenv(name);
+std::string_view log_variable(const char* name) {
+    const char* text = variable(name);
     return text == nullptr ? std::string_view() : std::string_view(text);
 }
 
@@ -47,9 +42,9 @@ Log::Log(const Filter& filter, LogFormat format, int fd)
     : filter_(filter), loudest_(loudest_of(filter)), format_(format), out_(fd) {}
 
 Log Log::from_environment() {
-    const std::string_view text = variable("MESH_LOG");
+    const std::string_view text = log_variable("MESH_LOG");
     const auto filter = text.empty() ? base::Result<Filter>(Filter()) : Filter::parse(text);
-    return Log(filter.value_or(Filter()), parse_log_format(variable("MESH_LOG_FORMAT")).value_or(LogFormat::human));
+    return Log(filter.value_or(Filter()), parse_log_format(log_variable("MESH_LOG_FORMAT")).value_or(LogFormat::human));
 }
 
 void Log::set_filter(const Filter& filter) {
@@ -115,7 +110,7 @@ void Log::put(const telemetry::LogRecord& record, std::uint64_t suppressed) {
 
 void Log::write(telemetry::LogRecord record) {
     if (!enabled(record.target, record.level)) return;
-    if (record.unix_ns == 0) record.unix_ns = unix_now();
+    if (record.unix_ns == 0) record.unix_ns = static_cast<std::uint64_t>(read_wall_clock().count());
     Site& entry = site(record.site);
     const auto second = static_cast<std::int64_t>(record.unix_ns / 1'000'000'000);
     if (entry.second != second) {

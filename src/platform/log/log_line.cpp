@@ -8,6 +8,7 @@
 
 #include "base/overloaded.hpp"
 #include "base/utf8.hpp"
+#include "platform/loop/clock.hpp"
 
 namespace grapevine::io {
 
@@ -69,8 +70,7 @@ void append_message(std::string& out, const std::string& body, Quote quote) {
 
 std::string time_text(std::uint64_t unix_ns) {
     const auto seconds = static_cast<std::time_t>(unix_ns / 1'000'000'000);
-    std::tm parts{};
-    ::gmtime_r(&seconds, &parts);
+    const std::tm parts = utc_date(seconds);
     std::array<char, 48> text{};
     const std::size_t length = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts);
     std::snprintf(text.data() + length, text.size() - length, ".%03uZ",

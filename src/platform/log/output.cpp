@@ -1,5 +1,6 @@
 #include "platform/log/output.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "platform/loop/end_guard.hpp"
@@ -10,7 +11,7 @@ namespace {
 
 constexpr std::size_t kCompactAt = 64 * 1024;  // The buffer is compacted once this much of it has been written.
 constexpr base::Duration kWait = std::chrono::milliseconds(100);
-constexpr base::Duration kRetry = std::chrono::seconds(1);
+constexpr base::Duration kRetryMin = std::chrono::milliseconds(1), kRetryMax = std::chrono::seconds(1);
 constexpr int kIdleWaitsMax = 10;
 
 }  // namespace
@@ -18,6 +19,7 @@ constexpr int kIdleWaitsMax = 10;
 std::size_t Output::put(std::string_view data) {
     const std::size_t written = broken() ? 0 : writer_.write(data);
     error_ = broken() ? error_ : writer_.error();
+    if (written > 0) stalled_since_ = runtime_.now();
     return written;
 }
 
@@ -37,7 +39,9 @@ void Output::wait_for_room() {
         watch_ = std::move(*watch);
         return;
     }
-    retry_.after(runtime_, kRetry, {}, [this] { pump(); });  // No descriptor was free, so poll instead.
+    // Poll instead: often while the reader keeps taking data, and rarely once it has stalled.
+    const base::Duration pause = std::clamp((runtime_.now() - stalled_since_) / 8, kRetryMin, kRetryMax);
+    retry_.after(runtime_, pause, {}, [this] { pump(); });
 }
 
 void Output::pump() {

@@ -47,6 +47,7 @@ private:
     Fd room_;  // Readable while there is room.
     FdWatch watch_;
     Task retry_;
+    base::TimePoint stalled_since_ = runtime_.now();
     bool waiting_ = false;
     int error_ = 0;  // The first error. It is permanent, because later output would follow a gap.
 };

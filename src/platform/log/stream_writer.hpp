@@ -5,11 +5,13 @@
 // Setting O_NONBLOCK would affect the shell and every other program that shares the open file. So the descriptor is
 // left unchanged:
 //
-//  1. A pipe or a terminal is reopened through /proc/self/fd, which gives a private, non-blocking open file.
+//  1. A pipe or a terminal is reopened, which gives a private, non-blocking open file. Only Linux can reopen a pipe.
 //  2. A socket is written with a non-blocking send(2).
-//  3. A pipe or a terminal that cannot be reopened, because another user owns it, is polled for room, and gets only as
-//     much as surely fits.
+//  3. A pipe or a terminal that cannot be reopened, for example because another user owns it, is polled for room, and
+//     gets only as much as surely fits.
 //  4. A regular file is written directly.
+//
+// Windows cannot write to a pipe or a console without blocking, so a thread does that, from a bounded queue.
 
 #include <cstddef>
 #include <cstdint>
@@ -22,12 +24,9 @@
 namespace grapevine::io {
 
 // Opens /dev/null in place of a closed stdin, stdout or stderr, in a mode in which using it still fails. Call this
-// first in a program. Otherwise the next file or socket would get that number, and receive the stream's output.
+// first in a program. Otherwise the next file or socket would get that number, and receive the stream's output. On
+// Windows it makes the streams binary instead, and lets the console understand escape sequences.
 void occupy_standard_streams();
-
-// Reopens a pipe or terminal as a private, non-blocking open file. `access` is O_RDONLY or O_WRONLY. Returns an invalid
-// Fd for other kinds of file, or on failure.
-Fd open_again(int fd, int access);
 
 class StreamWriter {
 public:
@@ -38,7 +37,7 @@ public:
     [[nodiscard]] std::size_t write(std::string_view data);
     [[nodiscard]] int error() const { return error_; }  // errno of the last write; 0 if it only lacked room.
     // Returns an epoll(7) descriptor that is readable while there is room. A loop watches this instead of the output,
-    // which it would make non-blocking. Invalid for regular files, which never lack room.
+    // which it would make non-blocking. Invalid for regular files, and on other systems than Linux.
     [[nodiscard]] Fd watch_room() const;
     // Waits until there may be room, or until `limit` has passed.
     void wait(base::Duration limit) const;
@@ -60,13 +59,20 @@ class LineWriter {
 public:
     explicit LineWriter(int fd) : writer_(fd) {}
     // The rest of a partly written line is buffered, and written before the next line.
-    [[nodiscard]] bool write(std::string_view line);
+    [[nodiscard]] bool write(std::string_view line) {
+        rest_.erase(0, writer_.write(rest_));
+        if (!rest_.empty()) return false;
+        const std::size_t taken = writer_.write(line);
+        if (taken > 0) rest_ = line.substr(taken);
+        return taken > 0;
+    }
 
 private:
     StreamWriter writer_;
     std::string rest_;
 };
 
-Fd open_input_again(int fd);  // As open_again(), for reading.
+// Reopens a pipe or a terminal for reading, as a private, non-blocking open file. Invalid if that cannot be done.
+Fd open_input_again(int fd);
 
 }  // namespace grapevine::io

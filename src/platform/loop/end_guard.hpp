@@ -14,19 +14,28 @@
 // Like signal handlers, the guard is global to the process. All functions are thread-safe.
 
 #include <optional>
+#include <string_view>
+#include <utility>
 
 #include "base/time.hpp"
+#include "platform/process/signals.hpp"
 
 namespace grapevine::io {
 
 inline constexpr base::Duration kEndPatience = base::Duration(std::chrono::seconds(5));
+// A second signal counts only this long after the first.
+inline constexpr base::Duration kImpatience = base::Duration(std::chrono::milliseconds(500));
+inline constexpr std::string_view kStuckWords =
+    "grapevine: asked to end, but its event loop has been stuck for 5 s: killed, without a graceful shutdown\n";
+inline constexpr std::string_view kImpatientWords =
+    "grapevine: asked to end for the second time, and its event loop did not react: killed\n";
 
 // Whether this is a SIGINT or SIGHUP that was already ignored when the process started (nohup, a script's background
 // job). Such a process is meant to be detached from its terminal.
 [[nodiscard]] bool stays_ignored(int signal);
 
 // Installs the guard in front of the signal's current handler, which is still called. Does nothing except for SIGINT
-// and SIGTERM. The process must always handle SIGTERM.
+// and SIGTERM. The process must always handle SIGTERM. On Windows, call it when the signal has come.
 void guard_end(int signal);
 
 // Detects duplicate termination signals: timeout(1) and others send one to a process, and again to its group.
@@ -34,7 +43,11 @@ class SignalEcho {
 public:
     static constexpr base::Duration kLatest = base::Duration(std::chrono::milliseconds(200));
     // Whether this SIGINT or SIGTERM only repeats the one before.
-    bool is_echo(int signal, base::TimePoint now);
+    bool is_echo(Signal signal, base::TimePoint now) {
+        if (signal != Signal::interrupt && signal != Signal::terminate) return false;
+        const auto before = std::exchange(last_, now);
+        return before && now - *before < kLatest;
+    }
 
 private:
     std::optional<base::TimePoint> last_;

@@ -1,7 +1,6 @@
 #include "platform/loop/loop_lag.hpp"
 
 #include <algorithm>
-#include <ctime>
 
 namespace grapevine::io {
 
@@ -12,12 +11,6 @@ std::string milliseconds_text(base::Duration time) {
 }
 
 }  // namespace
-
-base::Duration thread_processor_time() {
-    timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-}
 
 void LoopLag::start(base::TimePoint now) {
     ended_ = sampled_ = now;

@@ -6,7 +6,7 @@
 //  1. A *slow turn* is a callback that took kNoticed or more, including the work that it deferred. Its CPU time shows
 //     whether it computed or blocked.
 //  2. A *pause* is an idle loop that woke up kNoticed late. The process was stopped (SIGSTOP, a frozen container), or
-//     got no CPU. A suspended machine is not detected, because the loop's clock stops too.
+//     got no CPU. A sleep of the machine is a pause only where the loop's clock goes on (clock.hpp).
 
 #include <cstdint>
 #include <optional>
@@ -15,9 +15,6 @@
 #include "base/time.hpp"
 
 namespace grapevine::io {
-
-// Returns the calling thread's total CPU time. Costs a system call.
-[[nodiscard]] base::Duration thread_processor_time();
 
 class LoopLag {
 public:

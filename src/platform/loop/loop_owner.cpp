@@ -3,6 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include <pthread.h>
+
 #include "base/assert.hpp"
 
 namespace grapevine::io {
@@ -10,10 +12,17 @@ namespace grapevine::io {
 namespace {
 
 // Returns a pointer that expires when the calling thread ends. The thread is the only owner; the shared_ptr exists for
-// the weak_ptr.
+// the weak_ptr. It is not thread_local, because mingw-w64 frees such storage before it runs the destructors.
 std::weak_ptr<const bool> alive_of_this_thread() {
-    thread_local const std::shared_ptr<const bool> alive = std::make_shared<const bool>(true);
-    return alive;
+    using Alive = std::shared_ptr<const bool>;
+    static const pthread_key_t key = [] {
+        pthread_key_t made{};
+        ::pthread_key_create(&made, [](void* alive) { delete static_cast<Alive*>(alive); });
+        return made;
+    }();
+    if (::pthread_getspecific(key) == nullptr)
+        ::pthread_setspecific(key, new Alive(std::make_shared<const bool>(true)));
+    return *static_cast<Alive*>(::pthread_getspecific(key));
 }
 
 // Shortens "grapevine::Status grapevine::Node::send(std::string_view, ...)" to "Node::send".

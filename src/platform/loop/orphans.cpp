@@ -3,11 +3,15 @@
 #include <fstream>
 #include <string>
 
+#ifdef __linux__
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#endif
 
 namespace grapevine::io {
+
+#ifdef __linux__
 
 namespace {
 
@@ -41,5 +45,11 @@ void OrphanReaper::look() {
                   [this](pid_t child) { return dead_.contains(child) && ::waitpid(child, nullptr, WNOHANG) > 0; });
     dead_ = std::move(dead);
 }
+
+#else
+
+OrphanReaper::OrphanReaper(Runtime&) {}
+
+#endif
 
 }  // namespace grapevine::io

@@ -9,21 +9,19 @@
 #include <optional>
 #include <set>
 
-#include <sys/types.h>
-
 #include "platform/loop/upkeep.hpp"
 
 namespace grapevine::io {
 
 class OrphanReaper {
 public:
-    // Does nothing unless this process inherits orphans, as PID 1 or as a subreaper (prctl(2)).
+    // Does nothing unless this process inherits orphans, as PID 1 or as a subreaper of Linux (prctl(2)).
     explicit OrphanReaper(Runtime& runtime);
 
 private:
     void look();
 
-    std::set<pid_t> dead_;  // The children that were dead at the last check.
+    std::set<int> dead_;  // The children that were dead at the last check.
     std::optional<Upkeep> upkeep_;
 };
 

@@ -1,20 +1,13 @@
 #include "platform/loop/process_ledger.hpp"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
-#include <ctime>
 #include <map>
 #include <mutex>
-#include <string>
-#include <string_view>
 #include <utility>
 
-#include <dirent.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
+#include "platform/files/fd.hpp"
 #include "platform/loop/clock.hpp"
+#include "platform/process/kernel_tables.hpp"
 
 namespace grapevine::io {
 
@@ -23,46 +16,7 @@ namespace {
 using telemetry::Kind;
 using telemetry::LedgerEntry;
 
-bool is_socket(int fd) {
-    struct stat info{};
-    return ::fstat(fd, &info) == 0 && S_ISSOCK(info.st_mode);
-}
-
 enum class Socket : std::uint8_t { no, maybe };
-
-// Returns the numeric entries of a /proc directory, excluding the descriptor that is used to read it.
-std::optional<std::vector<int>> numbers_in(const char* path) {
-    DIR* dir = ::opendir(path);
-    if (dir == nullptr) return std::nullopt;
-    std::vector<int> numbers;
-    while (const dirent* entry = ::readdir(dir)) {
-        const std::string_view name = entry->d_name;
-        int number = -1;
-        const auto parsed = std::from_chars(name.data(), name.data() + name.size(), number);
-        if (parsed.ec == std::errc() && number != ::dirfd(dir)) numbers.push_back(number);
-    }
-    ::closedir(dir);
-    return numbers;
-}
-
-std::vector<int> open_fds() {
-    return numbers_in("/proc/self/fd").value_or(std::vector<int>{});
-}
-
-std::size_t threads() {
-    const auto tasks = numbers_in("/proc/self/task");
-    return tasks ? tasks->size() : 1;
-}
-
-// Whether the descriptor is of a kind that Asio opens internally.
-bool is_loop_fd(int fd) {
-    const std::string path = "/proc/self/fd/" + std::to_string(fd);
-    std::array<char, 64> text{};
-    const ssize_t length = ::readlink(path.c_str(), text.data(), text.size());
-    const std::string_view target(text.data(), length > 0 ? static_cast<std::size_t>(length) : 0);
-    return target == "anon_inode:[eventpoll]" || target == "anon_inode:[timerfd]" || target == "anon_inode:[eventfd]" ||
-           target.starts_with("pipe:[");
-}
 
 struct OpenDescriptor {
     LedgerEntry ledger_entry;
@@ -76,9 +30,9 @@ class Table {
 public:
     Table() {
         ledger_.set_now(read_clock());
-        for (const int fd : open_fds())
+        for (const int fd : open_descriptors().value_or(std::vector<int>()))
             enter(fd, Socket::maybe, true);
-        for (std::size_t i = 0; i < threads(); ++i)
+        for (std::size_t i = count_threads().value_or(1); i > 0; --i)
             threads_.emplace_back(ledger_, Kind::thread);
     }
 
@@ -96,7 +50,10 @@ public:
         if (const auto gone = fds_.extract(fd); gone && gone.mapped().inherited) --inherited_fds_;
     }
     void close_exclusive() {
-        std::erase_if(fds_, [](const auto& entry) { return entry.second.is_exclusive && ::close(entry.first) == 0; });
+        std::erase_if(fds_, [](const auto& entry) {
+            if (entry.second.is_exclusive) close_descriptor(entry.first);
+            return entry.second.is_exclusive;
+        });
     }
     [[nodiscard]] bool knows(int fd) const { return fds_.contains(fd); }
 
@@ -167,14 +124,14 @@ void HeldFd::release() {
 
 LibraryFds::LibraryFds() {
     table();  // Create the table first: descriptors open at its creation count as inherited.
-    before_ = open_fds();
+    before_ = open_descriptors().value_or(std::vector<int>());
     std::ranges::sort(before_);
 }
 
 // Adopted descriptors are not inspected again, because another thread may own one and close it at any moment.
 void LibraryFds::adopt() {
-    for (const int fd : open_fds()) {
-        if (std::ranges::binary_search(before_, fd) || !is_loop_fd(fd)) continue;
+    for (const int fd : open_descriptors().value_or(std::vector<int>())) {
+        if (std::ranges::binary_search(before_, fd) || !is_loop_descriptor(fd)) continue;
         locked([&](Table& all) {
             if (!all.knows(fd)) all.enter(held_.emplace_back(fd), Socket::no, false);
         });
@@ -230,11 +187,11 @@ ProcessCensus process_census() {
 }
 
 std::optional<KernelCounts> kernel_counts() {
-    const auto fds = numbers_in("/proc/self/fd");
-    const auto tasks = numbers_in("/proc/self/task");
-    if (!fds || !tasks) return std::nullopt;
+    const auto fds = open_descriptors();
+    const auto threads = count_threads();
+    if (!fds || !threads) return std::nullopt;
     return KernelCounts{fds->size(), static_cast<std::uint64_t>(std::count_if(fds->begin(), fds->end(), is_socket)),
-                        tasks->size()};
+                        *threads};
 }
 
 }  // namespace grapevine::io

@@ -1,7 +1,7 @@
 #pragma once
 
-// Counts the process's descriptors, sockets, threads and locked data directories, to detect leaks. The counts must
-// match `/proc/self/fd` and `/proc/self/task`.
+// Counts the process's descriptors, sockets, threads and locked data directories, to detect leaks. On Linux the
+// counts must match `/proc/self/fd` and `/proc/self/task`.
 //
 //  1. Descriptors that were open before the first call, such as the standard streams, count as inherited.
 //  2. Descriptors are tracked by number, so none is counted twice. io::Fd registers its own, and HeldFd and LibraryFds

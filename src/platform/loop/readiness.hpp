@@ -1,45 +1,55 @@
 #pragma once
 
-// Descriptors that an event loop can watch in place of something else: a flag, or many sockets.
+// What an event loop can wait for besides single descriptors: a flag, and a set of many sockets.
 
 #include <cstdint>
 #include <functional>
+#include <memory>
+
 #include "platform/files/fd.hpp"
+#include "platform/loop/runtime.hpp"
 
 namespace grapevine::io {
 
-// A flag with a descriptor that is readable while the flag is set. Safe from any thread.
+// A flag with a descriptor that is readable while the flag is set. Threads that share it must hold a lock.
 class ReadyFlag {
 public:
     static base::Result<ReadyFlag> create();
     [[nodiscard]] int fd() const { return fd_.get(); }
-    void set();
-    void clear();
+    void set(bool is_set);
 
 private:
-    Fd fd_;
+    Fd fd_, writer_;
+    bool is_set_ = false;
 };
 
-// A set of sockets, with a descriptor that is readable while any of them is ready. A socket costs no memory here, and
-// leaves the set when it is closed.
+// Watches many sockets. On Linux a socket costs no memory here, and those that are ready are visited in one turn.
 class SocketSet {
 public:
     struct Events {
-        bool in = false, out = false;  // A socket that has failed is always reported as `in`.
+        bool in = false, out = false;  // A socket that has failed is reported as `in`.
         friend bool operator==(const Events&, const Events&) = default;
     };
-    static constexpr int kReadyMax = 32;
+    struct Handlers {
+        std::function<void(std::uint64_t key, Events events)> visit;
+        std::function<void()> after_visits;  // Only this one may remove sockets.
+    };
+    static constexpr int kReadyMax = 32;  // Visits in one turn.
 
+    // Destroy the set before its sockets are closed.
+    SocketSet(Runtime& runtime, Handlers handlers);
+    ~SocketSet();
     base::Status open();
-    [[nodiscard]] int fd() const { return fd_.get(); }
-    // Adds a socket, initially watched for input. each_ready() identifies it by `key`.
+
+    // Adds a socket, initially watched for input.
     void add(const Fd& socket, std::uint64_t key);
     void change(const Fd& socket, std::uint64_t key, Events wanted);
-    // Visits up to kReadyMax sockets, without waiting.
-    void each_ready(const std::function<void(std::uint64_t key, Events events)>& visit);
+    // Call this just before the socket is closed.
+    void remove(std::uint64_t key);
 
 private:
-    Fd fd_;
+    struct Impl;
+    std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace grapevine::io

@@ -1,49 +1,39 @@
 #include "platform/loop/runtime.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
-#include <cerrno>
-#include <ctime>
 #include <iterator>
 #include <map>
-#include <system_error>
 #include <utility>
 #include <vector>
-
-#include <sys/eventfd.h>
-#include <sys/timerfd.h>
-#include <unistd.h>
 
 #include <boost/asio/error.hpp>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/posix/basic_stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/signal_set.hpp>
 
 #include "base/units.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/clock.hpp"
 #include "platform/loop/end_guard.hpp"
-#include "platform/loop/loop_descriptor.hpp"
 #include "platform/loop/page_memory.hpp"
 #include "platform/loop/process_ledger.hpp"
+#include "platform/loop/reactor.hpp"
 #include "platform/loop/timer_table.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::io {
 
 namespace {
 
 namespace asio = boost::asio;
-using Executor = asio::io_context::executor_type;
-using Descriptor = asio::posix::basic_stream_descriptor<Executor>;
 using WatchId = std::uint64_t;
-using SignalSet = asio::basic_signal_set<Executor>;
 
 struct Watch {
     Watch(Descriptor&& from, telemetry::Ledger& ledger)
         : descriptor(std::move(from)),
-          held(HeldFd::if_unknown(descriptor.native_handle())),
+          held(HeldFd::if_unknown(static_cast<int>(descriptor.native_handle()))),
           ledger_entry(ledger, telemetry::Kind::watch) {}
     Descriptor descriptor;
     HeldFd held;  // Registers the descriptor if its owner has not.
@@ -51,7 +41,7 @@ struct Watch {
     Runtime::Work readable;
     Runtime::Work writable, failed;
     bool reading = true;
-    bool read_armed = false;
+    bool read_armed = false, error_armed = false;
 };
 
 }  // namespace
@@ -69,14 +59,14 @@ public:
     TaskId at(base::TimePoint when, base::Duration slack, Work work, telemetry::Kind kind);
     void cancel(TaskId task);
     base::Result<WatchId> watch(int fd, Work readable);
-    void wait_once(WatchId id, Descriptor::wait_type event, Work Watch::* slot, Work work);
+    void when_writable(WatchId id, Work work);
+    void when_failed(WatchId id, Work work);
     void set_reading(WatchId id, bool reading);
     void unwatch(WatchId id);
     void on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler);
     base::TimePoint now() const { return in_turn_ ? now_ : read_clock(); }
 
     LibraryFds library_fds_;  // Counts Asio's descriptors in the ledger. Destroyed after `context_` closes them.
-    std::optional<LibraryFds> signal_fds_;
     telemetry::Ledger ledger_;
     asio::io_context context_{1};
     Log log_ = Log::from_environment();
@@ -95,16 +85,17 @@ private:
     void step();
     void run_deferred();
     void arm();
-    void set_kernel_timer(std::optional<base::TimePoint> when);
-    void wait_timer();
+    void on_timer();
     void run_timers();
     void arm_read(WatchId id, Watch& watch);
     void on_readable(WatchId id);
-    void wait_signal();
+    void arm_error(WatchId id, Watch& watch);
+    void look_for_hang_ups_later();
+    void run_once(WatchId id, Work Watch::* slot);
     Watch* find(WatchId id);
 
     asio::executor_work_guard<Executor> guard_{context_.get_executor()};
-    bool in_turn_ = false;
+    bool in_turn_ = false, looks_for_hang_ups_ = false;
     base::TimePoint now_{};
     std::uint64_t last_id_ = 0;
     Tasks deferred_;
@@ -113,23 +104,17 @@ private:
     base::TimePoint quiet_since_{};  // When quiet_ was empty last.
     TimerTable timers_;
     std::map<WatchId, Watch> watches_;
-    Fd timer_fd_;
-    std::optional<Descriptor> timer_;
+    KernelTimer timer_{context_, [this] { on_timer(); }};
     std::optional<base::TimePoint> armed_;
-    std::optional<SignalSet> signals_;
-    std::function<void(Signal)> signal_handler_;
+    std::optional<SignalSource> signals_;
     SignalEcho echo_;
 };
 
-Runtime::Impl::Impl() : timer_fd_(::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)) {
-    if (!timer_fd_.valid()) throw std::system_error(errno, std::generic_category(), "the timer of a loop");
-    timer_.emplace(context_.get_executor(), timer_fd_.get());
+Runtime::Impl::Impl() {
     library_fds_.adopt();
-    wait_timer();
 }
 
 Runtime::Impl::~Impl() {
-    timer_->release();
     for (auto& [id, watch] : watches_)
         watch.descriptor.release();
 }
@@ -223,30 +208,15 @@ void Runtime::Impl::cancel(TaskId task) {
 void Runtime::Impl::arm() {
     const auto wanted = timers_.next();
     if (!wanted) return;  // Leave the kernel timer armed: one idle wake-up is cheaper than disarming it each time.
-    if (!armed_ || *wanted < *armed_ || *wanted > *armed_ + kRearmSlack) set_kernel_timer(wanted);
+    if (armed_ && *wanted >= *armed_ && *wanted <= *armed_ + kRearmSlack) return;
+    armed_ = wanted;
+    timer_.set(*wanted);
 }
 
-void Runtime::Impl::set_kernel_timer(std::optional<base::TimePoint> when) {
-    armed_ = when;
-    // A zero value would switch the timer off; a time in the past fires at once.
-    const auto since = when ? std::max(when->time_since_epoch(), base::Duration(1)) : base::Duration(0);
-    const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(since);
-    itimerspec spec{};
-    spec.it_value.tv_sec = seconds.count();
-    spec.it_value.tv_nsec = (since - seconds).count();
-    ::timerfd_settime(timer_fd_.get(), TFD_TIMER_ABSTIME, &spec, nullptr);
-}
-
-void Runtime::Impl::wait_timer() {
-    timer_->async_wait(Descriptor::wait_read, [this](const boost::system::error_code& error) {
-        if (error) return;
-        std::uint64_t expirations = 0;
-        static_cast<void>(::read(timer_fd_.get(), &expirations, sizeof expirations) > 0);
-        turn([this] {
-            armed_.reset();
-            run_timers();
-        });
-        wait_timer();
+void Runtime::Impl::on_timer() {
+    turn([this] {
+        armed_.reset();
+        run_timers();
     });
 }
 
@@ -264,10 +234,8 @@ Watch* Runtime::Impl::find(WatchId id) {
 
 base::Result<WatchId> Runtime::Impl::watch(int fd, Work readable) {
     Descriptor descriptor(context_.get_executor());
-    boost::system::error_code error;
-    descriptor.assign(fd, error);
-    if (error)
-        return tl::unexpected(system_error("descriptor " + std::to_string(fd), "cannot be watched", error.value()));
+    if (const int error = attach(descriptor, fd); error != 0)
+        return tl::unexpected(system_error("descriptor " + std::to_string(fd), "cannot be watched", error));
     const WatchId id{++last_id_};
     ledger_.set_now(now());
     Watch& watch = watches_.try_emplace(id, std::move(descriptor), ledger_).first->second;
@@ -297,12 +265,49 @@ void Runtime::Impl::on_readable(WatchId id) {
     if (watch->reading && !watch->read_armed) arm_read(id, *watch);
 }
 
-void Runtime::Impl::wait_once(WatchId id, Descriptor::wait_type event, Work Watch::* slot, Work work) {
+void Runtime::Impl::run_once(WatchId id, Work Watch::* slot) {
     Watch* watch = find(id);
-    if (watch == nullptr || std::exchange(watch->*slot, std::move(work))) return;
-    watch->descriptor.async_wait(event, [this, id, slot](const boost::system::error_code& error) {
+    if (const Work due = watch != nullptr ? std::exchange(watch->*slot, nullptr) : nullptr) turn(due);
+}
+
+void Runtime::Impl::when_writable(WatchId id, Work work) {
+    Watch* watch = find(id);
+    if (watch == nullptr || std::exchange(watch->writable, std::move(work))) return;
+    watch->descriptor.async_wait(Descriptor::wait_write, [this, id](const boost::system::error_code& error) {
+        if (error != asio::error::operation_aborted) run_once(id, &Watch::writable);
+    });
+    if (!kFailedConnectIsWritable) arm_error(id, *watch);
+}
+
+void Runtime::Impl::when_failed(WatchId id, Work work) {
+    Watch* watch = find(id);
+    if (watch == nullptr) return;
+    watch->failed = std::move(work);
+    kReportsHangUps ? arm_error(id, *watch) : look_for_hang_ups_later();
+}
+
+void Runtime::Impl::look_for_hang_ups_later() {
+    constexpr base::Duration kEvery = std::chrono::milliseconds(500);
+    if (std::exchange(looks_for_hang_ups_, true)) return;
+    const auto look = [this] {
+        looks_for_hang_ups_ = false;
+        for (auto& [id, watch] : watches_)
+            if (watch.failed && has_hung_up(watch.descriptor))
+                asio::post(context_, [this, of = id] { run_once(of, &Watch::failed); });
+            else if (watch.failed)
+                look_for_hang_ups_later();
+    };
+    at(now() + kEvery, kEvery, look, telemetry::Kind::timer);
+}
+
+void Runtime::Impl::arm_error(WatchId id, Watch& watch) {
+    if (std::exchange(watch.error_armed, true)) return;
+    watch.descriptor.async_wait(Descriptor::wait_error, [this, id](const boost::system::error_code& error) {
         Watch* still = error == asio::error::operation_aborted ? nullptr : find(id);
-        if (const Work due = still != nullptr ? std::exchange(still->*slot, nullptr) : nullptr) turn(due);
+        if (still == nullptr) return;
+        still->error_armed = false;
+        run_once(id, &Watch::failed);
+        if (!kFailedConnectIsWritable) run_once(id, &Watch::writable);
     });
 }
 
@@ -322,54 +327,36 @@ void Runtime::Impl::unwatch(WatchId id) {
 }
 
 void Runtime::Impl::on_signal(std::initializer_list<Signal> signals, std::function<void(Signal)> handler) {
-    signal_fds_.emplace();
-    signals_.emplace(context_.get_executor());
-    for (const Signal wanted : signals) {
-        const int signal = number_of(wanted);
-        if (!stays_ignored(signal)) {
-            signals_->add(signal);
-            guard_end(signal);
-        }
-    }
-    signal_fds_->adopt();
-    signal_handler_ = std::move(handler);
-    wait_signal();
-}
-
-void Runtime::Impl::wait_signal() {
-    signals_->async_wait([this](const boost::system::error_code& error, int signal) {
-        if (error) return;
-        wait_signal();
-        turn([this, signal] {
-            if (!echo_.is_echo(signal, now_)) signal_handler_(signal_of(signal));
+    signals_.emplace(context_, signals, [this, handler = std::move(handler)](Signal signal) {
+        turn([&] {
+            if (!echo_.is_echo(signal, now_)) handler(signal);
         });
     });
 }
 
 namespace {
 
-// Asio wakes only a thread inside its own loop. A thread that polls descriptor() needs this eventfd.
-void wake_up(int event) {
-    const std::uint64_t one = 1;
-    if (event >= 0) static_cast<void>(::write(event, &one, sizeof one) > 0);
+// Asio wakes only a thread inside its own loop. A thread that polls descriptor() needs this socket.
+void wake_up(int socket) {
+    if (socket >= 0) send_some(socket, base::as_bytes("!"));
 }
 
 }  // namespace
 
 base::Result<int> Runtime::descriptor() {
-    if (!wake_.valid()) {
-        Fd event(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
-        if (!event.valid()) return tl::unexpected(system_error("event", "cannot be made", errno));
-        const auto watched = impl_->watch(event.get(), [fd = event.get()] {
-            std::uint64_t count = 0;
-            static_cast<void>(::read(fd, &count, sizeof count) > 0);
+    if (!wake_.first.valid()) {
+        auto ends = socket_pair();
+        if (!ends) return tl::unexpected(ends.error());
+        const auto watched = impl_->watch(ends->first.get(), [fd = ends->first.get()] {
+            std::array<std::uint8_t, 4096> bytes;
+            receive_some(fd, bytes);
         });
         if (!watched) return tl::unexpected(watched.error());
-        wake_ = std::move(event);
-        wake_fd_.store(wake_.get());
-        wake_up(wake_.get());  // Work may have been posted already.
+        wake_ = std::move(*ends);
+        wake_fd_.store(wake_.second.get());
+        wake_up(wake_.second.get());  // Work may have been posted already.
     }
-    if (!impl_->descriptor_) impl_->descriptor_ = epoll_descriptor_of(wake_.get());
+    if (!impl_->descriptor_) impl_->descriptor_ = reactor_descriptor(wake_.first.get());
     return impl_->descriptor_;
 }
 
@@ -469,10 +456,10 @@ void FdWatch::reset() {
     if (*this) std::exchange(runtime_, nullptr)->impl_->unwatch(id_);
 }
 void FdWatch::when_writable(Runtime::Work writable) const {
-    if (*this) runtime_->impl_->wait_once(id_, Descriptor::wait_write, &Watch::writable, std::move(writable));
+    if (*this) runtime_->impl_->when_writable(id_, std::move(writable));
 }
 void FdWatch::when_failed(Runtime::Work failed) const {
-    if (*this) runtime_->impl_->wait_once(id_, Descriptor::wait_error, &Watch::failed, std::move(failed));
+    if (*this) runtime_->impl_->when_failed(id_, std::move(failed));
 }
 void FdWatch::pause_reading() const {
     if (*this) runtime_->impl_->set_reading(id_, false);
@@ -482,10 +469,7 @@ void FdWatch::resume_reading() const {
 }
 
 base::WallTime Runtime::wall_now() const {
-    timespec time{};
-    ::clock_gettime(CLOCK_REALTIME, &time);
-    const base::Duration since = std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-    return base::WallTime{static_cast<std::uint64_t>(base::in_ms(since + wall_skew_))};
+    return base::WallTime{static_cast<std::uint64_t>(base::in_ms(read_wall_clock() + wall_skew_))};
 }
 
 std::span<std::uint8_t> Runtime::scratch(std::size_t bytes) {

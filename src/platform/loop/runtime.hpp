@@ -66,6 +66,7 @@ public:
     // Calls `writable` once, when the descriptor can take data.
     void when_writable(std::function<void()> writable) const;
     // Calls `failed` once, when the descriptor has an error, a hang-up or urgent data, even while reading is paused.
+    // On other systems than Linux that takes up to a second.
     void when_failed(std::function<void()> failed) const;
     // Stops or resumes the calls of `readable`: back-pressure.
     void pause_reading() const;
@@ -100,7 +101,7 @@ public:
 
     // For embedding in another event loop. descriptor() is readable when there is work, and run_ready() runs it without
     // blocking. Under load, run_ready() returns after some turns and leaves the descriptor readable. It returns false
-    // if stop() was called.
+    // if stop() was called. descriptor() fails on other systems than Linux.
     base::Result<int> descriptor();
     bool run_ready();
 
@@ -123,7 +124,7 @@ public:
 
     // Calls `readable` whenever `fd` has data or an error. The callback must consume that, or end the watch. The
     // descriptor becomes non-blocking, and the caller still owns it. A file that the kernel cannot watch counts as
-    // always readable. Errors: bad descriptor, or already watched.
+    // always readable. On Windows it must be a socket or standard input. Errors: bad descriptor, or already watched.
     base::Result<FdWatch> watch(int fd, Work readable);
 
     // Calls `handler` in a turn for each of the signals, instead of their default action. Call at most once per
@@ -156,8 +157,8 @@ public:
 private:
     friend class FdWatch;
     class Impl;
-    Fd wake_;                       // An eventfd that descriptor() creates on first use; outlives its watch.
-    std::atomic<int> wake_fd_{-1};  // The number of wake_, for other threads to read.
+    std::pair<Fd, Fd> wake_;        // Sockets that descriptor() creates on first use; they outlive their watch.
+    std::atomic<int> wake_fd_{-1};  // The number of the writing one, for other threads to read.
     std::unique_ptr<Impl> impl_;
     LoopOwner owner_;
     std::weak_ptr<host::LoopShare> share_;

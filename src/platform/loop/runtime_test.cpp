@@ -4,12 +4,13 @@
 #include <thread>
 #include <vector>
 
-#include <fcntl.h>
 #include <gtest/gtest.h>
-#include <unistd.h>
 
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime_testing.hpp"
+#include "platform/net/sockaddr.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::io {
 namespace {
@@ -17,12 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 struct Pipe {
-    Pipe() {
-        std::array<int, 2> ends{};
-        EXPECT_EQ(::pipe2(ends.data(), O_CLOEXEC), 0);
-        read = Fd(ends[0]);
-        write = Fd(ends[1]);
-    }
+    Pipe() { std::tie(read, write) = socket_pair().value(); }
     Fd read;
     Fd write;
 };
@@ -164,7 +160,7 @@ TEST(Runtime, WatchReportsUntilConsumedAndCanUnwatchItself) {
     FdWatch id;
     auto watch = runtime.watch(pipe.read.get(), [&] {
         char byte = 0;
-        EXPECT_EQ(::read(pipe.read.get(), &byte, 1), 1);
+        EXPECT_EQ(read_some(pipe.read.get(), {&byte, 1}).bytes, 1U);
         if (++calls == 3) {
             id.reset();
             runtime.stop();
@@ -176,7 +172,8 @@ TEST(Runtime, WatchReportsUntilConsumedAndCanUnwatchItself) {
     runtime.run();
     EXPECT_EQ(calls, 3);
     char byte = 0;
-    EXPECT_EQ(::read(pipe.read.get(), &byte, 1), 1) << "the descriptor stays open and the fourth byte unread";
+    EXPECT_EQ(read_some(pipe.read.get(), {&byte, 1}).bytes, 1U)
+        << "the descriptor stays open and the fourth byte unread";
 }
 
 TEST(Runtime, PausedWatchIsSilentUntilResumed) {
@@ -185,7 +182,7 @@ TEST(Runtime, PausedWatchIsSilentUntilResumed) {
     int calls = 0;
     auto watch = runtime.watch(pipe.read.get(), [&] {
         char byte = 0;
-        EXPECT_EQ(::read(pipe.read.get(), &byte, 1), 1);
+        EXPECT_EQ(read_some(pipe.read.get(), {&byte, 1}).bytes, 1U);
         ++calls;
     });
     ASSERT_TRUE(watch);
@@ -228,15 +225,25 @@ TEST(Runtime, PostAndStopWorkFromOtherThreads) {
 }
 
 TEST(Runtime, SignalsBecomeCallbacks) {
+    const auto ask_to_end = [] {  // The process remembers that it was asked, so this is another one.
+        Runtime runtime;
+        runtime.on_signal({Signal::terminate}, [](Signal signal) { std::_Exit(signal == Signal::terminate ? 7 : 1); });
+        request_termination();
+        runtime.run();
+    };
+    EXPECT_EXIT(ask_to_end(), testing::ExitedWithCode(7), "");
+}
+
+TEST(Runtime, AHangUpIsReportedWhileReadingIsPaused) {
     Runtime runtime;
-    int seen = 0;
-    runtime.on_signal({Signal::resize}, [&](Signal signal) {
-        seen = number_of(signal);
-        runtime.stop();
-    });
-    ::raise(SIGWINCH);
-    runtime.run();
-    EXPECT_EQ(seen, SIGWINCH);
+    Pipe pipe;
+    auto watch = runtime.watch(pipe.read.get(), [] { FAIL(); });
+    bool has_failed = false;
+    watch->pause_reading();
+    watch->when_failed([&] { has_failed = true; });
+    set_option(pipe.write.get(), SOL_SOCKET, SO_LINGER, linger{1, 0});
+    pipe.write.reset();
+    EXPECT_TRUE(run_until(runtime, [&] { return has_failed; }));
 }
 
 TEST(Runtime, ScratchMemoryBeginsWithAPage) {

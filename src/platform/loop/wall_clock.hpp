@@ -8,7 +8,6 @@
 
 #include <cstdint>
 
-#include <ctime>
 #include "base/time.hpp"
 #include "telemetry/recorder.hpp"
 
@@ -27,9 +26,5 @@ private:
     base::Duration offset_;
     std::int64_t base_ns_ = 0;  // Wall minus monotonic.
 };
-
-[[nodiscard]] std::tm utc_date(std::time_t unix_s);
-[[nodiscard]] std::tm local_date(std::time_t unix_s);
-[[nodiscard]] std::time_t unix_time(std::tm utc);
 
 }  // namespace grapevine::io

@@ -23,11 +23,11 @@ std::vector<Reachable> reachable(std::span<const SocketAddr> sockets, std::span<
             all.insert({InterfaceUse::default_route, socket});  // An explicitly bound address ranks first.
             continue;
         }
-        for (const InterfaceAddr& interface : interfaces) {
-            if (interface.addr.family == socket.family) {
-                SocketAddr addr = interface.addr;
+        for (const InterfaceAddr& local : interfaces) {
+            if (local.addr.family == socket.family) {
+                SocketAddr addr = local.addr;
                 addr.port = socket.port;
-                all.insert({interface.use, addr});
+                all.insert({local.use, addr});
             }
         }
     }

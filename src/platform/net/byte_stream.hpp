@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "platform/net/certificate_validity.hpp"
+#include "platform/net/stream_io.hpp"
 
 namespace grapevine::io {
 
@@ -32,9 +33,7 @@ public:
     virtual ~ByteStream() = default;
     virtual StreamStep handshake() = 0;
     virtual StreamStep read(std::span<std::uint8_t> out) = 0;
-    // After want_write, the caller must pass the same data again. More::yes says that more data follows at once, so
-    // packets may be merged.
-    enum class More : std::uint8_t { no, yes };
+    // After want_write, the caller must pass the same data again.
     virtual StreamStep write(std::string_view data, More more) = 0;
     // Shuts down gracefully as far as possible without blocking. Does not close the socket.
     virtual void close() = 0;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
-#include "platform/loop/wall_clock.hpp"
+#include "platform/loop/clock.hpp"
 
 namespace grapevine::io {
 

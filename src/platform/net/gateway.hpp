@@ -9,7 +9,7 @@
 namespace grapevine::io {
 
 // Returns the IPv4 default gateway, without sending any packet. Returns nullopt if there is no default route, or if it
-// has no router (a tunnel, a cable between two hosts).
+// has no router (a tunnel, a cable between two hosts), and always on macOS.
 std::optional<paths::Gateway> default_gateway();
 
 }  // namespace grapevine::io

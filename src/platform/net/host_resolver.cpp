@@ -7,10 +7,6 @@
 #include <utility>
 
 #include <ares.h>
-#include <arpa/inet.h>
-#include <netdb.h>
-#include <sys/select.h>
-#include <sys/time.h>
 
 #include "base/ip_text.hpp"
 #include "platform/loop/process_ledger.hpp"
@@ -75,7 +71,7 @@ private:
     bool open(base::TimePoint deadline);
     base::Status open_channel();
     void ask(std::uint16_t port);
-    void process(int readable, int writable);
+    void process(ares_socket_t readable, ares_socket_t writable);
     void settle();
     void arm_timer();
     void on_socket(int fd, bool reads, bool writes);
@@ -155,9 +151,10 @@ void Resolver::Impl::close_channel() {
 }
 
 base::Status Resolver::Impl::open_channel() {
+    [[maybe_unused]] static const int started = ares_library_init(ARES_LIB_INIT_ALL);
     ares_options options{};
     options.sock_state_cb = [](void* self, ares_socket_t fd, int reads, int writes) {
-        static_cast<Impl*>(self)->on_socket(fd, reads != 0, writes != 0);
+        static_cast<Impl*>(self)->on_socket(static_cast<int>(fd), reads != 0, writes != 0);
     };
     options.sock_state_cb_data = this;
     options.timeout = static_cast<int>(std::chrono::milliseconds(2000).count());
@@ -222,7 +219,7 @@ void Resolver::Impl::wait_writable(int fd) {
     sockets_.at(fd).watch.when_writable([this, fd] { process(ARES_SOCKET_BAD, fd); });
 }
 
-void Resolver::Impl::process(int readable, int writable) {
+void Resolver::Impl::process(ares_socket_t readable, ares_socket_t writable) {
     if (channel_ == nullptr) return;
     ares_process_fd(channel_, readable, writable);
     settle();

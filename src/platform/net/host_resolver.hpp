@@ -4,7 +4,7 @@
 //
 // Rules
 //  1. An IP address needs no query, and neither does "localhost" (RFC 6761, section 6.3: 127.0.0.1, then ::1).
-//  2. c-ares resolves all other names: /etc/hosts first, then A and AAAA at the servers of /etc/resolv.conf. Both files
+//  2. c-ares resolves all other names: the hosts file first, then A and AAAA at the system's name servers. Both
 //     are read for each lookup, because machines move between networks. Nothing stays open between lookups.
 //  3. A lookup ends by its deadline, with addresses or an error that names the host.
 

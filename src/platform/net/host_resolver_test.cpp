@@ -5,12 +5,11 @@
 #include <string>
 
 #include <gtest/gtest.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
 
 #include "base/rng.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/loop/runtime_testing.hpp"
+#include "platform/net/sockets_testing.hpp"
 
 namespace grapevine::io {
 namespace {
@@ -25,14 +24,8 @@ public:
     enum class Mood : std::uint8_t { answers, denies, silent, garbage };
 
     NameServer(Runtime& runtime, Mood mood) : runtime_(runtime), mood_(mood), rng_(7) {
-        socket_ = Fd(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-        sockaddr_in addr{};
-        addr.sin_family = AF_INET;
-        addr.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        socklen_t length = sizeof addr;
-        EXPECT_EQ(::bind(socket_.get(), reinterpret_cast<sockaddr*>(&addr), length), 0);
-        ::getsockname(socket_.get(), reinterpret_cast<sockaddr*>(&addr), &length);
-        address_ = "127.0.0.1:" + std::to_string(ntohs(addr.sin_port));
+        socket_ = udp_on_loopback();
+        address_ = local_addr(socket_)->text();
         watch_ = *runtime_.watch(socket_.get(), [this] { on_question(); });
     }
     NameServer(const NameServer&) = delete;
@@ -43,16 +36,11 @@ public:
 
 private:
     void on_question() {
-        std::array<char, 512> buffer{};
-        sockaddr_storage from{};
-        socklen_t length = sizeof from;
-        const ssize_t got =
-            ::recvfrom(socket_.get(), buffer.data(), buffer.size(), 0, reinterpret_cast<sockaddr*>(&from), &length);
-        if (got < 12) return;
-        ++questions_;
-        const std::string answer = reply(std::string(buffer.data(), static_cast<std::size_t>(got)));
-        if (!answer.empty())
-            ::sendto(socket_.get(), answer.data(), answer.size(), 0, reinterpret_cast<sockaddr*>(&from), length);
+        answer_datagram(socket_, [this](base::ByteView question) {
+            ++questions_;
+            const std::string answer = reply(std::string(base::as_text(question)));
+            return base::Bytes(answer.begin(), answer.end());
+        });
     }
     std::string reply(std::string question) {
         if (mood_ == Mood::silent) return {};

@@ -11,7 +11,7 @@
 
 #include "base/socket_addr.hpp"
 #include "platform/files/fd.hpp"
-#include "platform/loop/runtime.hpp"
+#include "platform/loop/upkeep.hpp"
 
 namespace grapevine::io {
 
@@ -42,8 +42,8 @@ std::vector<InterfaceAddr> interface_addrs();
 // Whether an interface has this IP address now.
 bool is_on_this_machine(base::SocketAddr addr);
 
-// Calls `changed` when addresses or links change (rtnetlink), without polling. Does nothing if the kernel refuses the
-// socket.
+// Calls `changed` when addresses or links change. Linux reports that (rtnetlink), unless the kernel refuses the socket.
+// Elsewhere the addresses are compared at each Upkeep.
 class InterfaceWatch {
 public:
     InterfaceWatch(Runtime& runtime, std::function<void()> changed);
@@ -56,6 +56,7 @@ private:
     std::function<void()> changed_;
     Fd socket_;
     FdWatch watch_;
+    std::optional<Upkeep> polling_;
 };
 
 }  // namespace grapevine::io

@@ -3,7 +3,7 @@
 // The socket of multicast DNS: group 224.0.0.251, port 5353, on all interfaces of this machine (RFC 6762). Others on
 // this machine may have the same port, such as Avahi and other nodes; each gets every datagram.
 //
-// It is bound to the group's address, so it receives no unicast datagrams, and nobody beyond the local network can
+// It receives no unicast datagrams, and nobody beyond the local network can
 // reach it (RFC 6762, section 11). The loopback interface is used only where there is no other one, for tests on one
 // machine.
 
@@ -44,13 +44,13 @@ private:
     Runtime& runtime_;
     Fd fd_;
     Sink sink_;
-    std::map<int, std::uint32_t> interfaces_;  // One IPv4 address per interface index, in network order.
+    std::map<unsigned, base::SocketAddr> interfaces_;  // One IPv4 address per interface index.
     FdWatch watch_{};
 };
 
 // Joins the group 224.0.0.1 on the interface with this address, sharing the port. Returns an invalid Fd on failure.
-Fd listen_to_all_hosts(std::span<const std::uint8_t, 4> interface, std::uint16_t port);
-// Returns the sender and shrinks `buffer` to the datagram, or returns nullopt if no datagram is waiting.
+Fd listen_to_all_hosts(std::span<const std::uint8_t, 4> self, std::uint16_t port);
+// Returns the sender and shrinks `buffer` to the datagram, or returns nullopt if none is waiting that fits.
 std::optional<base::SocketAddr> receive_datagram(const Fd& socket, std::span<std::uint8_t>& buffer);
 
 }  // namespace grapevine::io

@@ -1,12 +1,17 @@
 #include "platform/net/nftables.hpp"
 
+#include <array>
+
+#ifdef __linux__
 #include <dlfcn.h>
 #include <linux/capability.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include <array>
+#endif
 
 namespace grapevine::io {
+
+#ifdef __linux__
 
 namespace {
 
@@ -27,7 +32,8 @@ Return call_in(void* library, const char* name, Arguments... arguments) {
 base::Result<std::unique_ptr<Nftables>> Nftables::open() {
     if (!may_filter_packets()) return base::fail(base::ErrorCode::denied, "needs root");
     void* library = ::dlopen("libnftables.so.1", RTLD_NOW);
-    if (library == nullptr) return base::fail("needs libnftables; install the package nftables");
+    if (library == nullptr)
+        return base::fail("needs libnftables from the package nftables, and a program that is not static");
     std::unique_ptr<Nftables> made(new Nftables);
     made->library_ = library;
     made->context_ = call_in<void*>(library, "nft_ctx_new", std::uint32_t{0});
@@ -44,5 +50,19 @@ base::Status Nftables::run(const std::string& script) {
     const std::string error = call_in<const char*>(library_, "nft_ctx_get_error_buffer", context_);
     return base::fail("nftables: " + error.substr(0, error.find('\n')));
 }
+
+#else
+
+base::Result<std::unique_ptr<Nftables>> Nftables::open() {
+    return base::fail("needs Linux");
+}
+
+Nftables::~Nftables() = default;
+
+base::Status Nftables::run(const std::string&) {
+    return base::fail("needs Linux");
+}
+
+#endif
 
 }  // namespace grapevine::io

@@ -20,8 +20,8 @@ public:
 
 private:
     Nftables() = default;
-    void* library_ = nullptr;
-    void* context_ = nullptr;
+    [[maybe_unused]] void* library_ = nullptr;
+    [[maybe_unused]] void* context_ = nullptr;
 };
 
 }  // namespace grapevine::io

@@ -1,6 +1,5 @@
 #include "platform/net/send_health.hpp"
 
-#include <system_error>
 #include <utility>
 
 #include "telemetry/health_codes.hpp"
@@ -23,7 +22,7 @@ void SendHealth::judge(bool has_neighbor, telemetry::HealthBoard& board, base::T
     if (!refused_since_ && before_.refused > before.refused) refused_since_ = now;
     if (!refused_since_ || now - *refused_since_ < kRefusedFor) return;
     board.raise(telemetry::kCannotSend, {},
-                "this machine refuses to send the node's datagrams (" + std::generic_category().message(error) +
+                "this machine refuses to send the node's datagrams (" + errno_text(error) +
                     "): check its firewall, its routes, and that it has the address of --bind",
                 *refused_since_);
 }

@@ -2,17 +2,15 @@
 
 #include <utility>
 
-#include <sys/resource.h>
+#include "platform/process/process.hpp"
 
 namespace grapevine::io {
 
 namespace {
 
 bool has_room_for_descriptor() {
-    rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return false;
     const auto census = process_census().census;
-    return census[static_cast<std::size_t>(telemetry::Kind::descriptor)].tally.alive() < limit.rlim_cur / 2;
+    return census[static_cast<std::size_t>(telemetry::Kind::descriptor)].tally.alive() < descriptor_limit() / 2;
 }
 
 }  // namespace

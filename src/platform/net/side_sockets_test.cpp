@@ -1,7 +1,6 @@
 #include "platform/net/side_sockets.hpp"
 
 #include <gtest/gtest.h>
-#include <sys/resource.h>
 
 #include "platform/loop/runtime_testing.hpp"
 
@@ -64,28 +63,6 @@ TEST(SideSockets, APortThatIsTakenIsNoErrorAndCounted) {
     side.open_only({port}, loopback_at(4000));
     EXPECT_EQ(side.refused(), 1U);
     EXPECT_FALSE(side.send(port, {{}, loopback_at(1), quic::Ecn::not_ect, {}, 0}));
-}
-
-TEST(SideSockets, HalfOfTheDescriptorsStayForOthers) {
-    rlimit before{};
-    ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
-    const auto census = process_census().census;
-    rlimit few = before;
-    few.rlim_cur = 2 * (census[static_cast<std::size_t>(telemetry::Kind::descriptor)].tally.alive() + 5 + 8);
-    ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &few), 0);
-    std::uint64_t refused = 0;
-    {
-        Runtime runtime;
-        SideSockets side(runtime, [](UdpSocket&) {});
-        std::set<std::uint16_t> ports;
-        while (ports.size() < 64)
-            ports.insert(free_port());
-        side.open_only(ports, loopback_at(4000));
-        refused = side.refused();
-    }
-    ::setrlimit(RLIMIT_NOFILE, &before);
-    EXPECT_GE(refused, 50U);
-    EXPECT_LT(refused, 64U);
 }
 
 }  // namespace

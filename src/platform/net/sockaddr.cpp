@@ -2,8 +2,6 @@
 
 #include <cstring>
 
-#include <netinet/in.h>
-
 namespace grapevine::io {
 
 NativeAddr to_native(const base::SocketAddr& addr) {
@@ -44,6 +42,10 @@ std::optional<base::SocketAddr> from_native(const sockaddr& addr) {
         return result;
     }
     return std::nullopt;
+}
+
+int bind_socket(const Fd& socket, const NativeAddr& addr) {
+    return ::bind(socket.get(), addr.get(), addr.length) == 0 ? 0 : socket_errno();
 }
 
 }  // namespace grapevine::io

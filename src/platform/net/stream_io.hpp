@@ -6,7 +6,10 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <utility>
+
 #include "base/bytes.hpp"
+#include "platform/files/fd.hpp"
 
 namespace grapevine::io {
 
@@ -21,9 +24,14 @@ struct Transfer {
 
 inline constexpr std::size_t kGatheredPiecesMax = 64;
 
+// Two non-blocking sockets that are connected to each other.
+base::Result<std::pair<Fd, Fd>> socket_pair();
+
 // These take connected sockets. They never block, and never raise SIGPIPE.
 Transfer receive_some(int socket, std::span<std::uint8_t> buffer);
-Transfer send_some(int socket, base::ByteView data);
+// More::yes says that more data follows at once, so packets may be merged.
+enum class More : std::uint8_t { no, yes };
+Transfer send_some(int socket, base::ByteView data, More more = More::no);
 Transfer send_gathered(int socket, std::span<const base::ByteView> pieces);
 // Shuts down the sending side: the peer reads EOF after the data already sent. Safe in a signal handler.
 void finish_sending(int socket);
@@ -31,6 +39,8 @@ void finish_sending(int socket);
 // These take any descriptor, and block if it is in blocking mode.
 Transfer read_some(int fd, std::span<char> buffer);
 Transfer write_some(int fd, std::string_view data);
+// Zero if that cannot be determined.
+[[nodiscard]] std::size_t unread_bytes(int fd);
 [[nodiscard]] bool is_blocking(int fd);
 void make_blocking(int fd);
 
@@ -40,7 +50,7 @@ struct Awaited {
     bool is_ready = false;  // The result. A descriptor that has failed is ready too.
 };
 // Blocks until a descriptor is ready, a signal arrives or `limit` has passed. A negative limit means none. Returns
-// false if none is ready.
+// false if none is ready. On Windows only sockets and standard input are waited for; anything else is ready.
 bool wait_for(std::span<Awaited> all, std::chrono::milliseconds limit = std::chrono::milliseconds(-1));
 bool wait_for(Awaited one, std::chrono::milliseconds limit = std::chrono::milliseconds(-1));
 

@@ -3,15 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstring>
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/ioctl.h>
-#include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/un.h>
-#include <unistd.h>
+#include "platform/files/file_calls.hpp"
+#include "platform/net/unix_sockets.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::io {
 namespace {
@@ -20,41 +15,18 @@ constexpr int kAcceptsAtOnce = 64;
 // Polling interval for conditions that have no event: a free descriptor, or room in a Unix socket's backlog.
 constexpr base::Duration kSocketRetry = std::chrono::milliseconds(50);
 
-Fd new_socket(int family, int type = SOCK_STREAM) {
-    return Fd(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-}
-
 // Returns false if the socket's descriptor is among the last few, which are reserved. The kernel always assigns the
 // lowest free one.
 bool prepare_connection(const Fd& socket) {
     set_option(socket.get(), SOL_SOCKET, SO_LINGER, linger{1, 0});
     set_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
     set_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);  // A Unix socket ignores it.
-    rlimit limit{};
-    return ::getrlimit(RLIMIT_NOFILE, &limit) != 0 ||
-           static_cast<rlim_t>(socket.get()) + kDescriptorsKept < limit.rlim_cur;
+    return static_cast<std::size_t>(socket.get()) + kDescriptorsKept < descriptor_limit();
 }
 
-NativeAddr unix_addr(const std::string& path) {
-    sockaddr_un addr{AF_UNIX, {}};
-    NativeAddr out;
-    out.length =
-        static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.copy(addr.sun_path, sizeof addr.sun_path - 1));
-    std::memcpy(&out.storage, &addr, sizeof addr);
-    return out;
-}
-
-NativeAddr marker_of(const NativeAddr& listener) {
-    const std::string prefix = std::string(1, '\0') + "grapevine-forward ";
-    if (const auto ip = from_native(*listener.get())) return unix_addr(prefix + ip->text());
-    struct stat file{};
-    ::stat(reinterpret_cast<const sockaddr_un*>(&listener.storage)->sun_path, &file);
-    return unix_addr(prefix + std::to_string(file.st_dev) + ' ' + std::to_string(file.st_ino));
-}
-
-bool is_marked(const NativeAddr& listener) {
-    const NativeAddr marker = marker_of(listener);
-    return ::connect(new_socket(AF_UNIX, SOCK_DGRAM).get(), marker.get(), marker.length) == 0;
+std::string mark_of_file(const std::string& path) {
+    const FileId file = file_id(path);
+    return std::to_string(file.device) + ' ' + std::to_string(file.number);
 }
 
 // Normalises the address as connect() would.
@@ -67,28 +39,18 @@ base::SocketAddr destination_of(base::SocketAddr ip) {
     return ip.family == base::IpFamily::v6 ? ip : base::SocketAddr::v4(127, 0, 0, 1, ip.port);
 }
 
-bool is_forward(const NativeAddr& backend) {
-    const auto given = from_native(*backend.get());
-    if (!given) return is_marked(backend);
-    const base::SocketAddr ip = destination_of(*given);
-    if (is_marked(to_native(ip))) return true;
+bool is_forward(const base::SocketAddr& backend) {
+    const base::SocketAddr ip = destination_of(backend);
+    if (is_marked(ip.text())) return true;
     const NativeAddr host = to_native({ip.family, ip.ip, 0});  // Only a local address can be bound.
-    return is_marked(to_native({ip.family, {}, ip.port})) &&
-           ::bind(new_socket(host.storage.ss_family, SOCK_DGRAM).get(), host.get(), host.length) == 0;
-}
-
-void remove_if_stale(const std::string& path) {
-    struct stat file{};
-    if (::lstat(path.c_str(), &file) != 0 || !S_ISSOCK(file.st_mode)) return;
-    const NativeAddr addr = unix_addr(path);
-    const Fd probe = new_socket(AF_UNIX, SOCK_DGRAM);  // The type is wrong on purpose, so that no listener notices.
-    if (::connect(probe.get(), addr.get(), addr.length) != 0 && errno == ECONNREFUSED) ::unlink(path.c_str());
+    return is_marked(base::SocketAddr{ip.family, {}, ip.port}.text()) &&
+           bind_socket(open_socket(host.storage.ss_family, SOCK_DGRAM), host) == 0;
 }
 
 }  // namespace
 
 int take_error(const Fd& socket) {
-    return get_option(socket.get(), SOL_SOCKET, SO_ERROR);
+    return socket_errno(get_option(socket.get(), SOL_SOCKET, SO_ERROR));
 }
 
 void close_in_order(Fd socket) {
@@ -97,22 +59,23 @@ void close_in_order(Fd socket) {
 
 base::Result<std::unique_ptr<ForwardListener>> ForwardListener::open(Runtime& runtime, const wire::StreamAddr& addr,
                                                                      Accepted accepted) {
-    const auto failure = [&] { return tl::unexpected(system_error("forward " + addr.text(), "cannot listen", errno)); };
+    const std::string subject = "forward " + addr.text();
+    const auto failure = [&](int error) { return tl::unexpected(system_error(subject, "cannot listen", error)); };
     std::unique_ptr<ForwardListener> listener(new ForwardListener(runtime, std::move(accepted)));
     if (addr.is_unix()) remove_if_stale(addr.host);
-    const NativeAddr native = addr.is_unix() ? unix_addr(addr.host) : to_native(*base::SocketAddr::parse(addr.text()));
-    const Fd& socket = listener->socket_ = new_socket(native.storage.ss_family);
-    if (!socket.valid()) return failure();
-    set_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+    const auto native = addr.is_unix() ? unix_addr(addr.host) : to_native(*base::SocketAddr::parse(addr.text()));
+    if (!native) return base::invalid(subject + ": " + native.error().message);
+    const Fd& socket = listener->socket_ = open_socket(native->storage.ss_family, SOCK_STREAM);
+    if (!socket.valid()) return failure(errno);
+    allow_rebinding(socket.get());
     set_option(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1);
-    ::fchmod(socket.get(), S_IRUSR | S_IWUSR);  // The mode of the file that bind() makes.
-    if (::bind(socket.get(), native.get(), native.length) != 0) return failure();
+    if (const int error = addr.is_unix() ? bind_privately(socket, *native) : bind_socket(socket, *native); error != 0)
+        return failure(error);
     if (addr.is_unix()) listener->file_ = addr.host;
-    const NativeAddr marker = marker_of(native);
-    listener->marker_ = new_socket(AF_UNIX, SOCK_DGRAM);
-    if (!listener->marker_.valid()) return failure();
-    if (::bind(listener->marker_.get(), marker.get(), marker.length) != 0 && errno != EADDRINUSE) return failure();
-    if (::listen(socket.get(), SOMAXCONN) != 0) return failure();
+    auto mark = hold_mark(addr.is_unix() ? mark_of_file(addr.host) : from_native(*native->get())->text());
+    if (!mark) return base::fail(subject + ": cannot listen: " + mark.error().message);
+    listener->marker_ = std::move(*mark);
+    if (::listen(socket.get(), SOMAXCONN) != 0) return failure(socket_errno());
     auto watch = runtime.watch(socket.get(), [self = listener.get()] { self->accept(); });
     if (!watch) return tl::unexpected(watch.error());
     listener->watch_ = std::move(*watch);
@@ -137,11 +100,10 @@ void ForwardListener::resume() {
 
 void ForwardListener::accept() {
     for (int i = 0; i < kAcceptsAtOnce && !is_paused_; ++i) {
-        NativeAddr from{{}, sizeof from.storage};
-        Fd client(::accept4(socket_.get(), reinterpret_cast<sockaddr*>(&from.storage), &from.length,
-                            SOCK_NONBLOCK | SOCK_CLOEXEC));
+        NativeAddr from = NativeAddr::room();
+        Fd client = accept_socket(socket_, from);
         if (!client.valid()) {
-            if (errno == EAGAIN || errno == ECONNABORTED) return;
+            if (errno == EAGAIN || errno == ECONNABORTED || errno == ECONNRESET) return;
             accepted_(base::fail(errno_text(errno)), "");
             pause();
             retry_.after(runtime_, kSocketRetry, {}, [this] { resume(); });
@@ -162,39 +124,38 @@ BackendDial::BackendDial(Runtime& runtime, const wire::StreamAddr& backend, Done
     timeout_.at(runtime, deadline, {},
                 [this] { finish(base::fail(left_.empty() ? "no name server answers" : errno_text(ETIMEDOUT))); });
     if (const auto ip = base::SocketAddr::parse(backend.text()); ip || backend.is_unix()) {
-        left_ = {ip ? to_native(*ip) : unix_addr(backend.host)};
+        left_ = {ip.value_or(base::SocketAddr())};
+        if (!ip) path_ = backend.host;
         next_.defer(runtime, [this] { connect(); });
         return;
     }
     resolver_ = std::make_unique<Resolver>(runtime);
     resolver_->lookup(backend.host, backend.port, deadline,
                       [this](const base::Result<std::vector<base::SocketAddr>>& found) {
-                          for (const base::SocketAddr& addr : found.value_or(std::vector<base::SocketAddr>()))
-                              left_.push_back(to_native(addr));
+                          left_ = found.value_or(std::vector<base::SocketAddr>());
                           next_.defer(runtime_, [this] { connect(); });
                       });
 }
 
 void BackendDial::connect() {
     if (left_.empty()) return finish(base::fail("its host name is not known"));
-    const NativeAddr& addr = left_.front();
-    if (is_forward(addr)) return finish(base::fail("it is the listener of a forward, which could cause a loop"));
-    socket_ = new_socket(addr.storage.ss_family);
+    const auto addr = path_.empty() ? to_native(left_.front()) : unix_addr(path_);
+    if (!addr) return finish(tl::unexpected(addr.error()));
+    if (path_.empty() ? is_forward(left_.front()) : is_marked(mark_of_file(path_)))
+        return finish(base::fail("it is the listener of a forward, which could cause a loop"));
+    socket_ = open_socket(addr->storage.ss_family, SOCK_STREAM);
     if (!socket_.valid()) return on_result(errno);
     if (!prepare_connection(socket_)) return on_result(EMFILE);
-    if (::connect(socket_.get(), addr.get(), addr.length) == 0) return on_result(0);
-    if (errno == EAGAIN) {
-        next_.after(runtime_, kSocketRetry, {}, [this] { connect(); });
-        return;
-    }
-    if (errno != EINPROGRESS) return on_result(errno);
+    const int error = connect_socket(socket_, *addr);
+    if (error == EAGAIN) return next_.after(runtime_, kSocketRetry, {}, [this] { connect(); });
+    if (error != EINPROGRESS) return on_result(error);
     auto watch = runtime_.watch(socket_.get(), [] {});
     if (!watch) return finish(tl::unexpected(watch.error()));
     watch_ = std::move(*watch);
     watch_.pause_reading();
     watch_.when_writable([this] {
-        int unread = 0;  // If the backend sent data, the connect succeeded, even if it has since closed.
-        on_result(::ioctl(socket_.get(), FIONREAD, &unread) == 0 && unread > 0 ? 0 : take_error(socket_));
+        // If the backend sent data, the connect succeeded, even if it has since closed.
+        on_result(unread_bytes(socket_.get()) > 0 ? 0 : take_error(socket_));
     });
 }
 

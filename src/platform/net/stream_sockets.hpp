@@ -5,7 +5,7 @@
 // - A socket is reset when it is closed, also by the death of this process, unless close_in_order() was called.
 // - Connections leave the last kDescriptorsKept descriptors to the node itself.
 // - A backend must not be the listener of a forward, or connections could go in circles. That listener may belong to
-//   another node on this host, so each holds a name in the kernel's abstract namespace, by which it is recognised.
+//   another node on this host, so each holds a mark (unix_sockets.hpp), by which it is recognised.
 
 #include <functional>
 #include <memory>
@@ -15,7 +15,6 @@
 #include "platform/loop/process_ledger.hpp"
 #include "platform/loop/task.hpp"
 #include "platform/net/host_resolver.hpp"
-#include "platform/net/sockaddr.hpp"
 
 namespace grapevine::io {
 
@@ -75,7 +74,8 @@ private:
     Runtime& runtime_;
     Done done_;
     std::unique_ptr<Resolver> resolver_;
-    std::vector<NativeAddr> left_;
+    std::string path_;                    // Of a Unix socket.
+    std::vector<base::SocketAddr> left_;  // Otherwise, the addresses that are still to be tried.
     Fd socket_;
     FdWatch watch_;
     Task next_, timeout_;

@@ -2,19 +2,15 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
-
-#include <linux/errqueue.h>
-#include <netinet/in.h>
-#include <netinet/udp.h>
-#include <sys/socket.h>
 
 #include "platform/net/sockaddr.hpp"
-#include "platform/net/udp_control.hpp"
+#include "platform/net/tcp.hpp"
 
 namespace grapevine::io {
 
 namespace {
+
+constexpr std::size_t kReadCallsMax = 4096;  // Empty and truncated datagrams use up no budget of bytes.
 
 std::size_t segments_of(const quic::Transmit& batch) {
     if (batch.segment_bytes == 0 || batch.payload.empty()) return 1;
@@ -35,42 +31,21 @@ base::Error bind_error(const base::SocketAddr& addr, int error) {
     return system_error(subject, "cannot be bound", error);
 }
 
-base::Result<base::SocketAddr> bound_addr(int fd, const base::SocketAddr& asked) {
-    sockaddr_storage storage{};
-    socklen_t length = sizeof storage;
-    if (::getsockname(fd, reinterpret_cast<sockaddr*>(&storage), &length) != 0)
-        return tl::unexpected(bind_error(asked, errno));
-    const auto addr = from_native(reinterpret_cast<const sockaddr&>(storage));
-    return addr ? base::Result<base::SocketAddr>(*addr) : tl::unexpected(bind_error(asked, EAFNOSUPPORT));
-}
-
 }  // namespace
-
-struct UdpSocket::ReadBatch {
-    std::array<mmsghdr, kReadsPerCall> headers;
-    std::array<iovec, kReadsPerCall> vectors;
-    std::array<sockaddr_storage, kReadsPerCall> remotes;
-    std::array<ControlBuffer, kReadsPerCall> controls;
-};
 
 base::Result<std::unique_ptr<UdpSocket>> UdpSocket::bind(const base::SocketAddr& addr) {
     const int family = addr.family == base::IpFamily::v4 ? AF_INET : AF_INET6;
-    Fd fd(::socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_UDP));
+    Fd fd = open_socket(family, SOCK_DGRAM);
     if (!fd.valid()) return tl::unexpected(bind_error(addr, errno));
     if (family == AF_INET6) set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1);
-    const NativeAddr native = to_native(addr);
-    if (::bind(fd.get(), native.get(), native.length) != 0) return tl::unexpected(bind_error(addr, errno));
-    const auto local = bound_addr(fd.get(), addr);
-    if (!local) return tl::unexpected(local.error());
+    if (const int error = bind_socket(fd, to_native(addr)); error != 0) return tl::unexpected(bind_error(addr, error));
+    const auto local = local_addr(fd);
+    if (!local) return tl::unexpected(bind_error(addr, socket_errno()));
     return std::unique_ptr<UdpSocket>(new UdpSocket(std::move(fd), *local));
 }
 
 UdpSocket::UdpSocket(Fd fd, const base::SocketAddr& local)
-    : fd_(std::move(fd)),
-      local_(local),
-      bound_(local),
-      family_(local.family == base::IpFamily::v4 ? AF_INET : AF_INET6) {
-    probe_features();
+    : fd_(std::move(fd)), local_(local), bound_(local), features_(enable_udp_features(fd_, local.family)) {
     set_kernel_buffers();
 }
 
@@ -78,25 +53,6 @@ void UdpSocket::move_to(UdpSocket& fresh) {
     fd_ = std::move(fresh.fd_);
     bound_ = fresh.bound_;
     last_overflow_ = 0;
-}
-
-void UdpSocket::probe_features() {
-    const int fd = fd_.get();
-    if (family_ == AF_INET) {
-        set_option(fd, IPPROTO_IP, IP_PKTINFO, 1);
-        set_option(fd, IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_PROBE);
-        features_.ecn = set_option(fd, IPPROTO_IP, IP_RECVTOS, 1);
-        features_.error_queue = set_option(fd, IPPROTO_IP, IP_RECVERR, 1);
-    } else {
-        set_option(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, 1);
-        set_option(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, IPV6_PMTUDISC_PROBE);
-        features_.ecn = set_option(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, 1);
-        features_.error_queue = set_option(fd, IPPROTO_IPV6, IPV6_RECVERR, 1);
-    }
-    set_option(fd, SOL_SOCKET, SO_RXQ_OVFL, 1);
-    features_.gro = set_option(fd, SOL_UDP, UDP_GRO, 1);
-    // Tests for GSO, but leaves it off unless a send asks for it.
-    features_.gso = set_option(fd, SOL_UDP, UDP_SEGMENT, 0);
 }
 
 void UdpSocket::set_kernel_buffers() {
@@ -108,89 +64,57 @@ void UdpSocket::set_kernel_buffers() {
 }
 
 void UdpSocket::receive(std::span<std::uint8_t> scratch, const ReceiveSink& sink, const UnreachableSink& unreachable) {
-    ReadBatch batch;
-    std::size_t total = 0;
+    const std::uint64_t until = counters_.bytes_received + kReceiveBudgetBytes;
+    const auto take = [this, &sink](const UdpMessage& message) { deliver(message, sink); };
     bool errors_drained = false;
-    while (total < kReceiveBudgetBytes) {
-        const std::size_t count = read_batch(batch, scratch);
+    for (std::size_t calls = 0; calls < kReadCallsMax && counters_.bytes_received < until; ++calls) {
+        ++counters_.read_calls;
+        const std::size_t count = receive_messages(fd_, scratch, kReadBytes, take);
         if (count == 0) {
             // A pending ICMP error wakes us without a datagram, or fails the read before the first one.
             if (errors_drained || drain_errors(unreachable) == 0) return;
             errors_drained = true;
             continue;
         }
-        total += deliver(batch, count, sink);
         // A short batch means that the socket is empty, which saves another system call.
-        if (count < kReadsPerCall) return;
+        if (count < kUdpMessagesMax) return;
     }
 }
 
-std::size_t UdpSocket::read_batch(ReadBatch& batch, std::span<std::uint8_t> scratch) {
-    for (std::size_t i = 0; i < kReadsPerCall; ++i) {
-        batch.vectors[i] = {scratch.data() + i * kReadBytes, kReadBytes};
-        msghdr& header = batch.headers[i].msg_hdr;
-        header = {};
-        header.msg_name = &batch.remotes[i];
-        header.msg_namelen = sizeof batch.remotes[i];
-        header.msg_iov = &batch.vectors[i];
-        header.msg_iovlen = 1;
-        header.msg_control = batch.controls[i].bytes;
-        header.msg_controllen = sizeof batch.controls[i].bytes;
+void UdpSocket::deliver(const UdpMessage& message, const ReceiveSink& sink) {
+    if (!message.remote) {
+        ++counters_.dropped_truncated;
+        return;
     }
-    ++counters_.read_calls;
-    const int count = ::recvmmsg(fd_.get(), batch.headers.data(), kReadsPerCall, MSG_DONTWAIT, nullptr);
-    return count > 0 ? static_cast<std::size_t>(count) : 0;
-}
-
-std::size_t UdpSocket::deliver(ReadBatch& batch, std::size_t count, const ReceiveSink& sink) {
-    std::size_t bytes = 0;
-    for (std::size_t i = 0; i < count; ++i) {
-        msghdr& header = batch.headers[i].msg_hdr;
-        const std::size_t length = batch.headers[i].msg_len;
-        bytes += length;
-        const auto remote = from_native(reinterpret_cast<const sockaddr&>(batch.remotes[i]));
-        if ((header.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) != 0 || !remote || length > kReadBytes) {
-            ++counters_.dropped_truncated;
-            continue;
-        }
-        const ReceivedControl control = parse_control(header);
-        if (control.overflow) {
-            counters_.dropped_kernel += *control.overflow - last_overflow_;
-            last_overflow_ = *control.overflow;
-        }
-        quic::ReceivedDatagram datagram;
-        datagram.local = control.local.value_or(local_);
-        datagram.local.port = local_.port;
-        datagram.remote = *remote;
-        datagram.ecn = control.ecn;
-        datagram.payload = base::ByteView(static_cast<const std::uint8_t*>(batch.vectors[i].iov_base), length);
-        datagram.segment_bytes = control.segment_bytes < length ? control.segment_bytes : 0;
-        ++counters_.gso_batches_received;
-        counters_.bytes_received += length;
-        counters_.datagrams_received +=
-            datagram.segment_bytes == 0 ? 1 : (length + datagram.segment_bytes - 1) / datagram.segment_bytes;
-        sink(datagram);
+    if (message.overflow) {
+        counters_.dropped_kernel += *message.overflow - last_overflow_;
+        last_overflow_ = *message.overflow;
     }
-    return bytes;
+    const std::size_t length = message.payload.size();
+    quic::ReceivedDatagram datagram;
+    datagram.local = message.local.value_or(local_);
+    datagram.local.port = local_.port;
+    datagram.remote = *message.remote;
+    datagram.ecn = message.ecn;
+    datagram.payload = message.payload;
+    datagram.segment_bytes = message.segment_bytes < length ? message.segment_bytes : 0;
+    ++counters_.gso_batches_received;
+    counters_.bytes_received += length;
+    counters_.datagrams_received +=
+        datagram.segment_bytes == 0 ? 1 : (length + datagram.segment_bytes - 1) / datagram.segment_bytes;
+    sink(datagram);
 }
 
 std::size_t UdpSocket::drain_errors(const UnreachableSink& unreachable) {
     constexpr std::size_t kErrorsPerTurn = 64;
     for (std::size_t i = 0; i < kErrorsPerTurn; ++i) {
-        sockaddr_storage remote{};
-        ControlBuffer control;
-        msghdr header{};
-        header.msg_name = &remote;
-        header.msg_namelen = sizeof remote;
-        header.msg_control = control.bytes;
-        header.msg_controllen = sizeof control.bytes;
-        if (::recvmsg(fd_.get(), &header, MSG_ERRQUEUE | MSG_DONTWAIT) < 0) return i;
-        const auto addr = from_native(reinterpret_cast<const sockaddr&>(remote));
-        const auto error = parse_socket_error(header);
+        const auto entry = take_udp_error(fd_);
+        if (!entry) return i;
         // EMSGSIZE means that a packet was too large, not that the peer is unreachable.
-        if (addr && error && *error != EMSGSIZE) {
+        if (entry->remote && entry->error != 0 && entry->error != EMSGSIZE) {
             ++counters_.unreachable_hints;
-            unreachable(*addr, *error == ECONNREFUSED ? quic::Unreachable::port : quic::Unreachable::host);
+            unreachable(*entry->remote,
+                        entry->error == ECONNREFUSED ? quic::Unreachable::port : quic::Unreachable::host);
         }
     }
     return kErrorsPerTurn;
@@ -238,26 +162,18 @@ void UdpSocket::send_chunk(const quic::Transmit& chunk) {
 }
 
 UdpSocket::Sent UdpSocket::try_send(const quic::Transmit& chunk) {
-    const NativeAddr remote = to_native(chunk.remote);
-    iovec vector{const_cast<std::uint8_t*>(chunk.payload.data()), chunk.payload.size()};
-    ControlBuffer control;
-    msghdr header{};
-    header.msg_name = const_cast<sockaddr*>(remote.get());
-    header.msg_namelen = remote.length;
-    header.msg_iov = &vector;
-    header.msg_iovlen = 1;
-    const bool choose_source = local_.is_unspecified() && !chunk.local.is_unspecified();
-    write_control(header, control, family_, chunk, choose_source);
+    const bool is_chosen = local_.is_unspecified() && !chunk.local.is_unspecified();
     // An ICMP error about an earlier datagram fails one send, whatever its errno. So each send has a second try.
     for (int attempt = 0; attempt < 2; ++attempt) {
         ++counters_.send_calls;
-        if (::sendmsg(fd_.get(), &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
+        const int error = send_message(fd_, chunk, is_chosen ? SourceAddress::of_batch : SourceAddress::of_socket);
+        if (error == 0) {
             ++counters_.gso_batches_sent;
             counters_.datagrams_sent += segments_of(chunk);
             counters_.bytes_sent += chunk.payload.size();
             return Sent::yes;
         }
-        send_error_ = errno;
+        send_error_ = error;
         if (send_error_ == EAGAIN) return Sent::blocked;
         if (was_dropped(send_error_)) return Sent::failed;
     }

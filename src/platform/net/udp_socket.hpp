@@ -4,7 +4,7 @@
 // 13.4), and the local address of received datagrams. It never fragments: a packet that is too large is dropped and
 // counted (section 14). ICMP errors are unauthenticated, so they are only hints (section 14.2.1).
 //
-// If the kernel lacks GSO, GRO or ECN, the socket notices that once and works without it.
+// If the kernel lacks GSO, GRO or ECN (udp_calls.hpp), the socket notices that once and works without it.
 //
 // On EAGAIN, datagrams wait in a bounded queue until the socket is writable. If that queue is full, the newest are
 // dropped and counted, and QUIC recovers as from any loss. Any other error drops and counts the datagram, because the
@@ -21,7 +21,7 @@
 #include "base/result.hpp"
 #include "base/socket_addr.hpp"
 #include "net/quic/quic_types.hpp"
-#include "platform/files/fd.hpp"
+#include "platform/net/udp_calls.hpp"
 #include "telemetry/counters.hpp"
 
 namespace grapevine::io {
@@ -37,21 +37,11 @@ struct UdpCounters {
                        dropped_truncated, unreachable_hints);
 };
 
-struct UdpFeatures {
-    bool gso = false;
-    bool gro = false;
-    bool ecn = false;
-    bool error_queue = false;
-    int receive_buffer_bytes = 0;
-    int send_buffer_bytes = 0;
-};
-
 class UdpSocket {
 public:
-    static constexpr std::size_t kReadsPerCall = 8;
     static constexpr std::size_t kReadBytes = 64U * 1024U;
     static constexpr std::size_t kScratchBytes =
-        kReadsPerCall * kReadBytes;                                // What receive() needs; see Runtime::scratch.
+        kUdpMessagesMax * kReadBytes;                              // What receive() needs; see Runtime::scratch.
     static constexpr std::size_t kReceiveBudgetBytes = 1U << 20U;  // Per receive() call, for fairness.
     static constexpr std::size_t kSegmentsMax = 64;                // UDP_MAX_SEGMENTS of older kernels.
     static constexpr std::size_t kBatchBytesMax = 65000;           // Below the 65,507 bytes of a UDP payload.
@@ -99,13 +89,10 @@ private:
         base::Bytes payload;
         std::uint8_t hop_limit;
     };
-    struct ReadBatch;
 
     UdpSocket(Fd fd, const base::SocketAddr& local);
-    void probe_features();
     void set_kernel_buffers();
-    std::size_t read_batch(ReadBatch& batch, std::span<std::uint8_t> scratch);
-    std::size_t deliver(ReadBatch& batch, std::size_t count, const ReceiveSink& sink);
+    void deliver(const UdpMessage& message, const ReceiveSink& sink);
     // Returns the number of entries read from the error queue.
     std::size_t drain_errors(const UnreachableSink& unreachable);
     void send_chunk(const quic::Transmit& chunk);
@@ -117,7 +104,6 @@ private:
     Fd fd_;
     base::SocketAddr local_;
     base::SocketAddr bound_;
-    int family_;
     UdpFeatures features_;
     UdpCounters counters_;
     std::uint32_t last_overflow_ = 0;

@@ -5,10 +5,10 @@
 #include <vector>
 
 #include <gtest/gtest.h>
-#include <poll.h>
-#include <sys/socket.h>
 
 #include "platform/net/sockaddr.hpp"
+#include "platform/net/stream_io.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::io {
 namespace {
@@ -37,8 +37,7 @@ struct Reader {
 
     bool wait_for(std::size_t datagrams, std::size_t hints = 0) {
         while (count < datagrams || unreachable.size() < hints) {
-            pollfd entry{socket.fd(), POLLIN, 0};
-            if (::poll(&entry, 1, 5000) <= 0) return false;
+            if (!io::wait_for({socket.fd()}, std::chrono::seconds(5))) return false;
             socket.receive(
                 scratch, [this](const quic::ReceivedDatagram& datagram) { take(datagram); },
                 [this](const SocketAddr& remote, quic::Unreachable what) { unreachable.emplace_back(remote, what); });
@@ -102,7 +101,7 @@ TEST_P(UdpSocketFamilies, CarriesPayloadAddressesAndEcn) {
     EXPECT_EQ(reader.batches[0].payload, payload);
     EXPECT_EQ(reader.batches[0].remote, a->local());
     EXPECT_EQ(reader.batches[0].local, b->local());
-    ASSERT_TRUE(b->features().ecn);
+    if (!kIsLinux && !b->features().ecn) GTEST_SKIP() << "this system has no ECN";
     EXPECT_EQ(reader.batches[0].ecn, quic::Ecn::not_ect);
     EXPECT_EQ(reader.batches[1].ecn, quic::Ecn::ect0);
     EXPECT_EQ(reader.batches[2].ecn, quic::Ecn::ect1);
@@ -166,7 +165,8 @@ TEST_P(UdpSocketFamilies, AnsweringFromAnUnspecifiedSocketKeepsTheAddress) {
 
 TEST_P(UdpSocketFamilies, NobodyThereIsAHintThatNamesTheAddress) {
     const auto a = bound(loopback());
-    ASSERT_TRUE(a->features().error_queue);
+    ASSERT_EQ(a->features().error_queue, GRAPEVINE_LINUX != 0);
+    if (!a->features().error_queue) GTEST_SKIP() << "only Linux reports that";
     const SocketAddr gone = bound(loopback())->local();
     Reader reader(*a);
     a->send({a->local(), gone, quic::Ecn::not_ect, pattern(100), 0});
@@ -186,7 +186,7 @@ TEST_P(UdpSocketFamilies, AnIcmpErrorDoesNotLoseTheNextDatagram) {
     EXPECT_EQ(reader.batches[0].payload.size(), 200U);
     b->send({b->local(), a->local(), quic::Ecn::not_ect, pattern(300), 0});
     Reader back(*a);
-    ASSERT_TRUE(back.wait_for(1, 1));
+    ASSERT_TRUE(back.wait_for(1, a->features().error_queue ? 1 : 0));
 }
 
 TEST(UdpSocket, LargerThanThePathIsRefusedAndCounted) {
@@ -204,7 +204,7 @@ TEST(UdpSocket, AFullSendQueueIsBoundedAndDrainsInOrder) {
     const auto b = bound(kLoopback4);
     // A send buffer far below one batch in flight, towards a receiver that does not read, blocks soon.
     const int tiny = 1;
-    ASSERT_EQ(::setsockopt(a->fd(), SOL_SOCKET, SO_SNDBUF, &tiny, sizeof tiny), 0);
+    ASSERT_TRUE(set_option(a->fd(), SOL_SOCKET, SO_SNDBUF, tiny));
     const base::Bytes payload = pattern(60000);
     for (int i = 0; i < 200; ++i)
         a->send({a->local(), b->local(), quic::Ecn::not_ect, payload, 1200});
@@ -214,8 +214,7 @@ TEST(UdpSocket, AFullSendQueueIsBoundedAndDrainsInOrder) {
     EXPECT_LE(counters.gso_batches_deferred, UdpSocket::kPendingBatchesMax);
     Reader reader(*b);
     while (a->blocked()) {
-        pollfd entry{a->fd(), POLLOUT, 0};
-        ASSERT_GT(::poll(&entry, 1, 5000), 0);
+        ASSERT_TRUE(wait_for({.fd = a->fd(), .to_read = false, .to_write = true}, std::chrono::seconds(5)));
         a->on_writable();
         reader.wait_for(1);
     }

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "base/time.hpp"
-#include "platform/files/fd.hpp"
+#include "platform/process/process_stat.hpp"
 
 namespace grapevine::io {
 
@@ -22,7 +22,7 @@ public:
     [[nodiscard]] ProcessLoad sample(base::TimePoint now);
 
 private:
-    Fd statm_;
+    ResidentMemory memory_;
     base::TimePoint last_;
     base::Duration last_cpu_{};
 };

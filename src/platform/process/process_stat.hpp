@@ -1,15 +1,17 @@
 #pragma once
 
-// Reads a process's CPU time, wake-ups and memory from /proc.
+// Reads a process's CPU time, wake-ups and memory.
 //
-// CPU time comes from schedstat, in nanoseconds, because ticks of 10 ms are too coarse for an idle node. A wake-up is a
-// voluntary context switch. Both cover only the main thread, which is a node's only one.
+// On Linux, CPU time comes from schedstat, in nanoseconds, because ticks of 10 ms are too coarse for an idle node. A
+// wake-up is a voluntary context switch. Both cover only the main thread, which is a node's only one. Windows tells no
+// wake-ups, and gives private memory in place of PSS.
 
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
 #include "base/time.hpp"
+#include "platform/files/fd.hpp"
 
 namespace grapevine::io {
 
@@ -25,6 +27,17 @@ enum class Detail : std::uint8_t { cheap, with_pss };  // PSS walks the page tab
 
 // Nothing if the process is gone.
 std::optional<ProcessSample> sample_process(int pid, base::TimePoint now, Detail detail);
+
+// This process's resident memory, at the cost of one system call.
+class ResidentMemory {
+public:
+    ResidentMemory();
+    // Zero if the system does not tell.
+    [[nodiscard]] std::uint64_t kib() const;
+
+private:
+    Fd statm_;
+};
 
 struct ProcessRates {
     double cpu_percent = 0;  // Of one core.

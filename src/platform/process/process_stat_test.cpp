@@ -1,9 +1,9 @@
 #include "platform/process/process_stat.hpp"
+#include "platform/process/process.hpp"
 
 #include <string>
 
 #include <gtest/gtest.h>
-#include <unistd.h>
 
 namespace grapevine::io {
 namespace {
@@ -17,7 +17,7 @@ TEST(Process, NumbersComeFromTheirOwnLine) {
 }
 
 TEST(Process, SamplesItself) {
-    const auto sample = sample_process(::getpid(), base::TimePoint{}, Detail::with_pss);
+    const auto sample = sample_process(static_cast<int>(process_id()), base::TimePoint{}, Detail::with_pss);
     ASSERT_TRUE(sample.has_value());
     EXPECT_GT(sample->rss_kib, 100U);
     EXPECT_GT(sample->cpu_ns, 0U);

@@ -7,12 +7,15 @@
 
 namespace grapevine::io {
 
-// Reopens the terminal in non-blocking mode, and remembers its settings.
-base::Result<Fd> open_terminal();
+// The input can be watched. The output never blocks, except on Windows, and has room when the input's watch says so.
+struct OpenTerminal {
+    Fd input, output;
+};
+
+// Reopens the terminal, and remembers its settings.
+base::Result<OpenTerminal> open_terminal();
 // Until leave_raw_mode(), a crash writes `on_crash` and restores the terminal. `on_crash` must stay valid until then.
-void enter_raw_mode(const Fd& terminal, std::string_view on_crash);
-void leave_raw_mode(const Fd& terminal);
-// Adopts the user's locale for characters, and returns whether it is UTF-8.
-bool use_locale();
+void enter_raw_mode(const OpenTerminal& terminal, std::string_view on_crash);
+void leave_raw_mode(const OpenTerminal& terminal);
 
 }  // namespace grapevine::io

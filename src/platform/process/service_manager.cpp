@@ -1,14 +1,11 @@
 #include "platform/process/service_manager.hpp"
 
 #include <algorithm>
-#include <cstddef>
-#include <cstring>
-
-#include <sys/socket.h>
-#include <sys/un.h>
+#include <cerrno>
 
 #include "base/encoding.hpp"
 #include "base/parsing.hpp"
+#include "platform/net/unix_sockets.hpp"
 
 namespace grapevine::io {
 
@@ -16,7 +13,7 @@ namespace {
 
 constexpr std::size_t kStatusBytesMax = 400;
 
-std::string_view value_of(const ServiceManager::Environment& environment, const char* name) {
+std::string_view value_of(const Environment& environment, const char* name) {
     const char* text = environment(name);
     return text == nullptr ? std::string_view() : std::string_view(text);
 }
@@ -36,13 +33,13 @@ ServiceManager::ServiceManager(const Environment& environment, std::int64_t pid,
 
 void ServiceManager::open(std::string_view address, std::vector<std::string>& warnings) {
     const bool abstract = address.front() == '@' && address.size() > 1;
-    if ((!abstract && address.front() != '/') || address.size() >= sizeof(sockaddr_un::sun_path)) {
+    if ((!abstract && address.front() != '/') || !unix_addr(std::string(address))) {
         warnings.push_back(
             "NOTIFY_SOCKET: '" + base::printable(address) +
             "' is neither an absolute path nor an abstract socket; the service manager gets no notifications");
         return;
     }
-    Fd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    Fd socket = open_socket(AF_UNIX, SOCK_DGRAM);
     if (!socket.valid()) {
         warnings.push_back(system_error("NOTIFY_SOCKET", "cannot be used", errno).message);
         return;
@@ -78,14 +75,9 @@ void ServiceManager::read_watchdog(const Environment& environment, std::int64_t 
 
 bool ServiceManager::tell(std::string_view assignments) const {
     if (!is_present()) return false;
-    sockaddr_un to{};
-    to.sun_family = AF_UNIX;
-    std::memcpy(to.sun_path, address_.data(), address_.size());
-    // An abstract name has an exact length. A path includes its terminating zero byte.
-    const std::size_t end = address_.front() == '\0' ? 0 : 1;
-    const auto length = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + address_.size() + end);
-    return ::sendto(socket_.get(), assignments.data(), assignments.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
-                    reinterpret_cast<const sockaddr*>(&to), length) >= 0;
+    const NativeAddr to = unix_addr(address_).value();
+    return ::sendto(socket_.get(), assignments.data(), static_cast<socklen_t>(assignments.size()), 0, to.get(),
+                    to.length) >= 0;
 }
 
 std::string status_assignment(std::string_view text) {

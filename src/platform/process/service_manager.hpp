@@ -15,10 +15,9 @@
 #include <string_view>
 #include <vector>
 
-#include <sys/types.h>
-
 #include "base/time.hpp"
 #include "platform/files/fd.hpp"
+#include "platform/files/places.hpp"
 
 namespace grapevine::io {
 
@@ -26,8 +25,6 @@ class ServiceManager {
 public:
     // Minimum keep-alive interval. A shorter one is raised to this, with a warning.
     static constexpr base::Duration kSignEveryMin = base::Duration(std::chrono::milliseconds(100));
-
-    using Environment = std::function<const char*(const char* name)>;
 
     // `pid` is this process's id. Problems with the variables are appended to `warnings`.
     ServiceManager(const Environment& environment, std::int64_t pid, std::vector<std::string>& warnings);

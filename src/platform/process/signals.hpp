@@ -1,6 +1,7 @@
 #pragma once
 
-// Signals by their meaning, so that only this layer knows their numbers.
+// Signals by their meaning, so that only this layer knows their numbers. signals_windows.hpp says what stands for them
+// there.
 
 #include <cstdint>
 #include <initializer_list>

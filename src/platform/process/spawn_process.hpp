@@ -18,10 +18,16 @@ namespace grapevine::io {
 
 struct SpawnedProcess {
     int pid = 0;
-    Fd pidfd;  // Readable once the child has ended.
+    Fd ended;  // Readable once the child has ended.
     Fd in;     // Its stdin, if that is a pipe.
     Fd out;    // Its stdout and stderr.
     Fd err;
+    // Where the kernel does not kill a child with its parent, the child's group dies when this is closed by the
+    // parent's death.
+    Fd lifeline{};
+    // On Windows: the process, whether it is stopped, and what stop_since() has last said.
+    Fd handle{};
+    mutable bool is_stopped = false, was_stopped = false;
 };
 
 enum class ChildInput : std::uint8_t { none, pipe };
@@ -30,6 +36,11 @@ enum class ChildInput : std::uint8_t { none, pipe };
 // variable except MESH_LOG and MESH_LOG_FORMAT, and gets `extra` ("NAME=value").
 base::Result<SpawnedProcess> spawn_process(const std::vector<std::string>& command, ChildInput input = ChildInput::none,
                                            const std::vector<std::string>& extra = {});
+
+// The command that lets the system's shell run `text`: /bin/sh, or cmd.exe.
+std::vector<std::string> shell_command(const std::string& text);
+// What a child inherits of this process's environment, and `extra`.
+std::vector<std::string> child_environment(const std::vector<std::string>& extra);
 
 [[nodiscard]] bool has_exited(const SpawnedProcess& process);
 // Waits for the process to end, and returns its wait status.
@@ -40,7 +51,7 @@ void send_signal(const SpawnedProcess& process, Signal signal);
 // Kills the process and its group, and waits for it. Returns its status, and sets its `pid` to 0.
 int kill_and_reap(SpawnedProcess& process);
 
-// "exit code 1", "signal 9 (Killed)"; of a status as waitpid gives it.
+// "exit code 1", "signal 9 (Killed)"; of a status as reap() gives it. Zero means success.
 std::string describe_wait_status(int status);
 // Nothing if a signal has ended it.
 std::optional<int> exit_code_of(int status);

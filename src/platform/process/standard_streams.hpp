@@ -11,6 +11,9 @@ namespace grapevine::io {
 inline constexpr int kStdin = 0, kStdout = 1, kStderr = 2;
 
 [[nodiscard]] bool is_terminal(int fd);
+// Whether it is a terminal that understands escape sequences, and whether terminals show UTF-8.
+[[nodiscard]] bool understands_escapes(int fd);
+[[nodiscard]] bool terminal_shows_utf8();
 // False for a service, where SIGHUP therefore does not mean that the user has left.
 [[nodiscard]] bool has_controlling_terminal();
 
@@ -21,8 +24,6 @@ struct TerminalSize {
 // Returns the width in columns. Negative if the character is unprintable, or is not ASCII and there is no UTF-8 locale.
 [[nodiscard]] int character_width(char32_t code);
 
-// Whether standard input has unread bytes. False if that cannot be determined.
-[[nodiscard]] bool has_unread_input();
 // Makes standard output durable if it is a file.
 base::Status sync_output();
 // Closes standard output, so that its reader sees EOF. Later writes are discarded.

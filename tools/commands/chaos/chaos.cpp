@@ -210,7 +210,7 @@ base::Status write_report(const std::filesystem::path& path, const std::string& 
 
 int end_soak(const cli::Parsed& parsed, const chaos::SoakReport& report, const std::optional<LoadTotals>& load,
              EventLines& events) {
-    boost::json::error_code ignored;
+    boost::system::error_code ignored;
     boost::json::value whole = boost::json::parse(chaos::to_json(report), ignored);
     if (load && whole.is_object()) whole.get_object()["load"] = load_value(*load);
     const std::string json = boost::json::serialize(whole) + "\n";

@@ -11,6 +11,7 @@
 #include "cli/shared/json_rows.hpp"
 #include "host/control/registry.hpp"
 #include "platform/net/stream_io.hpp"
+#include "platform/process/kernel_tables.hpp"
 #include "platform/process/process_stat.hpp"
 #include "tools/chaos/evidence.hpp"
 #include "tools/supervisor/requests/supervisor_request.hpp"
@@ -299,11 +300,8 @@ std::optional<chaos::Usage> ProcessCluster::usage(const std::string& node) {
     if (process == nullptr || process->pid == 0) return std::nullopt;
     const auto sample = io::sample_process(process->pid, now(), io::Detail::cheap);
     if (!sample) return std::nullopt;
-    std::error_code error;
-    const std::filesystem::directory_iterator open("/proc/" + std::to_string(process->pid) + "/fd", error);
-    const auto descriptors = error ? 0 : std::distance(begin(open), end(open));
     return chaos::Usage{sample->rss_kib * 1024, std::chrono::nanoseconds(sample->cpu_ns),
-                        static_cast<std::uint64_t>(descriptors)};
+                        io::count_descriptors_of(process->pid).value_or(0)};
 }
 
 }  // namespace grapevine::apps

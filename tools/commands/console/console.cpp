@@ -31,6 +31,7 @@
 #include <grapevine/loop.hpp>
 #include <grapevine/node.hpp>
 #include "platform/files/fd.hpp"
+#include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
@@ -173,7 +174,7 @@ base::Result<host::ExportConfig> forwarding_of(const cli::Parsed& parsed) {
     if (!parsed.has("--otlp-endpoint")) return host::ExportConfig();
     const std::string url = parsed.text("--otlp-endpoint");
     const host::OtelEnvironment environment = host::read_otel_environment([&](const char* name) -> const char* {
-        return std::string_view(name) == "OTEL_EXPORTER_OTLP_ENDPOINT" ? url.c_str() : std::getenv(name);
+        return std::string_view(name) == "OTEL_EXPORTER_OTLP_ENDPOINT" ? url.c_str() : io::variable(name);
     });
     if (!environment.config.any())
         return base::invalid("--otlp-endpoint: " + (environment.warnings.empty() ? "the environment turns export off"

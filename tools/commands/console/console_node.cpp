@@ -1,11 +1,11 @@
 #include "tools/commands/console/console_node.hpp"
 
 #include <algorithm>
-#include <csignal>
 #include <utility>
 
 #include "cli/shared/node_view.hpp"
 #include "cli/shared/remote_nodes.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -63,12 +63,7 @@ base::Status ConsoleNode::join(std::vector<std::string> seeds) {
     record_.id = node_->id();
     record_.mesh = options_.mesh;
     record_.data_dir = options_.data_dir.string();
-    thread_ = std::thread([this] {
-        sigset_t all;  // Signals are handled by the console's thread.
-        ::sigfillset(&all);
-        ::pthread_sigmask(SIG_BLOCK, &all, nullptr);
-        node_loop_.run();
-    });
+    io::with_signals_blocked([this] { thread_ = std::thread([this] { node_loop_.run(); }); });
     console_.set_own(*base::EndpointId::parse(record_.id));
     tell(console::SourceState::up, "a member of " + options_.mesh);
     return {};

@@ -6,6 +6,8 @@
 #include "api/cpp/node_main_settings.hpp"
 #include "api/toolkit/version.hpp"
 #include "base/parsing.hpp"
+#include "platform/files/places.hpp"
+#include "platform/process/process.hpp"
 #include "tools/commands/telemetry/collector_query.hpp"
 
 namespace grapevine::apps {
@@ -13,7 +15,7 @@ namespace {
 
 base::Result<std::filesystem::path> store_dir(const cli::Parsed& parsed, std::string_view name) {
     if (parsed.has("--store")) return std::filesystem::absolute(parsed.text("--store"));
-    const auto state = cli::default_state_dir([](const char* variable) { return std::getenv(variable); });
+    const auto state = io::state_dir(io::variable);
     return state.empty()
                ? base::Result<std::filesystem::path>(base::invalid("--store: is required where HOME is not set"))
                : state / name;

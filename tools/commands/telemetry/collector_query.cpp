@@ -12,6 +12,7 @@
 #include "host/http/http_client.hpp"
 #include "host/telemetry/otel_environment_value.hpp"
 #include "platform/loop/runtime.hpp"
+#include "platform/process/process.hpp"
 #include "tools/console/collector/collector_registry.hpp"
 
 namespace grapevine::apps {
@@ -36,7 +37,7 @@ base::Result<host::HttpServer> parse_url(std::string_view url) {
 
 Where choose(const cli::Parsed& parsed) {
     if (parsed.has("--collector")) return {parsed.text("--collector"), true};
-    if (const char* variable = std::getenv("GRAPEVINE_COLLECTOR"); variable != nullptr && *variable != '\0')
+    if (const char* variable = io::variable("GRAPEVINE_COLLECTOR"); variable != nullptr && *variable != '\0')
         return {variable, true};
     const auto registry = console::CollectorRegistry::open();
     const auto running = registry ? registry->list() : std::vector<console::CollectorRecord>{};
@@ -57,7 +58,7 @@ base::Error error_of(const host::HttpError& error, const Where& where) {
 }
 
 base::Result<Reply> reply_of(const host::HttpAnswer& answer, const std::string& url) {
-    boost::json::error_code error;
+    boost::system::error_code error;
     boost::json::value value = boost::json::parse(answer.body, error);
     if (error || !value.is_object())
         return base::fail("collector: " + base::printable(url) + " answers, but is not a grapevine collector");

@@ -54,7 +54,7 @@ std::vector<double> numbers_of(const boost::json::value* list) {
     std::vector<double> out;
     if (list == nullptr || !list->is_array()) return out;
     for (const boost::json::value& item : list->get_array()) {
-        boost::json::error_code error;
+        boost::system::error_code error;
         const double number = item.is_number() ? item.to_number<double>(error) : 0.0;
         out.push_back(error ? 0.0 : number);
     }

@@ -10,13 +10,12 @@
 #include <string>
 #include <string_view>
 
-#include <unistd.h>
-
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "host/files/data_dir.hpp"
 #include "platform/files/files.hpp"
 #include "platform/files/temp_dir_testing.hpp"
+#include "platform/process/process.hpp"
 #include "tools/console/collector/collector_registry.hpp"
 
 using namespace grapevine;
@@ -28,13 +27,13 @@ class Place {
 public:
     Place() : registry_(dir_.path() / "collectors") {
         GRAPEVINE_ASSERT(io::make_private_dir("registry", registry_).has_value(), "a registry");
-        GRAPEVINE_ASSERT(::chdir(dir_.path().c_str()) == 0, "a working directory");
+        std::filesystem::current_path(dir_.path());
         auto store = host::DataDir::open("store");
         GRAPEVINE_ASSERT(store.has_value(), "a store");
         store_.emplace(std::move(*store));
     }
     [[nodiscard]] static console::CollectorRecord running() {
-        return {"http://127.0.0.1:4318", "store", static_cast<std::int64_t>(::getpid()), 1'700'000'000'000};
+        return {"http://127.0.0.1:4318", "store", io::process_id(), 1'700'000'000'000};
     }
     void check(std::string_view text) {
         const auto path = registry_ / "1.json";

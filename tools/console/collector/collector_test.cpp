@@ -9,6 +9,7 @@
 
 #include "host/http/http_client.hpp"
 #include "platform/files/temp_dir_testing.hpp"
+#include "platform/process/process.hpp"
 #include "telemetry/catalogue.hpp"
 #include "telemetry/otlp/encode_testing.hpp"
 #include "tools/console/http/gunzip.hpp"
@@ -29,7 +30,8 @@ telemetry::Resource resource() {
 class CollectorTest : public ::testing::Test {
 protected:
     CollectorTest() {
-        ::setenv("XDG_RUNTIME_DIR", dir_.path().c_str(), 1);
+        for (const char* name : {"XDG_RUNTIME_DIR", "LOCALAPPDATA"})
+            io::set_variable(name, dir_.path().string().c_str());
         config_.listen.port = 0;
         config_.directory = dir_.path() / "store";
     }

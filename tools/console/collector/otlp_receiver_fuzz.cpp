@@ -49,7 +49,7 @@ struct Collector {
         request.path = path;
         const auto response = served(answers, request);
         GRAPEVINE_ASSERT(response && response->status == 200, "what was stored can be asked for");
-        json::error_code error;
+        boost::system::error_code error;
         const json::value body = json::parse(response->body, error);
         GRAPEVINE_ASSERT(!error && body.is_object(), "an answer is an object of JSON");
         return body.get_object();

@@ -90,7 +90,7 @@ constexpr const char* kLogColumns =
 }  // namespace
 
 json::value stored_json(std::string_view stored) {
-    json::error_code error;
+    boost::system::error_code error;
     json::value value = json::parse({stored.data(), stored.size()}, error);
     return error ? json::value(nullptr) : value;
 }

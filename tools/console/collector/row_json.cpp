@@ -15,7 +15,7 @@ namespace json = boost::json;
 
 json::value value_of(const otlp::RowAttribute& attribute) {
     if (!attribute.is_text) {
-        json::error_code error;
+        boost::system::error_code error;
         json::parse_options options;
         options.max_depth = 16;
         json::value parsed = json::parse(base::repaired_utf8(attribute.value), error, {}, options);

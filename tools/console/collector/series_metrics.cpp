@@ -43,7 +43,7 @@ std::vector<Number> numbers_of(std::string_view text) {
     const json::value list = stored_json(text);
     std::vector<Number> out;
     for (const json::value& item : list.is_array() ? list.get_array() : json::array()) {
-        json::error_code error;
+        boost::system::error_code error;
         const auto number = item.is_number() ? item.to_number<Number>(error) : Number{};
         if (!item.is_number() || error) return {};
         out.push_back(number);

@@ -1,12 +1,12 @@
 #include "tools/console/collector/sqlite.hpp"
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 
 #include <sqlite3.h>
 
 #include "base/overloaded.hpp"
+#include "platform/loop/clock.hpp"
 
 namespace grapevine::console {
 namespace {
@@ -15,9 +15,7 @@ constexpr int kBusyMilliseconds = 250;
 constexpr int kProgressEvery = 10'000;  // SQLite VM instructions between time checks, about 100 us.
 
 std::int64_t monotonic_ns() {
-    timespec time{};
-    ::clock_gettime(CLOCK_MONOTONIC, &time);
-    return static_cast<std::int64_t>(time.tv_sec) * 1'000'000'000 + time.tv_nsec;
+    return io::read_clock().time_since_epoch().count();
 }
 
 base::Error error_of(sqlite3* database, int code) {

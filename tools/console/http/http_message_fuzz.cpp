@@ -6,11 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include <arpa/inet.h>
-
 #include "base/assert.hpp"
 #include "base/bytes.hpp"
 #include "base/json.hpp"
+#include "base/socket_addr.hpp"
 #include "tools/console/http/http_message.hpp"
 
 using namespace grapevine;
@@ -22,14 +21,12 @@ bool is_local_name(std::string name) {
     if (name.starts_with('[')) {
         const std::size_t end = name.find(']');
         if (end == std::string::npos) return false;
-        in6_addr v6{};
         const std::string inner = name.substr(1, end - 1);
-        return ::inet_pton(AF_INET6, inner.substr(0, inner.find('%')).c_str(), &v6) == 1;
+        return base::SocketAddr::parse('[' + inner.substr(0, inner.find('%')) + "]:0").has_value();
     }
     for (char& c : name)
         if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-    in_addr v4{};
-    return name == "localhost" || ::inet_pton(AF_INET, name.c_str(), &v4) == 1;
+    return name == "localhost" || base::SocketAddr::parse(name + ":0").has_value();
 }
 
 }  // namespace

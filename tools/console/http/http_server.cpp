@@ -33,13 +33,13 @@ Tcp::endpoint to_endpoint(const base::SocketAddr& address) {
 
 base::Status HttpServer::Impl::listen(const base::SocketAddr& address) {
     const auto failed = [&](std::string_view what, const error_code& error) {
-        return base::Status(tl::unexpected(io::system_error(address.text(), what, error.value())));
+        return base::Status(tl::unexpected(io::system_error(address.text(), what, io::socket_errno(error.value()))));
     };
     const Tcp::endpoint endpoint = to_endpoint(address);
     error_code error;
     acceptor_.open(endpoint.protocol(), error);
     if (error) return failed("open a socket", error);
-    acceptor_.set_option(asio::socket_base::reuse_address(true), error);
+    io::allow_rebinding(static_cast<int>(acceptor_.native_handle()));
     acceptor_.bind(endpoint, error);
     if (error) return failed("bind", error);
     acceptor_.listen(asio::socket_base::max_listen_connections, error);

@@ -70,7 +70,7 @@ public:
     void async_write_some(const Buffers& buffers, Handler&& handler) {
         std::string data(std::min(boost::asio::buffer_size(buffers), kWriteMax), '\0');
         boost::asio::buffer_copy(boost::asio::buffer(data), buffers);
-        run([this, data = std::move(data)] { return stream_->write(data, io::ByteStream::More::no); },
+        run([this, data = std::move(data)] { return stream_->write(data, io::More::no); },
             std::forward<Handler>(handler));
     }
 

@@ -2,11 +2,6 @@
 
 // A plain socket client for tests of the HTTP server.
 
-#include <netinet/in.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -14,6 +9,7 @@
 #include "base/socket_addr.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/net/sockaddr.hpp"
+#include "platform/net/sockets_testing.hpp"
 
 namespace grapevine::httpd::testing {
 
@@ -22,16 +18,14 @@ inline constexpr int kPatienceMs = 20'000;
 // A client on plain sockets, so that it can misbehave.
 class Client {
 public:
-    explicit Client(const base::SocketAddr& address) : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-        const io::NativeAddr native = io::to_native(address);
-        connected_ = ::connect(socket_.get(), native.get(), native.length) == 0;
-    }
+    explicit Client(const base::SocketAddr& address)
+        : socket_(io::connected_to(address)), connected_(socket_.valid()) {}
 
     void send(std::string_view text) {
-        while (!text.empty()) {
-            const ssize_t sent = ::send(socket_.get(), text.data(), text.size(), MSG_NOSIGNAL);
-            if (sent <= 0) return;
-            text.remove_prefix(static_cast<std::size_t>(sent));
+        while (!text.empty() && connected_ && io::wait_for({.fd = socket_.get(), .to_read = false, .to_write = true})) {
+            const io::Transfer sent = io::send_some(socket_.get(), base::as_bytes(text));
+            if (sent.error != 0) return;
+            text.remove_prefix(sent.bytes);
         }
     }
 
@@ -74,24 +68,20 @@ public:
         return received_;
     }
     void forget() { received_.clear(); }
-    void receive_little() {
-        const int bytes = 4096;
-        ::setsockopt(socket_.get(), SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
-    }
+    void receive_little() { io::set_option(socket_.get(), SOL_SOCKET, SO_RCVBUF, 4096); }
 
     [[nodiscard]] bool connected() const { return connected_; }
 
 private:
     bool receive() {
-        pollfd wait{socket_.get(), POLLIN, 0};
-        if (::poll(&wait, 1, kPatienceMs) != 1) return false;
+        if (!connected_ || !io::wait_for({socket_.get()}, std::chrono::milliseconds(kPatienceMs))) return false;
         char buffer[64 * 1024];
-        const ssize_t size = ::recv(socket_.get(), buffer, sizeof(buffer), 0);
-        if (size <= 0) {
+        const io::Transfer got = io::read_some(socket_.get(), buffer);
+        if (got.is_end()) {
             ended_ = true;
             return false;
         }
-        received_.append(buffer, static_cast<std::size_t>(size));
+        received_.append(buffer, got.bytes);
         return true;
     }
 

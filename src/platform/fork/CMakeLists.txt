@@ -1,0 +1,1 @@
+grapevine_layer(fork DEPENDS base)
