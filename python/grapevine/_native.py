@@ -49,7 +49,7 @@ _ERROR, _BATCH, _FIELD = struct.Struct("IP"), struct.Struct("PN"), struct.Struct
 _ITEM = struct.Struct("PQQIIIIPPNPNPNPNQQq")
 
 # Outside of the wheel, as in the tests of the sources, the variable names the library.
-_PATH = os.environ.get("GRAPEVINE_LIBRARY") or str(Path(__file__).with_name("libgrapevine_c.so"))
+_PATH = os.environ.get("GRAPEVINE_LIBRARY") or str(next(Path(__file__).parent.glob("*grapevine_c.*"), "grapevine_c"))
 # A call that never waits keeps the interpreter's lock: to get it back from a busy thread would take 5 ms.
 _QUICK, _WAITING = ctypes.PyDLL(_PATH), ctypes.CDLL(_PATH)
 

@@ -17,6 +17,7 @@ from typing import Any, TypeVar
 from . import _native as native
 from ._errors import DeadlineError, Error
 from ._native import Item
+from ._reader import add_reader
 
 log = logging.getLogger("grapevine")
 _LEVELS = {1: logging.ERROR, 2: logging.WARNING, 3: logging.INFO}
@@ -29,7 +30,8 @@ def _note_fork() -> None:
 
 
 _queues: "weakref.WeakSet[Queue]" = weakref.WeakSet()
-os.register_at_fork(after_in_child=_note_fork)
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_note_fork)
 
 
 def _stop_forgotten(node: int, process: int) -> None:
@@ -122,7 +124,6 @@ class Queue:
         self._finalizer.atexit = False  # The library does that, after the program's own handlers.
         descriptor = ctypes.c_int()
         native.check(native.descriptor(self.node, descriptor))
-        self._descriptor = descriptor.value
         self.new_tag = itertools.count(1).__next__
         self.receivers: dict[int, Callable[[Item], None]] = {0: self._on_own}  # DONE removes its receiver.
         self.inboxes: dict[int, collections.deque[Item]] = {}  # Of subscriptions, for all but their DONE.
@@ -134,7 +135,7 @@ class Queue:
         self.failure: Error | None = None  # Of the hand-over.
         self._items: collections.deque[Item] = collections.deque()
         self._batch = ctypes.c_void_p()
-        self.loop.add_reader(self._descriptor, self._drain)
+        self._remove_reader = add_reader(self.loop, descriptor.value, self._drain)
 
     def _drain(self) -> None:
         """KeyboardInterrupt can come anywhere. What it leaves in `_batch` or `_items` is handled later."""
@@ -184,7 +185,7 @@ class Queue:
         if self.stopped.is_set() or self.is_inherited:
             return
         self._finalizer.detach()
-        self.loop.remove_reader(self._descriptor)
+        self._remove_reader()
         try:
             for resource in list(self.resources):
                 with contextlib.suppress(RuntimeError):  # The loop is closed.
