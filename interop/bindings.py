@@ -57,10 +57,14 @@ def installed(_grapevine, wheels, _seed, _form):
         return examples(programs / "grapevine", PYTHON_CASES, GRAPEVINE_PYTHON=str(programs / "python"))
 
 
+def debian_mirror():
+    return must("apt-get", "indextargets", "--format", "$(REPO_URI)", "Codename: bookworm", "Created-By: Packages").split()
+
+
 def bare_debian(name, codename, packages):
     """The root of a minimal Debian, in the cache."""
     debootstrap, = engines.debian("debootstrap", "debootstrap")
-    mirror = must("apt-get", "indextargets", "--format", "$(REPO_URI)", "Codename: bookworm", "Created-By: Packages").split()
+    mirror = debian_mirror()
     if os.geteuid() != 0 or not mirror:
         raise peers.Unavailable("it needs root, and apt with a mirror of bookworm")
     return engines.fetched(name, lambda folder: [debootstrap, "--variant=minbase", f"--include={packages}", codename,
@@ -68,7 +72,7 @@ def bare_debian(name, codename, packages):
 
 
 def bare_root_parts():
-    return bare_debian("bare-root", "bookworm", "python3-venv"), wheel("release"), engines.nats_programs()[0], engines.kafka_programs()
+    return bare_debian("bare-root", "bookworm", "python3-venv"), wheel("manylinux"), engines.nats_programs()[0], engines.kafka_programs()
 
 
 def bare_root(grapevine, parts, _seed, _form):

@@ -40,7 +40,7 @@ def file(pattern):
 
 
 def copy_release(folder):
-    output("cp", file("SHA256SUMS"), *RELEASE.glob("*_amd64.deb"), file("*-amd64.tar.gz"), file("*_x86_64.whl"), folder)
+    output("cp", file("SHA256SUMS"), *RELEASE.glob("*_amd64.deb"), file("*-linux-amd64.tar.gz"), file("*_x86_64.whl"), folder)
 
 
 class Machine:
@@ -113,8 +113,6 @@ def installs(_home):
         with Reader(machines.get) as reader:
             reader.follow("docs/tutorials/install.md")
         machines["Debian"].say("apt-get install -y ./libgrapevine-dev_*_amd64.deb && ! ldd /usr/lib/libgrapevine.so | grep 'not found'")
-        loaded = machines["Linux"].say("ldd /usr/local/bin/grapevine-tools")
-        assert sum("=>" in line and "/lib/grapevine/" not in line for line in loaded.splitlines()) == 3, loaded
         for name in ("Debian", "Linux"):
             assert '"converged":true' in machines[name].say("grapevine up --for 5s --json")
         machines["Linux"].say("printf 'MESH_ID=m\\nMESH_NODE_TYPE=t\\n' | install -D /dev/stdin /etc/grapevine/default.env && "
@@ -266,8 +264,40 @@ def arm64(home):
     output("dpkg-deb", "-x", file("grapevine_*_arm64.deb"), home / "package")
     output("mkdir", home / "image")
     output("sh", "-c", f"tar -xzOf {file('*-arm64-image.tar.gz')} --wildcards '*.tar' | tar -x -C {home}/image")
-    for words in ([home / "package/usr/bin/grapevine"], ["-L", home / "image", home / "image/usr/local/bin/grapevine"]):
-        assert "grapevine" in output(QEMU, *words, "--version")
+    for program in ("package/usr/bin/grapevine", "image/usr/local/bin/grapevine"):
+        assert "grapevine" in output(QEMU, home / program, "--version")
+
+
+def alone_in_a_root(home):
+    """The static program joins a mesh from a root that has nothing else, not even /proc, /dev or /tmp."""
+    (root := home / "root").mkdir()
+    output("tar", "-xzf", file("*-linux-amd64.tar.gz"), "-C", root, "--strip-components=2", "--wildcards", "*/bin/grapevine")
+    assert [path.name for path in root.iterdir()] == ["grapevine"]
+    with Hosts(home) as hosts:
+        hub = hosts.init()
+        hosts.new().start(root, "/grapevine", "join", hub.say("invite", "--type", "bare"), "--data-dir", "/node", *LOOPBACK,
+                          program=shutil.which("chroot"))
+        cli.wait_until(lambda: hub.run("request", "home.bare", "grüße")[1].strip() == "grüße", 20, "it answers")
+        output("chroot", root, "/grapevine", "pub", "acme/orders", "one bicycle", "--data-dir", "/node")
+        assert hub.say("sub", "acme/**", "--from", "start", "--count", "1") == "one bicycle"
+
+
+def built_without_root(home):
+    """`scripts/up` as nobody, in a root that is not taken for Debian and has no compiler. Only downloads need the network."""
+    output("cp", "-a", os.environ["BARE_ROOT"], root := home / "root")
+    (root / "usr/lib/os-release").write_text('ID=other\nPRETTY_NAME="Another Linux"\n')
+    shutil.rmtree(root / "etc/apt")
+    for path in ("etc/resolv.conf", "etc/hosts", "etc/ssl/certs/ca-certificates.crt"):
+        shutil.copyfile(f"/{path}", root / path)
+    shutil.copy(os.environ["MICROMAMBA"], root / "usr/local/bin")
+    output("git", "clone", ROOT, root / "home/anna/grapevine")
+    output("chown", "-R", "65534:65534", root / "home/anna")
+    variables = [f"PATH={PATH}", "HOME=/home/anna", f"GRAPEVINE_MIRROR={os.environ['GRAPEVINE_MIRROR']}",
+                 *(f"{name}=/etc/ssl/certs/ca-certificates.crt" for name in ("SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS"))]
+    enter = 'for d in proc dev; do mount --rbind /$d "$0/$d"; done; exec chroot --userspec=65534:65534 "$0" env -i "$@"'
+    printed = output("unshare", "--mount", "sh", "-c", enter, root, *variables, "/home/anna/grapevine/scripts/up", "--for", "20s", "--json")
+    assert json.loads(printed.splitlines()[-1])["converged"], printed
+    assert (root / "home/anna/grapevine/build/release/share/grapevine/console/index.html").exists()
 
 
 if __name__ == "__main__":

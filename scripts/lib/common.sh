@@ -4,7 +4,10 @@
 
 ROOT=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 SCRIPT=$(basename "$0")
-readonly ROOT SCRIPT
+# The compiler and the libraries that scripts/setup brings where the system's will not do.
+TOOLCHAIN=$ROOT/build/toolchain
+HOST_DEPS=$ROOT/build/deps/host
+readonly ROOT SCRIPT TOOLCHAIN HOST_DEPS
 
 # Seconds since this script began.
 elapsed() { echo "$SECONDS"; }
@@ -39,9 +42,9 @@ log_file() {
 # As many jobs as there are processors, and no more than memory allows at 1.3 GB for the heaviest translation units.
 build_jobs() {
     local processors memory_kib by_memory
-    processors=$(nproc)
-    memory_kib=$(awk '/^MemAvailable/ {print $2}' /proc/meminfo)
-    by_memory=$((memory_kib / 1300000))
+    processors=$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
+    memory_kib=$(awk '/^MemAvailable/ {print $2}' /proc/meminfo 2>/dev/null || true)
+    by_memory=$((${memory_kib:-1000000000} / 1300000))
     if ((by_memory < 1)); then by_memory=1; fi
     echo $((processors < by_memory ? processors : by_memory))
 }
@@ -93,16 +96,45 @@ python_tools() {
     echo "$*" >"$folder/installed"
 }
 
-# configure PRESET: once, and again where CMake's own files changed (ninja sees to that).
+# Lets this script, and what it starts, use what scripts/setup has brought into the build folder.
+use_local_tools() {
+    if [[ -f $TOOLCHAIN/installed && $PATH != "$TOOLCHAIN/bin:"* ]]; then
+        local compiler=$TOOLCHAIN/bin/$HOSTTYPE-conda-linux-gnu
+        export PATH=$TOOLCHAIN/bin:$PATH CC=$compiler-cc CXX=$compiler-c++ CPPFLAGS=-I$TOOLCHAIN/include
+        export CMAKE_PREFIX_PATH=$TOOLCHAIN PKG_CONFIG_LIBDIR=$TOOLCHAIN/lib/pkgconfig:$TOOLCHAIN/share/pkgconfig
+        export GRAPEVINE_PYTHON=$TOOLCHAIN/bin/python3
+    fi
+    if [[ -d $HOST_DEPS && ${CMAKE_PREFIX_PATH:-} != "$HOST_DEPS:"* ]]; then
+        export CMAKE_PREFIX_PATH=$HOST_DEPS:${CMAKE_PREFIX_PATH:-}
+        export PKG_CONFIG_PATH=$HOST_DEPS/lib/pkgconfig:${PKG_CONFIG_PATH:-}
+    fi
+}
+
+# configure PRESET [OPTION]...: once, and again where CMake's own files changed (ninja sees to that).
 configure() {
+    use_local_tools
     if [[ -f $ROOT/build/$1/build.ninja ]]; then return; fi
-    run_logged "configuring $1" "$(log_file "configure-$1")" cmake -S "$ROOT" --preset "$1"
+    # Only the compilers and libraries of Debian are known to give no warnings.
+    if [[ -d $HOST_DEPS ]]; then set -- "$@" -DGRAPEVINE_WERROR=OFF; fi
+    run_logged "configuring $1" "$(log_file "configure-$1")" cmake -S "$ROOT" --preset "$@"
+}
+
+# with_dependencies PRESET: builds the libraries that a preset for another system needs, if it is one.
+with_dependencies() {
+    case $1 in
+        static) "$ROOT/scripts/deps" x86_64-linux-musl ;;
+        static-arm64) "$ROOT/scripts/deps" aarch64-linux-musl ;;
+        manylinux) "$ROOT/scripts/deps" x86_64-linux-gnu ;;
+        manylinux-arm64) "$ROOT/scripts/deps" aarch64-linux-gnu ;;
+        windows) "$ROOT/scripts/deps" x86_64-windows && "$ROOT/scripts/deps" x86_64-windows googletest rapidcheck ;;
+    esac
 }
 
 # build PRESET TARGET...: quiet, with progress; the log is shown where it fails.
 build() {
     local preset=$1 log
     shift
+    with_dependencies "$preset"
     configure "$preset"
     log=$(log_file "build-$preset")
     say "building $preset"

@@ -1,4 +1,5 @@
-"""Packs a build folder as Debian packages, a tarball, a container image and symbols: pack_release.py BUILD OUT."""
+"""Packs a build folder: pack_release.py BUILD OUT. One with Debian's libraries becomes the Debian packages, a static one a
+tarball and a container image, and one for Windows a zip. `pack_release.py sources OUT` packs the sources."""
 
 import os
 import re
@@ -7,65 +8,71 @@ import sys
 import tempfile
 from pathlib import Path
 
-from bundling import VERSION, libraries_of, machine_of, run, stem, write_licences
+from bundling import LINKED, ROOT, VERSION, machine_of, run, source_archive, strip, target_of, write_licences, write_linked_licences
 
-ARCHITECTURES = {"x86_64": ("amd64", "lib64/ld-linux-x86-64.so.2"), "aarch64": ("arm64", "lib/ld-linux-aarch64.so.1")}
-OF_EVERY_LINUX = {"libc", "libm", "libgcc_s"}
-OF_DEBIAN = OF_EVERY_LINUX | {"libgnutls", "libsodium", "libcares", "libz", "libsqlite3"}  # The packages depend on them.
-GLIBC_MAX = 2, 34  # docs/tutorials/install.md promises it.
+ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+# The packages depend on them.
+OF_DEBIAN = {"libc", "libm", "libgcc_s", "libgnutls", "libsodium", "libcares", "libz", "libsqlite3"}
 IMAGE_USER = 65532  # As in the distroless images.
 DOCS = "share/doc/grapevine"
+
+
+def tar(file, folder, top):
+    run("tar", "--create", "--auto-compress", "--file", file, "--sort=name", "--owner=0", "--group=0",
+        "--directory", folder, f"--transform=s,^\\.,{top},S", ".")
 
 
 class Packer:
     def __init__(self, build, out, scratch):
         self.build, self.out, self.scratch = build, out, scratch
-        self.programs = [build / "bin/grapevine", build / "bin/grapevine-tools"]
-        self.machine = machine_of(self.programs[0])
-        self.architecture, self.loader = ARCHITECTURES[self.machine]
-        self.name = f"grapevine-{VERSION}-linux-{self.architecture}"
+        self.target = target_of(build)
+        ending = ".exe" if "windows" in self.target else ""
+        self.programs = [build / f"bin/grapevine{ending}", build / f"bin/grapevine-tools{ending}"]
+        self.architecture = "amd64" if ending else ARCHITECTURES[machine_of(self.programs[0])]
+        self.name = f"grapevine-{VERSION}-{'windows' if ending else 'linux' if self.target else 'debian'}-{self.architecture}"
         self.root = scratch / "root"
         self.prefix = self.root / "usr/local"
-
-    def tar(self, file, folder, top):
-        run("tar", "--create", "--auto-compress", "--file", self.out / file, "--sort=name", "--owner=0", "--group=0",
-            "--directory", folder, f"--transform=s,^\\.,{top},S", ".")
 
     def debian_packages(self):
         write_licences(self.build / "bundled", self.programs, OF_DEBIAN, with_pages=True)
         run("cpack", "-G", "DEB", "-B", self.scratch / "debian", cwd=self.build)
         for package in (self.scratch / "debian").glob("*.deb"):
             shutil.copy(package, self.out)
+        self.symbols(*self.programs, self.build / "lib/libgrapevine.so")
+
+    def install(self):
+        for component in ("programs", "tools"):
+            run("cmake", "--install", self.build, "--component", component, "--prefix", "/usr/local",
+                env=dict(os.environ, DESTDIR=str(self.root)))
+        for program in self.programs:
+            strip(program, self.prefix / "bin" / program.name)
+        write_linked_licences(self.prefix / DOCS / "bundled", self.target, with_pages=True)
+        shutil.copy(self.prefix / DOCS / "bundled/NOTICE.txt", self.out / f"{self.name}-bundled.txt")
+
+    def zip(self):
+        self.install()
+        strip(self.build / "bin/grapevine_c.dll", self.prefix / "bin/grapevine_c.dll")
+        for file, folder in ((ROOT / "include/grapevine.h", "include"), (self.build / "grapevine_c.def", "lib"),
+                             (self.build / "lib/libgrapevine_c.dll.a", "lib")):
+            (self.prefix / folder).mkdir(exist_ok=True)
+            shutil.copy(file, self.prefix / folder)
+        shutil.make_archive(self.out / self.name, "zip", self.scratch, self.prefix.rename(self.scratch / self.name).name)
 
     def tarball(self):
-        for component in ("programs", "tools"):
-            run("cmake", "--install", self.build, "--component", component, "--strip", "--prefix", "/usr/local",
-                env=dict(os.environ, DESTDIR=str(self.root)))
-        libraries = libraries_of(self.programs, OF_EVERY_LINUX)
-        for library in libraries:
-            shutil.copyfile(library, self.prefix / "lib/grapevine" / library.name)
-        for binary in (*self.programs, *libraries):
-            newest = max(re.findall(r"Name: GLIBC_(\d+)\.(\d+)", run("readelf", "--version-info", binary)), key=lambda v: int(v[1]))
-            if tuple(map(int, newest)) > GLIBC_MAX:
-                sys.exit(f"{binary} needs glibc {'.'.join(newest)}, which is newer than the tarball promises")
-        write_licences(self.prefix / DOCS / "bundled", self.programs, OF_EVERY_LINUX, with_pages=True)
-        self.tar(f"{self.name}.tar.gz", self.prefix, self.name)
+        for program in self.programs:
+            if "INTERP" in run("readelf", "--program-headers", program):
+                sys.exit(f"{program} is not static")
+        self.install()
+        tar(self.out / f"{self.name}.tar.gz", self.prefix, self.name)
+        self.symbols(*self.programs)
 
     def image(self):
-        """What the tarball has, with the C library and the certificates of this system, and no shell."""
-        system = [library for library in libraries_of(self.programs, set()) if stem(library) in OF_EVERY_LINUX]
-        files = {f"lib/{library.parent.name}/{library.name}": library for library in system}
-        files[self.loader] = Path("/", self.loader)
-        for path, source in files.items():
-            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(source, self.root / path)
+        """What the tarball has, with the certificates of this system, and no shell."""
         (self.root / "etc/ssl/certs").mkdir(parents=True)
         # Debian's own, without those that somebody has added to this machine.
         authorities = sorted(Path("/usr/share/ca-certificates/mozilla").glob("*.crt"))
         (self.root / "etc/ssl/certs/ca-certificates.crt").write_text("".join(file.read_text() for file in authorities))
-        write_licences(self.prefix / DOCS / "bundled", self.programs, set(), with_pages=True)
         shutil.copy("/usr/share/doc/ca-certificates/copyright", self.prefix / DOCS / "bundled/ca-certificates.txt")
-        shutil.copy(self.prefix / DOCS / "bundled/NOTICE.txt", self.out / f"{self.name}-bundled.txt")
         for folder in ("tmp", "data"):
             (self.root / folder).mkdir()
             (self.root / folder).chmod(0o1777)
@@ -84,25 +91,39 @@ class Packer:
             f"docker-archive:{self.out}/{self.name}-image.tar:grapevine:{VERSION}")
         run("gzip", f"{self.out}/{self.name}-image.tar")
 
-    def symbols(self):
+    def symbols(self, *binaries):
         """By build id, as gdb and perf look for them below /usr/lib/debug."""
-        for binary in (*self.programs, self.build / "lib/libgrapevine.so", self.build / "lib/libgrapevine_c.so"):
+        for binary in binaries:
             digits = re.search(r"Build ID: (\w+)", run("readelf", "--notes", binary))[1]
             file = self.scratch / "symbols" / digits[:2] / f"{digits[2:]}.debug"
             file.parent.mkdir(parents=True, exist_ok=True)
-            run(f"{self.machine}-linux-gnu-objcopy", "--only-keep-debug", binary, file)
-        self.tar(f"{self.name}-symbols.tar.gz", self.scratch / "symbols", ".build-id")
+            run(f"{machine_of(binary)}-linux-gnu-objcopy", "--only-keep-debug", binary, file)
+        tar(self.out / f"{self.name}-symbols.tar.gz", self.scratch / "symbols", ".build-id")
+
+
+def pack_sources(out, scratch):
+    """Ours, and those of the libraries that are linked in, at the place where scripts/deps looks for them."""
+    run("sh", "-c", 'git ls-files -z | xargs -0 cp --parents --no-dereference -t "$0"', scratch, cwd=ROOT)
+    (scratch / "build/downloads").mkdir(parents=True)
+    for name in LINKED:
+        shutil.copy(source_archive(name), scratch / "build/downloads")
+    scratch.chmod(0o755)
+    tar(out / f"grapevine-{VERSION}-sources.tar.gz", scratch, f"grapevine-{VERSION}")
 
 
 def main(build, out):
     os.umask(0o022)
-    with tempfile.TemporaryDirectory(dir=build) as scratch:
-        packer = Packer(build, out, Path(scratch))
-        packer.debian_packages()
+    with tempfile.TemporaryDirectory(dir=ROOT / "build") as scratch:
+        if build == "sources":
+            return pack_sources(out, Path(scratch))
+        packer = Packer(Path(build).resolve(), out, Path(scratch))
+        if not packer.target:
+            return packer.debian_packages()
+        if "windows" in packer.target:
+            return packer.zip()
         packer.tarball()
-        packer.image()
-        packer.symbols()
+        return packer.image()
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve())
+    main(sys.argv[1], Path(sys.argv[2]).resolve())

@@ -7,32 +7,49 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-from bundling import BUNDLED, ROOT, VERSION, machine_of, run, stem, write_licences
+from bundling import BUNDLED, ROOT, VERSION, machine_of, run, stem, strip, target_of, write_licences, write_linked_licences
 
 OF_THE_SYSTEM = {"libc", "libm", "libz", "libstdc++", "libgcc_s"}  # As manylinux has it. libstdc++ only with dev.
 
 
+def stage_files(build, stage, binaries):
+    shutil.copytree(ROOT / "python", stage, ignore=shutil.ignore_patterns("tests", "__pycache__", ".*"))
+    shutil.copy(ROOT / "LICENSE", stage)
+    settings = stage / "pyproject.toml"
+    settings.write_text(settings.read_text().replace('version = "0"', f'version = "{VERSION}"'))
+    library, command = binaries
+    strip(library, stage / "grapevine" / library.name)
+    strip(command, stage / "grapevine/bin" / command.name)
+    if target_of(build):
+        write_linked_licences(stage / "bundled", target_of(build))
+    else:
+        write_licences(stage / "bundled", binaries, OF_THE_SYSTEM)
+
+
+def repaired(wheel, folder, platform):
+    """auditwheel checks the version of glibc, and bundles the shared libraries of a build that has any."""
+    run("auditwheel", "repair", "--wheel-dir", folder, *(["--plat", platform, "--only-plat"] if platform else []), wheel)
+    wheel, = folder.iterdir()
+    with zipfile.ZipFile(wheel) as packed:
+        unknown = {stem(name) for name in packed.namelist() if re.match(r"grapevine\.libs/.", name)} - set(BUNDLED)
+    if unknown:
+        sys.exit(f"wheel: {', '.join(unknown)} was bundled without its licence")
+    return wheel
+
+
 def main(build, out):
-    machine = machine_of(build / "bin/grapevine")
+    is_windows = "windows" in target_of(build)
+    binaries = [build / name for name in (("bin/grapevine_c.dll", "bin/grapevine.exe") if is_windows
+                                          else ("lib/libgrapevine_c.so", "bin/grapevine"))]
     with tempfile.TemporaryDirectory() as temporary:
         stage = Path(temporary) / "stage"
-        shutil.copytree(ROOT / "python", stage, ignore=shutil.ignore_patterns("tests", "__pycache__", ".*"))
-        shutil.copy(ROOT / "LICENSE", stage)
-        settings = stage / "pyproject.toml"
-        settings.write_text(settings.read_text().replace('version = "0"', f'version = "{VERSION}"'))
-        (stage / "grapevine/bin").mkdir()
-        binaries = {"lib/libgrapevine_c.so": "libgrapevine_c.so", "bin/grapevine": "bin/grapevine"}
-        for built, packed in binaries.items():
-            run(f"{machine}-linux-gnu-strip", "-o", stage / "grapevine" / packed, build / built)
-        write_licences(stage / "bundled", [build / built for built in binaries], OF_THE_SYSTEM)
+        stage_files(build, stage, binaries)
         run("hatchling", "build", "--target", "wheel", cwd=stage)
-        run("wheel", "tags", "--remove", "--platform-tag", f"linux_{machine}", *(stage / "dist").glob("*.whl"))
-        run("auditwheel", "repair", "--wheel-dir", stage / "repaired", *(stage / "dist").glob("*.whl"))
-        wheel, = (stage / "repaired").iterdir()
-        with zipfile.ZipFile(wheel) as packed:
-            unknown = {stem(name) for name in packed.namelist() if re.match(r"grapevine\.libs/.", name)} - set(BUNDLED)
-        if unknown:
-            sys.exit(f"wheel: {', '.join(unknown)} was bundled without its licence")
+        tag = "win_amd64" if is_windows else f"linux_{machine_of(binaries[1])}"
+        run("wheel", "tags", "--remove", "--platform-tag", tag, *(stage / "dist").glob("*.whl"))
+        wheel, = (stage / "dist").glob("*.whl")
+        if not is_windows:
+            wheel = repaired(wheel, stage / "repaired", target_of(build) and tag.replace("linux", "manylinux_2_28"))
         out.mkdir(parents=True, exist_ok=True)
         print(shutil.copy(wheel, out.resolve()))
 
