@@ -3,13 +3,14 @@ servers. This file fetches what they need, while there is a network. The cases a
 
 import os
 import re
+import shutil
 import sys
 from pathlib import Path
 
 import engines
 import peers
 import prometheus
-from bindings import ROOT, bare_debian, must
+from bindings import ROOT, bare_debian, debian_mirror, must
 
 CODENAMES = {12: "bookworm", 13: "trixie"}
 ARM64_PYTHON = "python3.11-minimal", "libpython3.11-minimal", "libpython3.11-stdlib", "libexpat1"
@@ -46,9 +47,33 @@ def containers():
 
 def arm64():
     if not list(release().glob("*_arm64.deb")):
-        raise peers.Unavailable("run scripts/release without --amd64")
+        raise peers.Unavailable("run scripts/release with all presets")
     unpack = f"apt-get download {' '.join(f'{name}:arm64' for name in ARM64_PYTHON)} && for f in *.deb; do dpkg -x $f .; done"
     return {"RELEASE": release(), "ARM64_PYTHON": engines.fetched("python-arm64", lambda _: ["sh", "-c", unpack])}
+
+
+def static():
+    if not list(release().glob("*-linux-amd64.tar.gz")):
+        raise peers.Unavailable("run scripts/release static")
+    return {"RELEASE": release()}
+
+
+def other_linux():
+    """This case downloads what it needs by itself, so all of it runs while there is a network."""
+    if not shutil.which("micromamba"):
+        raise peers.Unavailable("it needs micromamba")
+    variables = {"RELEASE": "", "BARE_ROOT": bare_debian("bare-other", "bookworm", "ca-certificates,curl"),
+                 "MICROMAMBA": shutil.which("micromamba"), "GRAPEVINE_MIRROR": debian_mirror()[0]}
+    return cases("tests/packaged.py", "built_without_root")("", variables, 0, "")
+
+
+def windows():
+    """Wine, and a Python for Windows."""
+    if not list(release().glob("*-windows-amd64.zip")) or not shutil.which("micromamba"):
+        raise peers.Unavailable("run scripts/release windows, and install micromamba")
+    create = ["env", "CONDA_OVERRIDE_WIN=10", "micromamba", "create", "-y", "--override-channels", "-c", "conda-forge", "--platform", "win-64"]
+    python = engines.fetched("python-windows", lambda folder: [*create, "--prefix", folder / "python", "python=3.12"]) / "python"
+    return {"RELEASE": release(), "WINDOWS_PYTHON": python, "WINEPREFIX": peers.CACHE / "wine"}
 
 
 def servers():
@@ -68,5 +93,8 @@ SCENARIOS = {
        for number in CODENAMES},
     "packaged-containers": (cases("tests/packaged.py", "containers"), containers),
     "packaged-arm64": (cases("tests/packaged.py", "arm64"), arm64),
+    "packaged-static": (cases("tests/packaged.py", "alone_in_a_root"), static),
+    "packaged-other-linux": (lambda _grapevine, printed, *_: printed, other_linux),
+    "windows": (cases("tests/windows.py"), windows),
     "manual": (cases("tests/manual_test.py", "docs/guides/database.md", "docs/guides/monitoring.md"), servers),
 }
