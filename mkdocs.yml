@@ -75,6 +75,7 @@ nav:
           - reference/simulation.md
           - reference/profiling.md
       - The project:
+          - platforms.md
           - upgrading.md
           - security.md
           - limits.md
