@@ -45,7 +45,7 @@ Result<std::uint64_t> parse_number(std::string_view what, std::string_view text,
 }
 
 Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text) {
-    static constexpr std::array<std::pair<std::string_view, std::uint64_t>, 8> kUnits{{{"KiB", 1ULL << 10U},
+    static constexpr std::array<std::pair<std::string_view, std::uint64_t>, 8> kSizes{{{"KiB", 1ULL << 10U},
                                                                                        {"MiB", 1ULL << 20U},
                                                                                        {"GiB", 1ULL << 30U},
                                                                                        {"kB", 1000},
@@ -53,7 +53,7 @@ Result<std::uint64_t> parse_size(std::string_view flag, std::string_view text) {
                                                                                        {"GB", 1'000'000'000},
                                                                                        {"B", 1},
                                                                                        {"", 1}}};
-    for (const auto& [unit, size] : kUnits) {
+    for (const auto& [unit, size] : kSizes) {
         const auto number =
             parse_number("", text.substr(0, text.size() - std::min(unit.size(), text.size())), 1, (1ULL << 50U) / size);
         if (text.ends_with(unit) && number) return *number * size;

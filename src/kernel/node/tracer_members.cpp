@@ -230,7 +230,7 @@ Tracer::Step Tracer::pruned(const std::vector<const directory::EntryRemoved*>& r
     for (std::size_t i = 0; i < std::min(removed.size(), kLinksMax); ++i)
         names += (i == 0 ? "" : ", ") + removed[i]->name;
     span.set("removed", static_cast<std::int64_t>(removed.size())).set("peers", names);
-    span.set("staleness_ms", std::chrono::duration_cast<std::chrono::milliseconds>(staleness).count());
+    span.set("staleness_ms", std::int64_t{staleness / std::chrono::milliseconds(1)});
     return push(std::move(span));
 }
 

@@ -89,8 +89,11 @@ void parse_one(const cmsghdr* message, UdpMessage& out) {
     }
 }
 
-const cmsghdr* next_message(const msghdr& header, const cmsghdr* message) {
+cmsghdr* next_message(const msghdr& header, const cmsghdr* message) {
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wsign-compare"  // In musl's macro.
     return CMSG_NXTHDR(const_cast<msghdr*>(&header), const_cast<cmsghdr*>(message));
+#pragma GCC diagnostic pop
 }
 
 // Appends messages to a control buffer.
@@ -110,7 +113,7 @@ public:
         next_->cmsg_len = CMSG_LEN(sizeof value);
         std::memcpy(CMSG_DATA(next_), &value, sizeof value);
         used_ += CMSG_SPACE(sizeof value);
-        next_ = CMSG_NXTHDR(&header_, next_);
+        next_ = next_message(header_, next_);
     }
 
     void finish() {

@@ -41,7 +41,7 @@ public:
     static constexpr std::int64_t kBaselineWindows = 12;     // See span_names().
     static constexpr std::size_t kSteadyWindows = 3;
 
-    explicit Queries(Store& store) : store_(store), database_(store.database()) {}
+    explicit Queries(Store& store) : database_(store.database()) {}
 
     using Answer = base::Result<boost::json::object>;
 
@@ -80,7 +80,6 @@ private:
     };
     base::Status add_history(std::int64_t series, const Span& span, std::size_t& room, boost::json::object& out);
 
-    Store& store_;
     Database& database_;
 };
 
