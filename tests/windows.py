@@ -6,6 +6,7 @@ Usage: windows.py [CASE]...
 """
 
 import contextlib
+import itertools
 import json
 import os
 import random
@@ -251,9 +252,12 @@ def a_seed_has_the_same_trace(home):
     shutil.unpack_archive(tarball, home)
     with windows_alone() as windows:
         for words in (("churn", "--seed", "7"), ("workload", "--seed", "3")):
-            linux = windows.host.run([*home.glob("*/bin/grapevine"), "lab", "sim", *words, "--json"], capture_output=True).stdout.decode()
-            hashes = [re.search(r'"trace_hash": ?"?(\w+)', text)[1] for text in (linux, windows.say("lab", "sim", *words, "--json"))]
-            assert hashes[0] == hashes[1], (words, hashes)
+            windows.host.run([*home.glob("*/bin/grapevine"), "lab", "sim", *words, "--trace", home / "trace"], capture_output=True)
+            windows.say("lab", "sim", *words, "--trace", windows_path(WORK / "trace"))
+            traces = [(folder / "trace").read_bytes().split(b"\n") for folder in (home, WORK)]
+            assert len(traces[0]) > 1000
+            for linux, wine in itertools.zip_longest(*traces):
+                assert linux == wine, (words, linux, wine)
 
 
 @contextlib.contextmanager
@@ -265,7 +269,7 @@ def demo():
         console = console_support.Console(json.loads(line)["console"])
         cli.wait_until(lambda: is_whole(console), 120, "the console knows the health of 18 members", 500)
         yield windows, console
-        up.send_signal(signal.SIGINT)
+        os.killpg(up.pid, signal.SIGINT)  # As a console does, to the command and to the tools that it has started.
         assert up.wait(60) == 0, errors_of(up)
         assert not list(DRIVE.glob("users/*/AppData/Local/grapevine/up/*")), "the run's folder is removed"
 

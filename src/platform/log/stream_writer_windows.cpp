@@ -164,6 +164,7 @@ void send_errors_to(const std::filesystem::path& file) {
 }
 
 void occupy_standard_streams() {
+    _fmode = _O_BINARY;  // Files that are opened later are binary, too.
     for (const int fd : {kStdin, kStdout, kStderr}) {
         if (!is_terminal(fd)) ::_setmode(fd, _O_BINARY);  // For what is written through the C runtime.
         if (DWORD mode = 0; fd != kStdin && ::GetConsoleMode(handle_of(fd), &mode))
