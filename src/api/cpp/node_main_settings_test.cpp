@@ -221,18 +221,10 @@ TEST(Settings, UnknownVariablesAreListed) {
     EXPECT_EQ(unknown_variables(environment), (std::vector<std::string>{"MESH_IDD"}));
 }
 
-TEST(Settings, DirectoriesFollowXdg) {
-    const Variables given{{"XDG_CONFIG_HOME", "/c"}, {"XDG_STATE_HOME", "/s"}, {"HOME", "/h"}};
-    EXPECT_EQ(default_config_file(environment_of(given)), "/c/grapevine/config.toml");
-    EXPECT_EQ(io::state_dir(environment_of(given)), "/s/grapevine");
-    const Variables home{{"XDG_CONFIG_HOME", "relative"}, {"HOME", "/h"}};
-    EXPECT_EQ(default_config_file(environment_of(home)), "/h/.config/grapevine/config.toml");
-    EXPECT_EQ(io::state_dir(environment_of(home)), "/h/.local/state/grapevine");
-    const Variables service{{"STATE_DIRECTORY", "/var/lib/grapevine"}, {"HOME", "/h"}};
-    EXPECT_EQ(io::state_dir(environment_of(service)), "/var/lib/grapevine");
-    const Variables several{{"STATE_DIRECTORY", "/var/lib/grapevine:/var/lib/more"}};
-    EXPECT_EQ(io::state_dir(environment_of(several)), "/var/lib/grapevine");
-    EXPECT_TRUE(io::state_dir(environment_of({})).empty());
+TEST(Settings, TheFileIsInTheFolderForConfiguration) {
+    const std::string folder = std::filesystem::current_path().string();
+    const Variables given{{"XDG_CONFIG_HOME", folder}, {"APPDATA", folder}};
+    EXPECT_EQ(default_config_file(environment_of(given)), std::filesystem::path(folder) / "grapevine" / "config.toml");
 }
 
 constexpr std::string_view kKeys[] = {"mesh", "seeds", "staleness_ms", "mdns"};

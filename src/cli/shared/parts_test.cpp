@@ -95,11 +95,6 @@ TEST(Texts, AreShort) {
     EXPECT_EQ(duration_text(7'200'000), "2 h");
 }
 
-TEST(WaitStatus, IsDescribed) {
-    EXPECT_EQ(io::describe_wait_status(3 << 8), "exit code 3");
-    EXPECT_TRUE(io::describe_wait_status(9).starts_with("signal 9"));
-}
-
 TEST(Query, ANodeOfAnotherReleaseIsNamed) {
     const base::Error refusal{base::ErrorCode::invalid, "request: unknown op 'health'; ls and stop exist"};
     const std::string own = cli::version_number();

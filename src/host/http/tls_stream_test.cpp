@@ -99,7 +99,7 @@ TEST_F(TlsStreamTest, UnusableFilesAreFoundBeforeUse) {
     EXPECT_TRUE(check_tls_files({authority_.file(), own.certificate_file, own.key_file}));
     const std::string text = (folder_.path() / "text").string();
     std::ofstream(text) << "no certificate";
-    for (const TlsFiles& files : {TlsFiles{folder_.path() / "absent", {}, {}}, TlsFiles{text, {}, {}},
+    for (const TlsFiles& files : {TlsFiles{text + ".absent", {}, {}}, TlsFiles{text, {}, {}},
                                   TlsFiles{{}, own.certificate_file, {}}, TlsFiles{{}, own.certificate_file, text},
                                   TlsFiles{{}, own.certificate_file, authority_.issue("other").key_file}}) {
         const auto status = check_tls_files(files);

@@ -47,8 +47,8 @@ protected:
     }
     // In place of the relay's files.
     void install(const TestCertificate& issued) {
-        served_.certificate_file = folder_.path() / "served.pem";
-        served_.key_file = folder_.path() / "served.key";
+        served_.certificate_file = (folder_.path() / "served.pem").string();
+        served_.key_file = (folder_.path() / "served.key").string();
         io::set_mode(issued.key_file, 0600);
         std::filesystem::rename(issued.certificate_file, served_.certificate_file);
         std::filesystem::rename(issued.key_file, served_.key_file);

@@ -56,7 +56,7 @@ std::vector<InterfaceAddr> interface_addrs() {
 bool is_on_this_machine(base::SocketAddr addr) {
     addr.port = 0;
     const NativeAddr native = to_native(addr);
-    return bind_socket(open_socket(native.get()->sa_family, SOCK_DGRAM), native) != EADDRNOTAVAIL;
+    return bind_socket(open_socket(native.get()->sa_family, SOCK_STREAM), native) != EADDRNOTAVAIL;
 }
 
 // Documentation addresses (RFC 5737 and RFC 3849) have no route of their own.

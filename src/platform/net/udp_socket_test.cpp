@@ -228,6 +228,9 @@ TEST(UdpSocket, BindErrorsNameTheAddress) {
     EXPECT_EQ(taken.error().message,
               "address '" + a->local().text() + "': port " + std::to_string(a->local().port) + " is in use");
     const auto foreign = UdpSocket::bind(SocketAddr::v4(203, 0, 113, 7, 0));
+#ifdef _WIN32
+    if (foreign) GTEST_SKIP() << "Wine 8 binds a UDP socket to any address";
+#endif
     ASSERT_FALSE(foreign);
     EXPECT_EQ(foreign.error().code, base::ErrorCode::failed);
     EXPECT_EQ(foreign.error().message, "address '203.0.113.7:0': is not an address of this machine");
