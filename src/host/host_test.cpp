@@ -17,6 +17,7 @@
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "platform/net/sockaddr.hpp"
+#include "platform/process/process.hpp"
 #include "telemetry/metric_catalogue_testing.hpp"
 
 namespace grapevine::host {
@@ -111,8 +112,9 @@ TEST(Host, TwoStacksCarryAStreamOverRealSockets) {
     client.pump();
     EXPECT_TRUE(io::run_until(runtime, [&] { return server.received == kTotal; }, 30s));
     EXPECT_EQ(server.received, kTotal);
-    EXPECT_GT(counter(*client.host, "udp.datagrams_sent"), 4 * counter(*client.host, "udp.gso_batches_sent"))
-        << "batches are sent as batches";
+    if (io::kIsLinux)
+        EXPECT_GT(counter(*client.host, "udp.datagrams_sent"), 4 * counter(*client.host, "udp.gso_batches_sent"))
+            << "batches are sent as batches";
     client.host->stack().close(*dialled, 7, "enough", runtime.now());
     client.host->touch();
     EXPECT_TRUE(io::run_until(runtime, [&] { return server.close_text == "enough"; }));

@@ -186,6 +186,7 @@ TEST(ForeignLoop, WorkWithoutEndLetsTheOtherLoopHaveItsTurn) {
 }
 
 TEST(Exceptions, EndTheirCallbackAndNothingElse) {
+    if (!io::kIsLinux) GTEST_SKIP() << "a loop has a descriptor only on Linux";
     Loop loop;
     const auto broker = start(loop, "broker");
     const auto gateway = start(loop, "gateway", {broker->ticket()});

@@ -25,13 +25,18 @@ ControlServer::ControlServer(io::Runtime& runtime, const std::filesystem::path& 
     : runtime_(runtime), handler_(handler), ledger_(ledger), idle_(idle), path_(data_dir / io::socket_name(peer)) {}
 
 base::Status ControlServer::stay_reachable() {
-    return watch_ && listener_->is_reachable() ? base::Status() : listen_again();
+    if (watch_ && listener_->is_reachable()) return {};
+    // The old listener goes first. A new file could get the number of the removed one, and be taken for it.
+    if (listener_) on_acceptable();
+    watch_.reset();
+    listener_.reset();
+    return listen_again();
 }
 
 base::Status ControlServer::listen_again() {
     auto listener = io::ControlListener::open(path_, static_cast<int>(kClientsMax), mode_);
     if (!listener) return tl::unexpected(listener.error());
-    if (listener_) on_acceptable();  // Accept clients that connected before the file was removed.
+    if (listener_) on_acceptable();  // Accept the clients that have connected so far.
     watch_.reset();
     listener_ = std::move(*listener);
     auto watch = runtime_.watch(listener_->fd(), [this] { on_acceptable(); });

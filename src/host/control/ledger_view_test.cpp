@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "host/control/node_control_testing.hpp"
+#include "platform/process/process.hpp"
 
 namespace grapevine::host {
 namespace {
@@ -55,14 +56,15 @@ TEST_F(LedgerViewTest, EveryKindHasARowAndTheKernelAgrees) {
     EXPECT_EQ(base::unsigned_member(kinds["directory_entry"], "alive"), 1U);
     EXPECT_EQ(base::unsigned_member(kinds["gossip_swarm"], "alive"), 1U);
     EXPECT_EQ(base::string_member(kinds["app_timer"], "state"), "none");
+    EXPECT_FALSE(ask(client, R"({"op":"ledger","kind":"x"})").at("ok").as_bool());
     const object answer = ask(client, R"({"op":"ledger"})");
+    if (!io::kIsLinux && answer.at("kernel").is_null()) GTEST_SKIP() << "this kernel does not tell its counts";
     const object& kernel = answer.at("kernel").as_object();
     EXPECT_EQ(base::unsigned_member(kernel, "descriptors"), base::unsigned_member(kinds["descriptor"], "alive"));
     EXPECT_EQ(base::unsigned_member(kernel, "sockets"), base::unsigned_member(kinds["socket"], "alive"));
 #if !defined(__SANITIZE_THREAD__)  // It has a thread of its own.
     EXPECT_EQ(base::unsigned_member(kernel, "threads"), base::unsigned_member(kinds["thread"], "alive"));
 #endif
-    EXPECT_FALSE(ask(client, R"({"op":"ledger","kind":"x"})").at("ok").as_bool());
 }
 
 TEST_F(LedgerViewTest, TheFilterIsShownAndSet) {

@@ -49,6 +49,7 @@ void allow_rebinding(int) {}
 // A TCP connection on loopback. Another process can connect to the listener too, so its address is checked.
 base::Result<std::pair<Fd, Fd>> socket_pair() {
     constexpr std::chrono::seconds kWait{5};
+    constexpr int kBufferBytes = 64 * 1024;  // TCP's own would grow to megabytes, and hide a reader that has stopped.
     const auto listener = bind_tcp(base::SocketAddr::v4(127, 0, 0, 1, 0));
     const auto listening = listener ? listen_on(*listener) : tl::unexpected(listener.error());
     auto one = listening ? connect_tcp(local_addr(*listener).value_or(base::SocketAddr()), 0, std::nullopt)
@@ -58,8 +59,11 @@ base::Result<std::pair<Fd, Fd>> socket_pair() {
         while (wait_for({listener->get()}, kWait)) {
             auto other = accept_on(*listener);
             if (!other) break;
-            if (other->socket.valid() && other->from == local_addr(*one))
-                return std::pair(std::move(*one), std::move(other->socket));
+            if (!other->socket.valid() || other->from != local_addr(*one)) continue;
+            for (const int fd : {one->get(), other->socket.get()})
+                for (const int buffer : {SO_SNDBUF, SO_RCVBUF})
+                    set_option(fd, SOL_SOCKET, buffer, kBufferBytes);
+            return std::pair(std::move(*one), std::move(other->socket));
         }
     return base::fail("socket pair: a connection to 127.0.0.1 has failed; is a firewall in the way?");
 }
