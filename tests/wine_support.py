@@ -58,7 +58,7 @@ class Windows(contextlib.ExitStack):
 
     def say(self, *words, **more):
         done = self.run(*words, **more)
-        assert done.returncode == 0, (words, done.returncode, done.stderr.decode(errors="replace"))
+        assert done.returncode == 0, (words, done.returncode, (done.stdout + done.stderr).decode(errors="replace"))
         return done.stdout.decode().strip()
 
     def ask(self, *words):
