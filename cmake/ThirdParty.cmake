@@ -61,7 +61,8 @@ if(boost_version LESS 108100)
     message(FATAL_ERROR "Boost 1.81 or later is needed; ${GRAPEVINE_INCLUDE_boost} has ${boost_version}")
 endif()
 
-grapevine_external(system Threads::Threads ${CMAKE_DL_LIBS} "$<$<BOOL:${WIN32}>:ws2_32;mswsock;iphlpapi;netapi32;bcrypt>")
+grapevine_external(system Threads::Threads ${CMAKE_DL_LIBS} "$<$<BOOL:${WIN32}>:ws2_32;mswsock;iphlpapi;netapi32;bcrypt>"
+    "$<$<PLATFORM_ID:Linux>:rt>")  # Before glibc 2.34, timer_create() is in librt.
 grapevine_compiled_external(asio LINK grapevine_external_boost grapevine_external_system
     DEFINES BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED BOOST_ASIO_DISABLE_IOCP)
 # Headers only. Its compiled half includes WebSocket, whose std::random_device would make the programs need glibc 2.36.
