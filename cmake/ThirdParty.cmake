@@ -41,9 +41,7 @@ function(grapevine_package name)
 endfunction()
 
 grapevine_package(sodium libsodium)
-# ngtcp2 1.24 paces small packets too. With it, requested PINGs are lost or repeated, and living nodes are declared dead.
-# The versions between have not been tried. `scripts/deps host ngtcp2` builds 1.11.
-grapevine_package(ngtcp2 libngtcp2_crypto_gnutls>=1.11 libngtcp2>=1.11 libngtcp2<1.12 gnutls>=3.7.9)
+grapevine_package(ngtcp2 libngtcp2_crypto_gnutls>=1.11 libngtcp2>=1.11 gnutls>=3.7.9)
 grapevine_package(gnutls gnutls>=3.7.9)
 grapevine_package(cares libcares)
 grapevine_package(sqlite sqlite3)

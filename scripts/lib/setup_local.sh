@@ -39,7 +39,7 @@ find_lacking() {
 # Fills from_source with the libraries that scripts/deps must build.
 find_from_source() {
     from_source=()
-    pkg-config --exists 'libngtcp2_crypto_gnutls >= 1.11, libngtcp2 < 1.12' || from_source+=(ngtcp2)
+    pkg-config --exists 'libngtcp2_crypto_gnutls >= 1.11' || from_source+=(ngtcp2)
     has_header protozero/pbf_writer.hpp || from_source+=(protozero)
     if [[ $with_tests == yes ]]; then has_header rapidcheck.h || from_source+=(rapidcheck); fi
 }

@@ -111,11 +111,11 @@ void Connection::follow_handshake(const ReceivedPacket& packet, base::TimePoint 
 void Connection::expire(base::TimePoint now) {
     if (ending_ || waits_out_outage(now)) return;
     if (const Armed over = telling_deadline(); over && *over <= now) return end_unanswered();
-    const bool is_timer = expiry_ > last_stamp_;  // A requested PING leaves an expiry that is not a timeout.
     request_write();
     const int rv = ngtcp2_conn_handle_expiry(conn_, stamp(now));
     if (rv != 0) return fail(rv, now);
-    if (!misses_echo(now) && (!is_timer || !is_unanswered(now))) return;
+    if (!misses_echo(now) && !is_unanswered(now)) return;
+    quiet_told_at_ = now;
     if (!quiet_at_ || last_received_ > *quiet_at_) {
         quiet_at_ = now;
         is_elsewhere_ = false;
@@ -123,9 +123,11 @@ void Connection::expire(base::TimePoint now) {
     shared_.events.push(PeerQuiet{ref_});
 }
 
+// True at most once in a probe timeout, because ngtcp2 does not say which of its timers has expired. Otherwise the
+// pacing deadline of a PING that answers PeerQuiet would cause the next PeerQuiet.
 bool Connection::is_unanswered(base::TimePoint now) const {
     if (!established_ || !waiting_since_ || last_received_ > *waiting_since_) return false;
-    return now - *waiting_since_ >= probe_timeout();
+    return now - std::max(*waiting_since_, quiet_told_at_) >= probe_timeout();
 }
 
 base::Duration Connection::smoothed_rtt() const {

@@ -398,6 +398,7 @@ private:
     base::TimePoint last_answered_;
     base::TimePoint acknowledged_at_;          // Also advanced while nothing awaits an acknowledgement.
     std::optional<base::TimePoint> quiet_at_;  // When PeerQuiet was first emitted for this silence.
+    base::TimePoint quiet_told_at_;            // When a timeout last emitted it.
     std::optional<base::TimePoint> stuck_since_;
     std::optional<base::TimePoint> waiting_since_;         // Start of the wait for an acknowledgement.
     std::optional<base::TimePoint> unacknowledged_since_;  // Data is in flight, and none was acknowledged since.

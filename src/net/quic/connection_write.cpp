@@ -85,6 +85,7 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
         ngtcp2_conn_set_keep_alive_timeout(conn_, 1);
         ts = ++last_stamp_;
     }
+    const auto sent_before = bytes_sent_;
     bool tries_also = ping && !also_.empty();
     if (tries_also) knock_at_relays(batch, ts);
     if (established_) traverse(batch, ts, now);
@@ -99,6 +100,8 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
         if (more && ngtcp2_conn_get_expiry(conn_) > ts) break;
     }
     if (ping) set_keep_alive();
+    // If the window is open and nothing was written, pacing has held the PING back. It goes at the pacing deadline.
+    if (ping && bytes_sent_ == sent_before && ngtcp2_conn_get_cwnd_left(conn_) > 0) ping_wanted_ = true;
     pacing_ = more;
     if (more || ping) expiry_ = ngtcp2_conn_get_expiry(conn_);
     end_if_stuck(now);

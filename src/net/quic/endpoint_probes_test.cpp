@@ -206,8 +206,8 @@ TEST_F(SparingTest, ALaggingEndpointWaitsForItsEchoAndThenSendsAPing) {
 TEST_F(SparingTest, OnlyALittleDataInTheMidstOfAStreamWaitsForItsAcknowledgement) {
     const StreamRef stream = open();
     EXPECT_EQ(send(stream, 100), 20ms + kAckWait);
-    EXPECT_EQ(send(stream, 1300), 20ms);
-    EXPECT_EQ(send(stream, 100, true), 20ms);
+    EXPECT_EQ(std::chrono::floor<std::chrono::milliseconds>(send(stream, 1300)), 20ms);  // Pacing may add to it.
+    EXPECT_EQ(std::chrono::floor<std::chrono::milliseconds>(send(stream, 100, true)), 20ms);
     EXPECT_LT(client.endpoint->stats(ours)->smoothed_rtt, 21ms) << "the wait is not part of the round trip";
 }
 
