@@ -185,8 +185,12 @@ TEST(ForeignLoop, WorkWithoutEndLetsTheOtherLoopHaveItsTurn) {
     }
 }
 
+void run_until(Loop& loop, const std::function<bool()>& done) {
+    while (!done())
+        ASSERT_TRUE(loop.run_ready());
+}
+
 TEST(Exceptions, EndTheirCallbackAndNothingElse) {
-    if (!io::kIsLinux) GTEST_SKIP() << "a loop has a descriptor only on Linux";
     Loop loop;
     const auto broker = start(loop, "broker");
     const auto gateway = start(loop, "gateway", {broker->ticket()});
@@ -199,12 +203,12 @@ TEST(Exceptions, EndTheirCallbackAndNothingElse) {
     loop.post([] { throw std::runtime_error("posted"); });
     loop.after(std::chrono::milliseconds(1), [] { throw std::runtime_error("later"); });
     std::optional<Delivery> ended;
-    drive(loop, [&] { return gateway->directory().size() == 2; });
+    run_until(loop, [&] { return gateway->directory().size() == 2; });
     ASSERT_TRUE(gateway->send("mesh1.broker", {}, {}, [&](const Delivery& delivery) {
         ended = delivery;
         throw std::runtime_error("heard it");
     }));
-    drive(loop, [&] { return ended.has_value(); });
+    run_until(loop, [&] { return ended.has_value(); });
     EXPECT_EQ(ended->ending, Delivery::Ending::handler_failed);
     EXPECT_EQ(std::string(ended->payload.begin(), ended->payload.end()),
               "the handler has failed; its node's log says why");

@@ -177,6 +177,8 @@ TEST_F(HttpClientTest, HostileAnswersAreRefusedWithinLimits) {
     const std::string head = "HTTP/1.1 200 OK\r\n";
     const std::string chunked = head + "Transfer-Encoding: chunked\r\n\r\n";
     const auto endless = [](std::string begin, std::string more) {
+        while (more.size() < 4096)  // The server fills the socket's buffer before the client reads.
+            more += more;
         return ServedAnswer{std::move(begin), Then::keep, std::nullopt, [more] { return more; }};
     };
     const std::uint64_t limit = 64 * 1024;

@@ -313,12 +313,17 @@ void RelayHost::close_all() {
 
 // During `shut`, non-listening sockets hold the ports, so connections are refused. After `drop`, both sides have lost
 // parts of frames, so existing connections are unusable.
+void RelayHost::close_listener(std::size_t listener) {
+    events_.remove(listener);
+    listeners_[listener].reset();
+}
+
 void RelayHost::set_fault(RelayFault fault) {
     const RelayFault before = std::exchange(fault_, fault);
     if (before == fault) return;
     for (std::size_t i = 0; i < listeners_.size(); ++i) {
         base::Status done;
-        if (fault == RelayFault::shut) listeners_[i].reset();
+        if (fault == RelayFault::shut) close_listener(i);
         if (!listeners_[i].valid()) {
             auto fd = io::bind_tcp(bound_[i]);
             if (fd)
@@ -333,6 +338,8 @@ void RelayHost::set_fault(RelayFault fault) {
 }
 
 void RelayHost::restart(base::Duration patience, std::function<void()> done) {
+    for (std::size_t i = 0; i < listeners_.size(); ++i)
+        close_listener(i);
     listeners_.clear();
     discovery_.reset();  // The next process needs the port.
     server_.restart(runtime_.now());

@@ -110,6 +110,7 @@ private:
     void close(Ref ref) { closing_.push_back(ref); }  // Deferred, because the socket may be in use.
     void drop(Ref ref);
     void close_all();
+    void close_listener(std::size_t listener);
     io::StreamStep write_pieces(Socket& socket, std::span<const base::ByteView> pieces);
     void finish();
     void arm();

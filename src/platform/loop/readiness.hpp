@@ -44,7 +44,7 @@ public:
     // Adds a socket, initially watched for input.
     void add(const Fd& socket, std::uint64_t key);
     void change(const Fd& socket, std::uint64_t key, Events wanted);
-    // Call this just before the socket is closed.
+    // Call this just before the socket is closed. On Windows, a closed socket that is still watched stops the loop.
     void remove(std::uint64_t key);
 
 private:
