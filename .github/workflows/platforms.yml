@@ -23,8 +23,8 @@ jobs:
     runs-on: macos-15
     steps:
       - uses: actions/checkout@v4
-      - run: brew install bash cmake ninja pkgconf node boost gnutls libsodium c-ares sqlite tomlplusplus cli11 tl-expected protozero googletest
-      - run: scripts/deps host ngtcp2 rapidcheck
+      - run: brew install bash cmake ninja pkgconf node boost gnutls libsodium c-ares sqlite tomlplusplus cli11 tl-expected protozero googletest rapidcheck
+      - run: scripts/deps host ngtcp2
       - name: Build
         env:
           CMAKE_PREFIX_PATH: ${{ github.workspace }}/build/deps/host

@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# scripts/setup without root, on any Linux. What the system lacks comes into the build folder: ngtcp2, protozero and
-# RapidCheck from their sources, and for anything else a whole toolchain from conda-forge.
+# scripts/setup without root, on any Linux. What the system lacks comes into the build folder: ngtcp2 and protozero
+# from their sources, and for anything else a whole toolchain from conda-forge.
 
 readonly CONDA_PACKAGES=(gnutls libsodium libboost-headers c-ares tomlplusplus cli11 cpp-expected libsqlite zlib cmake
-    ninja pkg-config nodejs=22 gtest gmock python=3.12 pytest mypy)
+    ninja pkg-config nodejs=22 gtest gmock rapidcheck python=3.12 pytest mypy)
 readonly LOCK=$ROOT/packaging/toolchain-$(uname -m).txt
 
 # has_header HEADER [CONDITION]
@@ -33,6 +33,7 @@ find_lacking() {
     for name in toml++/toml.h tl/expected.hpp CLI/CLI.hpp; do has_header "$name" || lacking+=("$name"); done
     if [[ $with_tests == no ]]; then return; fi
     has_header gmock/gmock.h || lacking+=(gmock)
+    has_header rapidcheck/gtest.h || lacking+=(rapidcheck)
     python3 -c 'import pytest, mypy' 2>/dev/null || lacking+=("python3 with pytest and mypy")
 }
 
@@ -41,7 +42,6 @@ find_from_source() {
     from_source=()
     pkg-config --exists 'libngtcp2_crypto_gnutls >= 1.11' || from_source+=(ngtcp2)
     has_header protozero/pbf_writer.hpp || from_source+=(protozero)
-    if [[ $with_tests == yes ]]; then has_header rapidcheck.h || from_source+=(rapidcheck); fi
 }
 
 # Sets the array mamba to the command that makes build/toolchain.
