@@ -17,7 +17,7 @@ using Lines = std::vector<std::string>;
 
 struct LogTailTest : ::testing::Test {
     void write(const std::string& text, const std::string& name = "node.log") {
-        std::ofstream(dir.path() / name) << text;
+        std::ofstream(dir.path() / name, std::ios::binary) << text;
     }
     [[nodiscard]] LogTail read(std::size_t lines) const { return read_log_tail(dir.path() / "node.log", lines); }
 
@@ -59,7 +59,7 @@ TEST_F(LogTailTest, IsBoundedAndBeginsWithAWholeLine) {
 
 TEST_F(LogTailTest, ALinkIsNotFollowed) {
     write("secret\n", "other");
-    std::filesystem::create_symlink(dir.path() / "other", dir.path() / "node.log");
+    if (!io::make_symlink(dir.path() / "other", dir.path() / "node.log")) GTEST_SKIP() << "no symbolic links here";
     EXPECT_TRUE(read(10).lines.empty());
 }
 

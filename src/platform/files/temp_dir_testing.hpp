@@ -29,4 +29,12 @@ private:
     std::filesystem::path path_;
 };
 
+// Returns false if the C++ library cannot make symbolic links, as with MinGW.
+inline bool make_symlink(const std::filesystem::path& target, const std::filesystem::path& link) {
+    std::error_code error;
+    std::filesystem::create_symlink(target, link, error);
+    GRAPEVINE_ASSERT(!error || error == std::errc::function_not_supported, "a symbolic link can be made");
+    return !error;
+}
+
 }  // namespace grapevine::io

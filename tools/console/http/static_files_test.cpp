@@ -17,8 +17,8 @@ protected:
         write(root_ / "assets" / "index-3f2a.js", "1;");
         write(root_ / ".hidden", "no");
         write(dir_.path() / "secret.txt", "no");
-        std::filesystem::create_symlink(dir_.path() / "secret.txt", root_ / "link.txt");
-        std::filesystem::create_directory_symlink(dir_.path(), root_ / "up");
+        io::make_symlink(dir_.path() / "secret.txt", root_ / "link.txt");
+        io::make_symlink(dir_.path(), root_ / "up");
     }
     static void write(const std::filesystem::path& path, std::string_view text) { std::ofstream(path) << text; }
 
