@@ -261,9 +261,9 @@ def a_seed_has_the_same_trace(home):
 
 
 @contextlib.contextmanager
-def demo():
+def demo(*options):
     with windows_alone() as windows, windows.host.entered():
-        up = windows.start("up", "--demo", "--json")
+        up = windows.start("up", "--demo", "--json", *options)
         line = up.stdout.readline()
         assert line, errors_of(up)
         console = console_support.Console(json.loads(line)["console"])
@@ -287,7 +287,7 @@ def the_console_shows_the_demo(_home):
 
 def the_ledger_stays_flat(_home):
     """Kills nodes and starts others. Two are spared, and the soak fails if they grow. The supervisor must not grow either."""
-    with demo() as (windows, console):
+    with demo("--allow-faults") as (windows, console):
         spared = [node["name"] for node in console.nodes().values() if node["type"] == "gateway"][::2]
 
         def counts():
