@@ -125,7 +125,7 @@ public:
         std::thread inward([this] { copy_inward(); });
         const bool is_reset = !copy_outward();
         --pipes_sending;
-        if (is_reset) ::SetEvent(abandoned_.get());
+        if (is_reset || --open_directions_ == 0) ::SetEvent(abandoned_.get());
         inward.join();
     }
 
@@ -141,7 +141,8 @@ private:
         return is_good || ::GetLastError() == ERROR_MORE_DATA ? 0 : ::GetLastError();
     }
 
-    void copy_inward() const {
+    // After the end of the data it goes on reading, to notice that the pipe closes while the other direction is open.
+    void copy_inward() {
         const Handle event = new_event();
         Piece piece;
         for (DWORD got = 0;;) {
@@ -150,6 +151,7 @@ private:
             if (complete(::ReadFile(pipe_.get(), piece.data(), kPieceBytes, nullptr, &operation), operation, got) != 0)
                 break;
             if (got == 0) finish_sending(socket_.get());
+            if (got == 0 && --open_directions_ == 0) return;
             if (got > 0 && !socket_.send({piece.data(), got})) return static_cast<void>(::SetEvent(abandoned_.get()));
         }
         closed_pipes().note(port_, true);
@@ -188,6 +190,7 @@ private:
     const std::uint16_t port_;
     const InnerSocket socket_;
     const Handle abandoned_ = new_event();
+    std::atomic<int> open_directions_{2};
 };
 
 int bridge_standard_input() {
