@@ -105,7 +105,7 @@ def what_is_asked_is_done_and_seen(home):
 
         victim = state["nodes"][-1]["id"]
         console.post(f"/api/nodes/{victim}/stop", {})
-        cli.wait_until(lambda: console.nodes()[victim]["state"] == "left", 10, "it said goodbye")
+        cli.wait_until(lambda: console.nodes()[victim]["state"] == "away", 10, "it said goodbye")
         console.post(f"/api/nodes/{victim}/restart", {})
         cli.wait_until(lambda: is_member(console, victim), 20, "it is back, with its id")
         console.post(f"/api/nodes/{victim}/wedge", {})

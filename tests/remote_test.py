@@ -266,7 +266,7 @@ def a_server_is_expected_and_a_laptop_is_not(home):
         cli.wait_until(lambda: nas.id in console.ask("/metrics")[1].decode() and console.get("/api/traces?limit=50")["traces"], 20, "telemetry comes")
         laptop.program.proc.kill()
         phone.program.end()
-        cli.wait_until(lambda: {console.nodes()[host.id]["state"] for host in (laptop, phone)} == {"dead", "left"}, 30, "both are gone")
+        cli.wait_until(lambda: {console.nodes()[host.id]["state"] for host in (laptop, phone)} == {"dead", "away"}, 30, "both are gone")
         assert not {node for _, node in alerts(console)} & {laptop.id, phone.id}, alerts(console)
         nas.program.end()
         cli.wait_until(lambda: ("node_dead", nas.id) in alerts(console), 10, "a server that was shut down is an alert")

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::array kTroubles{Trouble::dead,        Trouble::suspected, Trouble::wedged,
                                Trouble::over_budget, Trouble::unknown,   Trouble::ended,
-                               Trouble::changing,    Trouble::well,      Trouble::left};
+                               Trouble::changing,    Trouble::well,      Trouble::away};
 
 bool begins(std::string_view name, std::string_view beginning) {
     return name.starts_with(beginning);
@@ -23,7 +23,7 @@ bool is_state(std::string_view word) {
 
 bool holds(const std::string& state, Trouble trouble) {
     return begins(name(trouble), state) || (trouble == Trouble::well && begins("well", state)) ||
-           (trouble != Trouble::well && trouble != Trouble::left && begins("trouble", state));
+           (trouble != Trouble::well && trouble != Trouble::away && begins("trouble", state));
 }
 
 bool all_are(const std::vector<std::string>& wanted, const std::string& value) {
@@ -57,7 +57,7 @@ base::Result<TopFilter> TopFilter::parse(std::string_view text) {
             if (!is_state(out.states_.back())) {
                 return base::invalid(
                     "filter: state: is one of trouble, well, dead, suspected, wedged, over, unknown, ended, starting, "
-                    "left");
+                    "away");
             }
         } else {
             out.words_.push_back(base::lower_case(word));

@@ -1,7 +1,7 @@
 #pragma once
 
 // The filter of `grapevine top`: a list of terms that must all match. `mesh:NAME` and `type:NAME` match exactly.
-// `state:` takes a name of Trouble, `well`, or `trouble` for any node that is not well and has not left. Any other term
+// `state:` takes a name of Trouble, `well`, or `trouble` for any node that is not well and is not away. Any other term
 // matches a part of the name or of an address, or a prefix of the id, ignoring case.
 
 #include <string>

@@ -124,7 +124,7 @@ Look look_of(Trouble trouble) {
         case Trouble::unknown: return Look::unknown;
         case Trouble::changing: return Look::bold;
         case Trouble::well: return Look::good;
-        case Trouble::left: return Look::dim;
+        case Trouble::away: return Look::dim;
     }
     return Look::plain;
 }

@@ -89,7 +89,7 @@ TopSpan state_cell(const TopNode& node, const Shape& shape) {
     const console::NodeState state = is_unheard ? console::NodeState::dead : node.row.state;
     const std::string_view word = has(shape, Cells::process) ? name(state) : name(node.trouble);
     const bool is_own = node.trouble == Trouble::dead || node.trouble == Trouble::suspected ||
-                        node.trouble == Trouble::left || node.trouble == Trouble::unknown ||
+                        node.trouble == Trouble::away || node.trouble == Trouble::unknown ||
                         !has(shape, Cells::process) || node.row.state == console::NodeState::unknown;
     const Look look = state == console::NodeState::unknown ? Look::unknown
                       : is_own                             ? look_of(node.trouble)
@@ -100,7 +100,7 @@ TopSpan state_cell(const TopNode& node, const Shape& shape) {
 TopSpan process_cell(const TopNode& node) {
     const std::string_view word = console::name(node.row.process);
     const bool troubled = node.row.process == console::ProcessState::wedged ||
-                          (node.row.process == console::ProcessState::ended && node.trouble != Trouble::left);
+                          (node.row.process == console::ProcessState::ended && node.trouble != Trouble::away);
     return word.empty() ? TopSpan{"-", Look::dim} : TopSpan{std::string(word), troubled ? Look::warn : Look::plain};
 }
 

@@ -88,7 +88,7 @@ export async function stop_drains({ page, open, base }) {
     'it left',
     async () => {
       const now = await stateOf(node.id);
-      return !now || now.state === 'left' || now.process === 'ended';
+      return !now || now.state === 'away' || now.process === 'ended';
     },
     40_000,
   );

@@ -64,7 +64,7 @@ async function truth() {
     const life = processOf(node);
     const others = told.filter(({ by }) => by !== node && by.mesh === node.mesh);
     const rows = others.flatMap(({ answer }) => answer.nodes.filter((row) => row.id === node.id));
-    if (!life) right.set(node.name, ['dead', 'ended', 'left']);
+    if (!life) right.set(node.name, ['dead', 'ended', 'away']);
     else if (life.state === 'T') right.set(node.name, ['wedged']);
     // Where a mesh is in parts, the larger part counts.
     else if (rows.length * 2 < others.length) right.set(node.name, ['starting', 'suspected', 'dead', 'unknown']);
@@ -123,7 +123,7 @@ while (Date.now() - began < seconds * 1000) {
   const [right, says] = [await truth(), await shown()];
   counts.looks += 1;
   for (const [name, allowed] of right) {
-    if (allowed.includes(says[name] ?? 'left')) {
+    if (allowed.includes(says[name] ?? 'away')) {
       words[says[name]] = (words[says[name]] ?? 0) + 1;
       differs.delete(name);
       continue;

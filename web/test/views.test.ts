@@ -145,7 +145,7 @@ describe('looks', () => {
     expect(passes(row({}), filter('state=trouble'))).toBe(false);
     expect(passes(row({ trouble: 'dead' }), filter('state=trouble'))).toBe(true);
     expect(passes(row({ trouble: 'over' }), filter('state=trouble'))).toBe(true);
-    expect(passes(row({ trouble: 'left' }), filter('state=trouble'))).toBe(false);
+    expect(passes(row({ trouble: 'away' }), filter('state=trouble'))).toBe(false);
     expect(passes(row({}), filter('mesh=mesh2'))).toBe(false);
   });
 });

@@ -75,7 +75,7 @@ std::string counted(std::size_t count, const char* one, const char* many) {
 
 std::string_view name(Trouble trouble) {
     static constexpr std::array<std::string_view, 9> kNames{"dead",  "suspected", "wedged", "over", "unknown",
-                                                            "ended", "starting",  "member", "left"};
+                                                            "ended", "starting",  "member", "away"};
     return kNames.at(static_cast<std::size_t>(trouble));
 }
 
@@ -89,9 +89,9 @@ bool is_over_memory(const Load& load) {
 
 Trouble trouble_of(const NodeRow& row) {
     if (is_down(row)) return row.end_was_asked ? Trouble::ended : Trouble::dead;
-    if (row.state == NodeState::left ||
+    if (row.state == NodeState::away ||
         (row.state == NodeState::dead && row.presence == Presence::optional && !row.here))
-        return Trouble::left;
+        return Trouble::away;
     switch (row.process) {
         case ProcessState::wedged: return Trouble::wedged;
         case ProcessState::ended: return Trouble::ended;

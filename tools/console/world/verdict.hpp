@@ -21,8 +21,8 @@
 namespace grapevine::console {
 
 // Worst first.
-enum class Trouble : std::uint8_t { dead, suspected, wedged, over_budget, unknown, ended, changing, well, left };
-// "dead", "suspected", "wedged", "over", "unknown", "ended", "starting", "member", "left".
+enum class Trouble : std::uint8_t { dead, suspected, wedged, over_budget, unknown, ended, changing, well, away };
+// "dead", "suspected", "wedged", "over", "unknown", "ended", "starting", "member", "away".
 std::string_view name(Trouble trouble);
 
 bool is_over_cpu(const Load& load);

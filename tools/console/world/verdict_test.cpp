@@ -148,8 +148,8 @@ TEST(Trouble, IsTheWorstOfAll) {
     EXPECT_EQ(trouble_of(row), Trouble::dead);
     row.end_was_asked = true;
     EXPECT_EQ(trouble_of(row), Trouble::ended);
-    row.state = NodeState::left;
-    EXPECT_EQ(trouble_of(row), Trouble::left);
+    row.state = NodeState::away;
+    EXPECT_EQ(trouble_of(row), Trouble::away);
 }
 
 }  // namespace

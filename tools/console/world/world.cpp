@@ -217,8 +217,8 @@ NodeState World::state_of(const Id& id, const std::string& mesh, const Info& inf
     }
     switch (info.removal) {
         case Removal::died: return NodeState::dead;
-        case Removal::left: return NodeState::left;
-        default: return info.rostered && mesh_known(mesh) ? NodeState::left : NodeState::unknown;
+        case Removal::left: return NodeState::away;
+        default: return info.rostered && mesh_known(mesh) ? NodeState::away : NodeState::unknown;
     }
 }
 
@@ -320,7 +320,7 @@ bool World::is_over(const std::string& mesh) const {
     nodes_.each([&](const Id&, const NodeRow& node) {
         if (node.digest.mesh == mesh) {
             any = true;
-            all = all && (node.state == NodeState::left || node.end_was_asked);
+            all = all && (node.state == NodeState::away || node.end_was_asked);
         }
     });
     const MeshRow* row = meshes_.find(mesh);

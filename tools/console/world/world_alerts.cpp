@@ -13,7 +13,7 @@ std::string how_it_ended(const NodeRow& node) {
 }
 
 std::string words_of_end(const NodeRow& node) {
-    if (node.state == NodeState::left) return label_of(node) + " is away, and is expected to be there";
+    if (node.state == NodeState::away) return label_of(node) + " is away, and is expected to be there";
     const bool dead = node.state == NodeState::dead;
     std::string out = label_of(node) + (dead ? " died" : " has ended");
     if (!node.ended.empty()) out += ": " + how_it_ended(node);

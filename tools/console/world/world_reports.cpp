@@ -72,7 +72,7 @@ void World::show_away(const std::string& mesh, const RosterRow& member, const Mo
     std::tie(row.digest.name, row.digest.mesh, row.digest.type, row.digest.host) =
         std::tie(member.name, mesh, member.type, member.host);
     row.digest.heard = at.now - std::chrono::milliseconds(ago_ms);
-    row.state = NodeState::left;
+    row.state = NodeState::away;
     row.since_unix_ms = at.wall.unix_ms - ago_ms;
     put(member.id, std::move(row), at);
 }

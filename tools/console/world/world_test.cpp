@@ -86,7 +86,7 @@ TEST_F(WorldTest, LeavingAndStaleAreNoDeaths) {
     view(1, {row_of(1), row_of(2), row_of(3)});
     world_.on_event(id_of(1), {Kind::left, id_of(2), "m.t.2", {}, ""}, at_);
     world_.on_event(id_of(1), {Kind::stale, id_of(3), "m.t.3", {}, ""}, at_);
-    EXPECT_EQ(state(2), NodeState::left);
+    EXPECT_EQ(state(2), NodeState::away);
     EXPECT_EQ(state(3), NodeState::unknown);
     EXPECT_EQ(alert("node_dead:" + id_of(2).hex()), nullptr);
     view(1, {row_of(1), row_of(2, 9), row_of(3, 9)});
@@ -246,7 +246,7 @@ TEST_F(WorldTest, ARosterSaysWhoseAbsenceIsAnAlert) {
     ASSERT_NE(alert("node_dead:" + id_of(2).hex()), nullptr);
     EXPECT_EQ(alert("node_dead:" + id_of(2).hex())->since_unix_ms, roster[0].last_seen_unix_ms);
     EXPECT_EQ(world_.alerts().size(), 1U);
-    EXPECT_EQ(state(3), NodeState::left);
+    EXPECT_EQ(state(3), NodeState::away);
     world_.on_roster("m", std::span(roster).subspan(1), at_);
     EXPECT_EQ(world_.alerts().size(), 0U);
 }

@@ -30,12 +30,12 @@ std::string label_of(const NodeRow& node) {
 
 bool is_down(const NodeRow& node) {
     if (node.presence == Presence::optional && !node.supervised) return false;
-    if (node.presence == Presence::expected && node.state == NodeState::left) return true;
+    if (node.presence == Presence::expected && node.state == NodeState::away) return true;
     if (node.process == ProcessState::wedged || node.process == ProcessState::starting)
         return false;  // Reported as wedged or starting instead.
     const bool killed = node.process == ProcessState::ended && !node.ended.empty() && !host::ended_in_order(node.ended);
     // A requested kill counts as down only once the mesh has detected it, or if only the supervisor knows the node.
-    const bool told = node.state != NodeState::left && (!node.end_was_asked || node.state == NodeState::unknown);
+    const bool told = node.state != NodeState::away && (!node.end_was_asked || node.state == NodeState::unknown);
     return node.state == NodeState::dead || (killed && told);
 }
 

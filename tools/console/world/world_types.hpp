@@ -22,7 +22,7 @@ struct Moment {
     base::WallTime wall;
 };
 
-GRAPEVINE_NAMED_ENUM(NodeState, member, suspected, dead, left, unknown);
+GRAPEVINE_NAMED_ENUM(NodeState, member, suspected, dead, away, unknown);
 // The state of a local node's process; `none` if remote or unknown.
 enum class ProcessState : std::uint8_t { none, starting, ready, stopping, wedged, ended };
 GRAPEVINE_NAMED_ENUM(KnownVia, self, gossip, sync, watch);

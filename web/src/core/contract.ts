@@ -2,11 +2,11 @@
 // docs/reference/collector.md. Members that a later server adds are ignored; enumerations may hold values that these pages do not
 // know, and are shown as they are.
 
-export type NodeState = 'member' | 'suspected' | 'dead' | 'left' | 'unknown';
+export type NodeState = 'member' | 'suspected' | 'dead' | 'away' | 'unknown';
 export type ProcessState = 'starting' | 'ready' | 'stopping' | 'wedged' | 'ended';
 export type Severity = 'info' | 'warning' | 'critical' | 'unknown';
 // What is wrong with a node, the worst first; the server decides it.
-export type Trouble = 'dead' | 'suspected' | 'wedged' | 'over' | 'unknown' | 'ended' | 'starting' | 'member' | 'left';
+export type Trouble = 'dead' | 'suspected' | 'wedged' | 'over' | 'unknown' | 'ended' | 'starting' | 'member' | 'away';
 export type Overall = 'critical' | 'warning' | 'unknown' | 'info' | 'well';
 
 // What a node says about itself.

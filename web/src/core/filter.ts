@@ -40,7 +40,7 @@ export const STATE_CHOICES = [
   ['unasked', 'health unknown'],
   ['suspected', 'suspected'],
   ['dead', 'dead'],
-  ['left', 'left'],
+  ['away', 'away'],
   ['wedged', 'wedged'],
   ['issue', 'reports a problem'],
   ['over', 'over its budget'],

@@ -91,7 +91,7 @@ const NOTHING_KNOWN: Verdict = {
 
 // Of a moment of the past the server keeps the state alone.
 function troubleThen({ state, process }: PastNode): Trouble {
-  if (state === 'dead' || state === 'left') return state;
+  if (state === 'dead' || state === 'away') return state;
   if (process === 'ended' || process === 'wedged') return process;
   if (process === 'starting' || process === 'stopping') return 'starting';
   return state;

@@ -112,7 +112,7 @@ function State({ node, now }: { node: HeldNode; now: number }): React.JSX.Elemen
         present
       </Badge>
     );
-  if (node.state !== 'left' && node.state !== 'dead') return <StateBadge node={node} />;
+  if (node.state !== 'away' && node.state !== 'dead') return <StateBadge node={node} />;
   return (
     <>
       {node.trouble === 'dead' ? (

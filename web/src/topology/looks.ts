@@ -39,7 +39,7 @@ export const HEALTH: Record<Health, { words: string; sign: string; tone: Tone }>
   starting: { words: 'starting', sign: '◐', tone: 'quiet' },
   unasked: { words: 'member, health unknown', sign: '◌', tone: 'quiet' },
   well: { words: 'member', sign: '●', tone: 'ok' },
-  left: { words: 'left', sign: '○', tone: 'quiet' },
+  away: { words: 'away', sign: '○', tone: 'quiet' },
 };
 export const RANKED = Object.keys(HEALTH) as Health[];
 
@@ -66,7 +66,7 @@ export function isUntroubled(health: Health): boolean {
 }
 
 export function isCalm(health: Health): boolean {
-  return isUntroubled(health) || health === 'left';
+  return isUntroubled(health) || health === 'away';
 }
 
 // What does not run has no load and no peers, whatever it said last.

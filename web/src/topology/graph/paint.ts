@@ -200,7 +200,7 @@ export class Painter {
     if (!context) return canvas;
     const { tone, sign } = HEALTH[health];
     context.scale(canvas.width / 16, canvas.width / 16);
-    context.fillStyle = this.ink(health === 'left' ? '--line' : `--mark-${tone}`);
+    context.fillStyle = this.ink(health === 'away' ? '--line' : `--mark-${tone}`);
     context.fill(new Path2D(shape));
     if (!isCalm(health)) {
       Object.assign(context, { font: `700 9px ${this.ink('--sans')}`, textAlign: 'center', textBaseline: 'middle' });

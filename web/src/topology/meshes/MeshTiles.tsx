@@ -94,7 +94,7 @@ export function MeshTiles(props: ViewProps): React.JSX.Element {
 export function heatPaths(cells: Census['cells'], columns: number): Map<string, string> {
   const paths = new Map<string, string>();
   cells.forEach(({ health, dimmed }, i) => {
-    const look = dimmed ? 'dimmed' : health === 'left' ? 'dimmed' : HEALTH[health].tone;
+    const look = dimmed ? 'dimmed' : health === 'away' ? 'dimmed' : HEALTH[health].tone;
     const inset = isCalm(health) || dimmed ? 2 : look === 'bad' ? 0 : 1;
     const side = 12 - 2 * inset;
     const cell = `M${(i % columns) * 12 + inset} ${Math.floor(i / columns) * 12 + inset}h${side}v${side}h-${side}z`;
