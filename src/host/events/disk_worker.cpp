@@ -1,11 +1,14 @@
 #include "host/events/disk_worker.hpp"
 
+#include <cerrno>
 #include <utility>
+#include <vector>
 
 #include "base/parsing.hpp"
 #include "kernel/wire/digest.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
+#include "platform/files/list_folder.hpp"
 #include "platform/files/log_files.hpp"
 #include "platform/process/process.hpp"
 #include "services/topics/state_file.hpp"
@@ -31,20 +34,19 @@ fs::path place_of(const fs::path& root, const std::string& path) {
 
 // Ignores anything that is not a tenant's folder, such as lost+found.
 base::Status list_log_files(const fs::path& place, const std::string& folder, int depth, DiskResult& result) {
-    std::error_code error, ignored;
-    for (fs::directory_iterator it(place, error), end; !error && it != end; it.increment(error)) {
-        const std::string name = io::original_name(it->path().filename().string());
-        if (depth > 0 && it->is_regular_file(ignored)) {
-            result.files[folder + name] = it->file_size(ignored);
-        } else if (depth < kLogFolderDepth && it->is_directory(ignored) &&
-                   (depth > 0 || wire::parse_name("tenant", name))) {
-            const base::Status listed = list_log_files(it->path(), folder + name + '/', depth + 1, result);
+    std::vector<io::FolderEntry> entries;
+    const int error = io::list_folder(place, entries);
+    for (const io::FolderEntry& entry : entries) {
+        const std::string name = io::original_name(entry.name);
+        if (depth > 0 && !entry.is_folder) {
+            result.files[folder + name] = entry.bytes;
+        } else if (depth < kLogFolderDepth && entry.is_folder && (depth > 0 || wire::parse_name("tenant", name))) {
+            const base::Status listed = list_log_files(place / entry.name, folder + name + '/', depth + 1, result);
             if (!listed && listed.error().code == base::ErrorCode::exhausted) return listed;
             if (!listed) result.files[folder + name + '/'] = 0;
         }
     }
-    return !error || error == std::errc::no_such_file_or_directory ? base::Status()
-                                                                   : io::log_file_error(place, "list", error.value());
+    return error == 0 || error == ENOENT ? base::Status() : io::log_file_error(place, "list", error);
 }
 
 base::Status list_event_files(const fs::path& root, DiskResult& result) {

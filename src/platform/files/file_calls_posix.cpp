@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "platform/files/list_folder.hpp"
+
 namespace grapevine::io {
 
 namespace {
@@ -89,6 +91,16 @@ int remove_file(const std::filesystem::path& path) {
 
 int make_folder(const std::filesystem::path& path) {
     return errno_if(::mkdir(path.c_str(), S_IRWXU));
+}
+
+int list_folder(const std::filesystem::path& folder, std::vector<FolderEntry>& entries) {
+    std::error_code error, ignored;
+    for (std::filesystem::directory_iterator it(folder, error), end; !error && it != end; it.increment(error))
+        if (it->is_regular_file(ignored))
+            entries.push_back({it->path().filename().string(), false, it->file_size(ignored)});
+        else if (it->is_directory(ignored))
+            entries.push_back({it->path().filename().string(), true});
+    return error.value();
 }
 
 int remove_empty_folder(const std::filesystem::path& path) {

@@ -6,6 +6,7 @@
 
 #include "platform/files/access_windows.hpp"
 #include "platform/files/full_disk.hpp"
+#include "platform/files/list_folder.hpp"
 #include "platform/loop/clock.hpp"
 
 namespace grapevine::io {
@@ -14,14 +15,11 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// With the prefix \\?\, a path may have more than 260 characters, and its last name is never taken for a device.
+// With the prefix \\?\, a path may have more than 260 characters.
 std::wstring long_name(const fs::path& path) {
-    const bool is_plain = path.has_filename() && path.filename() != "." && path.filename() != "..";
-    const fs::path folder = !is_plain ? path : path.has_parent_path() ? path.parent_path() : fs::path(".");
-    std::wstring name(::GetFullPathNameW(folder.c_str(), 0, nullptr, nullptr), L'\0');
-    name.resize(::GetFullPathNameW(folder.c_str(), static_cast<DWORD>(name.size()), name.data(), nullptr));
+    std::wstring name(::GetFullPathNameW(path.c_str(), 0, nullptr, nullptr), L'\0');
+    name.resize(::GetFullPathNameW(path.c_str(), static_cast<DWORD>(name.size()), name.data(), nullptr));
     if (name.empty()) return path.native();
-    if (is_plain) name += (name.back() == L'\\' ? L"" : L"\\") + path.filename().native();
     if (name.starts_with(L"\\\\?\\") || name.starts_with(L"\\\\.\\")) return name;
     return name.starts_with(L"\\\\") ? L"\\\\?\\UNC" + name.substr(1) : L"\\\\?\\" + name;
 }
@@ -178,6 +176,24 @@ int remove_file(const fs::path& path) {
 int make_folder(const fs::path& path) {
     AccessList list(0700, Secured::folder);
     return ::CreateDirectoryW(long_name(path).c_str(), list.attributes()) ? 0 : last_errno();
+}
+
+// The size in a folder's index can be out of date, so each file is asked.
+int list_folder(const fs::path& folder, std::vector<FolderEntry>& entries) {
+    WIN32_FIND_DATAW found{};
+    const HANDLE search = ::FindFirstFileW(long_name(folder / "*").c_str(), &found);
+    if (search == INVALID_HANDLE_VALUE) return last_errno();
+    do {
+        const std::wstring_view name = found.cFileName;
+        WIN32_FILE_ATTRIBUTE_DATA file{found.dwFileAttributes, {}, {}, {}, found.nFileSizeHigh, found.nFileSizeLow};
+        if (name == L"." || name == L"..") continue;
+        ::GetFileAttributesExW(long_name(folder / name).c_str(), GetFileExInfoStandard, &file);
+        entries.push_back({to_utf8(name), (file.dwFileAttributes & FILE_ATTRIBUTE_DIRECTORY) != 0,
+                           std::uint64_t{file.nFileSizeHigh} << 32U | file.nFileSizeLow});
+    } while (::FindNextFileW(search, &found));
+    const int error = ::GetLastError() == ERROR_NO_MORE_FILES ? 0 : last_errno();
+    ::FindClose(search);
+    return error;
 }
 
 int remove_empty_folder(const fs::path& path) {

@@ -10,6 +10,9 @@ using base::ErrorCode;
 
 constexpr const char* kHowToClose = "; to close it: icacls PATH /inheritance:r /grant:r \"%USERNAME%:F\"";
 
+// MinGW's std::filesystem knows only plain paths of up to 260 characters. The rest is for the names inside the folder.
+constexpr DWORD kFolderPathMax = 180;
+
 bool is_folder(HANDLE file) {
     FILE_STANDARD_INFO info{};
     return ::GetFileInformationByHandleEx(file, FileStandardInfo, &info, sizeof info) && info.Directory;
@@ -38,6 +41,10 @@ std::optional<base::Error> fault_of_file(const Fd& file, Privacy privacy) {
 
 // Anybody can plant a junction in %ProgramData%, so the owner of the name itself counts too.
 std::optional<base::Error> fault_of_folder(const std::filesystem::path& path) {
+    if (path.native().starts_with(L"\\\\?\\") ||
+        ::GetFullPathNameW(path.c_str(), 0, nullptr, nullptr) > kFolderPathMax + 1)
+        return base::Error{ErrorCode::invalid, "its whole path must have at most " + std::to_string(kFolderPathMax) +
+                                                   " characters, and must not begin with \\\\?\\"};
     const Handle name = open_folder(path, FILE_FLAG_OPEN_REPARSE_POINT);
     const Handle folder = name ? open_folder(path, 0) : nullptr;
     if (!folder) return base::Error{ErrorCode::denied, "cannot be examined: " + errno_text(last_errno())};
