@@ -11,6 +11,7 @@
 #include "host/files/admission_files.hpp"
 #include "host/files/directory_files.hpp"
 #include "host/stack/services.hpp"
+#include "platform/files/ascii_file.hpp"
 #include "platform/files/files.hpp"
 #include "platform/loop/task.hpp"
 #include "platform/process/process.hpp"
@@ -204,7 +205,7 @@ base::Result<std::string> read_token(const std::string& given) {
     std::error_code ignored;
     const bool is_file = given == "-" || given.find_first_of("/.") != std::string::npos || fs::exists(given, ignored);
     if (given.empty() || !is_file || base::trimmed(given).starts_with(wire::kJoinTokenPrefix)) return given;
-    auto text = io::read_file("token file", given == "-" ? "/dev/stdin" : given, kTokenFileMax, io::Privacy::anyone);
+    auto text = io::read_ascii_file("token file", given == "-" ? "/dev/stdin" : given, kTokenFileMax);
     if (text && base::trimmed(*text).empty())
         return base::invalid(io::file_subject("token file", given) + ": is empty");
     return text;
@@ -234,11 +235,11 @@ bool is_inhabited(const fs::path& data_dir) {
 
 base::Error is_data_dir_in_use(const fs::path& data_dir) {
     const auto ticket = host::read_ticket_file(data_dir / stack::kTicketFile);
-    return {base::ErrorCode::busy,
-            io::file_subject("data directory", data_dir) + ": a node" +
-                (ticket ? " of mesh " + ticket->value.mesh : "") +
-                " already uses it, so nothing was changed. 'grapevine node' starts it, and its settings are in " +
-                cli::kKeptSettingsFile + " there. A second node needs another --data-dir"};
+    return {base::ErrorCode::busy, io::file_subject("data directory", data_dir) + ": a node" +
+                                       (ticket ? " of mesh " + ticket->value.mesh : "") +
+                                       " already uses it, so nothing was changed. 'grapevine node' or the host's "
+                                       "service starts it, and its settings are in " +
+                                       cli::kKeptSettingsFile + " there. A second node needs another --data-dir"};
 }
 
 DataDirDraft::DataDirDraft(fs::path path) : path_(std::move(path)), before_(entries_of(path_)) {

@@ -8,6 +8,7 @@
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/shared/query.hpp"
 #include "host/files/admission_files.hpp"
+#include "platform/files/ascii_file.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::apps {
@@ -36,7 +37,7 @@ base::Result<Source> source_of(const std::string& word) {
         return is_text ? base::Result<Source>(Source{"", word, false})
                        : base::Result<Source>(base::fail(base::ErrorCode::not_found, subject + ": does not exist"));
     }
-    auto text = io::read_file("file", word, stack::kAdmissionFileMax, io::Privacy::anyone);
+    auto text = io::read_ascii_file("file", word, stack::kAdmissionFileMax);
     return text ? base::Result<Source>(Source{subject, std::move(*text), true}) : tl::unexpected(text.error());
 }
 

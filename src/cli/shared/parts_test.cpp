@@ -39,6 +39,14 @@ TEST(LineSplitter, JoinsPiecesAndKeepsEmptyLines) {
     EXPECT_EQ(split.too_long, 0);
 }
 
+TEST(LineSplitter, ALineMayEndAsOnWindows) {
+    LineSplitter splitter(8);
+    Split split;
+    split.push(splitter, "a\rb\r");
+    split.push(splitter, "\n\r\n");
+    EXPECT_EQ(split.lines, (std::vector<std::string>{"a\rb", ""}));
+}
+
 TEST(LineSplitter, SkipsALongLineWholeAndOnce) {
     LineSplitter splitter(4);
     Split split;

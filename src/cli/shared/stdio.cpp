@@ -79,6 +79,7 @@ void LineSplitter::push(std::string_view data, const std::function<void(std::str
     for (std::size_t end = data.find('\n'); end != std::string_view::npos; end = data.find('\n')) {
         take(data.substr(0, end));
         data.remove_prefix(end + 1);
+        if (partial_.ends_with('\r')) partial_.pop_back();
         skipping_ ? too_long() : line(partial_);
         partial_.clear();
         skipping_ = false;

@@ -62,7 +62,7 @@ private:
 class LineSplitter {
 public:
     explicit LineSplitter(std::size_t line_bytes_max) : line_bytes_max_(line_bytes_max) {}
-    // Calls `line` for each whole line, without its newline, and `too_long` for each that was skipped.
+    // Calls `line` for each whole line, without its LF or CR LF, and `too_long` for each that was skipped.
     void push(std::string_view data, const std::function<void(std::string_view)>& line,
               const std::function<void()>& too_long);
     // Call at the end of the input. Handles a last line that has no newline.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kernel/wire/digest.hpp"
+#include "platform/files/ascii_file.hpp"
 #include "platform/files/files.hpp"
 
 namespace grapevine::host {
@@ -15,7 +16,7 @@ constexpr io::FileMode kMode = 0644;
 }  // namespace
 
 base::Result<wire::SignedTicket> read_ticket_file(const std::filesystem::path& path) {
-    const auto text = io::read_file(kTicket, path, stack::kAdmissionFileMax, io::Privacy::anyone);
+    const auto text = io::read_ascii_file(kTicket, path, stack::kAdmissionFileMax);
     if (!text) return tl::unexpected(text.error());
     auto ticket = wire::parse_admission_text(*text);
     if (!ticket) return base::invalid(io::file_subject(kTicket, path) + ": " + ticket.error().message);
