@@ -26,7 +26,7 @@ import nat_lab
 from manual_support import ROOT
 from wine_support import DRIVE, WORK, Linux, Windows, errors_of, windows_path
 
-NODE = WORK / "my node"
+NODE = WORK / ("my node " + "e" * 120)
 AT_NODE = "--data-dir", windows_path(NODE)
 BYTES = bytes(range(256)) * 4 + b"\r\n\x1a\n"
 PYTHON = Path(os.environ["WINDOWS_PYTHON"]) / "python.exe"
@@ -113,18 +113,20 @@ def it_joins_punches_and_forwards(_home):
 
 
 def events_outlive_a_kill(_home):
-    """Also those of a tenant whose name Windows reserves."""
+    """Also those of a tenant whose name Windows reserves, and one whose files have a path of more than 260 characters."""
     with hub_and_windows() as (_, hub, windows):
         node = join(hub, windows)
         windows.host.cut()
         lines = "".join(f"reading {number}\n" for number in range(500))
         windows.say("pub", "con/readings", *AT_NODE, stdin=lines.encode())
+        windows.say("pub", f"{'t' * 63}/path", "/help", *AT_NODE)
         windows.say("pub", "acme/blob", "--file", "-", *AT_NODE, stdin=BYTES)
         node.kill()
         node.wait()
         windows.host.restore()
         windows.start_node("node", *AT_NODE)
         assert hub.say("sub", "con/**", "--from", "start", "--count", "500") == lines.strip()
+        assert hub.say("sub", f"{'t' * 63}/path", "--from", "start", "--count", "1") == "/help"
         assert windows.run("sub", "acme/**", "--from", "start", "--count", "1", *AT_NODE).stdout.startswith(BYTES)
 
 
@@ -261,9 +263,9 @@ def a_seed_has_the_same_trace(home):
 
 
 @contextlib.contextmanager
-def demo(*options):
+def demo():
     with windows_alone() as windows, windows.host.entered():
-        up = windows.start("up", "--demo", "--json", *options)
+        up = windows.start("up", "--demo", "--json", "--allow-faults")
         line = up.stdout.readline()
         assert line, errors_of(up)
         console = console_support.Console(json.loads(line)["console"])
@@ -283,11 +285,12 @@ def the_console_shows_the_demo(_home):
         assert b"<html" in console.ask("/")[1].lower()
         cli.wait_until(lambda: console.get("/api/world")["verdict"]["overall"] == "well", 60, "all is well", 500)
         assert "all is well" in windows.say("top", "--once")
+        windows.say("chaos", "soak", "--for", "15s", "--primitives", "kill-node", seconds=180)
 
 
 def the_ledger_stays_flat(_home):
     """Kills nodes and starts others. Two are spared, and the soak fails if they grow. The supervisor must not grow either."""
-    with demo("--allow-faults") as (windows, console):
+    with demo() as (windows, console):
         spared = [node["name"] for node in console.nodes().values() if node["type"] == "gateway"][::2]
 
         def counts():

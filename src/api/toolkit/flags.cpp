@@ -303,6 +303,7 @@ base::Result<Outcome> parse_words(const CommandLine& line, std::span<const std::
     if (const auto checked = check_words(words); !checked) return tl::unexpected(checked.error());
     Entries entries;
     CLI::App root(line.summary, line.name);
+    root.allow_windows_style_options(false);  // "/help" may be a text or a path. Commands inherit this.
     root.formatter(std::make_shared<Layout>(entries, columns));  // Shared by CLI11's own design: root and commands.
     build(root, line, line.name, entries);
     try {

@@ -252,7 +252,7 @@ base::Error explain_unsupervised(const base::Error& error, const std::string& na
                 node->name + ": is part of `grapevine up --in-process`, and has no process or log of its own"};
     if (const auto supervisors = host::SupervisorRegistry::open()) {
         for (const host::SupervisorRecord& supervisor : supervisors->list()) {
-            if (!node->data_dir.starts_with(supervisor.run_dir + "/")) continue;
+            if (!node->data_dir.starts_with((std::filesystem::path(supervisor.run_dir) / "").string())) continue;
             return {base::ErrorCode::not_found, node->name + ": runs under another `grapevine up`: ask that one, by " +
                                                     "--up " + supervisor.run_dir};
         }

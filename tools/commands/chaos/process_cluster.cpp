@@ -70,9 +70,10 @@ std::vector<ProcessCluster::Process> ProcessCluster::supervised() {
                        static_cast<int>(number_in(row, "pid"))});
     });
     // The console is also a member, but the supervisor neither lists nor manages it.
+    const auto inside = std::filesystem::path(text_in(reply->value, "run_dir")) / "";
     for (Process& process : registered()) {
         const auto is_it = [&](const Process& one) { return one.id == process.id; };
-        if (!process.data_dir.starts_with(text_in(reply->value, "run_dir") + '/')) continue;
+        if (!process.data_dir.starts_with(inside.string())) continue;
         if (std::none_of(out.begin(), out.end(), is_it)) out.push_back(std::move(process));
     }
     return out;
