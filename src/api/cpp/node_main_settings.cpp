@@ -21,7 +21,7 @@ constexpr int kStalenessIntervals = 3;
 constexpr std::size_t kListMax = 64;  // Seeds or addresses of one node.
 
 constexpr Flag kConfigFlag{"--config", Arity::one, "FILE",
-                           "configuration file (default $XDG_CONFIG_HOME/grapevine/config.toml, if it exists)"};
+                           "configuration file (default grapevine/config.toml in $XDG_CONFIG_HOME or %APPDATA%)"};
 
 }  // namespace
 

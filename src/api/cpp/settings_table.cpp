@@ -41,7 +41,8 @@ std::vector<Setting> identity_settings() {
             {"seeds", "--seed", "MESH_SEED_NODES", many, "TICKET",
              "a node to join through, as ticket, ID@IP:PORT or ID@HOST:PORT", services::check_by<parse_seed>},
             {"data_dir", "--data-dir", "MESH_DATA_DIR", one, "DIR",
-             "identity, lock and control socket (default: the first free one under $XDG_STATE_HOME/grapevine/MESH)",
+             "identity, lock and control socket (default: the first free one under grapevine/MESH in $XDG_STATE_HOME "
+             "or %LOCALAPPDATA%)",
              services::check_given},
             {"group_access", "--group-access", "MESH_GROUP_ACCESS", none, "",
              "let the users in the data directory's group use and control this node", services::check_switch, "false"}};

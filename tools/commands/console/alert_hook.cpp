@@ -29,9 +29,10 @@ std::vector<std::string> environment_of(const console::AlertNotice& notice) {
 }  // namespace
 
 std::vector<cli::Flag> alert_flags() {
-    return {{"--alert-command", cli::Arity::one, "CMD",
-             "run this in /bin/sh for each alert that begins or ends: JSON on stdin, $GRAPEVINE_ALERT_TEXT and others"},
-            {"--alert-url", cli::Arity::one, "URL", "post each such alert here, as JSON"}};
+    return {
+        {"--alert-command", cli::Arity::one, "CMD",
+         "run this in the shell for each alert that begins or ends: JSON on stdin, $GRAPEVINE_ALERT_TEXT and others"},
+        {"--alert-url", cli::Arity::one, "URL", "post each such alert here, as JSON"}};
 }
 
 base::Result<AlertHookOptions> alert_options(const cli::Parsed& parsed) {
