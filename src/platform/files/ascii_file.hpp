@@ -1,7 +1,7 @@
 #pragma once
 
-// Files of ASCII text that a user has saved, such as tokens and tickets. PowerShell and Notepad may write them in UTF-16,
-// or with a byte order mark.
+// Files of ASCII text that a user has saved, such as tokens and tickets. PowerShell and Notepad may write them in
+// UTF-16, or with a byte order mark.
 
 #include <cstddef>
 #include <filesystem>
