@@ -289,18 +289,20 @@ def the_console_shows_the_demo(_home):
 
 
 def the_ledger_stays_flat(_home):
-    """Kills nodes and starts others. Two are spared, and the soak fails if they grow. The supervisor must not grow either."""
+    """Kills nodes and starts others. Two are spared, and the soak fails if they grow. The supervisor must not grow either.
+    It needs a machine that does nothing else."""
     with demo() as (windows, console):
         spared = [node["name"] for node in console.nodes().values() if node["type"] == "gateway"][::2]
 
         def counts():
             ledgers = {name: {kind["kind"]: kind["alive"] for kind in windows.ask("debug", "ledger", name)["kinds"]} for name in spared}
+            print(ledgers)
             return {**{name: sum(ledger.values()) for name, ledger in ledgers.items()}, **descriptors_of_tools(windows)}
         before = counts()
         done = windows.run("chaos", "soak", "--for", os.environ.get("SOAK", "30m"), "--primitives", "kill-node", "--spare", ",".join(spared),
                            seconds=3600)
         after = counts()
-        print(*done.stdout.decode().splitlines()[-6:], f"before: {before}", f"after: {after}", sep="\n")
+        print(*(line for line in done.stdout.decode().splitlines() if ": passed," not in line), f"before: {before}", f"after: {after}", sep="\n")
         assert done.returncode == 0, done.stderr[-3000:]
         assert all(after[name] <= 1.25 * count + 10 for name, count in before.items())
 

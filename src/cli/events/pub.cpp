@@ -171,8 +171,8 @@ Command pub_command() {
             .summary = "publish events to a topic",
             .details =
                 "Without TEXT, each line of stdin is an event, without its LF or CR LF. A running node writes the "
-                "events to its own log, also "
-                "while it is offline. The command ends when they are on that node's disk. A topic is "
+                "events to its own log, also while it is offline. The command ends when they are on that node's disk. "
+                "A topic is "
                 "TENANT/PART/..., as in acme/orders/eu. --timeout is the longest wait without progress.",
             .codes = "0 on disk, 1 failed or disk full, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",
             .flags = joined_flags(

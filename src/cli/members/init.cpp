@@ -31,8 +31,7 @@ constexpr std::string_view kKeptDetails =
     " The options are kept in settings.toml of the data directory, which by default is "
     "grapevine/default in $XDG_STATE_HOME or %LOCALAPPDATA%. For root or an administrator it is in /var/lib or "
     "%ProgramData%, and on a host with the service, the command enables and starts that, and returns. Otherwise it "
-    "keeps running, and `grapevine node` "
-    "starts the same node again.";
+    "keeps running, and `grapevine node` starts the same node again.";
 
 std::vector<cli::Flag> node_flags_without(std::initializer_list<std::string_view> names) {
     std::vector<cli::Flag> flags = cli::node_flags("");

@@ -15,8 +15,7 @@ using Records = std::vector<host::NodeRecord>;
 constexpr std::size_t kNamesShown = 4;
 constexpr const char* kHowToStart =
     "`grapevine node` starts the one that has joined here, unless that is a service, and `grapevine init` or `join` "
-    "creates a new one. A node "
-    "embedded in a program is found only if it has a data directory";
+    "creates a new one. A node embedded in a program is found only if it has a data directory";
 
 bool is_observer(const host::NodeRecord& node) {
     return node.type == kObserverType;

@@ -311,13 +311,13 @@ void RelayHost::close_all() {
     finish();
 }
 
-// During `shut`, non-listening sockets hold the ports, so connections are refused. After `drop`, both sides have lost
-// parts of frames, so existing connections are unusable.
 void RelayHost::close_listener(std::size_t listener) {
     events_.remove(listener);
     listeners_[listener].reset();
 }
 
+// During `shut`, non-listening sockets hold the ports, so connections are refused. After `drop`, both sides have lost
+// parts of frames, so existing connections are unusable.
 void RelayHost::set_fault(RelayFault fault) {
     const RelayFault before = std::exchange(fault_, fault);
     if (before == fault) return;
