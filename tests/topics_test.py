@@ -415,13 +415,15 @@ def a_hub_that_restarts_alone_has_caught_up(home):
 def up_has_a_stream_and_each_event_is_a_trace(home):
     with cli.Program(home, "up", "--events", 20, "--console", "127.0.0.1:0", "--json") as up:
         reader = next(row["name"] for row in json.loads(up.line(60))["nodes"] if row["mesh"] == "mesh2")
-        code, out, err = cli.run(home, "sub", "demo/orders", "--count", 1, "--json", "--node", reader)
-        assert code == 0, err
-        event = next(one for one in map(json.loads, out.splitlines()) if one["event"] == "message")
-        trace = event["headers"]["traceparent"].split("-")[1]
+        traces = []
 
         def is_whole():
-            shown = cli.run(home, "telemetry", "trace", trace)[1]
+            """With one more event each time: a node records nothing before the console has reached it."""
+            code, out, err = cli.run(home, "sub", "demo/orders", "--count", 1, "--json", "--node", reader)
+            assert code == 0, err
+            event = next(one for one in map(json.loads, out.splitlines()) if one["event"] == "message")
+            traces.append(event["headers"]["traceparent"].split("-")[1])
+            shown = cli.run(home, "telemetry", "trace", traces[len(traces) // 2])[1]
             return "mesh.publish" in shown and "mesh.receive" in shown
         cli.wait_until(is_whole, 60, "the trace leads from the publisher to a subscriber", look_ms=500)
         assert up.end() == 0
