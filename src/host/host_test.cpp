@@ -17,6 +17,7 @@
 #include "platform/files/temp_dir_testing.hpp"
 #include "platform/loop/runtime_testing.hpp"
 #include "platform/net/sockaddr.hpp"
+#include "platform/net/udp_socket.hpp"
 #include "platform/process/process.hpp"
 #include "telemetry/metric_catalogue_testing.hpp"
 
@@ -112,7 +113,7 @@ TEST(Host, TwoStacksCarryAStreamOverRealSockets) {
     client.pump();
     EXPECT_TRUE(io::run_until(runtime, [&] { return server.received == kTotal; }, 30s));
     EXPECT_EQ(server.received, kTotal);
-    if (io::kIsLinux)
+    if (io::UdpSocket::bind(base::SocketAddr::v4(127, 0, 0, 1, 0)).value()->features().gso)
         EXPECT_GT(counter(*client.host, "udp.datagrams_sent"), 4 * counter(*client.host, "udp.gso_batches_sent"))
             << "batches are sent as batches";
     client.host->stack().close(*dialled, 7, "enough", runtime.now());
