@@ -47,6 +47,14 @@ TEST(LineSplitter, ALineMayEndAsOnWindows) {
     EXPECT_EQ(split.lines, (std::vector<std::string>{"a\rb", ""}));
 }
 
+TEST(LineSplitter, DropsAByteOrderMarkOnlyAtTheStart) {
+    LineSplitter splitter(8);
+    Split split;
+    split.push(splitter, "\xef\xbb");
+    split.push(splitter, "\xbfx\n\xef\xbb\xbfy\n");
+    EXPECT_EQ(split.lines, (std::vector<std::string>{"x", "\xef\xbb\xbfy"}));
+}
+
 TEST(LineSplitter, SkipsALongLineWholeAndOnce) {
     LineSplitter splitter(4);
     Split split;

@@ -80,20 +80,19 @@ void LineSplitter::push(std::string_view data, const std::function<void(std::str
         take(data.substr(0, end));
         data.remove_prefix(end + 1);
         if (partial_.ends_with('\r')) partial_.pop_back();
-        skipping_ ? too_long() : line(partial_);
-        partial_.clear();
-        skipping_ = false;
+        end_line(line, too_long);
     }
     take(data);
 }
 
 void LineSplitter::finish(const std::function<void(std::string_view)>& line, const std::function<void()>& too_long) {
-    if (skipping_)
-        too_long();
-    else if (!partial_.empty())
-        line(partial_);
+    if (skipping_ || !partial_.empty()) end_line(line, too_long);
+}
+
+void LineSplitter::end_line(const std::function<void(std::string_view)>& line, const std::function<void()>& too_long) {
+    if (std::exchange(is_first_, false) && partial_.starts_with("\xef\xbb\xbf")) partial_.erase(0, 3);
+    std::exchange(skipping_, false) ? too_long() : line(partial_);
     partial_.clear();
-    skipping_ = false;
 }
 
 }  // namespace grapevine::apps

@@ -58,7 +58,8 @@ private:
     bool ended_ = false;
 };
 
-// Splits input into lines of limited length. A longer line is skipped entirely and reported once.
+// Splits input into lines of limited length. A longer line is skipped entirely and reported once. A byte order mark at
+// the start, which PowerShell writes, is dropped.
 class LineSplitter {
 public:
     explicit LineSplitter(std::size_t line_bytes_max) : line_bytes_max_(line_bytes_max) {}
@@ -70,10 +71,11 @@ public:
 
 private:
     void take(std::string_view part);
+    void end_line(const std::function<void(std::string_view)>& line, const std::function<void()>& too_long);
 
     std::size_t line_bytes_max_;
     std::string partial_;
-    bool skipping_ = false;
+    bool skipping_ = false, is_first_ = true;
 };
 
 }  // namespace grapevine::apps
