@@ -72,7 +72,8 @@ def members_of_a_removed_hub_can_be_changed(home):
         second.say("set", "nas", "--name", "attic")
         assert second.members()[nas.id]["first_seen_unix_s"] == first_seen
         second.say("set", "attic", "--type", "db")
-        cli.wait_until(lambda: nas.ask("status")["type"] == "db" and second.run("request", "attic", "hello")[0] == 0, 30, "it is changed, and there")
+        cli.wait_until(lambda: nas.ask("status")["type"] == "db", 30, "it is changed")
+        cli.wait_until(lambda: second.run("request", "attic", "hello")[0] == 0, 30, "it is there")
 
 
 def either_hub_may_vanish(home):

@@ -191,6 +191,37 @@ TEST_F(Issuers, AStolenOneGoesWithWhomItAdmittedAlsoIfAnotherHasRenewedThem) {
     }
 }
 
+class ChangesInARow : public Issuers, public ::testing::WithParamInterface<int> {};
+
+TEST_P(ChangesInARow, TheMemberOfARevokedIssuerIsBackSoon) {
+    base::Rng rng(static_cast<std::uint64_t>(GetParam()));
+    const std::size_t node = member(hub), other = member(hub);
+    w.delegate(other, w.usual_limits());
+    ASSERT_TRUE(meet(node, other, kSoon));
+    const auto pause = [&] { w.run_for(rng.between(0ms, rng.index(2) == 0 ? 50ms : 1500ms)); };
+    const auto amend = [&](const admission::Amendment& amendment) {
+        return w.on(other, [&](auto& all, auto now) { return all.issuing.amend(id(node), amendment, now); });
+    };
+    w.run_for(100ms);
+    pause();
+    w.crash(hub);
+    world.network().hurt_link(node, other, {rng.between(0ms, 200ms), rng.index(2) == 0 ? 0.0 : 0.2});
+    revoke(hub, other, {node});
+    pause();
+    ASSERT_TRUE(amend({"attic"}));
+    pause();
+    ASSERT_TRUE(amend({.type = "db"}));
+    pause();
+    world.network().heal_link(node, other);
+    EXPECT_TRUE(w.run_until([&] { return ticket(node).types.front() == "db"; }, 20s));
+    EXPECT_TRUE(meet(node, other, 20s));
+    w.run_for(kSoon);
+    EXPECT_TRUE(meet(node, other, 1s));
+    EXPECT_TRUE(world.stack(other).node().resolve("attic"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, ChangesInARow, ::testing::Range(0, 16));
+
 TEST_F(Issuers, WhomAThiefHasRemovedIsBackOnceTheIssuerIsRevoked) {
     const std::size_t stolen = second_issuer(), one = member(hub), other = member(hub);
     w.run_for(kSoon);

@@ -58,15 +58,19 @@ bool Gatekeeper::move_to_successor(const Holder& holder, HolderEntry& entry, con
     return true;
 }
 
+// The newest is examined first, because each examination reads all of the node's records.
 std::optional<wire::SignedTicket> Gatekeeper::successor_of(const base::EndpointId& node) {
-    std::optional<wire::SignedTicket> newest;
-    for (const KeptRecord* kept : records_.removals_of(node)) {
-        const wire::SignedRecord& record = kept->record;
-        const Applicant applicant{node, Use::visitor, "", std::get<wire::Removal>(record.value.content).successor};
-        auto ticket = examine_but_expiry({record.value.mesh, record.authority, &records_}, applicant, memo());
-        if (ticket && (!newest || newest->value.decided() < ticket->value.decided())) newest = std::move(*ticket);
+    std::vector<std::pair<wire::SignedTicket, const wire::SignedRecord*>> offered;
+    for (const KeptRecord* kept : records_.removals_of(node))
+        if (auto ticket = wire::read_ticket(std::get<wire::Removal>(kept->record.value.content).successor))
+            offered.emplace_back(std::move(*ticket), &kept->record);
+    std::ranges::stable_sort(offered, std::greater(), [](const auto& one) { return one.first.value.decided(); });
+    for (const auto& [unchecked, record] : offered) {
+        const Applicant applicant{node, Use::visitor, "", unchecked.envelope};
+        if (auto ticket = examine_but_expiry({record->value.mesh, record->authority, &records_}, applicant, memo()))
+            return std::move(*ticket);
     }
-    return newest;
+    return std::nullopt;
 }
 
 void Gatekeeper::review_own(Effects& out) {
