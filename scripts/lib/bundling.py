@@ -27,7 +27,7 @@ Libraries under the LGPL are separate files, which you may replace with your own
 # What scripts/deps builds, and is linked in.
 LINKED = {"gmp": "LGPL-3.0-or-later", "nettle": "LGPL-3.0-or-later",
           "gnutls": "LGPL-2.1-or-later, with libtasn1 under the same, and libunistring under LGPL-3.0-or-later",
-          "ngtcp2": "MIT", "libsodium": "ISC", "c-ares": "MIT", "zlib": "Zlib", "sqlite": "public domain"}
+          "ngtcp2": "MIT", "libsodium": "ISC", "c-ares": "MIT", "zlib": "Zlib", "sqlite": "public domain", "mimalloc": "MIT"}
 LINKED_NOTICE = f"""This build of grapevine contains the libraries below, whose licences are in this folder.
 
 GMP, nettle and GnuTLS are under the LGPL. grapevine-{VERSION}-sources.tar.gz, which is part of the same release, has their
@@ -100,6 +100,8 @@ def write_linked_licences(folder, target, with_pages=False):
     runtime = ("mingw-w64-common", "gcc-mingw-w64-base") if "windows" in target else ()
     notice = LINKED_NOTICE + debian_licences(folder, compiled_in(*COMPILED_IN, *runtime))
     for name, licence in LINKED.items():
+        if name == "mimalloc" and "musl" not in target:
+            continue
         notice += f"{source_archive(name).name} ({licence})\n"
         with tarfile.open(source_archive(name)) as sources:
             texts = [sources.extractfile(member).read() for member in sources

@@ -105,8 +105,8 @@ def pack_sources(out, scratch):
     """Ours, and those of the libraries that are linked in, at the place where scripts/deps looks for them."""
     run("sh", "-c", 'git ls-files -z | xargs -0 cp --parents --no-dereference -t "$0"', scratch, cwd=ROOT)
     (scratch / "build/downloads").mkdir(parents=True)
-    for name in LINKED:
-        shutil.copy(source_archive(name), scratch / "build/downloads")
+    for archive in filter(Path.exists, map(source_archive, LINKED)):  # Not every target needs all.
+        shutil.copy(archive, scratch / "build/downloads")
     scratch.chmod(0o755)
     tar(out / f"grapevine-{VERSION}-sources.tar.gz", scratch, f"grapevine-{VERSION}")
 
