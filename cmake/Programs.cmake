@@ -116,6 +116,9 @@ function(grapevine_unit_name result layer source)
     endif()
 endfunction()
 
+add_library(grapevine_replay_main OBJECT EXCLUDE_FROM_ALL cmake/fuzz/replay_main.cpp)
+target_link_libraries(grapevine_replay_main PRIVATE grapevine_flags)
+
 # One fuzz target for each source. With GRAPEVINE_FUZZ it is a libFuzzer program; otherwise a small main replays files
 # or seeded random inputs, and ctest runs it briefly so that a fuzz target cannot rot.
 # Known inputs live in <folder of the unit>/corpus/<unit>/, where <unit> is the source's name without .cpp.
@@ -129,7 +132,7 @@ function(grapevine_fuzzers layer sources)
             grapevine_executable(${target} "${source}" LINK ${ARGN})
             target_link_options(${target} PRIVATE -fsanitize=fuzzer)
         else()
-            grapevine_executable(${target} "${source};${PROJECT_SOURCE_DIR}/cmake/fuzz/replay_main.cpp" LINK ${ARGN})
+            grapevine_executable(${target} "${source}" LINK grapevine_replay_main ${ARGN})
             grapevine_fuzz_smoke(${target} "${source}")
             add_dependencies(tests ${target})
             add_dependencies(unit_tests ${target})

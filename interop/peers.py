@@ -75,6 +75,12 @@ def tail(log):
     return " | ".join(Path(log).read_text(errors="replace").strip().splitlines()[-4:])[:600]
 
 
+def allow_long_build(what):
+    """Continuous integration uses such a peer only where it is in the cache."""
+    if os.environ.get("CI"):
+        raise Unavailable(f"{what} would take minutes to build; scripts/interop does that once where CI is not set")
+
+
 def gossip_peer():
     """Path of the Rust gossip node."""
     return rust_peers() / "gossip-peer"
@@ -97,6 +103,7 @@ def rust_peers():
     digest = digest_of([source / "Cargo.toml", *source.glob("src/**/*.rs")])
     if stamped(stamp, digest, products / "nat-peer"):
         return products
+    allow_long_build("the Rust programs")
     cargo = tool("cargo", CARGO_MIN)
     copy_changed(source, work)
     if not logged([cargo, "fetch"], work, log):
@@ -144,6 +151,7 @@ def otel_collector():
     digest = digest_of([source / "main.go", source / "go.mod", source / "go.sum"])
     if stamped(stamp, digest, binary):
         return binary
+    allow_long_build("the OpenTelemetry Collector")
     go = tool("go", GO_MIN, version="version")
     copy_changed(source, work)
     settings = {"GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly -buildvcs=false -trimpath"}
@@ -176,8 +184,7 @@ def release_before():
     products, log = CACHE / "releases" / version, CACHE / f"release-{version}.log"
     if stamped(products / "commit", commit, products / "gateway"):
         return products
-    if os.environ.get("CI"):  # It takes longer than all the other scenarios.
-        raise Unavailable(f"release {version} is not built; `interop/run release-before` elsewhere builds it once")
+    allow_long_build(f"release {version}")
     git = ["git", "-C", str(HERE.parent)]
     if not shutil.which("git") or subprocess.run([*git, "cat-file", "-e", commit], capture_output=True, check=False).returncode:
         raise Unavailable(f"release {version} cannot be built: its commit {commit[:12]} is not here (no git history)")
