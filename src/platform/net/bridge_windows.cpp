@@ -30,8 +30,12 @@ public:
     }
     [[nodiscard]] int get() const { return fd_; }
     [[nodiscard]] bool send(std::string_view data) const { return write_fully(fd_, data) == 0; }
-    // Zero at the end, and negative after a reset.
-    [[nodiscard]] int receive(Piece& piece) const { return ::recv(fd_, piece.data(), kPieceBytes, 0); }
+    // Zero at the end, and negative after a reset. It does not wait in recv(): if a process is killed there, Wine's
+    // server keeps the socket, and polls it for ever.
+    [[nodiscard]] int receive(Piece& piece) const {
+        wait_for({fd_});
+        return ::recv(fd_, piece.data(), kPieceBytes, 0);
+    }
 
 private:
     int fd_;
