@@ -298,9 +298,12 @@ def the_ledger_stays_flat(_home):
             ledgers = {name: {kind["kind"]: kind["alive"] for kind in windows.ask("debug", "ledger", name)["kinds"]} for name in spared}
             print(ledgers)
             return {**{name: sum(ledger.values()) for name, ledger in ledgers.items()}, **descriptors_of_tools(windows)}
+
+        def soak(time):
+            return windows.run("chaos", "soak", "--for", time, "--primitives", "kill-node", "--spare", ",".join(spared), seconds=3600)
+        assert soak("1m").returncode == 0  # The ledger counts the gossip of the last half minute, which an idle mesh lacks.
         before = counts()
-        done = windows.run("chaos", "soak", "--for", os.environ.get("SOAK", "30m"), "--primitives", "kill-node", "--spare", ",".join(spared),
-                           seconds=3600)
+        done = soak(os.environ.get("SOAK", "30m"))
         after = counts()
         print(*(line for line in done.stdout.decode().splitlines() if ": passed," not in line), f"before: {before}", f"after: {after}", sep="\n")
         assert done.returncode == 0, done.stderr[-3000:]
