@@ -357,11 +357,13 @@ def what_is_down_is_unknown(home):
         state = json.loads(up.line(90))
         with cli.Program(home, "console", "--listen", "127.0.0.1:0", "--store", home / "store", "--json") as program:
             console = Console(program.event("ready")["link"])
-            cli.wait_until(lambda: len(members(console)) == 3, 10, "its nodes")
+
+            def sources(state):
+                return {s["name"] for s in console.get("/api/world")["sources"] if s["state"] == state}
+            cli.wait_until(lambda: len(members(console)) == 3 and "supervisor" in sources("up"), 10, "its nodes and their supervisor")
             assert up.end(signal.SIGKILL) == -signal.SIGKILL
             cli.wait_until(lambda: all(n["state"] == "unknown" for n in console.nodes().values()), 20, "nobody tells")
-            cli.wait_until(lambda: {s["name"] for s in console.get("/api/world")["sources"] if s["state"] == "down"} ==
-                           {"supervisor", "local node"}, 20, "the supervisor and the seat are missed")
+            cli.wait_until(lambda: sources("down") == {"supervisor", "local node"}, 20, "the supervisor and the seat are missed")
             world = console.get("/api/world")
             assert any(a["kind"] == "mesh_unknown" and a["severity"] == "unknown" for a in world["alerts"]), world["alerts"]
             assert len(console.nodes()) == len(state["nodes"])
