@@ -29,7 +29,7 @@ inline AdmissionTicket sample_issued_ticket() {
         kIssuedS + 86'400,
         7,
         {{TopicRight::publish, "acme/**"}},
-        Issuance{sample_certificate(), kIssuedS * 1000, 0x0102030405060708, false, {9}, "nas", kIssuedS * 1000 + 1}};
+        Issuance{sample_certificate(), kIssuedS * 1000, 0x0102030405060708, false, {9}, "nas", {kIssuedS * 1000 + 1}}};
 }
 
 inline EndpointAddr sample_issuer_addr() {
