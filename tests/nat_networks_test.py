@@ -88,7 +88,7 @@ def a_host_sends_from_the_address_that_it_advertises(_):
 
 
 def a_device_that_drops_large_packets_makes_nothing_spin(_):
-    """The kernel says ENOBUFS when the other end of a veth pair has a smaller MTU."""
+    """The kernel says ENOBUFS when the other end of a veth pair has a smaller MTU, but only to a socket with an error queue."""
     with nat_lab.Lab() as lab:
         one, other = lab.host("one"), lab.host("other")
         peer = other.inside[1].removeprefix("--net=")
@@ -100,7 +100,8 @@ def a_device_that_drops_large_packets_makes_nothing_spin(_):
                       first.ticket).wait_ready()
         cli.wait_until(lambda: first.answer("request", second.name, "0" * 60_000), SECONDS, "it is answered", 200)
         figures = first.answer("status")["counters"]
-        assert figures["udp.dropped_queue"] > 0 and figures["udp.gso_batches_deferred"] == 0, figures
+        assert figures["udp.gso_batches_deferred"] == 0, figures
+        assert figures["udp.dropped_queue"] > 0 or figures["udp.sockets_with_error_queue"] == 0, figures
 
 
 def messages_that_fail_between_meshes_are_an_issue(_):
