@@ -27,9 +27,11 @@ def stage_files(build, stage, binaries):
 
 
 def repaired(wheel, folder, platform):
-    """auditwheel checks the version of glibc, and bundles the shared libraries of a build that has any."""
-    run("auditwheel", "repair", "--wheel-dir", folder, *(["--plat", platform, "--only-plat"] if platform else []), wheel)
+    """auditwheel names the oldest glibc that will do, and bundles the shared libraries of a build that has any."""
+    run("auditwheel", "repair", "--wheel-dir", folder, "--plat", "auto", wheel)
     wheel, = folder.iterdir()
+    if platform not in wheel.name:
+        sys.exit(f"wheel: {wheel.name} is not for {platform}")
     with zipfile.ZipFile(wheel) as packed:
         unknown = {stem(name) for name in packed.namelist() if re.match(r"grapevine\.libs/.", name)} - set(BUNDLED)
     if unknown:
