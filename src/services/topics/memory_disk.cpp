@@ -19,8 +19,9 @@ DiskResult MemoryDisk::execute(const DiskOp& op) {
         file->second.resize(std::max<std::size_t>(file->second.size(), op.at + op.data.size()));
         std::ranges::copy(op.data, file->second.data() + op.at);
     } else if (op.kind == DiskOp::Kind::read) {
-        const base::ByteView rest = base::ByteView(file->second).subspan(std::min(op.at, file->second.size()));
-        const base::ByteView part = rest.first(std::min(op.size, rest.size()));
+        const base::ByteView rest =
+            base::ByteView(file->second).subspan(std::min<std::size_t>(op.at, file->second.size()));
+        const base::ByteView part = rest.first(std::min<std::size_t>(op.size, rest.size()));
         result.data.assign(part.begin(), part.end());
     } else {
         base::Bytes bytes = std::move(files.extract(file).mapped());
