@@ -69,8 +69,9 @@ def other_linux():
 
 def windows():
     """Wine, and a Python for Windows."""
-    if not list(release().glob("*-windows-amd64.zip")) or not shutil.which("micromamba"):
-        raise peers.Unavailable("run scripts/release windows, and install micromamba")
+    has_both = all(list(release().glob(name)) for name in ("*-windows-amd64.zip", "*-linux-amd64.tar.gz"))  # Their traces are compared.
+    if not has_both or not shutil.which("micromamba"):
+        raise peers.Unavailable("run scripts/release static windows, and install micromamba")
     create = ["env", "CONDA_OVERRIDE_WIN=10", "micromamba", "create", "-y", "--override-channels", "-c", "conda-forge", "--platform", "win-64"]
     python = engines.fetched("python-windows", lambda folder: [*create, "--prefix", folder / "python", "python=3.12"]) / "python"
     return {"RELEASE": release(), "WINDOWS_PYTHON": python, "WINEPREFIX": peers.CACHE / "wine"}

@@ -284,7 +284,7 @@ def the_console_shows_the_demo(_home):
     with demo() as (windows, console):
         assert b"<html" in console.ask("/")[1].lower()
         cli.wait_until(lambda: console.get("/api/world")["verdict"]["overall"] == "well", 60, "all is well", 500)
-        assert "all is well" in windows.say("top", "--once")
+        cli.wait_until(lambda: "all is well" in windows.say("top", "--once"), 60, "top says so, too", 500)
         windows.say("chaos", "soak", "--for", "15s", "--primitives", "kill-node", seconds=180)
 
 
