@@ -48,6 +48,13 @@ def idle(bin_dirs, seconds, report):
              'idle_private_kib': idle_cost.mean(cost.private_kib for cost in costs[at:at + each])} for at in range(0, len(pids), each)]
 
 
+def one_round(bin_dirs, first, seconds, report):
+    """Each build is the first in turn, because the order in which nodes were started affects their idle CPU time."""
+    order = bin_dirs[first:] + bin_dirs[:first]
+    measured = [busy(bin_dir) | calm for bin_dir, calm in zip(order, idle(order, seconds, report))]
+    return measured[-first:] + measured[:-first]
+
+
 def main():
     parser = figures.parser(__doc__)
     parser.add_argument('builds', nargs='+', metavar='NAME=DIR', help='folders with the programs')
@@ -57,7 +64,7 @@ def main():
     names, folders = zip(*(build.split('=', 1) for build in options.builds))
     bin_dirs = [Path(folder).resolve() for folder in folders]
     report = figures.Figures('builds', options)
-    rounds = [[busy(bin_dir) | calm for bin_dir, calm in zip(bin_dirs, idle(bin_dirs, options.seconds, report))] for _ in range(options.rounds)]
+    rounds = [one_round(bin_dirs, number % len(bin_dirs), options.seconds, report) for number in range(options.rounds)]
     for what in rounds[0][0]:
         for at, name in enumerate(names):
             report.add(f'{what}_{name}', float(statistics.median(one[at][what] for one in rounds)))
