@@ -61,6 +61,18 @@ def a_bad_restore_changes_nothing(home):
         assert laptop.run("restore", home / "backup")[0] == 1 and laptop.files() == before
 
 
+def a_backup_has_the_authority_and_replaces_only_a_backup(home):
+    with Hosts(home) as hosts:
+        hub, file = hosts.init("aux"), home / "für später"  # Windows reserves this name of a mesh.
+        for _ in range(2):
+            code, _, err = hub.run("backup", file)
+            assert code == 0 and "and the mesh's authority" in err and str(file) in err, (code, err)
+        key = (hub.data_dir / "key").read_bytes()
+        code, _, err = hub.run("backup", hub.data_dir / "key")
+        assert code == 2 and "is no backup" in err and (hub.data_dir / "key").read_bytes() == key, (code, err)
+        assert "\\xc2\\x9b\\xe2\\x80\\xae" in hub.run("backup", home / "\x9b\u202e")[2]
+
+
 def members_of_a_removed_hub_can_be_changed(home):
     with Hosts(home) as hosts:
         hub, authority = hosts.init("home", "--name", "first", "--authority-file", home / "authority"), ("--authority", home / "authority")
@@ -97,4 +109,4 @@ def either_hub_may_vanish(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
-                       either_hub_may_vanish]))
+                       a_backup_has_the_authority_and_replaces_only_a_backup, either_hub_may_vanish]))

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/encoding.hpp"
+#include "base/legible.hpp"
 #include "base/parsing.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/process/process.hpp"
@@ -30,7 +31,7 @@ int exit_code(Exit code) {
 }
 
 void complain(std::string_view message) {
-    write_all(io::kStderr, "grapevine: " + base::printable(message, kMessageMax) + "\n");
+    write_all(io::kStderr, "grapevine: " + base::legible(message, kMessageMax) + "\n");
 }
 
 int fail_with(const base::Error& error) {

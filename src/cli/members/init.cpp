@@ -148,6 +148,11 @@ int run_backup(const cli::Parsed& parsed) {
     const std::string bytes = host::encode_backup(*backup);
     if (file == "-")
         return io::is_terminal(io::kStdout) ? cli::fail_usage("FILE: '-' needs a pipe or a redirection") : print(bytes);
+    if (std::error_code ignored; fs::exists(file, ignored) && fs::file_size(file, ignored) > 0) {
+        const auto former = io::read_file("backup", file, host::kBackupMax, io::Privacy::anyone);
+        if (!former || !former->starts_with(host::kBackupHeading))
+            return cli::fail_usage(io::file_subject("FILE", file) + ": exists and is no backup, so it is not replaced");
+    }
     if (const auto written = io::write_file_atomically("backup", file, bytes, 0600, io::Durability::synced); !written)
         return cli::fail_with(written.error());
     const bool has_authority =

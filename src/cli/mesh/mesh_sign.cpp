@@ -30,7 +30,7 @@ int run_create(const cli::Parsed& parsed) {
         return cli::fail_usage("NAME: '" + base::printable(mesh) +
                                "' is not a name: at most 63 of a-z, 0-9 and '-', not beginning with '-'");
     }
-    const fs::path file = fs::path(parsed.text("--out", ".")) / (mesh + ".authority");
+    const fs::path file = fs::path(parsed.text("--out", ".")) / io::portable_name(mesh + ".authority");
     const host::Authority authority{mesh, base::SecretKey::generate()};
     if (const auto made = io::make_folder_of("authority file", file); !made) return cli::fail_with(made.error());
     if (const auto made = host::create_authority_file(file, authority); !made) return cli::fail_with(made.error());

@@ -29,7 +29,7 @@ bool belongs_in_backup(std::string_view name) {
     constexpr std::string_view kVisit = "visit-", kAuthority = ".authority";
     if (name.starts_with(kVisit) && wire::parse_name("", name.substr(kVisit.size()))) return true;
     if (name.ends_with(kAuthority))
-        return wire::parse_name("", name.substr(0, name.size() - kAuthority.size())).has_value();
+        return wire::parse_name("", io::original_name(name.substr(0, name.size() - kAuthority.size()))).has_value();
     return std::ranges::count(kNames, name) > 0;
 }
 

@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "base/encoding.hpp"
+#include "base/legible.hpp"
 #include "platform/files/privacy.hpp"
 #include "platform/loop/clock.hpp"
 
@@ -78,7 +79,7 @@ std::string original_name(std::string_view name) {
 }
 
 std::string file_subject(std::string_view what, const std::filesystem::path& path) {
-    return std::string(what) + " '" + base::printable(path.string(), 256) + '\'';
+    return std::string(what) + " '" + base::legible(path.string(), 256) + '\'';
 }
 
 base::Result<std::string> read_file(std::string_view what, const std::filesystem::path& path, std::size_t bytes_max,
