@@ -86,7 +86,9 @@ public:
     // Loops, because the previous holder may remove the lock file after this process has opened it.
     base::Status take() {
         const std::string subject = io::file_subject("cursor file", cursor_);
-        for (; !is_held_; is_held_ = io::is_still_at(file_, path_)) {
+        for (int tries = 0; !is_held_; is_held_ = io::is_still_at(file_, path_)) {
+            if (++tries > kLockTriesMax)
+                return base::invalid(subject + ": must be a regular file");  // NUL, on Windows.
             auto lock = io::take_lock(subject, path_);
             if (!lock)
                 return base::fail(lock.error().code == base::ErrorCode::busy
@@ -98,6 +100,8 @@ public:
     }
 
 private:
+    static constexpr int kLockTriesMax = 100;
+
     std::string cursor_, path_;
     io::Fd file_;
     bool is_held_ = false;

@@ -1,6 +1,9 @@
 #include "platform/files/places.hpp"
 
+#include <cerrno>
 #include <fstream>
+
+#include <unistd.h>
 
 #include "base/parsing.hpp"
 #include "platform/process/process.hpp"
@@ -37,7 +40,9 @@ fs::path config_dir(const Environment& environment) {
 
 fs::path runtime_dir() {
     const char* given = variable("XDG_RUNTIME_DIR");
-    return is_absolute(given) ? fs::path(given) / "grapevine" : fs::path("/tmp/grapevine-" + user_id());
+    // After `su`, the variable may still name the former user's directory.
+    const bool is_usable = is_absolute(given) && (::access(given, X_OK) == 0 || errno != EACCES);
+    return is_usable ? fs::path(given) / "grapevine" : fs::path("/tmp/grapevine-" + user_id());
 }
 
 fs::path host_node_dir() {
