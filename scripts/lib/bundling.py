@@ -25,8 +25,9 @@ Libraries under the LGPL are separate files, which you may replace with your own
 
 """
 # What scripts/deps builds, and is linked in.
-LINKED = {"gmp": "LGPL-3.0-or-later", "nettle": "LGPL-3.0-or-later",
-          "gnutls": "LGPL-2.1-or-later, with libtasn1 under the same, and libunistring under LGPL-3.0-or-later",
+LINKED = {"gmp": "LGPL-3.0-or-later; Copyright Free Software Foundation, Inc.", "nettle": "LGPL-3.0-or-later; Copyright Niels Moeller and others",
+          "gnutls": "LGPL-2.1-or-later, with libtasn1 under the same, and libunistring under LGPL-3.0-or-later; "
+                    "Copyright Free Software Foundation, Inc., Nikos Mavrogiannopoulos, Red Hat, Inc. and others",
           "ngtcp2": "MIT", "libsodium": "ISC", "c-ares": "MIT", "zlib": "Zlib", "sqlite": "public domain", "mimalloc": "MIT"}
 LINKED_NOTICE = f"""This build of grapevine contains the libraries below, whose licences are in this folder.
 
