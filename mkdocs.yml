@@ -42,6 +42,7 @@ nav:
       - concepts/delivery.md
       - concepts/forwarding.md
       - concepts/topics.md
+      - concepts/leaves.md
       - concepts/testing.md
   - Reference:
       - Running nodes:

@@ -24,8 +24,8 @@ class Host:
     def run(self, *words, **more):
         return cli.run(self.home, *words, **more)
 
-    def say(self, *words):
-        code, out, err = self.run(*words)
+    def say(self, *words, **more):
+        code, out, err = self.run(*words, **more)
         assert code == 0, (words, code, err)
         return out.strip()
 

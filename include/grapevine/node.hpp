@@ -122,6 +122,15 @@ struct NodeOptions {
     std::chrono::milliseconds drain{5000};
     /// Lets the users in the group of `data_dir` use the control socket, with all the rights of its owner.
     bool group_access = false;
+    /// Makes the node a leaf, for metered links and large fleets. It does not gossip, and keeps one connection to one
+    /// full member, its parent. directory() then lists only the hubs. Tokens of `grapevine invite --leaf` imply it.
+    /// A leaf cannot be a gateway, keep the events of others, or serve a relay.
+    bool leaf = false;
+    /// How long a leaf's connection may be silent: 1 s to 1 h, and less than its NAT remembers an idle mapping. A
+    /// parent notices a dead leaf 20 s after that, and a leaf a dead parent after 10 s. WireGuard advises 25 s.
+    std::chrono::milliseconds keep_alive{25'000};
+    /// How many leaves may attach to this node, at most 16384. If absent, that many, or 256 in an open mesh.
+    std::optional<std::uint32_t> max_leaves{};
     /// The ids of nodes that may run this node's operations from afar, besides those whose tickets allow it
     /// (docs/guides/remote.md). Observers may read its status, logs and telemetry; managers may also make changes.
     std::vector<std::string> observers{}, managers{};

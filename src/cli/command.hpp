@@ -53,6 +53,7 @@ Command peers_command();  // In peer.cpp.
 Command node_command();
 Command serve_command();
 Command ls_command();
+int run_ls_leaves(const cli::Parsed& parsed);
 Command status_command();
 Command health_command();
 Command node_logs_command();  // In logs.cpp.
@@ -61,6 +62,7 @@ Command send_command();
 Command request_command();  // In send.cpp.
 Command pub_command();
 Command sub_command();
+Command sync_command();
 Command topics_command();
 Command purge_command();
 Command expose_command();

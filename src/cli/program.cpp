@@ -31,7 +31,7 @@ std::vector<cli::HelpSection> help_sections() {
         {"Groups of commands", {"mesh", "debug", "telemetry", "lab", "chaos", "test", "iroh", "key"}, true},
         {"Less often",
          {"dial", "set", "backup", "restore", "call", "config", "invites", "peer", "peers", "purge", "relay", "send",
-          "serve", "top", "completion"},
+          "serve", "sync", "top", "completion"},
          true},
     };
 }
@@ -120,6 +120,7 @@ std::vector<Command> other_commands() {
         request_command(),
         pub_command(),
         sub_command(),
+        sync_command(),
         topics_command(),
         purge_command(),
         expose_command(),

@@ -140,6 +140,16 @@ TEST_F(MemberRights, ANameIsNeitherAnotherMembersNorATypeNorTheMesh) {
     EXPECT_FALSE(amend(hub, second, {.type = "nas"}));
 }
 
+TEST_F(MemberRights, TheTicketOfALeafMakesNoFullMember) {
+    const std::size_t sensor = w.join(w.invite(hub, {.type = "sensor", .is_leaf = true}));
+    ASSERT_EQ(verdict(sensor), wire::Verdict::granted);
+    restart(sensor);
+    ASSERT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, kSoon));
+    world.on_configure([](std::size_t, stack::Config& config) { config.mesh->is_leaf = false; });
+    restart(sensor);
+    EXPECT_FALSE(w.run_until([&] { return w.knows(hub, sensor) || world.stack(hub).has_neighbor(); }, 1min));
+}
+
 TEST_F(MemberRights, OneMemberCannotDirectPlainHttpToAnAddressOfItsChoice) {
     const std::size_t camera = member(hub);
     for (const std::string text : {"http://169.254.169.254/", "http://db.example/", "https://10.9.9.9/"}) {

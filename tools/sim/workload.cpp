@@ -77,6 +77,7 @@ Features features_of(const WorkloadOptions& options) {
     for (const Feature feature : {Feature::tokens, Feature::hubs, Feature::keepers})
         if (rng.chance(0.6)) features.insert(feature);
     if (features.contains(Feature::hubs) && rng.chance(0.15)) features.insert(Feature::mobile);
+    if (rng.chance(0.4)) features.insert(Feature::leaves);
     return features;
 }
 
@@ -112,7 +113,10 @@ Workload::Workload(const WorkloadOptions& options, const WorkloadHooks& hooks)
               {[this](std::size_t node) { start(node); }, [this](std::size_t node) { crash(node, Host::answers); },
                [this](std::size_t node) { pause(node); }, [this](std::size_t node) { resume(node); }}) {
     if (hooks_.trace) world_.on_trace(hooks_.trace);
-    world_.on_configure([](std::size_t, stack::Config& config) { config.quic.alpns = {std::string(kWorkloadAlpn)}; });
+    world_.on_configure([this](std::size_t node, stack::Config& config) {
+        config.quic.alpns = {std::string(kWorkloadAlpn)};
+        if (node < size()) config.mesh->is_leaf = members_[node].is_leaf;
+    });
     world_.on_event([this](std::size_t node, const stack::Event& event) {
         if (node < size()) hear(node, event);
     });
@@ -129,6 +133,7 @@ void Workload::cast() {
         member.is_issuer = member.has_token_mesh && member.is_fixed;
         member.is_keeper = has(Feature::keepers) && (seat.place == 0 || (seat.place == 1 && rng_.chance(0.3)));
         if (member.has_token_mesh && seat.place > 1 && rng_.chance(0.2)) member.standing = Standing::uninvited;
+        member.is_leaf = has(Feature::leaves) && seat.place > 1 && !seat.is_gateway && rng_.chance(0.7);
         members_.push_back(std::move(member));
     }
     place_middleboxes();

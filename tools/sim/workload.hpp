@@ -41,8 +41,9 @@ enum class Feature : std::uint8_t {
     hubs,    // The first node of each mesh serves a relay.
     mobile,  // The second mesh is larger, and behind symmetric NATs.
     keepers,  // Some nodes keep the events of others.
+    leaves,   // Some nodes are leaves.
 };
-inline constexpr std::array<std::string_view, 4> kFeatureNames{"tokens", "hubs", "mobile", "keepers"};
+inline constexpr std::array<std::string_view, 5> kFeatureNames{"tokens", "hubs", "mobile", "keepers", "leaves"};
 using Features = std::set<Feature>;
 
 struct WorkloadStep {

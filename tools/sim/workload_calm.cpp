@@ -46,7 +46,8 @@ std::string Workload::wrong_in_directory(std::size_t node) {
         known.insert(*other);
     }
     for (std::size_t other = 0; other < size(); ++other) {
-        const bool belongs = is_member(other) && members_[other].mesh == members_[node].mesh;
+        const bool belongs = other == node || (is_full_member(other) && members_[other].mesh == members_[node].mesh);
+        if (belongs && members_[node].is_leaf) continue;  // A leaf knows only some.
         if (known.contains(other) && members_[other].standing == Standing::removed)
             return "node " + std::to_string(node) + " takes node " + std::to_string(other) +
                    " for a member, which was removed";
@@ -65,7 +66,7 @@ std::string Workload::wrong_in_overlay() {
         for (const auto& row : stack(node).neighbors(now())) {
             if (world_.is_hostile(row.id)) continue;
             const auto other = world_.find(row.id);
-            if (!other || !is_member(*other)) return "node " + std::to_string(node) + " has a dead neighbour";
+            if (!other || !is_full_member(*other)) return "node " + std::to_string(node) + " has a dead neighbour";
             links[node].insert(*other);
             links[*other].insert(node);
         }
@@ -239,7 +240,7 @@ void Workload::check_service() {
 // Checks that a watcher in a closed mesh gets a correct view of the open mesh.
 void Workload::check_watch() {
     std::size_t watcher = size() - 1;
-    while (!is_member(watcher))
+    while (!is_full_member(watcher))
         --watcher;
     if (const auto status = stack(watcher).services()->watch.watch("mesh1", now()); !status)
         return judge_.find(to_text(life(watcher)) + " may not watch mesh1: " + status.error().message);
@@ -249,7 +250,7 @@ void Workload::check_watch() {
         for (const auto& row : stack(watcher).services()->watch.watched("mesh1", now()))
             if (!world_.is_hostile(row.id)) seen.insert(world_.find(row.id).value_or(size()));
         for (std::size_t node = 0; node < size(); ++node)
-            if (is_member(node) && members_[node].mesh == "mesh1") members.insert(node);
+            if (is_full_member(node) && members_[node].mesh == "mesh1") members.insert(node);
         return seen == members;
     };
     const bool has_heard_lies =

@@ -88,6 +88,7 @@ struct Member {
     bool has_token_mesh = false;
     bool is_issuer = false;  // An issuer is never retired: it may be the only one to know of a removal.
     bool is_keeper = false;
+    bool is_leaf = false;
     bool lies = false;           // Serves forged copies of other nodes' logs.
     bool has_lost_data = false;  // Its disk was damaged or restored.
     bool has_lost_records = false;
@@ -132,6 +133,7 @@ public:
     [[nodiscard]] bool is_member(std::size_t node) const {
         return is_running(node) && members_[node].standing == Standing::member;
     }
+    [[nodiscard]] bool is_full_member(std::size_t node) const { return is_member(node) && !members_[node].is_leaf; }
     [[nodiscard]] std::size_t first_of(const std::string& mesh) const;
     WorkloadJudge& judge() { return judge_; }
     stack::Stack& stack(std::size_t node) { return world_.stack(node); }

@@ -57,7 +57,7 @@ std::string plant_lie(Workload& w, std::size_t liar, std::size_t victim, base::R
 std::string operation::lie(Workload& w, std::size_t node, base::Rng& rng) {
     const std::size_t victim = rng.index(w.size());
     Member& liar = w.member(node);
-    if (liar.is_fixed || victim == node || !w.world().installed(node).application.empty()) return "";
+    if (liar.is_fixed || liar.is_leaf || victim == node || !w.world().installed(node).application.empty()) return "";
     liar.is_keeper = liar.lies = true;
     std::string what;
     w.restart(node, [&] {

@@ -77,13 +77,13 @@ void Workload::repeat_lost_decisions() {
     }
 }
 
-// All members of a mesh must know each member by the host name that is in its own ticket.
+// All full members of a mesh must know each other by the host name that is in its own ticket.
 void Workload::check_names() {
     for (std::size_t node = 0; node < size(); ++node) {
-        if (!is_member(node) || !members_[node].has_token_mesh) continue;
+        if (!is_full_member(node) || !members_[node].has_token_mesh) continue;
         const std::string own = wire::read_ticket(owner_.services(node).admission.own_ticket())->value.host();
         for (std::size_t other = 0; other < size(); ++other) {
-            if (!is_member(other) || members_[other].mesh != members_[node].mesh) continue;
+            if (!is_full_member(other) || members_[other].mesh != members_[node].mesh) continue;
             if (const std::string known = owner_.services(other).admission.host_of(world_.id(node)); known != own)
                 return judge_.find("after the faults, node " + std::to_string(other) + " calls node " +
                                    std::to_string(node) + " '" + known + "', and not '" + own + "'");
@@ -169,7 +169,7 @@ std::string amend(Workload& w, std::size_t node, base::Rng& rng) {
 }
 
 std::string delegate(Workload& w, std::size_t node, base::Rng&) {
-    if (!w.member(node).has_token_mesh || !w.is_member(node) || w.owner().saved_ticket(node).empty()) return "";
+    if (!w.member(node).has_token_mesh || !w.is_full_member(node) || w.owner().saved_ticket(node).empty()) return "";
     w.member(node).is_issuer = true;
     return outcome_of(w.owner().try_delegate(node, w.owner().usual_limits(kWorkloadTicketLife, kWorkloadGrace)),
                       "as an issuer");

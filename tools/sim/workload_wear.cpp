@@ -138,8 +138,8 @@ std::string wipe_events(Workload& w, std::size_t node, base::Rng& rng) {
 
 // Makes a node a keeper temporarily. Its copies must stay readable afterwards.
 std::string keep_for_a_while(Workload& w, std::size_t node, base::Rng& rng) {
-    if (w.member(node).is_fixed || w.member(node).is_keeper || !w.world().installed(node).application.empty())
-        return "";
+    const Member& own = w.member(node);
+    if (own.is_fixed || own.is_keeper || own.is_leaf || !w.world().installed(node).application.empty()) return "";
     const auto keep = [&w, node](const wire::Patterns& patterns) {
         if (w.member(node).lies) return;
         w.member(node).is_keeper = !patterns.empty();

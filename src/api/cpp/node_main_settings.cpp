@@ -220,6 +220,9 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.relays = at("relays").items;
     options.relay_ca = at("relay_ca").text();
     options.serve_relay = is_on("serve_relay");
+    options.leaf = is_on("leaf");
+    options.keep_alive = std::chrono::duration_cast<milliseconds>(time("keep_alive"));
+    if (!at("max_leaves").items.empty()) options.max_leaves = static_cast<std::uint32_t>(number("max_leaves"));
     options.allow_faults = is_on("allow_faults");
     options.drain = std::chrono::duration_cast<milliseconds>(time("drain"));
     options.group_access = is_on("group_access");

@@ -70,6 +70,12 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
                              options.cpu_budget_millicores,
                              options.memory_budget_kib};
     config.probe_interval = options.probe_interval;
+    if (options.keep_alive < node::kLeafKeepAliveMin || options.keep_alive > node::kLeafKeepAliveMax)
+        return base::invalid("keep-alive: must be 1 s to 1 h");
+    if (options.max_leaves > node::kLeavesMax) return base::invalid("max leaves: must be at most 16384");
+    config.is_leaf = options.leaf;
+    config.keep_alive = options.keep_alive;
+    config.leaves_max = options.max_leaves;
     config.release = wire::Release::parse(cli::version_number()).value_or(wire::Release{});
     return config;
 }
@@ -109,6 +115,17 @@ base::Result<host::DiscoveryConfig> discovery_config(const NodeOptions& options)
         if (const auto seed = parse_seed(text); seed && !seed->host.empty())
             config.named_seeds.push_back({seed->addr.id, seed->host, seed->port});
     return config;
+}
+
+// Call once the ticket is known, which may make the node a leaf.
+base::Status check_leaf(const host::HostConfig& config) {
+    const stack::MeshConfig& mesh = *config.stack.mesh;
+    const char* conflict = mesh.type == node::kGatewayType     ? "be a gateway"
+                           : !config.stack.topics.keep.empty() ? "keep the events of others"
+                           : config.serve_relay                ? "serve a relay"
+                                                               : nullptr;
+    return mesh.is_leaf && conflict != nullptr ? base::invalid(std::string("leaf: cannot ") + conflict)
+                                               : base::Status();
 }
 
 host::OtelEnvironment environment() {
@@ -247,6 +264,7 @@ base::Status NodeStart::create() {
     auto config = host_config(options_, telemetry_->clock().unix_ns() / 1'000'000);
     if (!config) return fail_step(std::move(span), config.error());
     if (const auto loaded = load_state(*config); !loaded) return fail_step(std::move(span), loaded.error());
+    if (const auto valid = check_leaf(*config); !valid) return fail_step(std::move(span), valid.error());
     if (options_.dumbpipe) host::speak_dumbpipe(*config);
     steps_.end(std::move(span));
     config->telemetry = telemetry_.get();

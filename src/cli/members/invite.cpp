@@ -18,10 +18,12 @@ namespace {
 std::string token_line(const boost::json::object& answer) {
     const std::uint64_t uses = number_in(answer, "uses");
     cli::complain("token " + text_in(answer, "id") + " admits " + std::to_string(uses) +
-                  (uses == 1 ? " node" : " nodes") + " of type " + text_in(answer, "type") +
-                  (flag_in(answer, "is_hub") ? ", as an issuer," : "") + " to mesh " + text_in(answer, "mesh") +
-                  ", and ends " + when_cell(answer, "expires_unix_s") + "; topics: " + topics_cell(answer) +
-                  control_words(answer));
+                  (flag_in(answer, "is_leaf") ? (uses == 1 ? " leaf" : " leaves")
+                   : uses == 1                ? " node"
+                                              : " nodes") +
+                  " of type " + text_in(answer, "type") + (flag_in(answer, "is_hub") ? ", as an issuer," : "") +
+                  " to mesh " + text_in(answer, "mesh") + ", and ends " + when_cell(answer, "expires_unix_s") +
+                  "; topics: " + topics_cell(answer) + control_words(answer));
     if (!flag_in(answer, "leads_from_outside"))
         cli::complain("it works only in this host's network; for other hosts, " + text_in(answer, "node") +
                       " needs --advertise with a public address, or --relay");
@@ -37,6 +39,7 @@ int run_invite(const cli::Parsed& parsed) {
                                 {"type", cli::json_text(parsed.text("--type", parsed.has("--hub") ? "hub" : "node"))},
                                 {"uses", *uses},
                                 {"for_s", *life / std::chrono::seconds(1)},
+                                {"leaf", parsed.has("--leaf")},
                                 {"ephemeral", parsed.has("--ephemeral")},
                                 {"no_topics", parsed.has("--no-topics")}};
     add_topic_grants(parsed, request);
@@ -63,7 +66,8 @@ std::string invites_text(const boost::json::object& answer) {
     std::vector<std::vector<Cell>> rows;
     for (const boost::json::object* row : objects_in(answer, "invites"))
         rows.push_back({{text_in(*row, "id")},
-                        {text_in(*row, "type") + (flag_in(*row, "is_ephemeral") ? " (ephemeral)" : "")},
+                        {text_in(*row, "type") + (flag_in(*row, "is_leaf") ? " (leaf)" : "") +
+                         (flag_in(*row, "is_ephemeral") ? " (ephemeral)" : "")},
                         {text_in(*row, "state")},
                         {std::to_string(number_in(*row, "used")) + " of " + std::to_string(number_in(*row, "uses"))},
                         {when_cell(*row, "expires_unix_s")},
@@ -118,6 +122,7 @@ Command invite_command() {
               "the mesh's authority, which the node holds in memory until the token is used"},
              {"--uses", cli::Arity::one, "N", "how many nodes it admits", "1"},
              {"--for", cli::Arity::one, "TIME", "how long it can be used: 10m, 12h, 30d", "1h"},
+             {"--leaf", cli::Arity::none, "", "it admits only leaves, which do not gossip"},
              {"--ephemeral", cli::Arity::none, "", "its nodes are forgotten when they leave"}},
             grant_flags()),
         .run = run_invite};

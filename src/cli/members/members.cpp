@@ -13,6 +13,7 @@ namespace {
 std::string role_cell(const boost::json::object& row) {
     if (flag_in(row, "is_issuer")) return "issuer, ends " + when_cell(row, "issuer_until_unix_s");
     return (flag_in(row, "is_ephemeral") ? "ephemeral"
+            : flag_in(row, "is_leaf")    ? "leaf"
             : flag_in(row, "is_renewed") ? "member"
                                          : "member, not renewed") +
            control_words(row);
@@ -55,7 +56,9 @@ Command members_command() {
         .name = "members",
         .summary = "list the admitted nodes, present or away",
         .details =
-            "Works on any member. It lists the nodes that it has seen, until their tickets can no longer be renewed.",
+            "Works on any member. It lists the nodes that it has seen, until their tickets can no longer be renewed. "
+            "The state is unknown for a node that may be another member's leaf; `grapevine ls --leaves` asks all "
+            "parents.",
         .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",
         .flags = joined_flags({kJsonFlag}, query_flags()),
         .run = [](const cli::Parsed& parsed) {

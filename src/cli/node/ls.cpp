@@ -312,6 +312,7 @@ private:
 };
 
 int run_ls(const cli::Parsed& parsed) {
+    if (parsed.has("--leaves")) return run_ls_leaves(parsed);
     const auto timeout = query_timeout(parsed);
     if (!timeout) return cli::fail_with(timeout.error());
     if (!parsed.has("--node") || parsed.has("--watch") || asked_nodes(parsed)) return Ls(parsed, *timeout).run();
@@ -332,6 +333,8 @@ Command ls_command() {
             .codes = "0 done, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
             .flags = joined_flags(
                 {{"--json", cli::Arity::none, "", "one JSON object; with --watch then one for each change"},
+                 {"--leaves", cli::Arity::none, "",
+                  "list the leaves of all parents instead; with --json, a page in each line"},
                  {"--watch", cli::Arity::none, "", "keep the list up to date until interrupted"}},
                 query_flags()),
             .run = run_ls};

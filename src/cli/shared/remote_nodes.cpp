@@ -74,6 +74,18 @@ void add_away(Respondent& knower, const std::string& mesh, Nodes& nodes) {
         });
 }
 
+Nodes leaves_of_mesh(Respondent& seat, const std::string& seat_dir) {
+    Nodes nodes;
+    boost::json::object request{{"op", "leaves"}};
+    while (const auto page = seat.ask(boost::json::serialize(request))) {
+        for_each_row(page->value, "leaves", [&](const auto& row) { nodes.push_back(node_in(row, seat_dir)); });
+        const std::string next = text_in(page->value, "next");
+        if (next <= text_in(request, "after")) break;
+        request["after"] = next;
+    }
+    return nodes;
+}
+
 base::Result<Nodes> members_of_other_mesh(Respondent& seat, const std::string& seat_dir, const std::string& mesh) {
     const auto watched = seat.ask(boost::json::serialize(boost::json::object{{"op", "watched"}, {"mesh", mesh}}));
     if (!watched) return tl::unexpected(watched.error());
@@ -101,6 +113,7 @@ base::Result<Nodes> find_through(const std::string& seat_dir, const std::string&
     });
     add_away(*seat, mesh_in(own), nodes);
     nodes = matching(nodes, selector);
+    if (nodes.empty()) nodes = matching(leaves_of_mesh(*seat, seat_dir), selector);
     const std::string mesh = mesh_in(selector);
     if (!nodes.empty() || mesh == mesh_in(own) || !services::is_name(mesh)) return nodes;
     // A single word is more likely a mistyped host name than a mesh that nobody has heard of.

@@ -5,7 +5,7 @@
 #include "telemetry/health_codes.hpp"
 
 // One entry for each folder of src/services that is part of the program.
-#define GRAPEVINE_MODULES(X) X(admission) X(delivery) X(fabric) X(forward) X(management) X(topics)
+#define GRAPEVINE_MODULES(X) X(admission) X(delivery) X(fabric) X(forward) X(leaves) X(management) X(topics)
 
 namespace grapevine::services {
 #define GRAPEVINE_DECLARE(name) Module name##_module();

@@ -146,6 +146,7 @@ void RelayPlan::find_shortcuts(base::TimePoint now) {
 void RelayPlan::refresh(base::TimePoint now) {
     if (own_link_) choose_served_urls();
     if (stack_.services() != nullptr && stack_.services()->admission.authority()) find_vouched(now);
+    if (stack_.node().is_leaf()) return refresh_leaf(now);
     std::vector<node::KnownRelay> relays = learned();
     const bool keeps_last = relays.empty() && !own_link_ && needs_relay();
     if (!keeps_last && relays != learned_) {
@@ -168,6 +169,23 @@ void RelayPlan::refresh(base::TimePoint now) {
     announce(now);
 }
 
+// Until the first attachment a seed stands in for the parent, so that the first digest seldom needs a second.
+void RelayPlan::refresh_leaf(base::TimePoint now) {
+    const node::Node& node = stack_.node();
+    std::vector<wire::TransportAddr> addrs;
+    for (const base::EndpointId& parent : node.mesh_neighbors())
+        if (const wire::Digest* digest = node.digest_of(parent)) addrs = digest->addrs;
+    if (!stack_.has_neighbor() && !announced_.empty()) return;
+    if (const auto seeds = node.seeds(); !stack_.has_neighbor() && !seeds.empty()) addrs = seeds.front().addr.addrs;
+    std::vector<wire::RelayUrl> urls = named_;
+    for (const wire::TransportAddr& addr : addrs)
+        if (const auto* url = std::get_if<wire::RelayUrl>(&addr); url != nullptr && named_.empty() && is_vouched(*url))
+            add_url(urls, *url);
+    urls = paths::one_version_of(std::move(urls), node.address_book().family());
+    urls.resize(std::min<std::size_t>(urls.size(), 1));
+    if (std::exchange(announced_, urls) != urls) stack_.set_relays(std::move(urls), now);
+}
+
 void RelayPlan::on_reached_at(const std::vector<wire::RelayUrl>& links, base::TimePoint now) {
     const auto is_new = [&](const wire::RelayUrl& link) { return std::ranges::count(reached_at_, link) == 0; };
     const bool has_new = std::ranges::any_of(links, is_new);
@@ -177,6 +195,7 @@ void RelayPlan::on_reached_at(const std::vector<wire::RelayUrl>& links, base::Ti
 }
 
 void RelayPlan::announce(base::TimePoint now) {
+    if (stack_.node().is_leaf()) return;
     std::vector<wire::RelayUrl> urls = served_;
     for (const wire::RelayUrl& link : reached_at_) {
         if (link == own_link_) continue;

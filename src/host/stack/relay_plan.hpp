@@ -23,6 +23,7 @@
 //  7. Connecting to a relay sends an HTTP request to its address. So in a closed mesh, one member's word is not enough
 //     for a relay without TLS, or at a private address. It must be configured here, or be named by a seed, a gateway or
 //     an issuer, or be at the address of a neighbour that serves it, or have a public address that several members use.
+//  8. A leaf keeps no relay. It announces one of its parent's, and connects there only when it is woken for a caller.
 
 #include <map>
 #include <optional>
@@ -80,6 +81,7 @@ private:
     [[nodiscard]] std::vector<node::KnownRelay> learned() const;
     void find_shortcuts(base::TimePoint now);
     void announce(base::TimePoint now);
+    void refresh_leaf(base::TimePoint now);
 
     Stack& stack_;
     std::vector<wire::RelayUrl> named_;

@@ -18,7 +18,10 @@ Services::Services(node::Node& node, transport::StreamTable& table, services::De
                    delivery::Incarnation incarnation, const services::topics::Config& topics_config,
                    const std::function<void(Event)>& report)
     : admission(node.context(), node.overlay(), unpacking(report)),
-      lookup(node.context(), node.overlay(), admission, spans, report),
+      parent(node.context(), table, node.attachments(), admission),
+      uplink(node.context(), table, node.attachments()),
+      search(node.context(), node.attachments(), admission, parent),
+      lookup(node.context(), node.overlay(), admission, search, spans, report),
       delivery(node.context(), incarnation, lookup, spans, report),
       streams(node.context(), table, delivery, report),
       topics(node.context(), table, {admission, lookup, delivery, spans}, topics_config, report),
@@ -29,6 +32,8 @@ Services::Services(node::Node& node, transport::StreamTable& table, services::De
       renewal(node.context(), node.overlay(), admission, issuing, unpacking(report)) {
     for (node::Service* service : all())
         node.add(*service);
+    table.add(parent);
+    table.add(uplink);
     table.add(streams);
     table.add(topics);
 }

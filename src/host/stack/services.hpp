@@ -18,6 +18,9 @@
 #include "services/delivery/delivery.hpp"
 #include "services/fabric/lookup/lookup.hpp"
 #include "services/fabric/watch/watch.hpp"
+#include "services/leaves/parent.hpp"
+#include "services/leaves/search.hpp"
+#include "services/leaves/uplink.hpp"
 #include "services/topics/topics.hpp"
 
 namespace grapevine::stack {
@@ -29,6 +32,9 @@ struct Services {
              const std::function<void(Event)>& report);
 
     services::Admission admission;
+    services::leaves::Parent parent;
+    services::leaves::Uplink uplink;
+    services::leaves::Search search;
     services::Lookup lookup;
     services::Delivery delivery;
     services::Carriers streams;
@@ -40,8 +46,9 @@ struct Services {
     services::Renewal renewal;
 
     // In the order in which the node calls them.
-    [[nodiscard]] std::array<node::Service*, 10> all() {
-        return {&admission, &timekeeping, &records, &issuing, &renewal, &lookup, &delivery, &streams, &topics, &watch};
+    [[nodiscard]] std::array<node::Service*, 13> all() {
+        return {&admission, &timekeeping, &records,  &issuing, &renewal, &parent, &uplink,
+                &search,    &lookup,      &delivery, &streams, &topics,  &watch};
     }
 };
 

@@ -139,7 +139,8 @@ transport::StreamService& Stack::adopt(std::unique_ptr<transport::StreamService>
 
 void Stack::add_components(services::Components& components) {
     Services& all = *impl_->services_;
-    components.add(all.admission, all.records, all.issuing, all.lookup, all.delivery, all.topics, all.watch);
+    components.add(all.admission, all.records, all.issuing, all.search, all.lookup, all.delivery, all.topics,
+                   all.watch);
     components.add<services::Lookups, services::Credentials>(all.lookup, all.admission);
     for (const auto& service : impl_->added_)
         components.add_derived(*service);

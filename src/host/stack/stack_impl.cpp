@@ -25,6 +25,7 @@ quic::Config quic_config(const Config& config, decltype(quic::Config::trust_in) 
         quic.keep_alive = std::max(quic.keep_alive, config.mesh->probe_interval * 8 / 5);
     if (config.mesh && config.mesh->probe_interval > node::MeshConfig{}.probe_interval)  // Keeps probes cheap echoes.
         quic.idle_timeout = std::max(quic.idle_timeout, kProbesPerIdleTimeout * config.mesh->probe_interval);
+    if (config.mesh) quic.limits.connections_max += node::kLeavesMax;
     if (config.mesh) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kMeshAlpn));
     if (config.gossip) quic.alpns.insert(quic.alpns.begin(), std::string(wire::kGossipAlpn));
     return quic;
@@ -91,7 +92,7 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
             key, rng, ledger, wants_.node),
       connection_spans_(config.recorder, node_, endpoint_),
       mesh_spans_(config.recorder, node_, endpoint_, connection_spans_),
-      peer_paths_(paths::PeerPathsConfig{}, rng),
+      peer_paths_(paths::PeerPathsConfig{.peers_max = paths::PeerPathsConfig{}.peers_max + node::kLeavesMax}, rng),
       guessing_(paths::BirthdayTraversalConfig{}, rng),
       links_(
           endpoint_, ledger, [this](const base::EndpointId& peer) { return paths_to(peer); },
@@ -105,7 +106,15 @@ Stack::Impl::Impl(const Config& config, const base::SecretKey& key, base::Rng& r
     if (!config.mesh) return;
     sessions_.emplace(
         endpoint_, ledger, mesh_spans_,
-        wire::Hello{1, config.mesh->mesh, config.mesh->type, incarnation_.value, {}, {}, {}, config.mesh->release},
+        wire::Hello{1,
+                    config.mesh->mesh,
+                    config.mesh->type,
+                    incarnation_.value,
+                    {},
+                    {},
+                    {},
+                    config.mesh->release,
+                    config.mesh->is_leaf},
         [this](const base::EndpointId& peer) { return paths_to(peer); },
         transport::PeerPolicy{[this](const auto& peer, const auto& hello, node::Caller caller, base::TimePoint now) {
                                   if (caller == node::Caller::us && hello.mesh != config_.mesh->mesh)

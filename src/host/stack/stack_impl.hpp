@@ -213,6 +213,14 @@ private:
     [[nodiscard]] std::optional<base::Duration> rtt_of(const base::EndpointId& peer) const;
     [[nodiscard]] std::optional<base::SocketAddr> delivers_to(const base::EndpointId& peer) const;
     [[nodiscard]] quic::Trust trust_in(const base::EndpointId& peer, const base::SocketAddr& address) const;
+    // stack_leaves.cpp
+    void wake_leaf(const base::EndpointId& peer);
+    [[nodiscard]] bool search_again(const base::EndpointId& peer);
+    void wake_leaf_of(const std::string& mesh, const base::EndpointId& peer);
+    void on_woken(const node::OpenNats& caller);
+    void on_leaf_at_relay(const base::SocketAddr& from);
+    void put_off_relays(std::vector<base::SocketAddr>& candidates) const;
+
     // stack_strangers.cpp
     [[nodiscard]] base::SocketAddr source_of(const base::SocketAddr& remote) const;
     void limit_held_bytes();

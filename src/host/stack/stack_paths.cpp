@@ -47,6 +47,7 @@ bool Stack::Impl::on_path_event(const quic::Event& event) {
         // Another implementation or an older release does not answer probes, so let QUIC try its other addresses.
         if (!peer_paths_.speaks(stats->peer) && stats->origin == quic::Origin::outgoing)
             endpoint_.try_also(quiet->connection, node_.candidates(stats->peer, now_));
+        if (sessions_) sessions_->on_quiet(quiet->connection, now_);
         if (quiet->is_outage && sessions_) {
             peer_paths_.expect_probes(stats->peer, wants_.paths);
             sessions_->check_on(quiet->connection, now_, wants_.sessions);
@@ -93,7 +94,8 @@ void Stack::Impl::seek_paths(const paths::SeekPaths& seek) {
 
 // A node of another mesh takes requests only on a session that this node has dialled.
 void Stack::Impl::punch(const base::EndpointId& peer, const std::optional<base::SocketAddr>& fresh) {
-    node_.seek_paths(peer, node_.is_member(peer) ? node::SessionChoice::any : node::SessionChoice::dial, now_, fresh);
+    node_.seek_paths(peer, node_.digest_of(peer) != nullptr ? node::SessionChoice::any : node::SessionChoice::dial,
+                     now_, fresh);
 }
 
 // Opens a fresh port and returns its external address, assuming that the NAT preserves the port number. The known NAT
@@ -267,6 +269,7 @@ void Stack::Impl::note_dial(quic::ConnectionRef connection, const base::Endpoint
     if (use == quic::TrafficClass::paths) introducers = peer_paths_.active(peer) ? 0 : 1;
     unanswered_.try_emplace(peer, Dial{{now, wait}, 2 * wait, introducers});
     peer_history_.dialled(connection, peer, alpn, candidates, now);
+    if (!peer_paths_.active(peer)) wake_leaf(peer);
 }
 
 // Returns how long a dial waits before it asks for an introduction: two round trips of the link to the peer, or else of
@@ -292,7 +295,7 @@ void Stack::Impl::help_unanswered() {
         const bool is_member = node_.is_member(peer);
         if (is_dialled && !std::exchange(dial.was_helped, true)) try_harder(peer);
         if (is_dialled && is_member) node_.introduce_to(peer, dial.introducers_max, now_);
-        if (is_dialled && !is_member && look_again(peer)) {
+        if (is_dialled && !is_member && (search_again(peer) || look_again(peer))) {
             dial = {{now_, dial.wait}, 2 * dial.wait, dial.introducers_max, true};
             ++it;
         } else {
@@ -322,6 +325,7 @@ void Stack::Impl::try_harder(const base::EndpointId& peer) {
     if (relays.empty() && !has_relay && node_.is_seed(peer))
         std::ranges::transform(known, std::back_inserter(relays), paths::relay_at);
     std::vector<base::SocketAddr> more;
+    if (node_.is_leaf() && has_relay) return endpoint_.add_candidates(peer, node_.candidates(peer, now_), now_);
     for (const wire::RelayUrl& relay : paths::one_version_of(std::move(relays), node_.address_book().family()))
         if (more.size() < paths::kRelaysDialled) more.push_back(node_.relay_addrs().of({relay, peer}));
     if (!more.empty()) endpoint_.add_candidates(peer, more, now_);
@@ -331,9 +335,11 @@ void Stack::Impl::try_harder(const base::EndpointId& peer) {
 bool Stack::Impl::look_again(const base::EndpointId& peer) {
     if (!services_) return false;
     const node::Kernel::Input input(node_, now_);
-    return services_->lookup.find_again(peer, [this, peer](const fabric::Outcome&) {
-        if (endpoint_.is_dialling(peer))
-            endpoint_.add_candidates(peer, node_.candidates(peer, node_.now()), node_.now());
+    return services_->lookup.find_again(peer, [this, peer](const fabric::Outcome& outcome) {
+        if (!endpoint_.is_dialling(peer)) return;
+        endpoint_.add_candidates(peer, node_.candidates(peer, node_.now()), node_.now());
+        for (const fabric::Candidate& found : outcome.candidates)
+            if (found.id == peer && found.digest.is_leaf) wake_leaf_of(found.digest.mesh, peer);
     });
 }
 
@@ -341,6 +347,7 @@ bool Stack::Impl::look_again(const base::EndpointId& peer) {
 // creates a second connection.
 void Stack::Impl::let_in(const node::OpenNats& waiting) {
     peer_paths_.open_nats(waiting.addresses, now_, wants_.paths);
+    if (node_.is_leaf()) return on_woken(waiting);
     const bool lets_in = node_.observed().mapping() == paths::NatMapping::endpoint_independent;
     const bool is_near = peer_paths_.active(waiting.who) || endpoint_.is_dialling(waiting.who);
     if (is_near || !node_.is_member(waiting.who)) return;
@@ -352,6 +359,7 @@ void Stack::Impl::let_in(const node::OpenNats& waiting) {
 // may be missing from the address book.
 std::vector<base::SocketAddr> Stack::Impl::paths_to(const base::EndpointId& peer) const {
     std::vector<base::SocketAddr> all = node_.candidates(peer, now_);
+    put_off_relays(all);
     const auto used = peer_paths_.active(peer);
     if (used && std::find(all.begin(), all.end(), *used) == all.end()) all.insert(all.begin(), *used);
     return all;
@@ -370,6 +378,7 @@ quic::Trust Stack::Impl::trust_in(const base::EndpointId& peer, const base::Sock
 void Stack::Impl::on_probe(const paths::Route& from, base::ByteView probe) {
     const paths::PortUse use = guessing_.use_of(from.local.port);
     const auto peer = peer_paths_.on_datagram(from, probe, now_, wants_.paths, use);
+    if (!peer && std::ranges::equal(probe, wire::empty_path_probe())) on_leaf_at_relay(from.remote);
     if (peer) probe_usage_.bytes_received += probe.size();
     if (peer) guessing_.on_answered(*peer, peer_paths_.proven_at(*peer), now_);
     if (peer && use == paths::PortUse::side) guessing_.on_hit(*peer, from.local.port, from.remote, wants_.guesses);

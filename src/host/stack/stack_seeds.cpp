@@ -67,7 +67,7 @@ void Stack::try_found(const wire::EndpointAddr& peer, base::TimePoint now) {
 bool Stack::end_attempt(const base::EndpointId& peer, base::TimePoint now) {
     const auto connection = impl_->links_.current(peer);
     const auto stats = connection ? impl_->endpoint_.stats(*connection) : std::nullopt;
-    if (stats && stats->handshake_complete) return true;
+    if ((stats && stats->handshake_complete) || (node().is_leaf() && impl_->peer_paths_.active(peer))) return true;
     impl_->drive(now, [&] { impl_->node_.give_up_found(peer, now); });
     return false;
 }

@@ -18,7 +18,7 @@ constexpr std::uint64_t kCountHeldEvery = base::strangers::kHeldBytesMax / 8;
 base::SocketAddr Stack::Impl::source_of(const base::SocketAddr& remote) const {
     const paths::RelayedPeer* client = paths::is_relayed(remote) ? node_.relay_addrs().find(remote) : nullptr;
     if (client == nullptr) return remote;
-    const bool is_member = config_.mesh && node_.is_member(client->peer);
+    const bool is_member = node_.digest_of(client->peer) != nullptr;
     return paths::source_behind(client->relay, is_member ? paths::RelayClient::member : paths::RelayClient::stranger);
 }
 

@@ -279,13 +279,13 @@ std::vector<NeighborRow> Stack::Impl::neighbors(base::TimePoint now) const {
         row.id = peer;
         row.name = node_.name_of(peer);
         row.eager = node_.is_eager(peer);
-        const auto connection = links_.current(peer);
+        const auto connection = node_.is_leaf() ? sessions_->attachment(peer) : links_.current(peer);
         if (const auto stats = connection ? endpoint_.stats(*connection) : std::nullopt) {
             row.remote = stats->remote;
             row.remote_text = node_.relay_addrs().text(stats->remote);
             row.rtt = stats->smoothed_rtt;
             row.origin = stats->origin;
-            row.silence = now - links_.last_heard(peer).value_or(now);
+            row.silence = now - (node_.is_leaf() ? stats->last_received : links_.last_heard(peer).value_or(now));
         }
         rows.push_back(std::move(row));
     }

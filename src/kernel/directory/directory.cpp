@@ -35,7 +35,7 @@ Directory::Directory(Config config, const base::SecretKey& key, base::Rng& rng, 
 
 void Directory::start(base::TimePoint now, Effects& out) {
     own_digest_.start(now);
-    if (config_.upkeep == wire::Upkeep::by_links) probes_.start(now);
+    if (config_.upkeep == wire::Upkeep::by_links && !config_.is_leaf) probes_.start(now);
     emit_due(now, out);
 }
 
@@ -80,6 +80,16 @@ void Directory::set_services(std::vector<std::string> services, base::TimePoint 
 void Directory::set_holdings(const wire::Holdings& holdings, base::TimePoint now, Effects& out) {
     own_digest_.set_holdings(holdings);
     emit_due(now, out);
+}
+
+void Directory::set_leaf_types(wire::TenantSet types, base::TimePoint now, Effects& out) {
+    own_digest_.set_leaf_types(types);
+    emit_due(now, out);
+}
+
+void Directory::set_parent(const base::EndpointId& parent, base::TimePoint now, Effects& out) {
+    own_digest_.set_neighbors({parent}, now);
+    if (!table_.find(self_)->names(parent) || own_digest_.is_outdated()) emit(Occasion::change, now, out);
 }
 
 void Directory::emit_due(base::TimePoint now, Effects& out) {
@@ -143,6 +153,7 @@ void Directory::withdraw_suspicions(Effects& out) {
 }
 
 void Directory::on_deadline(base::Now now, Effects& out) {
+    if (config_.is_leaf) return emit_due(now, out);
     pass_verdicts(now, out);
     keep_up(now, out);
     remove_stale(now, out);
@@ -152,6 +163,7 @@ void Directory::on_deadline(base::Now now, Effects& out) {
 }
 
 std::optional<base::TimePoint> Directory::next_deadline() const {
+    if (config_.is_leaf) return own_digest_.next_deadline();
     auto next = base::earliest(own_digest_.next_deadline(), stale_wait_ ? stale_wait_->due() : table_.next_deadline());
     next = base::earliest(next, suspicions_.next_deadline());
     if (own_digest_.speaks()) {
@@ -188,7 +200,11 @@ Source Directory::sync_source(const base::EndpointId& peer) const {
 }
 
 std::string Directory::name_of(const base::EndpointId& id) const {
-    const auto called = [&](const std::string& type) { return table_.names().name_of(config_.mesh, type, id); };
+    const auto called = [&](const std::string& type) {
+        if (id == self_ && config_.is_leaf)
+            return config_.mesh + '.' + type + '.' + id.short_hex(wire::kLeafNameDigits);
+        return table_.names().name_of(config_.mesh, type, id);
+    };
     if (const Entry* entry = table_.find(id)) return called(entry->digest().type);
     if (const Tombstone* tombstone = table_.tombstone(id)) return called(tombstone->type);
     const auto death = std::find_if(deaths_.rbegin(), deaths_.rend(), [&](const Death& d) { return d.id == id; });
@@ -221,7 +237,7 @@ std::vector<Row> Directory::snapshot(base::TimePoint now) const {
 Row Directory::row_of(const base::EndpointId& id, const Entry& entry, base::TimePoint now) const {
     const wire::Digest& digest = entry.digest();
     Row row;
-    row.name = table_.names().name_of(config_.mesh, digest.type, id);
+    row.name = name_of(id);
     row.id = id;
     row.mesh = digest.mesh;
     row.type = digest.type;

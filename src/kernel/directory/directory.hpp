@@ -85,6 +85,9 @@ public:
     void set_type(std::string type) { config_.type = std::move(type); }
     void set_services(std::vector<std::string> services, base::TimePoint now, Effects& out);
     void set_holdings(const wire::Holdings& holdings, base::TimePoint now, Effects& out);
+    void set_leaf_types(wire::TenantSet types, base::TimePoint now, Effects& out);
+    // For a leaf: signs a digest that names this parent, unless the present one does.
+    void set_parent(const base::EndpointId& parent, base::TimePoint now, Effects& out);
     // Removes a member that is no longer admitted. Does nothing for this node's own id.
     void expel(const base::EndpointId& id, base::TimePoint now, Effects& out);
 

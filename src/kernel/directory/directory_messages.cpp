@@ -26,7 +26,7 @@ Refusal refusal_of(wire::SignedMessageFault fault) {
 // Whether the digests differ by more than a routine refresh.
 bool differs(const wire::Digest& a, const wire::Digest& b) {
     return a.type != b.type || a.presence != b.presence || a.addrs != b.addrs || a.neighbors != b.neighbors ||
-           a.services != b.services || a.holdings != b.holdings;
+           a.services != b.services || a.holdings != b.holdings || a.leaf_types != b.leaf_types;
 }
 
 bool is_same_to_survey(const wire::Digest& a, const wire::Digest& b) {
@@ -139,6 +139,7 @@ bool Directory::is_of_other_incarnation(base::ByteView envelope, const base::End
 
 bool Directory::admits(const wire::SignedMessage& signed_message, base::TimePoint now) const {
     const auto* digest = std::get_if<wire::Digest>(&signed_message.claim);
+    if (digest != nullptr && digest->is_leaf) return false;
     if (config_.admission == nullptr || digest == nullptr || signed_message.signer == self_) return true;
     return config_.admission->admits(signed_message.signer, *digest, now);
 }

@@ -63,6 +63,8 @@ struct Config {
     base::Duration staleness = std::chrono::seconds(30);       // MESH_STALENESS_MS.
     // With by_links, this node refreshes its digest only when necessary. With refresh, it does so periodically.
     wire::Upkeep upkeep = wire::Upkeep::by_links;
+    // A leaf holds only the members that its parent names. It does not judge whether they are alive.
+    bool is_leaf = false;
     // The interval between probes of random members (probes.hpp). Each costs a handshake, which at this rate adds a
     // tenth to the traffic of probing the neighbours.
     base::Duration probe_interval = std::chrono::seconds(60);

@@ -68,6 +68,7 @@ void Directory::remove(const base::EndpointId& id, RemovalCause cause, std::vect
     std::string name = name_of(id);
     auto entry = table_.remove(id, cause, now);
     if (!entry) return;
+    if (config_.is_leaf) table_.remove_tombstone(id);  // The next parent may send the same digest.
     if (entry->cut_off_at && unheard_ > 0) --unheard_;
     const bool has_witness = std::ranges::any_of(accusers, [&](const Accuser& a) { return entry->names(a.id); });
     const bool is_guess =

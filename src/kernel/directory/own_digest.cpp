@@ -39,6 +39,7 @@ OwnDigest::OwnDigest(const Config& config, const base::SecretKey& key, base::Rng
     digest_.type = config.type;
     digest_.started_unix_ms = config.started.unix_ms;
     digest_.release = config.release;
+    digest_.is_leaf = config.is_leaf;
 }
 
 void OwnDigest::start(base::TimePoint now) {
@@ -158,6 +159,10 @@ void OwnDigest::set_services(std::vector<std::string> services) {
 
 void OwnDigest::set_holdings(const wire::Holdings& holdings) {
     if (std::exchange(digest_.holdings, holdings) != holdings) urgent_ = true;
+}
+
+void OwnDigest::set_leaf_types(wire::TenantSet types) {
+    if (std::exchange(digest_.leaf_types, types) != types) urgent_ = true;
 }
 
 bool OwnDigest::jump_above(wire::Sequence heard) {

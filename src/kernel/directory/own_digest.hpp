@@ -51,6 +51,9 @@ public:
     void set_ticket(base::Bytes ticket);  // Also takes the type from the configuration.
     void set_services(std::vector<std::string> services);
     void set_holdings(const wire::Holdings& holdings);
+    void set_leaf_types(wire::TenantSet types);
+    // Whether a change waits for its turn to be announced.
+    [[nodiscard]] bool is_outdated() const { return urgent_ || changed_; }
 
     void want_urgent() { urgent_ = true; }
     // Raises the next sequence number above `heard`. Returns false if that would risk an overflow.

@@ -102,6 +102,7 @@ public:
     [[nodiscard]] std::optional<base::EndpointId> displaceable(base::TimePoint now) const;
     [[nodiscard]] std::optional<base::EndpointId> next_stale(base::TimePoint now) const;
     void drop_old_tombstones(base::TimePoint now);
+    void remove_tombstone(const base::EndpointId& id);
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
     [[nodiscard]] Entry* find(const base::EndpointId& id);
@@ -127,7 +128,6 @@ private:
     using Expiry = std::set<std::pair<base::TimePoint, base::EndpointId>>;
 
     void schedule(const base::EndpointId& id, Entry& entry);
-    void remove_tombstone(const base::EndpointId& id);
 
     const Config& config_;
     telemetry::Ledger& ledger_;

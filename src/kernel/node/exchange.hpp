@@ -27,6 +27,7 @@ struct Peer {
     PeerRole standing = PeerRole::visitor;
     base::SocketAddr remote{};  // Its address as seen from this node.
     base::Duration rtt{};       // Of the connection, smoothed.
+    bool is_leaf = false;
 };
 
 // Even for exchanges that this node starts, odd for those that peers start. Both ascend and are never reused.

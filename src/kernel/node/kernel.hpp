@@ -51,8 +51,10 @@ public:
     [[nodiscard]] virtual bool is_within_rate(const base::EndpointId& peer, FrameClass frames) = 0;
     // Records the address of a peer that is not in the directory.
     virtual void learn_address(const wire::EndpointAddr& addr, paths::AddressSource source) = 0;
-    // Valid until the end of the present step.
+    // A leaf's only neighbour is its parent. Valid until the end of the present step.
     [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
+    // The digest of a node in the directory or among the contacts, or null. Valid until the end of the present step.
+    [[nodiscard]] virtual const wire::Digest* digest_of(const base::EndpointId& id) const = 0;
     // Whether the node has seeds or remembered members, but has not yet fetched the directory.
     [[nodiscard]] virtual bool is_joining() const = 0;
     // Sets the application's service names in this node's digest. They must pass wire::check_services().
@@ -75,6 +77,7 @@ struct Context {
     const base::SecretKey& key;
     const MeshConfig& config;
     const directory::Directory& directory;
+    const Contacts& contacts;
     base::Rng& rng;
     telemetry::Ledger& ledger;
 };
@@ -142,6 +145,32 @@ public:
 
 protected:
     ~Overlay() = default;
+};
+
+// What the kernel offers to the service that attaches leaves to their parents.
+class Attachments {
+public:
+    // Verifies a digest and adds it to the contacts. An attached leaf must be its author and name this node. A leaf
+    // that was found must name `from`, unless that is this node's own parent. Returns the author.
+    virtual base::Result<base::EndpointId> add_contact(const base::EndpointId& from, base::ByteView envelope,
+                                                       ContactSource source) = 0;
+    // Does nothing if the contact has another source.
+    virtual void remove_contact(const base::EndpointId& id, ContactSource source) = 0;
+
+    // The methods below are for a leaf.
+    // Makes this node's digest name the peer as its parent.
+    virtual void name_parent(const base::EndpointId& peer) = 0;
+    virtual void on_attached(const base::EndpointId& parent) = 0;
+    // An attempt has failed, or the parent is lost. Service::on_join_wanted() follows, with backoff.
+    virtual void on_detached(const base::EndpointId& peer, const std::string& reason) = 0;
+    // Takes what a full member would get by gossip: a digest, or a message for a service.
+    virtual void take_from_parent(const base::EndpointId& parent, base::ByteView message) = 0;
+    virtual void unlist(const base::EndpointId& member) = 0;
+    // Keeps proposing the peer as a parent while this node has none.
+    virtual void remember(const wire::EndpointAddr& peer) = 0;
+
+protected:
+    ~Attachments() = default;
 };
 
 }  // namespace grapevine::node

@@ -41,7 +41,7 @@ Node::Node(const Config& config, const base::SecretKey& key, base::Rng& rng, tel
       recorder_(config.recorder),
       rng_(rng),
       ledger_(ledger),
-      limits_(RateConfig{}),
+      limits_(RateConfig{.peers_max = RateConfig{}.peers_max + kLeavesMax}),
       gossip_(key.id(), gossip_config(config), rng, ledger),
       book_(paths::AddressBookConfig{}),
       monitor_(monitor_config(config)),
@@ -179,7 +179,7 @@ std::optional<base::TimePoint> Node::find_deadline() const {
     deadline = base::earliest(deadline, mesh_->seeds.next_deadline());
     for (const Service* service : mesh_->services)
         deadline = base::earliest(deadline, service->next_deadline());
-    return base::earliest(deadline, mesh_->remembered.next_deadline());
+    return mesh_->parent.empty() ? base::earliest(deadline, mesh_->remembered.next_deadline()) : deadline;
 }
 
 std::optional<base::TimePoint> Node::next_deadline() const {

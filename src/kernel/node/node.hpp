@@ -19,6 +19,7 @@
 //  4. Seeds and remembered peers are tried for ever.
 //  5. Gossip suppresses recently seen messages. So if anti-entropy restores a recently gossiped digest, as after a
 //     short partition, this node syncs with all its neighbours.
+//  6. A leaf is not in the mesh's swarm. Where a full member would join through a peer, it tries that as its parent.
 
 #include <functional>
 #include <map>
@@ -77,7 +78,11 @@ enum class LinkEnd : std::uint8_t {
     dial_failed,  // It was never established.
 };
 
-class Node final : public Kernel, private Overlay, private directory::Admission, private directory::Witness {
+class Node final : public Kernel,
+                   private Overlay,
+                   private Attachments,
+                   private directory::Admission,
+                   private directory::Witness {
 public:
     // `rng`, `ledger` and `out` outlive the node.
     Node(const Config& config, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger, Effects& out);
@@ -88,6 +93,7 @@ public:
     // For services, which only a mesh node has. They must be added before start(), and live as long as the node runs.
     [[nodiscard]] Context context();
     [[nodiscard]] Overlay& overlay() { return *this; }
+    [[nodiscard]] Attachments& attachments() { return *this; }
     void add(Service& service) { mesh_->services.push_back(&service); }
 
     // The work queue, for the transport's own Outputs. run_pending() carries out the effects added between inputs.
@@ -189,6 +195,7 @@ public:
         book_.learn(addr.id, addr.addrs, source, now_);
     }
     [[nodiscard]] const std::vector<base::EndpointId>& mesh_neighbors() const override;
+    [[nodiscard]] const wire::Digest* digest_of(const base::EndpointId& id) const override;
     [[nodiscard]] bool is_joining() const override;
     void offer(std::vector<std::string> services) override {
         mesh_->directory.set_services(std::move(services), now_, work_.directory);
@@ -223,6 +230,10 @@ public:
     [[nodiscard]] std::size_t members_of_type(std::string_view type) const;
     [[nodiscard]] std::size_t directory_size() const;
     [[nodiscard]] bool is_member(const base::EndpointId& id) const;
+    [[nodiscard]] bool is_leaf() const { return mesh_ && mesh_->config.is_leaf; }
+    [[nodiscard]] const Contact* contact(const base::EndpointId& id) const {
+        return mesh_ ? mesh_->contacts.find(id) : nullptr;
+    }
     // Whether this node has the smallest id of all members.
     [[nodiscard]] bool is_first_member() const;
     [[nodiscard]] std::vector<paths::SeedProgress> seeds() const;
@@ -262,6 +273,9 @@ private:
         base::SecretKey key;
         base::SwarmId swarm;
         directory::Directory directory;
+        Contacts contacts;
+        std::vector<base::EndpointId> parent;  // A leaf's parent, while it has one.
+        wire::TenantSet leaf_types;
         paths::SeedDialer seeds;
         paths::RememberedPeers remembered;
         Pings pings;
@@ -378,6 +392,20 @@ private:
     std::optional<wire::EndpointAddr> pick_member(
         const std::function<bool(const base::EndpointId&, const wire::Digest&)>& fits);
     void say_to_lazy(const directory::Effects& effects);
+
+    // node_leaves.cpp
+    base::Result<base::EndpointId> add_contact(const base::EndpointId& from, base::ByteView envelope,
+                                               ContactSource source) override;
+    void remove_contact(const base::EndpointId& id, ContactSource source) override;
+    void name_parent(const base::EndpointId& peer) override {
+        mesh_->directory.set_parent(peer, now_, work_.directory);
+    }
+    void on_attached(const base::EndpointId& parent) override;
+    void on_detached(const base::EndpointId& peer, const std::string& reason) override;
+    void take_from_parent(const base::EndpointId& parent, base::ByteView message) override;
+    void unlist(const base::EndpointId& member) override { mesh_->directory.unlist(member, now_, work_.directory); }
+    void carry_out(ContactChanged& change);
+    void carry_out(JoinWanted& wanted);
 
     // node_paths.cpp
     void announce_addrs();

@@ -15,6 +15,9 @@ void Node::on_frame(const Peer& from, ExchangeId exchange, wire::MeshFrame frame
         ++count;
         work_.tell(EndExchange{exchange, EndCause::refused});
     };
+    const bool is_sync = std::holds_alternative<wire::SyncTurn>(frame);
+    if ((is_sync && from.is_leaf) || (is_leaf() && (is_sync || std::holds_alternative<wire::Introduce>(frame))))
+        return refuse(refusals_.visitor);
     for (Service* service : mesh_->services) {
         const auto terms = service->terms(frame);
         if (!terms) continue;

@@ -24,6 +24,7 @@ directory::Config directory_config(const MeshConfig& mesh, directory::Contexts* 
     config.release = mesh.release;
     config.gossip_interval = mesh.gossip_interval;
     config.staleness = mesh.staleness;
+    config.is_leaf = mesh.is_leaf;
     config.probe_interval = kProbesPerRandomProbe * mesh.probe_interval;
     config.verified = mesh.verified;
     config.signed_messages = mesh.signed_messages;
@@ -69,11 +70,11 @@ Node::MeshPart::MeshPart(const MeshConfig& mesh, const base::SecretKey& secret, 
       refill(node.rng_) {}
 
 Context Node::context() {
-    return {*this, work_, mesh_->key, mesh_->config, mesh_->directory, rng_, ledger_};
+    return {*this, work_, mesh_->key, mesh_->config, mesh_->directory, mesh_->contacts, rng_, ledger_};
 }
 
 void Node::start_mesh() {
-    {
+    if (!is_leaf()) {
         const Within step(*this, tracer_.subscribing(mesh_->swarm, mesh_->config.mesh));
         (void)gossip_.subscribe(mesh_->swarm, {}, now_, work_.gossip);
     }
@@ -93,7 +94,7 @@ void Node::start_mesh() {
 }
 
 void Node::set_load(const wire::Load& load, base::TimePoint now) {
-    if (!mesh_ || left_) return;
+    if (!mesh_ || left_ || is_leaf()) return;
     const Input input(*this, now);
     mesh_->directory.set_load(load, now, work_.directory);
 }
@@ -123,12 +124,16 @@ KnownPeers Node::known_peers(base::TimePoint now) const {
     std::vector<wire::EndpointAddr> living;
     for (const auto& [id, entry] : mesh_->directory.entries())
         if (id != self_ && !entry.digest().addrs.empty()) living.push_back({id, entry.digest().addrs});
-    return {paths::choose_known(self_, std::move(living), mesh_->remembered.peers(now)), {}, book_.own().machine()};
+    auto known = paths::choose_known(self_, std::move(living), mesh_->remembered.peers(now));
+    // A leaf tries the first one first.
+    if (is_leaf())
+        std::ranges::stable_partition(known, [this](const auto& one) { return is_mesh_neighbor(one.addr.id); });
+    return {std::move(known), {}, book_.own().machine()};
 }
 
 Tracer::Label Node::label_of(const base::EndpointId& id) const {
     if (!mesh_) return {};
-    std::string name = mesh_->directory.name_of(id);
+    std::string name = contact(id) != nullptr ? name_of(id) : mesh_->directory.name_of(id);
     const auto parts = wire::split_name(name);
     std::string type = parts ? std::string(parts->type) : std::string();
     return {std::move(name), std::move(type)};
@@ -168,7 +173,7 @@ void Node::on_directory_effect(const directory::Effect& effect, const std::optio
             [&](const directory::EntryAdded& e) {
                 const Within step(*this, tracer_.discovered(e.id, e.source));
                 on_known(e.id);
-                mesh_->refill.restart(mesh_neighbors().size(), mesh_->directory.size(), now_);
+                if (!is_leaf()) mesh_->refill.restart(mesh_neighbors().size(), mesh_->directory.size(), now_);
                 DirectoryChanged joined;
                 joined.id = e.id;
                 joined.name = mesh_->directory.name_of(e.id);
@@ -218,7 +223,7 @@ void Node::broadcast_signed_message(const directory::BroadcastSignedMessage& sig
     // neighbour would otherwise fetch and forward this outdated one as well.
     const bool is_digest =
         signed_message.cause >= directory::Cause::first && signed_message.cause <= directory::Cause::urgent;
-    if (is_digest && mesh_neighbors().empty()) return tracer_.broadcast_done(signed_message);
+    if (is_leaf() || (is_digest && mesh_neighbors().empty())) return tracer_.broadcast_done(signed_message);
     const auto receipt =
         gossip_.broadcast(mesh_->swarm, signed_message.envelope, wire::ScopeKind::swarm, now_, work_.gossip);
     if (receipt && receipt->novelty == broadcast::Novelty::duplicate) mesh_->exchanges.spread(mesh_neighbors(), now_);
@@ -267,6 +272,7 @@ void Node::on_removed(const directory::EntryRemoved& removed) {
         mesh_->remembered.remember({removed.id, removed.addrs}, now_,
                                    left ? paths::Parting::left : paths::Parting::lost);
     if (died) abandon(removed.id);
+    if (is_leaf()) return;
     paths::SeedEffects effects;
     mesh_->seeds.on_seed_lost(removed.id, std::string(directory::name(removed.cause)), now_, effects);
     post_seeds(mesh_->swarm, effects);
@@ -356,11 +362,13 @@ void Node::accuse(const base::EndpointId& peer, wire::AccusationReason reason) {
 
 const std::vector<base::EndpointId>& Node::mesh_neighbors() const {
     static const std::vector<base::EndpointId> kNone;
+    if (is_leaf()) return mesh_->parent;
     const Swarm* swarm = mesh_ ? gossip_.find(mesh_->swarm) : nullptr;
     return swarm == nullptr ? kNone : swarm->membership().active();
 }
 
 bool Node::is_joining() const {
+    if (is_leaf()) return mesh_->parent.empty();
     if (!mesh_ || mesh_->exchanges.has_exchanged()) return false;
     const auto is_other = [this](const wire::EndpointAddr& seed) { return seed.id != self_; };
     return !mesh_->config.known.members.empty() || std::ranges::any_of(mesh_->config.seeds, is_other);
@@ -397,7 +405,7 @@ void Node::mesh_deadline() {
         const auto& quality = swarm->broadcast().quality();
         mesh_->directory.set_counters(swarm->broadcast().counters().payload_sent, quality.payload_received);
     }
-    const bool is_observed = std::ranges::any_of(mesh_->services, &Service::observes_mesh);
+    const bool is_observed = !is_leaf() && std::ranges::any_of(mesh_->services, &Service::observes_mesh);
     mesh_->directory.set_observers(is_observed ? directory::Observers::some : directory::Observers::none, now_);
     mesh_->directory.on_deadline(now_, work_.directory);
     paths::SeedEffects joins;
@@ -405,9 +413,10 @@ void Node::mesh_deadline() {
     post_seeds(mesh_->swarm, joins);
     std::vector<paths::TryRemembered> tries;
     mesh_->remembered.set_members(mesh_->directory.size());
-    mesh_->remembered.on_deadline(now_, tries);
+    if (mesh_->parent.empty()) mesh_->remembered.on_deadline(now_, tries);
     for (const auto& attempt : tries)
         join_via(mesh_->swarm, attempt.peer, paths::AddressSource::remembered);
+    if (is_leaf()) return;
     refill_neighbors();
     resist_eclipse();
 }

@@ -18,8 +18,9 @@ void Node::announce_addrs() {
     all.insert(all.end(), relays_.begin(), relays_.end());
     if (dns_name_) all.emplace_back(*dns_name_);
     // Every address change is broadcast, so omit unstable ports if peers can learn them on demand through a relay.
+    // A leaf's NAT lets nobody in before the leaf is woken, and then it tells its addresses itself.
     for (const auto& addr : observed_.to_announce())
-        if (relays_.empty() || !observed_.is_unsteady(addr)) all.emplace_back(addr);
+        if (!is_leaf() && (relays_.empty() || !observed_.is_unsteady(addr))) all.emplace_back(addr);
     all.insert(all.end(), addrs_.begin(), addrs_.end());
     if (all.size() > wire::kDigestAddrsMax) all.resize(wire::kDigestAddrsMax);
     if (all == announced_) return;
@@ -85,9 +86,9 @@ std::vector<wire::TransportAddr> Node::announced() const {
 }
 
 void Node::look_up(const base::EndpointId& peer, base::TimePoint now) const {
-    const directory::Entry* entry = mesh_ && peer != self_ ? mesh_->directory.find(peer) : nullptr;
-    if (entry != nullptr && !book_.vouches(paths::AddressSource::directory, peer, now))
-        book_.learn(peer, entry->digest().addrs, paths::AddressSource::directory, now);
+    const wire::Digest* digest = peer != self_ ? digest_of(peer) : nullptr;
+    if (digest != nullptr && !book_.vouches(paths::AddressSource::directory, peer, now))
+        book_.learn(peer, digest->addrs, paths::AddressSource::directory, now);
 }
 
 std::vector<base::SocketAddr> Node::candidates(const base::EndpointId& peer, base::TimePoint now) const {
@@ -119,6 +120,8 @@ std::vector<base::EndpointId> Node::nearest_of(const std::vector<base::EndpointI
 // chosen, and the chain ends at one of our neighbours. For a member that is probably dead, only a probe may start such
 // a chain; otherwise a mass failure would start thousands.
 std::vector<base::EndpointId> Node::introducers_to(const base::EndpointId& peer) {
+    if (const Contact* leaf = contact(peer); leaf != nullptr && leaf->digest.is_leaf) return leaf->parents;
+    if (is_leaf()) return is_mesh_neighbor(peer) ? std::vector<base::EndpointId>() : mesh_->parent;
     const directory::Entry* entry = mesh_->directory.find(peer);
     if (entry == nullptr) return {};
     const bool is_doubted = mesh_->directory.is_suspected(peer) || (entry->was_linked && entry->cut_off_at);

@@ -224,6 +224,7 @@ void Node::reserve_swarm(const ReservedSwarm& swarm, Service& owner) {
 
 void Node::join_via(const base::SwarmId& swarm, const wire::EndpointAddr& peer, paths::AddressSource source) {
     learn_address(peer, source);
+    if (is_leaf() && is_mesh_swarm(swarm)) return work_.post(JoinWanted{peer.id}, tracer_.cause());
     const Swarm* joined = gossip_.find(swarm);
     if (joined == nullptr || joined->membership().active().empty()) tracer_.join_asked(swarm, peer.id, now_);
     (void)gossip_.subscribe(swarm, {peer.id}, now_, work_.gossip);
@@ -254,6 +255,7 @@ void Node::fail_joins(const std::vector<base::SwarmId>& swarms, const base::Endp
 
 void Node::expel(const std::vector<base::SwarmId>& swarms, const base::EndpointId& peer) {
     mesh_->directory.expel(peer, now_, work_.directory);
+    if (const Contact* known = contact(peer)) remove_contact(peer, known->source);
     for (const base::SwarmId& swarm : swarms) {
         gossip_.on_peer_lost(swarm, peer, now_, work_.gossip);
         gossip_.on_peer_lost(swarm, peer, now_, work_.gossip);  // The second call clears the passive view.

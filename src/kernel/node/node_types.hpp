@@ -67,6 +67,15 @@ inline constexpr base::Duration kProbeIntervalMax = std::chrono::seconds(15);
 // Random member probes and (before scaling) shuffles happen once per this many neighbour probes.
 inline constexpr int kProbesPerRandomProbe = 60;
 
+// The default of MeshConfig::keep_alive. Many NATs of mobile networks forget an idle UDP mapping after 30 s. WireGuard
+// recommends the same interval.
+inline constexpr base::Duration kLeafKeepAlive = std::chrono::seconds(25);
+inline constexpr base::Duration kLeafKeepAliveMin = std::chrono::seconds(1);
+inline constexpr base::Duration kLeafKeepAliveMax = std::chrono::hours(1);
+// The most leaves of one parent. In an open mesh anybody can attach, so it takes only as many as it takes visitors.
+inline constexpr std::size_t kLeavesMax = 16384;
+inline constexpr std::size_t kLeavesOfOpenMesh = 256;
+
 struct MeshConfig {
     std::string mesh;  // Checked by wire::parse_name before it gets here.
     std::string type;
@@ -86,6 +95,10 @@ struct MeshConfig {
     directory::SignedMessagePool* signed_messages =
         nullptr;  // Shared like `verified`. If null, each node stores every digest itself.
     base::Duration probe_interval = std::chrono::seconds(1);  // For neighbours. At most kProbeIntervalMax.
+    // A leaf does not gossip. It attaches to one full member, its parent (docs/concepts/leaves.md).
+    bool is_leaf = false;
+    base::Duration keep_alive = kLeafKeepAlive;  // How long a leaf's connection to its parent may be silent.
+    std::optional<std::size_t> leaves_max{};     // At most kLeavesMax. Absent: that, or kLeavesOfOpenMesh.
 };
 
 struct Judgement {

@@ -14,6 +14,7 @@ std::string Node::own_name() const {
 }
 
 std::string Node::name_of(const base::EndpointId& id) const {
+    if (!is_member(id) && contact(id) != nullptr) return mesh_->contacts.name_of(id);
     const std::string known = mesh_ ? mesh_->directory.name_of(id) : "";
     return known.empty() ? id.short_hex() : known;
 }
@@ -29,6 +30,8 @@ base::Result<base::EndpointId> Node::resolve(std::string_view given) const {
     const std::string quoted = "'" + base::printable(given) + "'";
     if (!mesh_) return base::fail(base::ErrorCode::not_found, "node " + quoted + ": this endpoint has no mesh");
     const auto& directory = mesh_->directory;
+    directory::Resolution found = directory.resolve(name);
+    if (std::holds_alternative<directory::NoSuchName>(found)) found = mesh_->contacts.resolve(name);
     if (const auto parts = wire::split_name(name);
         parts && parts->digits.empty() && (name == given || !directory.of_type(parts->type).empty()))
         return base::fail(base::ErrorCode::not_found,
@@ -45,7 +48,7 @@ base::Result<base::EndpointId> Node::resolve(std::string_view given) const {
             },
             [](const base::EndpointId& id) -> base::Result<base::EndpointId> { return id; },
         },
-        directory.resolve(name));
+        found);
 }
 
 std::vector<paths::SeedProgress> Node::seeds() const {

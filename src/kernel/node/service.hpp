@@ -68,6 +68,10 @@ public:
 
     // Members have joined, changed or gone.
     virtual void on_directory_changed(const directory::Effects& /*changes*/) {}
+    // A node outside the directory has become known, changed or gone (contacts.hpp).
+    virtual void on_contact_changed(const ContactChanged& /*change*/) {}
+    // Called on a leaf where a full member would join the mesh through the peer, whose address is known.
+    virtual void on_join_wanted(const base::EndpointId& /*peer*/) {}
     // The directory accepted this digest or accusation. Called from inside the directory, so do not call back into it.
     virtual void on_signed(const base::EndpointId& /*about*/, base::ByteView /*envelope*/) {}
     // Whether somebody follows the mesh through this service. Members of a small mesh then report their load regularly.

@@ -15,6 +15,7 @@
 #include "base/effect_queue.hpp"
 #include "base/ids.hpp"
 #include "kernel/directory/directory_types.hpp"
+#include "kernel/node/contacts.hpp"
 #include "kernel/node/gossip.hpp"
 #include "kernel/node/node_types.hpp"
 #include "kernel/node/tracer.hpp"
@@ -45,6 +46,11 @@ struct MemberFound {
     base::EndpointId id;
 };
 
+// A leaf has a reason to try this node as its parent.
+struct JoinWanted {
+    base::EndpointId id;
+};
+
 // The type-erased interface through which the kernel runs a service's queued effects. See Outputs.
 class Lane {
 public:
@@ -58,7 +64,7 @@ protected:
 
 class Work {
     using Queue = base::EffectQueue<Tracer::Cause, GossipEffects, paths::LinkEffects, SeedWork, DirectoryWork,
-                                    Introduced, AddressObserved, MemberFound, Lane*>;
+                                    Introduced, AddressObserved, MemberFound, ContactChanged, JoinWanted, Lane*>;
     Queue queue_;
 
 public:

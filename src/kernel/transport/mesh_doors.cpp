@@ -36,15 +36,20 @@ std::size_t MeshSessions::Session::buffered_bytes() const {
 }
 
 void MeshSessions::count_held(HeldBytes& out) const {
-    for (const auto& [connection, session] : sessions_)
-        out[connection] += session.buffered_bytes() + endpoint_.unacknowledged_answers(connection);
+    // A parent may send the same digests to all its leaves at once. So the first frames of an attachment are free.
+    for (const auto& [connection, session] : sessions_) {
+        const std::size_t held = session.buffered_bytes() + endpoint_.unacknowledged_answers(connection);
+        const std::size_t free = session.attachment ? wire::kMeshFrameMax : 0;
+        if (held > free) out[connection] += held - free;
+    }
 }
 
 void MeshSessions::close_sessions(const std::optional<base::EndpointId>& peer, base::TimePoint now,
                                   SessionEffects& out) {
-    std::vector<quic::ConnectionRef> ended;
-    for (const auto& [connection, session] : sessions_)
-        if (!peer || session.peer == *peer) ended.push_back(connection);
+    std::vector<quic::ConnectionRef> ended = peer ? sessions_with(*peer) : std::vector<quic::ConnectionRef>();
+    if (!peer)
+        for (const auto& [connection, session] : sessions_)
+            ended.push_back(connection);
     for (const auto connection : ended) {
         ++counters_.closed_by_admission;
         sessions_.at(connection).refused = peer.has_value();

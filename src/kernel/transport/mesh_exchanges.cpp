@@ -45,6 +45,7 @@ void postpone(wire::MeshFrame& frame, base::Duration by) {
 }  // namespace
 
 MeshSessions::Exchange& MeshSessions::add_exchange(Session& session, quic::StreamRef stream) {
+    active_.emplace(session.connection, &session);
     Exchange& exchange = session.exchanges[stream];
     if (!exchange.ledger_entry) exchange.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::mesh_exchange);
     return exchange;
@@ -61,6 +62,7 @@ node::Peer MeshSessions::peer_of(quic::ConnectionRef connection, const Session& 
     node::Peer peer;
     peer.id = session.peer;
     peer.standing = session.standing;
+    peer.is_leaf = session.is_leaf;
     if (const auto stats = endpoint_.stats(connection)) {
         peer.remote = stats->remote;
         peer.rtt = stats->smoothed_rtt;
@@ -76,10 +78,10 @@ void MeshSessions::request(Request request, base::TimePoint now, SessionEffects&
     const base::EndpointId peer = request.begin.peer;
     if (const node::SessionChoice session = request.begin.session;
         session == node::SessionChoice::existing || session == node::SessionChoice::any) {
-        const auto newest = std::find_if(sessions_.rbegin(), sessions_.rend(), [&](const auto& item) {
-            return item.second.peer == peer && item.second.greeted && !item.second.parked;
-        });
-        if (newest != sessions_.rend()) return open(newest->first, newest->second, std::move(request), now, out);
+        const std::vector<quic::ConnectionRef> all = sessions_with(peer);
+        for (auto newest = all.rbegin(); newest != all.rend(); ++newest)
+            if (Session& one = sessions_.at(*newest); one.greeted && !one.parked)
+                return open(*newest, one, std::move(request), now, out);
         if (session == node::SessionChoice::existing) return fail(request, "there is no session", out);
     }
     std::string error;

@@ -17,10 +17,21 @@ MeshSessions::MeshSessions(quic::Endpoint& endpoint, telemetry::Ledger& ledger, 
       candidates_(std::move(candidates)),
       policy_(std::move(policy)) {}
 
-MeshSessions::Session& MeshSessions::add_session(quic::ConnectionRef connection) {
+MeshSessions::Session& MeshSessions::add_session(quic::ConnectionRef connection, const base::EndpointId& peer) {
     Session& session = sessions_[connection];
     if (!session.ledger_entry) session.ledger_entry = telemetry::LedgerEntry(ledger_, telemetry::Kind::mesh_session);
+    session.connection = connection;
+    session.peer = peer;
+    of_peers_.emplace(peer, connection);
+    active_.emplace(connection, &session);
     return session;
+}
+
+std::vector<quic::ConnectionRef> MeshSessions::sessions_with(const base::EndpointId& peer) const {
+    std::vector<quic::ConnectionRef> all;
+    for (auto it = of_peers_.lower_bound({peer, {}}); it != of_peers_.end() && it->first == peer; ++it)
+        all.push_back(it->second);
+    return all;
 }
 
 void MeshSessions::close_idlest(base::TimePoint now, SessionEffects& out) {
@@ -41,8 +52,8 @@ MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, ba
     const auto candidates = candidates_(peer);
     // Sessions in use may be many more. A console keeps a stream to each of 1,024 nodes, and its node must still dial.
     constexpr std::size_t kInUseMax = 1024 + kMeshConnectionsMax;
-    if (!candidates.empty() && by_peer_.size() >= kMeshConnectionsMax) close_idlest(now, out);
-    if (candidates.empty() || by_peer_.size() >= kInUseMax) {
+    if (!candidates.empty() && by_peer_.size() >= kMeshConnectionsMax + checks_.size()) close_idlest(now, out);
+    if (candidates.empty() || by_peer_.size() >= kInUseMax + checks_.size()) {
         error = candidates.empty() ? "unreachable: no address is known" : "busy: too many mesh connections";
         return nullptr;
     }
@@ -55,8 +66,7 @@ MeshSessions::Session* MeshSessions::session_to(const base::EndpointId& peer, ba
     out.push_back(SessionDialled{*connection, peer, use});
     endpoint_.note_use(*connection, use);
     by_peer_[peer] = *connection;
-    Session& session = add_session(*connection);
-    session.peer = peer;
+    Session& session = add_session(*connection, peer);
     session.idle_since = now;
     return &session;
 }
@@ -74,7 +84,7 @@ void MeshSessions::want_session(const base::EndpointId& peer, base::TimePoint no
 
 // Emits SessionUp only once per session, even if it is released and wanted again.
 void MeshSessions::tell_up(quic::ConnectionRef connection, Session& session, base::TimePoint now, SessionEffects& out) {
-    if (!session.probe_at) session.probe_at = now + kMeshSilence;
+    if (!session.probe_at && !session.attachment) session.probe_at = now + kMeshSilence;
     if (!std::exchange(session.told_up, true)) out.push_back(SessionUp{session.peer, connection, session.incarnation});
 }
 
@@ -98,7 +108,7 @@ std::optional<Sender> MeshSessions::hand_over(const quic::StreamData& event) {
     if (!exchange->second.reader.at_boundary()) return std::nullopt;
     session.exchanges.erase(exchange);
     ++session.users;
-    return Sender{session.peer, session.incarnation, session.standing, session.mesh, session.type};
+    return Sender{session.peer, session.incarnation, session.standing, session.mesh, session.type, session.is_leaf};
 }
 
 void MeshSessions::retain(quic::ConnectionRef connection) {
@@ -114,8 +124,7 @@ void MeshSessions::release(quic::ConnectionRef connection, base::TimePoint now) 
 }
 
 void MeshSessions::on_connected(const quic::Connected& event, base::TimePoint now, SessionEffects& out) {
-    Session& session = add_session(event.connection);
-    session.peer = event.peer;
+    Session& session = add_session(event.connection, event.peer);
     session.origin = event.origin;
     session.source = event.source;
     session.connected = true;
@@ -182,6 +191,7 @@ void MeshSessions::welcome(quic::ConnectionRef connection, quic::StreamRef strea
     session.incarnation = hello.incarnation;
     session.mesh = hello.mesh;
     session.type = hello.type;
+    session.is_leaf = hello.is_leaf;
     session.greeted = true;
     if (session.origin == quic::Origin::incoming) {
         endpoint_.prove(connection, quic::Proof::protocol);
@@ -217,8 +227,11 @@ void MeshSessions::end_session(quic::ConnectionRef connection, const std::string
                                SessionEffects& out) {
     const auto it = sessions_.find(connection);
     if (it == sessions_.end()) return;
+    end_attachment(it->second);
     Session session = std::move(it->second);
     sessions_.erase(it);
+    of_peers_.erase({session.peer, connection});
+    active_.erase(connection);
     guests_.erase(connection);
     end_work(connection, session, error, now, out);
 }
@@ -265,6 +278,7 @@ void MeshSessions::on_closed(const quic::Closed& event, base::TimePoint now, Ses
 void MeshSessions::on_deadline(base::TimePoint now, SessionEffects& out) {
     end_late(now, out);
     end_lost(now, out);
+    check_attachments(now, out);
     for (const auto connection : idle_sessions(now)) {
         endpoint_.close(connection, kCloseIdle, "idle", now);
         end_session(connection, "idle", now, out);
@@ -279,10 +293,10 @@ bool MeshSessions::heard_since(quic::ConnectionRef connection, base::TimePoint t
 void MeshSessions::end_late(base::TimePoint now, SessionEffects& out) {
     std::vector<Place> late;
     std::vector<base::EndpointId> slow_dials;
-    for (auto& [connection, session] : sessions_) {
-        for (const auto& [stream, exchange] : session.exchanges)
+    for (const auto& [connection, session] : active_) {
+        for (const auto& [stream, exchange] : session->exchanges)
             if (exchange.deadline <= now) late.emplace_back(connection, stream);
-        if (expire_waiting(session, now, out)) slow_dials.push_back(session.peer);
+        if (expire_waiting(*session, now, out)) slow_dials.push_back(session->peer);
     }
     for (const auto& peer : slow_dials)
         give_up(peer, now, out);
@@ -301,24 +315,26 @@ void MeshSessions::end_late(base::TimePoint now, SessionEffects& out) {
 }
 
 bool MeshSessions::has_session(const base::EndpointId& peer) const {
-    return by_peer_.contains(peer) || std::ranges::any_of(sessions_, [&](const auto& item) {
-               return item.second.peer == peer && item.second.greeted && item.second.standing == PeerRole::member;
+    return by_peer_.contains(peer) || std::ranges::any_of(sessions_with(peer), [this](quic::ConnectionRef connection) {
+               const Session& session = sessions_.at(connection);
+               return session.greeted && session.standing == PeerRole::member;
            });
 }
 
 std::size_t MeshSessions::peers_in_touch(base::TimePoint since) const {
     std::set<base::EndpointId> peers;
-    for (const auto& [connection, session] : sessions_) {
-        const bool is_invited = session.greeted || session.turned_away || session.origin == quic::Origin::outgoing;
-        if (is_invited && (!session.is_idle() || session.idle_since > since)) peers.insert(session.peer);
+    for (const auto& [connection, session] : active_) {
+        const bool is_invited = session->greeted || session->turned_away || session->origin == quic::Origin::outgoing;
+        if (is_invited && !session->attachment && (!session->is_idle() || session->idle_since > since))
+            peers.insert(session->peer);
     }
-    return peers.size();
+    return peers.size() + checks_.size();
 }
 
 std::vector<quic::ConnectionRef> MeshSessions::idle_sessions(base::TimePoint now) const {
     std::vector<quic::ConnectionRef> idle;
-    for (const auto& [connection, session] : sessions_)
-        if (session.is_idle() && session.idle_since + kMeshIdle <= now) idle.push_back(connection);
+    for (const auto& [connection, session] : active_)
+        if (session->is_idle() && session->idle_since + kMeshIdle <= now) idle.push_back(connection);
     return idle;
 }
 
@@ -332,13 +348,14 @@ bool MeshSessions::expire_waiting(Session& session, base::TimePoint now, Session
 
 std::optional<base::TimePoint> MeshSessions::next_deadline() const {
     std::optional<base::TimePoint> deadline;
-    for (const auto& [connection, session] : sessions_) {
-        for (const auto& [stream, exchange] : session.exchanges)
+    if (!checks_.empty()) deadline = checks_.begin()->first;
+    for (const auto& [connection, session] : active_) {
+        for (const auto& [stream, exchange] : session->exchanges)
             deadline = base::earliest(deadline, exchange.deadline);
-        for (const auto& request : session.waiting)
+        for (const auto& request : session->waiting)
             deadline = base::earliest(deadline, request.begin.by);
-        if (session.is_idle()) deadline = base::earliest(deadline, session.idle_since + kMeshIdle);
-        deadline = base::earliest(deadline, session.probe_at);
+        if (session->is_idle()) deadline = base::earliest(deadline, session->idle_since + kMeshIdle);
+        deadline = base::earliest(deadline, session->probe_at);
     }
     return deadline;
 }

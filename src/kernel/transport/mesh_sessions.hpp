@@ -29,6 +29,9 @@
 //     dialled it, it is *parked*: it counts as ended, except for these streams. Both sides keep dialling. A hello from
 //     another incarnation ends the session. A hello from the same incarnation makes it the current session again, so
 //     that outages do not leave ever more connections behind.
+// 12. An *attachment* is the session of a leaf with its parent (mesh_attachments.cpp). Both use it as if they had
+//     dialled it, and it takes no slot of rule 9. Rule 7 does not apply: the leaf sends an echo after a silence of its
+//     keep-alive, and the parent sends nothing. An idle attachment costs no work in a turn.
 
 #include <cstdint>
 #include <functional>
@@ -85,6 +88,11 @@ public:
     // Checks whether the peer has restarted or moved, by sending a hello on a new connection.
     void check_on(quic::ConnectionRef connection, base::TimePoint now, SessionEffects& out);
     void on_restarted(const base::EndpointId& peer);
+    // Makes a session an attachment, or ends that by treating the peer as silent. Both sides must call attach().
+    void attach(quic::ConnectionRef connection, base::Duration keep_alive, base::TimePoint now, SessionEffects& out);
+    void detach(quic::ConnectionRef connection, base::TimePoint now, SessionEffects& out);
+    // Call when an acknowledgement is overdue. A leaf then need not wait for its keep-alive to find its parent dead.
+    void on_quiet(quic::ConnectionRef connection, base::TimePoint now);
     // Closes a session for a protocol violation detected elsewhere.
     void end(quic::ConnectionRef connection, std::string_view rule, base::TimePoint now, SessionEffects& out) {
         violate(connection, rule, now, out);
@@ -103,6 +111,7 @@ public:
     [[nodiscard]] bool owns(quic::ConnectionRef connection) const { return sessions_.contains(connection); }
     // Whether there is a session on which this node may begin an exchange.
     [[nodiscard]] bool has_session(const base::EndpointId& peer) const;
+    [[nodiscard]] std::optional<quic::ConnectionRef> attachment(const base::EndpointId& peer) const;
     [[nodiscard]] bool has_greeted() const { return counters_.members_greeted + counters_.visitors_greeted > 0; }
     // Adds the bytes buffered for each session, including unacknowledged answers on streams that were handed over.
     void count_held(HeldBytes& out) const;
@@ -131,7 +140,13 @@ private:
         base::TimePoint deadline;
         telemetry::LedgerEntry ledger_entry;
     };
+    struct Attachment {
+        base::Duration keep_alive{};
+        base::TimePoint check_at{};
+        std::optional<base::TimePoint> probed_at{};
+    };
     struct Session {  // One connection.
+        quic::ConnectionRef connection;
         base::EndpointId peer;
         quic::Origin origin = quic::Origin::outgoing;
         base::SocketAddr source;
@@ -140,6 +155,8 @@ private:
         PeerRole standing = PeerRole::visitor;
         std::uint64_t incarnation = 0;
         std::string mesh, type;
+        bool is_leaf = false;
+        std::optional<Attachment> attachment;
         bool wanted = false;   // want_session() was called, and not yet released.
         bool told_up = false;  // SessionUp was emitted.
         bool refused = false;  // One side refused the other.
@@ -214,7 +231,16 @@ private:
     [[nodiscard]] static bool expire_waiting(Session& session, base::TimePoint now, SessionEffects& out);
     [[nodiscard]] node::Peer peer_of(quic::ConnectionRef connection, const Session& session) const;
     Exchange* find(quic::ConnectionRef connection, quic::StreamRef stream);
-    Session& add_session(quic::ConnectionRef connection);
+    Session& add_session(quic::ConnectionRef connection, const base::EndpointId& peer);
+    // Oldest first.
+    [[nodiscard]] std::vector<quic::ConnectionRef> sessions_with(const base::EndpointId& peer) const;
+
+    // mesh_attachments.cpp
+    void check_attachments(base::TimePoint now, SessionEffects& out);
+    // Returns when to check again, or nothing if the peer is lost.
+    [[nodiscard]] std::optional<base::TimePoint> check(Session& session, base::TimePoint now);
+    void check_at(Session& session, base::TimePoint at);
+    void end_attachment(Session& session);
     Exchange& add_exchange(Session& session, quic::StreamRef stream);
 
     quic::Endpoint& endpoint_;
@@ -224,7 +250,10 @@ private:
     Candidates candidates_;
     PeerPolicy policy_;
     std::map<quic::ConnectionRef, Session> sessions_;
-    std::map<base::EndpointId, quic::ConnectionRef> by_peer_;  // The session that we dialled to each peer.
+    std::map<base::EndpointId, quic::ConnectionRef> by_peer_;  // The one that we dialled, or the attachment.
+    std::set<std::pair<base::EndpointId, quic::ConnectionRef>> of_peers_;  // All sessions.
+    std::map<quic::ConnectionRef, Session*> active_;                       // All but attachments without an exchange.
+    std::set<std::pair<base::TimePoint, quic::ConnectionRef>> checks_;     // One for each attachment.
     std::map<ExchangeId, Place> exchanges_;
     base::FairShare<quic::ConnectionRef> guests_;  // Incoming and greeted.
     std::uint64_t next_theirs_ = 1;

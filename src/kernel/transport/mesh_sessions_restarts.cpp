@@ -16,8 +16,8 @@ constexpr std::uint64_t kCloseOver = 0;
 // Closes all sessions, in either direction, with other incarnations of this peer.
 void MeshSessions::end_former_incarnations(const Session& session, base::TimePoint now, SessionEffects& out) {
     std::vector<quic::ConnectionRef> former;
-    for (const auto& [connection, other] : sessions_)
-        if (other.peer == session.peer && other.greeted && other.incarnation != session.incarnation)
+    for (const auto connection : sessions_with(session.peer))
+        if (const Session& other = sessions_.at(connection); other.greeted && other.incarnation != session.incarnation)
             former.push_back(connection);
     for (const auto connection : former) {
         endpoint_.close(connection, kCloseOver, "another incarnation", now);
@@ -47,11 +47,11 @@ bool MeshSessions::is_lost(quic::ConnectionRef connection, Session& session, bas
 
 void MeshSessions::end_lost(base::TimePoint now, SessionEffects& out) {
     std::vector<quic::ConnectionRef> lost;
-    for (auto& [connection, session] : sessions_)
-        if (is_lost(connection, session, now)) lost.push_back(connection);
+    for (const auto& [connection, session] : active_)
+        if (is_lost(connection, *session, now)) lost.push_back(connection);
     for (const auto connection : lost) {
         ++counters_.silent;
-        on_silent(connection, "unreachable: silent", now, out);
+        on_silent(connection, std::string(kSilentText), now, out);
     }
 }
 
@@ -68,20 +68,25 @@ void MeshSessions::on_silent(quic::ConnectionRef connection, const std::string& 
     }
     endpoint_.ping(connection);  // So that QUIC notices the outage, too.
     Session& session = sessions_.at(connection);
-    if (session.origin == quic::Origin::incoming || std::exchange(session.parked, true)) return;
+    end_attachment(session);
+    session.probe_at = session.probed_at = std::nullopt;
+    // A parent also sends on a session that its leaf has dialled.
+    const auto used = by_peer_.find(session.peer);
+    const bool is_ours =
+        session.origin == quic::Origin::outgoing || (used != by_peer_.end() && used->second == connection);
+    if (!is_ours || std::exchange(session.parked, true)) return;
     for (const auto& [stream, exchange] : session.exchanges) {
         endpoint_.reset_stream(connection, stream, kCloseOver);
         endpoint_.stop_sending(connection, stream, kCloseOver);
     }
     end_work(connection, session, error, now, out);
     session.wanted = session.told_up = false;
-    session.probe_at = session.probed_at = std::nullopt;
 }
 
 void MeshSessions::check_on(quic::ConnectionRef connection, base::TimePoint now, SessionEffects& out) {
-    if (!owns(connection)) return;
+    if (!owns(connection) || sessions_.at(connection).attachment) return;
     const base::EndpointId peer = sessions_.at(connection).peer;
-    on_silent(connection, "unreachable: silent", now, out);
+    on_silent(connection, std::string(kSilentText), now, out);
     std::string error;
     if (session_to(peer, now, quic::TrafficClass::data, error, out) != nullptr) endpoint_.ping(by_peer_.at(peer));
 }
@@ -89,16 +94,17 @@ void MeshSessions::check_on(quic::ConnectionRef connection, base::TimePoint now,
 // A session with long-lived (isolated) streams may still lead to the peer's old process. A ping finds that out: the new
 // process answers with a reset, or the silence makes check_on() run.
 void MeshSessions::on_restarted(const base::EndpointId& peer) {
-    for (const auto& [connection, session] : sessions_)
-        if (session.peer == peer && has_isolated_streams(connection)) endpoint_.ping(connection);
+    for (const auto connection : sessions_with(peer))
+        if (has_isolated_streams(connection)) endpoint_.ping(connection);
 }
 
 // Resumes a parked session in place of the new session, whose handshake showed that the path works again. The new
 // session closes when it is idle.
 quic::ConnectionRef MeshSessions::unpark_for(quic::ConnectionRef greeted, base::TimePoint now) {
     Session& fresh = sessions_.at(greeted);
-    for (auto& [connection, session] : sessions_) {
-        if (session.peer != fresh.peer || !session.parked) continue;
+    for (const auto connection : sessions_with(fresh.peer)) {
+        Session& session = sessions_.at(connection);
+        if (!session.parked) continue;
         session.parked = false;
         endpoint_.resume(connection, now);
         session.wanted = std::exchange(fresh.wanted, false);

@@ -26,6 +26,10 @@ inline constexpr base::Duration kMeshStreamMax = std::chrono::seconds(10);
 inline constexpr base::Duration kMeshTurnsMax = std::chrono::seconds(60);  // For all turns of one exchange.
 // Silence after which a wanted session is probed: half of a gossip link's failure detection time.
 inline constexpr base::Duration kMeshSilence = std::chrono::milliseconds(1500);
+// How long a leaf waits for its parent's answer. A mobile network can take seconds to wake a radio. The parent waits
+// twice as long beyond the leaf's keep-alive. Our own choice.
+inline constexpr base::Duration kAttachmentPatience = std::chrono::seconds(10);
+inline constexpr std::string_view kSilentText = "unreachable: silent";  // The error of a session that fell silent.
 inline constexpr base::Duration kHelloMax = std::chrono::seconds(5);
 inline constexpr std::size_t kMeshRequestsMax = 32;
 // Limit on greeted incoming sessions. Beyond as many outgoing ones, an idle one is closed for each new one.
@@ -95,6 +99,7 @@ struct Sender {
     std::uint64_t incarnation = 0;  // Chosen at random each time the peer starts.
     PeerRole standing = PeerRole::visitor;
     std::string mesh{}, type{};  // As its hello says.
+    bool is_leaf = false;        // Likewise.
 };
 // A session has ended, whichever side dialled it.
 struct SessionEnded {

@@ -74,6 +74,18 @@ void Streams::let_idle(StreamId id) {
     table_.let_idle(id);
 }
 
+void Streams::attach(quic::ConnectionRef connection, base::Duration keep_alive) {
+    table_.sessions_.attach(connection, keep_alive, table_.kernel_.now(), table_.out_);
+}
+
+void Streams::detach(quic::ConnectionRef connection) {
+    table_.sessions_.detach(connection, table_.kernel_.now(), table_.out_);
+}
+
+base::TimePoint Streams::last_heard(quic::ConnectionRef connection) const {
+    return table_.endpoint_.last_received(connection).value_or(table_.kernel_.now().time());
+}
+
 StreamTable::StreamTable(const node::Context& context, quic::Endpoint& endpoint, MeshSessions& sessions,
                          SessionEffects& out)
     : kernel_(context.kernel),

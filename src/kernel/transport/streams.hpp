@@ -112,6 +112,11 @@ public:
     // Stops this stream from keeping its session open, so that the session can be closed as idle.
     void let_idle(StreamId id);
 
+    // For the service that attaches leaves; see rule 12 of mesh_sessions.hpp.
+    void attach(quic::ConnectionRef connection, base::Duration keep_alive);
+    void detach(quic::ConnectionRef connection);
+    [[nodiscard]] base::TimePoint last_heard(quic::ConnectionRef connection) const;
+
 private:
     StreamTable& table_;
     StreamService& owner_;

@@ -37,6 +37,14 @@ void write(Writer& out, const Load& load) {
     out.varint(load.memory_budget_kib);
 }
 
+void write(Writer& out, const Holdings& holdings) {
+    out.varint(holdings.publishes.bits);
+    out.varint(holdings.keeps.bits);
+    out.varint(holdings.elsewhere);
+    out.varint(holdings.retired.bits);
+    out.varint(holdings.sole.bits);
+}
+
 void write_ticket(TrailingFields& fields, const base::Bytes& ticket) {
     if (ticket.empty()) return fields.absent();
     fields.present().bytes(ticket);
@@ -87,12 +95,9 @@ void write(Writer& out, const Digest& digest) {
         fields.present().varint(digest.services.size());
     for (const std::string& service : digest.services)
         out.text(service);
-    if (digest.holdings == Holdings{}) return;
-    fields.present().varint(digest.holdings.publishes.bits);
-    out.varint(digest.holdings.keeps.bits);
-    out.varint(digest.holdings.elsewhere);
-    out.varint(digest.holdings.retired.bits);
-    out.varint(digest.holdings.sole.bits);
+    digest.holdings == Holdings{} ? fields.absent() : write(fields.present(), digest.holdings);
+    digest.leaf_types.empty() ? fields.absent() : fields.present().varint(digest.leaf_types.bits);
+    if (digest.is_leaf) fields.present();
 }
 
 void write(Writer& out, const Accusation& accusation) {
@@ -147,6 +152,8 @@ Digest read_digest(Reader& in, BodyCheck& check) {
     if (in.has_trailing("holdings"))
         digest.holdings = {
             {in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere"), {in.u64("retired")}, {in.u64("sole")}};
+    if (in.has_trailing("types of leaves")) digest.leaf_types = {in.u64("types of leaves")};
+    digest.is_leaf = in.has_trailing("leaf");
     return digest;
 }
 

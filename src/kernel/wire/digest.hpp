@@ -10,7 +10,8 @@
 // The body of a digest (kind 1), in postcard: version u8 · mesh · type · sequence u64 · presence u8 · started u64 ·
 // list of addresses · list of neighbour ids (32 bytes each) · messages sent u64 · received u64 · CPU, memory, CPU
 // budget, memory budget u32 · context · admission ticket · release · upkeep u8 · observed (no bytes) · list of
-// services · holdings (tenants published u64, tenants kept u64, elsewhere u32, tenants retired u64, sole u64).
+// services · holdings (tenants published u64, tenants kept u64, elsewhere u32, tenants retired u64, sole u64) · types
+// of leaves u64 · leaf (no bytes).
 //
 // The body of an accusation (kind 2): version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 ·
 // context.
@@ -101,6 +102,10 @@ struct Digest {
     bool is_observed = false;             // An observer, such as a console, wants the members to report their load.
     std::vector<std::string> services{};  // The services that the author offers; see check_services().
     Holdings holdings{};
+    // The types of all leaves that have attached to the author since its start, in the same kind of Bloom filter as
+    // tenants. It never shrinks, so leaves can come and go without a new digest.
+    TenantSet leaf_types{};
+    bool is_leaf = false;  // The digest is not gossiped, and its only neighbour is the author's parent.
     friend bool operator==(const Digest&, const Digest&) = default;
 };
 

@@ -62,6 +62,7 @@ void write(Writer& out, const Hello& hello) {
     write_context(fields, hello.context);
     write_times(fields, hello.times);
     write_release(fields, hello.release);
+    if (hello.is_leaf) fields.present();
 }
 
 void write(Writer& out, const Refused& refused) {
@@ -180,6 +181,7 @@ Hello read_hello(Reader& in) {
     hello.context = read_context(in);
     hello.times = read_answer_times(in);
     hello.release = read_release(in);
+    hello.is_leaf = in.has_trailing("leaf");
     return hello;
 }
 

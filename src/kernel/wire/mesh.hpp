@@ -6,7 +6,8 @@
 // payload (postcard). The dialler's first stream carries Hello, which is answered with Hello or Refused; no other
 // stream is served before that. Bytes after the known fields are ignored, so later releases can add fields.
 //
-//   Hello              version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release
+//   Hello              version u8, mesh, type, incarnation u64, admission ticket (bytes), context, times, release,
+//                      leaf (no bytes)
 //   Refused            code u8, text, optionally a detail (bytes)
 //   Ping               nonce u64, context
 //   Pong               nonce u64, context, times
@@ -69,6 +70,7 @@ struct Hello {                 // Tag 0x01.
     base::TraceContext context{};
     std::optional<AnswerTimes> times{};  // Only in the reply.
     Release release{};
+    bool is_leaf = false;
     friend bool operator==(const Hello&, const Hello&) = default;
 };
 // Unknown codes from later releases decode as `protocol`.

@@ -12,6 +12,9 @@
 namespace grapevine::wire {
 
 inline constexpr std::size_t kNameDigits = 6;  // The minimum number of hex digits in a name.
+// The digits in a leaf's name. No node knows all leaves, so none can tell how many digits set one apart. Among 10,000
+// leaves of one type, two share these with a probability of 1 in 20,000.
+inline constexpr std::size_t kLeafNameDigits = 10;
 
 // The parts of "mesh.type" or "mesh.type.digits", as views of the name.
 struct NameParts {

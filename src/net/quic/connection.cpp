@@ -24,13 +24,17 @@ Connection::Connection(Shared& shared, ConnectionRef ref, Origin origin, base::T
 Connection::~Connection() {
     shared_.budget.change(in_budget_, 0);
     shared_.cids.remove_all(cids);
-    if (peer_counted_ && --shared_.per_peer[peer_] == 0) shared_.per_peer.erase(peer_);
+    if (peer_counted_) {
+        std::vector<ConnectionRef>& of_peer = shared_.per_peer.at(peer_);
+        of_peer.erase(std::ranges::find(of_peer, ref_));  // Only one, because a restarted dial keeps its ref.
+        if (of_peer.empty()) shared_.per_peer.erase(peer_);
+    }
     if (conn_ != nullptr) ngtcp2_conn_del(conn_);
 }
 
 // Converts `now` to an ngtcp2 timestamp, which must never decrease.
 ngtcp2_tstamp Connection::stamp(base::TimePoint now) {
-    if (suspended_until_) ahead_ = to_time(last_stamp_) - now;
+    if (std::exchange(is_resting_, false) || suspended_until_) ahead_ = to_time(last_stamp_) - now;
     last_stamp_ = std::max(last_stamp_, to_native(now + ahead_));
     return last_stamp_;
 }
@@ -181,8 +185,8 @@ bool Connection::add_candidates(const std::vector<base::SocketAddr>& candidates,
     return true;
 }
 
-bool Connection::dial_again(base::TimePoint now) {
-    if (!is_unanswered_dial() || now - dialing_->started < kDialAgainAfter) return false;
+bool Connection::dial_again(base::Duration age_min, base::TimePoint now) {
+    if (!is_unanswered_dial() || now - dialing_->started < age_min) return false;
     restart_dial(now);
     return true;
 }
@@ -244,7 +248,7 @@ bool Connection::admit_peer() {
         }
         peer_ = *seen;
         peer_counted_ = true;
-        ++shared_.per_peer[peer_];
+        shared_.per_peer[peer_].push_back(ref_);
     }
     alpn_ = tls_->alpn();
     return true;

@@ -159,6 +159,7 @@ public:
     [[nodiscard]] base::Duration smoothed_rtt() const;
     void ping() { ping_wanted_ = is_stirred_ = true; }
     void resume(base::TimePoint now);
+    void set_liveness(Liveness liveness);
     void probe(base::Now now);
     // Signals that ngtcp2 may have something urgent to send.
     void request_write() { is_stirred_ = true; }
@@ -166,7 +167,7 @@ public:
     // Returns true if this attempt was ended so that the dial restarts with the new candidates included.
     bool add_candidates(const std::vector<base::SocketAddr>& candidates, base::TimePoint now);
     // Restarts an unanswered dial with the same candidates, if it has waited for kDialAgainAfter.
-    bool dial_again(base::TimePoint now);
+    bool dial_again(base::Duration age_min, base::TimePoint now);
     void try_also(const std::vector<base::SocketAddr>& addresses);
     // Returns false if nothing changed.
     bool steer(const Steering& steering);
@@ -384,6 +385,8 @@ private:
     base::Duration ahead_{};  // Offset of ngtcp2's clock: ahead after jump_to_probe(), behind after an outage.
     Armed suspended_until_;   // While suspended: when the next echo challenge is due.
     Armed outage_ends_;       // Set from the first suspension until a packet arrives.
+    Liveness liveness_ = Liveness::keep_alive;
+    bool is_resting_ = false;  // ngtcp2's clock is stopped until the next stamp().
     ngtcp2_tstamp expiry_ = UINT64_MAX;
     base::TimePoint created_;
     Armed ack_due_;

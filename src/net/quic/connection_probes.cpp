@@ -10,6 +10,8 @@
 // - Users see QUIC's RTT estimate. If two echoes in a row disagree with it, the next probes are PINGs, which update it.
 // - PINGs cost more than echoes, so overload must not cause them. Under load (base/timeout.hpp), an echo gets more
 //   time, and its RTT is ignored.
+// - With Liveness::by_owner, an idle connection *rests*: ngtcp2's clock is stopped, so echoes alone keep it open. Their
+//   RTT is ignored too, because the first packet after a long pause may have to wake a radio.
 
 #include "net/quic/connection.hpp"
 
@@ -32,7 +34,8 @@ void Connection::probe(base::Now now) {
     if (echo_due_ && echo_multiplier_ > 1) return;  // The previous echo is still pending.
     const bool measures = measuring_pings_ > 0;
     if (measures) --measuring_pings_;
-    const bool is_calm = !waiting_since_ && !echo_due_ && !measures && now - last_received_ < idle_timeout() * 3 / 10;
+    const bool needs_packet = !is_resting_ && now - last_received_ >= idle_timeout() * 3 / 10;
+    const bool is_calm = !waiting_since_ && !echo_due_ && !measures && !needs_packet;
     echo_wanted_ = is_calm && echoes() != nullptr && echoes_->may_ask();
     if (!echo_wanted_ || !echoes_->are_known()) ping();
 }
@@ -61,7 +64,7 @@ void Connection::receive_echo(const ReceivedPacket& packet, base::TimePoint now)
         echo_due_.reset();
         resume(now);
         const auto off = std::chrono::abs(now - echo_sent_ - echo_rtt_) / std::max(kRttNoise, echo_rtt_ / 8);
-        const bool is_off = off > 0 && echo_multiplier_ == 1;
+        const bool is_off = off > 0 && echo_multiplier_ == 1 && liveness_ == Liveness::keep_alive;
         if (std::exchange(was_echo_off_, is_off) && is_off)
             measuring_pings_ = static_cast<std::uint8_t>(std::min(off, kMeasuringPingsMax));
     }
@@ -103,9 +106,15 @@ base::Duration Connection::idle_timeout() const {
     return base::Duration(static_cast<base::Duration::rep>(peer->max_idle_timeout));
 }
 
+void Connection::set_liveness(Liveness liveness) {
+    liveness_ = liveness;
+    set_keep_alive();
+}
+
 void Connection::set_keep_alive() {
     base::Duration after = shared_.config.keep_alive;
-    if (after <= base::Duration::zero()) return ngtcp2_conn_set_keep_alive_timeout(conn_, UINT64_MAX);
+    if (after <= base::Duration::zero() || liveness_ == Liveness::by_owner)
+        return ngtcp2_conn_set_keep_alive_timeout(conn_, UINT64_MAX);
     if (echoes_ && echoes_->are_known()) after = std::max(after, idle_timeout() / 2);
     ngtcp2_conn_set_keep_alive_timeout(conn_, to_native(after));
 }

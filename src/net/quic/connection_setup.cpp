@@ -70,7 +70,7 @@ base::Status Connection::start_dial(base::TimePoint now) {
     peer_ = dialing_->peer;
     purpose_ = dialing_->purpose;
     peer_counted_ = true;
-    ++shared_.per_peer[peer_];
+    shared_.per_peer[peer_].push_back(ref_);
     remote_ = dialing_->candidates.left().front();
     alpn_ = dialing_->alpn;
     ngtcp2_cid first{};

@@ -108,6 +108,9 @@ void Connection::write(PacketBatch& batch, base::TimePoint now) {
     if (!established_ || ending_) return;
     note_in_flight(now);
     note_stall(now);
+    // With nothing in flight, a timer that is this far away is the idle timeout.
+    is_resting_ = liveness_ == Liveness::by_owner && !waiting_since_ && !ping_wanted_ &&
+                  expiry_ > last_stamp_ + to_native(idle_timeout() / 2);
 }
 
 // Checks data_in_flight_ too, because ngtcp2's count may include lost probes for ever (see end_if_stuck()).
@@ -322,7 +325,7 @@ Armed Connection::deadline(base::TimePoint now) const {
     Armed due = traversal_ ? traversal_->next_deadline() : telling_deadline();
     due = base::earliest(due, base::earliest(ack_due_, echo_due_));
     due = base::earliest(due, suspension_due());
-    if (expiry_ != UINT64_MAX) due = base::earliest(due, Armed(to_time(expiry_) - ahead_));
+    if (expiry_ != UINT64_MAX && !is_resting_) due = base::earliest(due, Armed(to_time(expiry_) - ahead_));
     if (!due || *due > now) return due;
     return now + (pacing_ ? kPacingGuard : kSpinGuard);
 }

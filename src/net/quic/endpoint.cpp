@@ -152,7 +152,15 @@ void Endpoint::add_candidates(const base::EndpointId& peer, const std::vector<ba
 }
 
 void Endpoint::dial_again(base::TimePoint now) {
-    impl_->dial_again(now);
+    impl_->dial_again(impl_->connections(), kDialAgainAfter, now);
+}
+
+void Endpoint::dial_again(const base::EndpointId& peer, base::TimePoint now) {
+    impl_->dial_again(impl_->connections_with(peer), {}, now);
+}
+
+void Endpoint::set_liveness(ConnectionRef connection, Liveness liveness) {
+    if (Connection* found = impl_->touch(connection)) found->set_liveness(liveness);
 }
 
 void Endpoint::try_also(ConnectionRef connection, const std::vector<base::SocketAddr>& addresses) {
@@ -188,9 +196,7 @@ std::vector<ConnectionRef> Endpoint::connections() const {
 }
 
 std::vector<ConnectionRef> Endpoint::connections_with(const base::EndpointId& peer) const {
-    std::vector<ConnectionRef> all = impl_->connections();
-    std::erase_if(all, [&](ConnectionRef ref) { return impl_->find(ref)->peer() != peer; });
-    return all;
+    return impl_->connections_with(peer);
 }
 
 const Counters& Endpoint::counters() const {

@@ -60,6 +60,8 @@ public:
                         base::TimePoint now);
     // Restarts dials that have been unanswered for a while. Call it when a path may have opened.
     void dial_again(base::TimePoint now);
+    // Restarts the unanswered dials to the peer, however young they are.
+    void dial_again(const base::EndpointId& peer, base::TimePoint now);
 
     void on_datagram(const ReceivedDatagram& datagram, base::TimePoint now);
     // Reports an ICMP hint that `remote` is unreachable. It makes a dial give up that candidate early, but never closes
@@ -116,6 +118,8 @@ public:
     // Like ping(), for periodic callers such as the failure detector. Most probes are sent as cheaper echoes
     // (connection_probes.cpp). A lost probe is retried, as a PING is.
     void probe(ConnectionRef connection, base::Now now);
+    // Both ends must choose the same, and the connection must be established.
+    void set_liveness(ConnectionRef connection, Liveness liveness);
     // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. All data received so far is
     // acknowledged first. Our unacknowledged stream data may be lost, so wait for StreamClosed before closing.
     void close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);

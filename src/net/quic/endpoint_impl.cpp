@@ -88,6 +88,11 @@ std::vector<ConnectionRef> Endpoint::Impl::connections() const {
     return out;
 }
 
+std::vector<ConnectionRef> Endpoint::Impl::connections_with(const base::EndpointId& peer) const {
+    const auto found = shared_.per_peer.find(peer);
+    return found == shared_.per_peer.end() ? std::vector<ConnectionRef>() : found->second;
+}
+
 void Endpoint::Impl::mark(ConnectionRef ref, bool& dirty) {
     if (!std::exchange(dirty, true)) dirty_.push_back(ref);
 }
@@ -212,8 +217,8 @@ void Endpoint::Impl::shutdown(std::uint64_t code, std::string_view reason, base:
 }
 
 void Endpoint::Impl::steer(const base::EndpointId& peer, const Steering& steering) {
-    for (auto& [ref, connection] : connections_)
-        if (connection->peer() == peer && connection->established() && connection->steer(steering))
+    for (const ConnectionRef ref : connections_with(peer))
+        if (Connection& connection = *connections_.at(ref); connection.established() && connection.steer(steering))
             static_cast<void>(touch(ref));
 }
 
@@ -228,25 +233,23 @@ void Endpoint::Impl::set_own_addresses(std::vector<base::SocketAddr> addresses, 
 }
 
 bool Endpoint::Impl::is_dialling(const base::EndpointId& peer) const {
-    if (shared_.connections_of(peer) == 0) return false;
-    return std::any_of(connections_.begin(), connections_.end(), [&](const auto& entry) {
-        return entry.second->peer() == peer && entry.second->is_unanswered_dial();
-    });
+    return std::ranges::any_of(connections_with(peer),
+                               [this](ConnectionRef ref) { return connections_.at(ref)->is_unanswered_dial(); });
 }
 
 void Endpoint::Impl::add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                                     base::TimePoint now) {
     now = clamp(now);
-    for (const ConnectionRef ref : connections()) {
-        Connection& connection = *connections_.at(ref);
-        if (connection.peer() == peer && connection.add_candidates(candidates, now)) settle(connection, now);
-    }
+    for (const ConnectionRef ref : connections_with(peer))
+        if (Connection& connection = *connections_.at(ref); connection.add_candidates(candidates, now))
+            settle(connection, now);
 }
 
-void Endpoint::Impl::dial_again(base::TimePoint now) {
+void Endpoint::Impl::dial_again(const std::vector<ConnectionRef>& refs, base::Duration age_min, base::TimePoint now) {
     now = clamp(now);
-    for (const ConnectionRef ref : connections())
-        if (Connection& connection = *connections_.at(ref); connection.dial_again(now)) settle(connection, now);
+    for (const ConnectionRef ref : refs)
+        if (Connection& connection = *connections_.at(ref); connection.dial_again(age_min, now))
+            settle(connection, now);
 }
 
 // Called after every input to a connection.

@@ -45,7 +45,8 @@ public:
     void shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
     void steer(const base::EndpointId& peer, const Steering& steering);
     [[nodiscard]] bool is_dialling(const base::EndpointId& peer) const;
-    void dial_again(base::TimePoint now);
+    void dial_again(const std::vector<ConnectionRef>& refs, base::Duration age_min, base::TimePoint now);
+    [[nodiscard]] std::vector<ConnectionRef> connections_with(const base::EndpointId& peer) const;
     void add_candidates(const base::EndpointId& peer, const std::vector<base::SocketAddr>& candidates,
                         base::TimePoint now);
 

@@ -185,6 +185,12 @@ enum class Proof : std::uint8_t {
     application,  // The application takes responsibility for the connection.
 };
 
+// Who finds out that an idle connection is dead.
+enum class Liveness : std::uint8_t {
+    keep_alive,  // QUIC, with Config::keep_alive and Config::idle_timeout.
+    by_owner,  // The owner, with Endpoint::probe(). While nothing is in flight, nothing is sent and nothing times out.
+};
+
 // Every limit of the endpoint, with its default and reason.
 struct Limits {
     std::size_t connections_max = 4096;

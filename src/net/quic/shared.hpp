@@ -3,6 +3,7 @@
 // What the connections of one endpoint share. The endpoint owns it; connections refer to it.
 
 #include <map>
+#include <vector>
 
 #include "base/ids.hpp"
 #include "base/rng.hpp"
@@ -29,7 +30,7 @@ struct Shared {
 
     [[nodiscard]] std::size_t connections_of(const base::EndpointId& peer) const {
         const auto it = per_peer.find(peer);
-        return it == per_peer.end() ? 0 : it->second;
+        return it == per_peer.end() ? 0 : it->second.size();
     }
     [[nodiscard]] base::SocketAddr source_of(const base::SocketAddr& remote) const {
         return config.source_of ? config.source_of(remote) : remote;
@@ -49,9 +50,10 @@ struct Shared {
     std::size_t peer_heap_bytes = 0;  // See PeerHeap.
     base::Duration recent_rtt{};  // Across all connections. Drops to a shorter sample; moves halfway to a longer one.
     telemetry::Ledger& ledger;
-    std::vector<base::SocketAddr> own_addresses;       // Sent to iroh endpoints for NAT traversal.
-    std::optional<base::SocketAddr> observed;          // The latest address from a relay, until take_observed().
-    std::map<base::EndpointId, std::size_t> per_peer;  // Dialled or authenticated connections; no zero entries.
+    std::vector<base::SocketAddr> own_addresses;  // Sent to iroh endpoints for NAT traversal.
+    std::optional<base::SocketAddr> observed;     // The latest address from a relay, until take_observed().
+    // Dialled or authenticated connections, oldest first. No list is empty.
+    std::map<base::EndpointId, std::vector<ConnectionRef>> per_peer;
 };
 
 }  // namespace grapevine::quic

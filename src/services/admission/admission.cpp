@@ -51,7 +51,7 @@ MeshAdmission& Admission::present() {
 }
 
 MeshAdmission::Entry Admission::entry_of(const base::EndpointId& peer) const {
-    return directory_.find(peer) != nullptr ? MeshAdmission::Entry::present : MeshAdmission::Entry::absent;
+    return kernel_.digest_of(peer) != nullptr ? MeshAdmission::Entry::present : MeshAdmission::Entry::absent;
 }
 
 // Services validate the messages on their own swarms, such as the backbone.
@@ -69,7 +69,7 @@ std::vector<base::SwarmId> Admission::closed_swarms() const {
 bool Admission::may_receive(const base::EndpointId& from, const base::SwarmId& swarm,
                             const wire::SwarmMessage& message) {
     if (!is_closed_swarm(swarm)) return true;
-    if (state_.is_member(from)) {
+    if (swarm == overlay_.mesh_swarm() ? state_.is_full_member(from) : state_.is_member(from)) {
         acquaint(from);  // The peer would not send gossip unless it had admitted us.
         return true;
     }
@@ -111,7 +111,7 @@ void Admission::on_link_gone(const base::EndpointId& peer) {
 
 void Admission::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     state_.session_began(peer.id, peer.standing);
-    if (!state_.closed() || peer.standing != node::PeerRole::member) return;
+    if (!state_.closed() || peer.standing != node::PeerRole::member || peer.is_leaf) return;
     acquaint(peer.id);
 }
 
@@ -123,7 +123,7 @@ void Admission::on_peer_down(const base::EndpointId& peer, node::PeerRole standi
 void Admission::on_directory_changed(const directory::Effects& changes) {
     for (const directory::Effect& change : changes)
         if (const auto* removed = std::get_if<directory::EntryRemoved>(&change))
-            state_.release_unused(removed->id, MeshAdmission::Entry::absent);
+            state_.release_unused(removed->id, entry_of(removed->id));
 }
 
 // A refused node may retry indefinitely, so an identical denial is reported only once per kDenialToldAgain.

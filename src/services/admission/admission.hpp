@@ -79,6 +79,12 @@ public:
     [[nodiscard]] const base::Bytes& own_ticket() const override { return state_.own_ticket(); }
     void on_change(std::function<void()> listener) override { listeners_.push_back(std::move(listener)); }
     void on_removal(std::function<void(const base::EndpointId&)> listener) override;
+    void on_any_record(std::function<void(base::ByteView)> listener) override {
+        on_record([listener = std::move(listener)](const wire::SignedRecord& record) { listener(record.envelope); });
+    }
+    [[nodiscard]] std::vector<base::EndpointId> hosts_called(const std::string& host) const override {
+        return names_.called(host);
+    }
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const override { return state_.is_member(peer); }
     [[nodiscard]] bool is_guest(const base::EndpointId& peer) const override { return state_.is_guest(peer); }
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const override {
@@ -130,6 +136,9 @@ private:
     void on_peer_down(const base::EndpointId& peer, node::PeerRole standing) override;
     void on_refused(const base::EndpointId& peer, const wire::Refused& refusal) override;
     void on_directory_changed(const directory::Effects& changes) override;
+    void on_contact_changed(const node::ContactChanged& change) override {
+        state_.release_unused(change.id, entry_of(change.id));
+    }
 
     // Implements node::Gate.
     bool admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) override {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/overloaded.hpp"
+#include "kernel/wire/names.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/health_codes.hpp"
 
@@ -321,11 +322,30 @@ void Issuing::on_directory_changed(const directory::Effects& changes) {
     }
 }
 
-// The gatekeeper has verified the ticket of everybody in the directory.
+void Issuing::on_contact_changed(const node::ContactChanged& change) {
+    if (!gatekeeper().closed()) return;
+    if (kernel_.digest_of(change.id) != nullptr) return note(change.id);
+    if (change.source == node::ContactSource::attached) note(roster_.note_gone(change.id, wall()));
+}
+
+// Where a leaf is involved, the hello may be all that is known of a caller. Access rules need its host name and type.
+void Issuing::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
+    if (!(peer.is_leaf || config_.is_leaf) || kernel_.digest_of(peer.id) != nullptr) return;
+    const admission::HolderEntry* holder = gatekeeper().holders().find({peer.id, admission::Use::member});
+    if (const auto ticket = wire::read_ticket(holder != nullptr ? holder->ticket : base::ByteView());
+        ticket && !ticket->value.is_issuers_own())
+        note(*ticket, holder->type, {});
+}
+
+void Issuing::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
+    if (standing == node::PeerRole::member && gatekeeper().closed() && !admission_.is_member(peer))
+        note(roster_.note_gone(peer, wall()));
+}
+
+// The gatekeeper has verified the ticket of everybody in the directory, and of each contact.
 void Issuing::note(const base::EndpointId& node) {
-    const directory::Entry* entry = directory_.find(node);
-    if (entry == nullptr) return;
-    const wire::Digest& digest = entry->digest();
+    if (kernel_.digest_of(node) == nullptr) return;
+    const wire::Digest& digest = *kernel_.digest_of(node);
     const base::Bytes& shown = node == key_.id() ? admission_.own_ticket() : digest.ticket;
     const admission::RosterEntry* known = roster_.find(node);
     if (known != nullptr && !known->is_issuer && known->ticket == shown) return;
@@ -385,7 +405,10 @@ std::vector<wire::EndpointAddr> Issuing::issuers() const {
 std::string Issuing::name_of(const base::EndpointId& node) const {
     if (directory_.find(node) != nullptr) return directory_.name_of(node);
     const admission::RosterEntry* member = roster_.find(node);
-    return member != nullptr ? config_.mesh + '.' + member->type + '.' + node.short_hex(6) : node.short_hex();
+    const std::size_t digits = kernel_.digest_of(node) != nullptr && kernel_.digest_of(node)->is_leaf
+                                   ? wire::kLeafNameDigits
+                                   : wire::kNameDigits;
+    return member != nullptr ? config_.mesh + '.' + member->type + '.' + node.short_hex(digits) : node.short_hex();
 }
 
 void Issuing::add_counters(std::vector<node::NamedCounter>& counters) const {

@@ -71,6 +71,9 @@ private:
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                   node::Work& work) override;
     void on_directory_changed(const directory::Effects& changes) override;
+    void on_contact_changed(const node::ContactChanged& change) override;
+    void on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work& work) override;
+    void on_peer_down(const base::EndpointId& peer, node::PeerRole standing) override;
 
     [[nodiscard]] admission::Gatekeeper& gatekeeper() const { return admission_.state().gatekeeper(); }
     [[nodiscard]] base::WallTime wall() const { return admission_.state().estimate(kernel_.now()); }

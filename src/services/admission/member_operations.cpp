@@ -10,6 +10,7 @@
 #include "services/admission/issuing.hpp"
 #include "services/admission/operations.hpp"
 #include "services/admission/wire/card.hpp"
+#include "services/common/lookups.hpp"
 #include "services/common/node_view.hpp"
 
 namespace grapevine::services {
@@ -99,7 +100,8 @@ public:
 private:
     [[nodiscard]] CallResult done(const base::Status& status, json::object answer = {}) const;
     [[nodiscard]] bool is_present(const base::EndpointId& id) const {
-        return id == gatekeeper_.self() || view_.node().is_member(id);
+        const node::Contact* contact = view_.node().contact(id);
+        return id == gatekeeper_.self() || view_.node().is_member(id) || (contact != nullptr && contact->is_attached());
     }
     [[nodiscard]] bool is_removed(const admission::RosterEntry& member) const {
         return admission_.names().is_removed(member);
@@ -156,15 +158,18 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
     const auto in_use =
         wire::read_ticket(is_present(id) && !member.is_issuer ? admission_.ticket_of(id) : base::ByteView());
     const wire::AdmissionTicket ticket = (in_use ? in_use : wire::read_ticket(member.ticket))->value;
+    const wire::Digest* digest = view_.node().digest_of(id);
     json::object row{{"name", issuing_.name_of(id)},
                      {"id", id.hex()},
                      {"host", member.host},
                      {"type", member.type},
-                     {"state", is_present(id) && (in_use || !is_removed(member)) ? "present"
-                               : is_removed(member)                              ? "removed"
-                                                                                 : "away"},
+                     {"state", is_present(id) && (in_use || !is_removed(member))      ? "present"
+                               : is_removed(member)                                   ? "removed"
+                               : call_.use<Lookups>().locator().may_miss(member.type) ? "unknown"
+                                                                                      : "away"},
                      {"is_issuer", member.is_issuer},
                      {"is_ephemeral", member.is_ephemeral},
+                     {"is_leaf", ticket.is_for_leaf() || (digest != nullptr && digest->is_leaf)},
                      {"is_renewed", ticket.issuance.has_value()},
                      {"first_seen_unix_s", member.first_seen_unix_s},
                      {"last_seen_unix_s", is_present(id) ? wall_.unix_ms / 1000 : member.last_seen_unix_s},
@@ -184,6 +189,7 @@ json::object MemberHandler::invitation_row(const base::EndpointId& key, const ad
                      {"type", state.terms.type},
                      {"host", state.terms.host},
                      {"is_hub", state.terms.makes_issuer},
+                     {"is_leaf", state.terms.is_leaf},
                      {"state", state.is_withdrawn               ? "withdrawn"
                                : state.used >= state.terms.uses ? "used up"
                                                                 : "open"},
@@ -258,6 +264,7 @@ CallResult MemberHandler::invite() {
     terms.life_s = call_.integer<std::uint64_t>("for_s");
     terms.uses = call_.integer<std::uint32_t>("uses");
     if (call_.flag("ephemeral")) terms.lifetime = admission::Lifetime::ephemeral;
+    terms.is_leaf = call_.flag("leaf");
     terms.host = call_.text("host");
     terms.makes_issuer = call_.has("authority_secret");
     terms.control = control_in(call_);
@@ -412,16 +419,17 @@ std::vector<Operation> member_operations() {
               P::text("host", "the node's host name; the default is its machine's name"),
               P::text("authority_secret", "the secret from the authority's file; the node then becomes an issuer")
                   .secret(),
-              P::flag("ephemeral", "its nodes are forgotten when they leave"),
+              P::flag("leaf", "it admits leaves only"), P::flag("ephemeral", "its nodes are forgotten when they leave"),
               P::flag("no_topics", "grant no topics; the default is all")}),
-         "token, leads_from_outside, id, type, host, is_hub, state, used, uses, is_ephemeral, expires_unix_s, "
+         "token, leads_from_outside, id, type, host, is_hub, is_leaf, state, used, uses, is_ephemeral, expires_unix_s, "
          "publish[], subscribe[], keep[], control, node, mesh, has_neighbor",
          at_desk<&MemberHandler::invite>},
         {"withdraw",
          "make a token invalid; needs the issuer that made it",
          changes,
          {P::text("id", "the token's id, or its beginning", 2 * base::kIdBytes).required()},
-         "admitted[], id, type, host, is_hub, state, used, uses, is_ephemeral, expires_unix_s, publish[], subscribe[], "
+         "admitted[], id, type, host, is_hub, is_leaf, state, used, uses, is_ephemeral, expires_unix_s, publish[], "
+         "subscribe[], "
          "keep[], control, node, mesh, has_neighbor",
          at_desk<&MemberHandler::withdraw>},
         {"remove",

@@ -179,6 +179,12 @@ node::Judgement MeshAdmission::greet(const base::EndpointId& peer, const wire::H
         std::string words = gatekeeper_.words_for(applicant, *denial);
         return {node::PeerRole::outsider, std::move(denial->message), std::move(words)};
     }
+    if (same_mesh && std::get<admission::Grant>(verdict).is_leaf && !hello.is_leaf) {
+        if (!stands(peer, use, Entry::absent)) gatekeeper_.release({peer, use});
+        const std::string why = "its ticket admits only a leaf";
+        return {node::PeerRole::outsider, peer.short_hex() + ": " + why,
+                std::string(admission::kDenialText) + ": " + why};
+    }
     return {same_mesh ? node::PeerRole::member : node::PeerRole::visitor, {}};
 }
 
@@ -186,12 +192,15 @@ bool MeshAdmission::admits(const base::EndpointId& author, const wire::Digest& d
     if (!closed()) return true;
     const auto verdict =
         gatekeeper_.judge({author, admission::Use::member, digest.type, digest.ticket}, now, wall(now));
-    return std::holds_alternative<admission::Grant>(verdict);
+    const auto* grant = std::get_if<admission::Grant>(&verdict);
+    return grant != nullptr && (digest.is_leaf || !grant->is_leaf);
 }
 
 fabric::Admission MeshAdmission::originator(const base::EndpointId& signer, std::string_view mesh,
                                             const base::EndpointId& authority, base::ByteView ticket) {
     if (mesh == mesh_ && !gatekeeper_.trusts(authority)) return fabric::Admission::refused;
+    if (const auto shown = wire::read_ticket(ticket); shown && shown->value.is_for_leaf())
+        return fabric::Admission::refused;
     return judge_foreign(mesh, authority, {signer, admission::Use::member, node::kGatewayType, ticket});
 }
 
@@ -240,6 +249,11 @@ std::vector<base::ByteView> MeshAdmission::visit_tickets() const {
 
 bool MeshAdmission::is_member(const base::EndpointId& peer) const {
     return !closed() || gatekeeper_.find({peer, admission::Use::member}) != nullptr;
+}
+
+bool MeshAdmission::is_full_member(const base::EndpointId& peer) const {
+    const admission::Grant* grant = gatekeeper_.find({peer, admission::Use::member});
+    return !closed() || (grant != nullptr && !grant->is_leaf);
 }
 
 bool MeshAdmission::is_guest(const base::EndpointId& peer) const {

@@ -76,7 +76,7 @@ struct AdmissionCounters {
 
 class MeshAdmission final : public directory::Admission, public fabric::Admits {
 public:
-    enum class Entry : std::uint8_t { present, absent };  // Whether the peer is in the directory.
+    enum class Entry : std::uint8_t { present, absent };  // Whether the peer is in the directory, or a contact.
 
     MeshAdmission(const base::EndpointId& self, const node::MeshConfig& config);
     void start(base::TimePoint now);
@@ -100,6 +100,7 @@ public:
     [[nodiscard]] base::ByteView ticket_of(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<base::ByteView> visit_tickets() const;
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const;
+    [[nodiscard]] bool is_full_member(const base::EndpointId& peer) const;  // Its ticket is not limited to a leaf.
     // Admission checks for nodes of other meshes. They use the time that was last passed to at().
     fabric::Admission originator(const base::EndpointId& signer, std::string_view mesh,
                                  const base::EndpointId& authority, base::ByteView ticket) override;

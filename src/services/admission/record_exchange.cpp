@@ -106,6 +106,9 @@ base::Status RecordExchange::publish(base::ByteView envelope, base::TimePoint no
     if (!taken) return tl::unexpected(taken.error());
     if (!*taken) return {};
     overlay_.broadcast_on(overlay_.mesh_swarm(), {envelope.begin(), envelope.end()});
+    if (config_.is_leaf)
+        for (const base::EndpointId& parent : kernel_.mesh_neighbors())
+            offer(parent, {}, node::SessionChoice::existing);
     const base::Status saved = save();
     return saved ? saved
                  : base::fail(saved.error().code, "the record was broadcast, but not saved: " + saved.error().message);

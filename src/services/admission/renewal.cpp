@@ -55,10 +55,9 @@ void Renewal::plan() {
                  std::clamp<base::Duration>(milliseconds(life_ms / 100), kRenewalBackoffMin, kRenewalBackoffMax)};
         // At startup, wait so that the seeds are tried first. A new ticket that is already due keeps the backoff, so
         // that it is not renewed in a loop.
-        const bool is_due = wall().unix_ms >= plan_->due_unix_ms;
-        if (is_first || !is_due) {
+        if (is_first || !is_due()) {
             backoff_ = {};
-            look_after(is_first && !is_due ? kRenewalBackoffMin : kAfterRefusal);
+            look_after(is_first && !is_due() ? kRenewalBackoffMin : kAfterRefusal);
         }
         for (const auto& [host, sessions] : hosts_)
             work_.tell(node::BeginExchange{work_.next_exchange(), host, wire::admission_frame(wire::ShowTicket{own})});

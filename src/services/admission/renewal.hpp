@@ -31,6 +31,7 @@ public:
 
     // The last answer, if it contained no usable ticket.
     [[nodiscard]] const std::optional<wire::TicketAnswer>& refusal() const { return refusal_; }
+    [[nodiscard]] bool is_due() const { return plan_ && wall().unix_ms >= plan_->due_unix_ms; }
 
 private:
     // The renewal schedule for this node's ticket, if an issuer signed it.

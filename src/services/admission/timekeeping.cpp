@@ -73,7 +73,7 @@ void Timekeeping::on_deadline(base::Now now, node::Work&) {
 }
 
 void Timekeeping::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
-    if (!admission_.authority() || peer.standing != node::PeerRole::member) return;
+    if (!admission_.authority() || peer.standing != node::PeerRole::member || peer.is_leaf) return;
     if (!clock().is_trusted(reading()) || (clock().witnesses() < kWitnessesWanted && !clock().has_heard(peer.id)))
         ask(peer.id);
 }
@@ -95,7 +95,7 @@ void Timekeeping::on_frame(const node::Peer& from, node::ExchangeId exchange, wi
     if (!message) return work.tell(node::EndExchange{exchange, node::EndCause::violated, message.error().message});
     if (!exchange.is_ours())
         work.tell(node::SendFrame{exchange, wire::admission_frame(wire::TellTime{reading().system.unix_ms})});
-    if (!admission_.authority()) return;
+    if (!admission_.authority() || from.is_leaf) return;  // A token may admit thousands of leaves.
     clock().hear(from.id, {std::get<wire::TellTime>(*message).unix_ms}, now);
     follow_clock();
 }

@@ -28,6 +28,9 @@ public:
     // `listener` is called for each member that an issuer removes, even if that member is offline.
     virtual void on_removal(std::function<void(const base::EndpointId&)> listener) = 0;
 
+    // `listener` is called with the envelope of each new record (services/admission/wire/mesh_record.hpp).
+    virtual void on_any_record(std::function<void(base::ByteView)> listener) = 0;
+
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
     // Whether the peer is a member, or an admitted visitor from another mesh.
     [[nodiscard]] virtual bool is_guest(const base::EndpointId& peer) const = 0;
@@ -40,6 +43,8 @@ public:
 
     // The member's host name; empty if it has none.
     [[nodiscard]] virtual std::string host_of(const base::EndpointId& member) const = 0;
+    // The members that are known here by this host name.
+    [[nodiscard]] virtual std::vector<base::EndpointId> hosts_called(const std::string& host) const = 0;
     // Which members the names in an access rule may mean. A joining node proposes its own host name and chooses its own
     // key, so a rule must not begin to match a node that was admitted after the rule was written.
     enum class Hosts : std::uint8_t {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/ids.hpp"
+#include "services/common/locator.hpp"
 #include "services/fabric/core/backbone.hpp"
 #include "services/fabric/core/query.hpp"
 
@@ -23,6 +24,7 @@ public:
     virtual void find(std::string_view name, Traced traced, OnDone done) = 0;
     // Removes a peer from the cache because it does not respond at its cached address.
     virtual void forget(const base::EndpointId& peer) = 0;
+    [[nodiscard]] virtual Locator& locator() = 0;
     [[nodiscard]] virtual const fabric::Backbone& backbone() const = 0;
     virtual void on_backbone_change(std::function<void(const fabric::Effects&)> listener) = 0;
 

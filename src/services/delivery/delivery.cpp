@@ -42,12 +42,35 @@ delivery::Resolution resolution_of(const fabric::Outcome& outcome, std::optional
     return candidates;
 }
 
+// Adds the contacts with this name to what the directory has. An exact name of a member never means a leaf, because a
+// leaf's name is longer.
+delivery::Resolution with_contacts(delivery::Resolution members, const node::Contacts& contacts,
+                                   const wire::NameParts& name, std::optional<std::string_view> service) {
+    constexpr std::size_t kContactsMax = 64;  // A hub may have thousands of one type, and the outbox needs few.
+    const bool is_exact = !name.digits.empty();
+    if (members ? is_exact : members.error() != delivery::ResolveFailure::no_such_node) return members;
+    std::vector<delivery::Candidate> offering, others;
+    contacts.each_named(name.type, name.digits, [&](const base::EndpointId& id, const node::Contact& contact) {
+        if (members && std::ranges::count(*members, id, &delivery::Candidate::id) > 0) return true;
+        if (is_exact || offers(contact.digest, service))
+            offering.push_back({id, delivery::Fitness::good});
+        else if (others.empty())
+            others.push_back({id, delivery::Fitness::good});
+        return offering.size() < kContactsMax;
+    });
+    if (is_exact && offering.size() > 1) return tl::unexpected(delivery::ResolveFailure::ambiguous);
+    if (offering.empty()) return members || others.empty() ? members : others;
+    if (members) offering.insert(offering.end(), members->begin(), members->end());
+    return offering;
+}
+
 }  // namespace
 
 Delivery::Delivery(const node::Context& context, delivery::Incarnation incarnation, Lookups& lookups,
                    DeliverySpans& spans, std::function<void(DeliveryReport)> report)
     : kernel_(context.kernel),
       config_(context.config),
+      contacts_(context.contacts),
       self_(context.key.id()),
       lookups_(lookups),
       spans_(spans),
@@ -126,18 +149,31 @@ void Delivery::carry_out(delivery::InboxEffects& effects) {
                    effect);
 }
 
+// The name is expanded again after a search, which may have revealed a host name.
 void Delivery::resolve(const delivery::Resolve& asked) {
+    Locator& locator = lookups_.locator();
+    const auto full = locator.may_miss({}) ? kernel_.full_name(wire::split_service(asked.name).node) : std::string();
+    if (!full || !locator.needs_search(*full)) return resolve_known(asked, Locator::Completeness::all_answered);
+    locator.search(*full, {},
+                   [this, asked](Locator::Completeness completeness) { resolve_known(asked, completeness); });
+}
+
+void Delivery::resolve_known(const delivery::Resolve& asked, Locator::Completeness completeness) {
     const auto [node, service] = wire::split_service(asked.name);
     const auto full = kernel_.full_name(node);
-    const auto resolved = [this, query = asked.query, name = full.value_or("")](delivery::Resolution found) {
+    const auto resolved = [this, completeness, query = asked.query,
+                           name = full.value_or("")](delivery::Resolution found) {
         using enum delivery::ResolveFailure;
         const bool is_unknown = !found && (found.error() == no_such_node || found.error() == unknown_mesh);
-        if (is_unknown && kernel_.is_joining()) found = tl::unexpected(unreachable);  // The outbox retries.
+        if (is_unknown && (kernel_.is_joining() || completeness == Locator::Completeness::some_missing))
+            found = tl::unexpected(unreachable);  // The outbox retries.
         mesh_.outbox().on_resolved(query, mesh_.pinned(name, std::move(found)), kernel_.now(), outbox_wants_);
     };
     if (!full) return resolved(tl::unexpected(delivery::ResolveFailure::ambiguous));
     const auto parts = wire::split_name(*full);
-    if (!parts || parts->mesh == config_.mesh) return resolved(mesh_.candidates(*full, service));
+    if (!parts) return resolved(mesh_.candidates(*full, service));
+    if (parts->mesh == config_.mesh)
+        return resolved(with_contacts(mesh_.candidates(*full, service), contacts_, *parts, service));
     const auto traced = asked.name.ends_with(kControlService) ? Lookups::Traced::no : Lookups::Traced::yes;
     lookups_.find(node, traced, [resolved, name = asked.name](const fabric::Outcome& outcome) {
         resolved(resolution_of(outcome, wire::split_service(name).service));

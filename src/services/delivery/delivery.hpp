@@ -105,11 +105,13 @@ private:
     void deliver_here(wire::DeliverLarge& frame);
     void deliver_here(wire::OpenStream& frame);
     void resolve(const delivery::Resolve& asked);
+    void resolve_known(const delivery::Resolve& asked, Locator::Completeness completeness);
     void on_finished(delivery::Finished& finished);
     void on_gone(const base::EndpointId& peer);
 
     node::Kernel& kernel_;
     const node::MeshConfig& config_;
+    const node::Contacts& contacts_;
     base::EndpointId self_;
     Lookups& lookups_;
     DeliverySpans& spans_;

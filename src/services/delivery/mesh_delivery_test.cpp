@@ -25,7 +25,7 @@ base::TimePoint at(base::Duration since_start) {
     return base::TimePoint{} + since_start;
 }
 
-class MeshDeliveryTest : public ::testing::Test, private Lookups, private Carrier {
+class MeshDeliveryTest : public ::testing::Test, private Lookups, private Locator, private Carrier {
 protected:
     MeshDeliveryTest() {
         node_.add(delivery_);
@@ -76,8 +76,14 @@ protected:
 
 private:
     void carry(Request) override { ++carried_; }
-    void find(std::string_view name, Traced, OnDone) override { ADD_FAILURE() << name << " is of the own mesh"; }
+    void find(std::string_view name, Traced, Lookups::OnDone) override {
+        ADD_FAILURE() << name << " is of the own mesh";
+    }
     void forget(const base::EndpointId&) override {}
+    [[nodiscard]] Locator& locator() override { return *this; }
+    [[nodiscard]] bool needs_search(std::string_view) const override { return false; }
+    [[nodiscard]] bool may_miss(std::string_view) const override { return false; }
+    void search(std::string_view, std::optional<base::TimePoint>, Locator::OnDone) override { std::abort(); }
     [[nodiscard]] const fabric::Backbone& backbone() const override { std::abort(); }
     void on_backbone_change(std::function<void(const fabric::Effects&)>) override {}
 };

@@ -71,7 +71,8 @@ bool CopyWatch::add_lagging_keepers(Issues& issues) {
     const auto before = std::exchange(lags_, {});
     publisher_.each_log([&](const Log& log, const Copies& copies) {
         for (const auto& [keeper, end] : copies.keepers_behind()) {
-            if (!port_.is_member(keeper) || !state_.keepers().contains(keeper)) continue;
+            const auto kept = state_.keepers().find(keeper);
+            if (!port_.is_member(keeper) || kept == state_.keepers().end() || kept->second.is_remote) continue;
             const auto known = before.find({log.id.tenant, keeper});
             const Lag& lag = lags_[{log.id.tenant, keeper}] =
                 known != before.end() && end < known->second.awaited ? known->second : Lag{log.end, port_.now()};

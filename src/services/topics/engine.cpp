@@ -98,6 +98,8 @@ void Engine::on_loaded() {
         if (!wire::within_tenant(config_.keep, id.tenant).empty()) keeper_.review_room(log);
     keeping_.emplace(parts(), keeper_, wire::ReaderRole::keeper, config_.keep, keeper_.cursor());
     introduce_holders(*keeping_);
+    for (const auto& [id, leaf] : leaves_)
+        keeping_->sources().set(leaf);
 }
 
 // Retires the patterns that an earlier run kept and this one does not. This node may have their only copies.
@@ -367,13 +369,31 @@ wire::Patterns Engine::wanted() const {
 void Engine::set_holder(const HolderInfo& holder) {
     if (holder.id != self_) hand_over_.on_member();
     peer_gaps_.on_holdings(holder.id, holder.holdings);
-    if (!holder.is_remote) set_keeper(holder.id, {holder.holdings.keeps, false, holder.holdings.sole});
+    // Other keepers copy a leaf's events from its parent. So the leaf awaits them no more than those of other meshes.
+    const bool is_indirect = port_.is_leaf() && !holder.is_attached;
+    if (!holder.is_remote) set_keeper(holder.id, {holder.holdings.keeps, is_indirect, holder.holdings.sole});
+    if (port_.is_leaf() && holder.is_attached)
+        for (const auto& [id, keeper] : std::map(state_.keepers()))
+            if (id != holder.id) set_keeper(id, {keeper.keeps, true, keeper.sole});
+    if (!holder.is_remote && holder.id != self_ && !port_.is_leaf())
+        holder_.refer_to(holder, Holder::Audience::own_leaves);
     if (holder.holdings.all().empty() && !holder.is_seed) return remove_holder(holder.id);
     if (std::exchange(holders_[holder.id], holder) == holder) return;
     each(*this, [&](Subscription& subscription) { subscription.sources().set(holder); });
 }
 
+// Only the keeper reads from it directly. This node's subscribers are referred to it, as those of other nodes are.
+void Engine::set_leaf(const HolderInfo& leaf) {
+    const bool is_gone = leaf.holdings.publishes.empty();
+    if (is_gone ? leaves_.erase(leaf.id) == 0 : std::exchange(leaves_[leaf.id], leaf) == leaf) return;
+    holder_.refer_to(leaf, Holder::Audience::all);
+    if (keeping_) keeping_->sources().set(leaf);
+    holdings_.publishes.add(leaf.holdings.publishes);
+    update_holdings();
+}
+
 void Engine::remove_holder(const base::EndpointId& id) {
+    if (!leaves_.contains(id)) holder_.refer_to({id, {}}, Holder::Audience::own_leaves);
     if (keeping_ && state_.keepers().contains(id)) watch_.look_soon();
     peer_gaps_.on_holdings(id, {});
     if (holders_.erase(id) > 0) each(*this, [&](Subscription& subscription) { subscription.sources().remove(id); });

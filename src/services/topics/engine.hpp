@@ -76,6 +76,8 @@ public:
     [[nodiscard]] wire::Patterns wanted() const;
     void set_holder(const HolderInfo& holder);
     void remove_holder(const base::EndpointId& id);
+    // For a leaf that is attached to this node. If it publishes nothing, it is removed.
+    void set_leaf(const HolderInfo& leaf);
     void set_searching(bool is_searching);
     // Sets the patterns that this node may publish to; at most wire::kPatternsMax.
     void set_publish_grants(wire::Patterns patterns);
@@ -157,6 +159,7 @@ private:
     std::map<base::EndpointId, wire::Patterns> successors_;  // Known keepers that have taken over retired copies.
     bool is_sole_stale_ = false;
     std::map<base::EndpointId, HolderInfo> holders_;  // Bounded by the size of the directories.
+    std::map<base::EndpointId, HolderInfo> leaves_;
     std::optional<base::TimePoint> searching_since_;
     bool is_loaded_ = false, is_draining_ = false, has_searched_ = false;
     std::optional<Subscription> keeping_;

@@ -44,6 +44,13 @@ bool HandOver::is_waiting() const {
     return waits;
 }
 
+std::uint64_t HandOver::uncopied() const {
+    std::uint64_t events = 0;
+    parts_.publisher.each_log(
+        [&](const Log& log, const Copies& copies) { events += log.events_from(copies.reached_by(1)); });
+    return events;
+}
+
 std::string HandOver::failure_of(const Log& log, const Copies& copies) const {
     const std::uint64_t events = log.events_from(copies.reached_by(1));
     if (events == 0 || !wire::within_tenant(parts_.config.keep, log.id.tenant).empty()) return "";

@@ -46,6 +46,8 @@ public:
 
     void begin();
     [[nodiscard]] bool is_waiting() const;
+    // The number of this node's events that no keeper has confirmed since it started.
+    [[nodiscard]] std::uint64_t uncopied() const;
     void end();
     // Valid after end(). The error says which events were not handed over, and whether they are lost.
     [[nodiscard]] const base::Status& result() const { return result_; }

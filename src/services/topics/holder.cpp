@@ -96,6 +96,8 @@ void Holder::serve(LinkId link, Reader& reader) {
             const auto id = reader.to_list.extract(reader.to_list.begin());
             const Log* log = store_.find(id.value());
             list(link, reader, log != nullptr ? *log : Log{id.value()});
+        } else if (!reader.to_refer.empty()) {
+            send_referral(link, reader);
         } else if (reader.survey) {
             const bool keeps_all = std::ranges::all_of(
                 reader.open->patterns, [&](std::string_view pattern) { return wire::covers(config_.keep, pattern); });
@@ -168,6 +170,7 @@ base::Status Holder::on_open(Reader& reader, wire::OpenLogs open) {
         if (is_for(reader, id)) reader.to_list.insert(id);
     for (const wire::LogId& id : peer_gaps_.logs())
         if (is_for(reader, id)) reader.to_list.insert(id);
+    queue_referrals(reader);
     return {};
 }
 
@@ -207,7 +210,8 @@ bool Holder::has_subscriber_behind(const wire::LogId& log) const {
 }
 
 void Holder::on_park(LinkId link, Reader& reader) {
-    bool is_idle = reader.changed.empty() && reader.to_list.empty() && reader.queues.empty() && !reader.fetch;
+    bool is_idle = reader.changed.empty() && reader.to_list.empty() && reader.to_refer.empty() &&
+                   reader.queues.empty() && !reader.fetch;
     for (auto& [number, read] : reader.reads)
         send_skipped(link, number, read);
     finish(link, reader, wire::Parked{is_idle && sleepers_.add(reader.peer, reader.open->patterns)});

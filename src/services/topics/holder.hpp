@@ -12,6 +12,8 @@
 //  4. A damaged record is skipped, and the store checks its segment. The reader sees the hole, and asks other holders.
 //  5. A reader that has parked is woken when one of its tenants changes (sleepers.hpp).
 //  6. When the node leaves, each subscriber is asked to say when it has everything (hand_over.hpp).
+//  7. Directories have no leaves, and leaves have no directory. So a parent *refers* its readers to its leaves, and its
+//     leaves to the other holders, unless it keeps all of the reader's topics itself (holder_referrals.cpp).
 
 #include <cstdint>
 #include <deque>
@@ -76,6 +78,9 @@ public:
     // The peer may have a new ticket, or be reachable again.
     void on_peer_changed(const base::EndpointId& peer);
     void on_peer_left(const base::EndpointId& peer) { sleepers_.forget(peer); }
+    enum class Audience : std::uint8_t { all, own_leaves };
+    // A holder without holdings is withdrawn.
+    void refer_to(const HolderInfo& holder, Audience audience);
     void on_disk(DiskResult& result);
 
     void announce_leaving();
@@ -127,6 +132,7 @@ private:
         std::optional<base::TimePoint> close_at{}, list_at{}, retry_at{};
         std::set<wire::LogId> listed{}, changed{};
         std::set<wire::LogId> to_list{};
+        std::set<base::EndpointId> to_refer{};
         std::optional<std::uint64_t> survey{};  // A survey to answer once everything is listed.
         std::map<std::uint64_t, Read> reads{};
         std::map<wire::LogId, std::uint64_t> read_of{};
@@ -155,6 +161,14 @@ private:
     [[nodiscard]] bool is_for(const Reader& reader, const wire::LogId& log) const;
     // How much of the reader's patterns this node's copy of the log covers.
     [[nodiscard]] Cover cover_of(const Reader& reader, const Log& log) const;
+    struct Referral {
+        wire::HolderListed listed;
+        Audience audience = Audience::all;
+    };
+    [[nodiscard]] bool keeps_all(const wire::Patterns& patterns) const;
+    [[nodiscard]] bool is_for(const Reader& reader, const Referral& referral) const;
+    void queue_referrals(Reader& reader);
+    void send_referral(LinkId link, Reader& reader);
     void list(LinkId link, Reader& reader, const Log& log);
     void describe(LinkId link, const Reader& inspector, const Log& log);
     void wait_until(std::optional<base::TimePoint>& timer, base::Duration wait);
@@ -192,6 +206,7 @@ private:
     SubmitOp submit_;
     Listener& listener_;
     Sleepers sleepers_;
+    std::map<base::EndpointId, Referral> referrals_;  // Bounded by the directory and the leaves.
     std::map<LinkId, Reader> readers_;
     std::set<LinkId> active_;
     std::map<std::uint64_t, std::pair<LinkId, std::uint64_t>> fetches_;  // Link and size, by disk operation.

@@ -7,7 +7,7 @@ namespace grapevine::services::topics {
 bool Sleepers::add(const base::EndpointId& peer, const wire::Patterns& patterns) {
     if (sleeping_.size() + waking_.size() >= kSleepersMax)
         std::erase_if(waking_, [](const auto& entry) { return !entry.second.at; });
-    if (!port_.is_member(peer) || sleeping_.size() + waking_.size() >= kSleepersMax) return false;
+    if (!port_.is_of_mesh(peer) || sleeping_.size() + waking_.size() >= kSleepersMax) return false;
     for (const std::string& pattern : patterns)
         sleeping_[peer].add(wire::tenant_of(pattern));
     return true;
@@ -19,8 +19,15 @@ void Sleepers::schedule(Wake& wake, base::Duration wait) {
 }
 
 void Sleepers::on_changed(const std::string& tenant) {
+    if (sleeping_.empty()) return;
+    wire::TenantSet changed;
+    changed.add(tenant);
+    wake_if([&](const base::EndpointId&, wire::TenantSet read) { return (read.bits & changed.bits) == changed.bits; });
+}
+
+void Sleepers::wake_if(const std::function<bool(const base::EndpointId&, wire::TenantSet)>& is_concerned) {
     const std::size_t woken = std::erase_if(sleeping_, [&](const auto& entry) {
-        if (!entry.second.may_contain(tenant)) return false;
+        if (!is_concerned(entry.first, entry.second)) return false;
         Wake& wake = waking_[entry.first];
         wake.is_outdated = wake.link.has_value();
         if (!wake.link) wake.at = port_.now();
@@ -50,7 +57,7 @@ void Sleepers::start_due() {
     deadline_.reset();
     for (auto& [peer, wake] : waking_) {
         if (!wake.link && wake.at && *wake.at <= port_.now()) {
-            if (!port_.is_member(peer)) wake.at.reset();
+            if (!port_.may_find(peer)) wake.at.reset();
             if (!wake.at || calls_.size() >= kWakesMax) continue;
             wake.link = links_.dial(peer, {}, wire::LogFrameReader::Batches::refused, *this);
             wake.is_outdated = false;

@@ -6,6 +6,7 @@
 // Only members of the own mesh can sleep, because both sides must learn of the other's restart. A wake-up is repeated
 // with backoff until it is answered. It rests while the reader is not in the directory.
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,6 +28,7 @@ public:
     // Returns false if the peer will not be woken.
     [[nodiscard]] bool add(const base::EndpointId& peer, const wire::Patterns& patterns);
     void on_changed(const std::string& tenant);
+    void wake_if(const std::function<bool(const base::EndpointId&, wire::TenantSet)>& is_concerned);
     void on_reachable(const base::EndpointId& peer);
     void forget(const base::EndpointId& peer);
     // Whether a responsive reader still has to be woken.

@@ -74,19 +74,24 @@ wire::Patterns Sources::patterns_for(const HolderInfo& holder) const {
 }
 
 void Sources::set(const HolderInfo& holder) {
+    Source* source = put(holder);
+    source != nullptr ? void(source->is_only_referred = false) : remove(holder.id);
+}
+
+Source* Sources::put(const HolderInfo& holder) {
     HolderInfo info = holder;
     info.holdings.keeps.add(std::exchange(info.holdings.retired, {}));
     const wire::Patterns patterns = patterns_for(info);
     if (!info.holdings.keeps.may_match(patterns)) info.holdings.keeps = {};
     const bool is_relevant = (info.is_seed && open_.role != wire::ReaderRole::keeper) || !info.holdings.keeps.empty() ||
                              info.holdings.publishes.may_match(patterns);
-    if (!is_relevant || (open_.role == wire::ReaderRole::keeper && info.id == self_)) return remove(info.id);
-    if (!sources_.contains(info.id) && sources_.size() >= kSourcesMax) return;
+    if (!is_relevant || (open_.role == wire::ReaderRole::keeper && info.id == self_)) return nullptr;
+    if (!sources_.contains(info.id) && sources_.size() >= kSourcesMax) return nullptr;
     const auto [entry, is_added] = sources_.try_emplace(info.id, Source{info});
     Source& source = entry->second;
     const bool is_new =
         is_added || source.is_gone || source.info.version != info.version || source.info.shared != info.shared;
-    if (!is_new && source.info == info) return;
+    if (!is_new && source.info == info) return &source;
     source.info = info;
     if (source.keeps()) keepers_.insert(info.id);
     if (is_new) {
@@ -98,16 +103,46 @@ void Sources::set(const HolderInfo& holder) {
     }
     if (source.state == Source::State::closed) make_due(source);
     listener_.on_changed(source);
+    return &source;
 }
 
 void Sources::remove(const base::EndpointId& id) {
     Source* source = find(id);
-    if (source == nullptr || source->is_gone) return;
-    lose(*source);
-    source->is_gone = true;
-    source->error = "it is not in the directory";
-    if (source->logs.empty()) source->forget_at = port_.now();
-    listener_.on_changed(*source);
+    if (source == nullptr) return;
+    if (source->referrers == 0) return drop(*source);
+    source->is_only_referred = true;  // A leaf has moved from this node to another parent.
+    source->info.is_attached = false;
+}
+
+void Sources::drop(Source& source) {
+    if (std::exchange(source.is_gone, true)) return;
+    lose(source);
+    source.error = "it is not in the directory";
+    if (source.logs.empty()) source.forget_at = port_.now();
+    while (!source.referred.empty())
+        end_referral(source, base::EndpointId(source.referred.begin()->first));
+    listener_.on_changed(source);
+}
+
+// A source that is only referred to may refer to others only if this node is a leaf, whose parent names other parents.
+void Sources::on_referred(Source& source, const wire::HolderListed& listed) {
+    if (listed.holder == self_ || listed.holder == source.info.id) return;
+    if (source.is_only_referred && !port_.is_leaf()) return;
+    Source* holder = find(listed.holder);
+    if ((listed.publishes | listed.keeps) == 0) {
+        holder = nullptr;
+    } else if (holder == nullptr || holder->is_gone || holder->is_only_referred) {
+        holder = put({listed.holder, {{listed.publishes}, {listed.keeps}}, listed.version});
+        if (holder != nullptr) holder->is_only_referred = true;
+    }
+    if (holder == nullptr) return end_referral(source, listed.holder);
+    if (source.referred.insert_or_assign(listed.holder, source.link).second) ++holder->referrers;
+}
+
+void Sources::end_referral(Source& referrer, const base::EndpointId& id) {
+    if (referrer.referred.erase(id) == 0) return;
+    Source& holder = sources_.at(id);
+    if (--holder.referrers == 0 && holder.is_only_referred) drop(holder);
 }
 
 void Sources::on_wake(const base::EndpointId& id) {
@@ -180,6 +215,8 @@ void Sources::on_list_end(Source& source, const wire::ListEnd& end) {
     if (source.state == Source::State::listing) {
         source.state = Source::State::open;
         std::erase_if(source.logs, [&](const auto& entry) { return entry.second.link != source.link.value; });
+        for (const auto& [holder, link] : std::map(source.referred))
+            if (link != source.link) end_referral(source, holder);
     }
     source.answered = std::min(end.survey, survey_);
     source.away = end.away;
@@ -285,7 +322,7 @@ void Sources::tend(Source& source, std::size_t& waiting) {
     if (port_.now() - source.opened_at >= kTurn) source.backoff = kRetryMin;
     if (source.asked > source.sent) {
         links_.send(source.link, wire::Survey{source.sent = survey_});
-    } else if (source.answer_by || source.info.id == self_) {
+    } else if (source.answer_by || source.info.id == self_ || is_own_leaf(source)) {
         return;
     } else {
         const bool can_sleep = !source.info.is_remote;
@@ -320,17 +357,24 @@ void Sources::run() {
         std::ranges::any_of(keepers_, [&](const auto& id) { return !sources_.at(id).has_answered(1); }) &&
         !has_come(began_ + kKeepersFirst);
     std::vector<Source*> due;
-    for (auto& [id, source] : sources_)
+    std::size_t keepers = 0, free_links = 0;
+    for (auto& [id, source] : sources_) {
         if (may_dial(source, are_keepers_awaited)) due.push_back(&source);
+        if (source.state != Source::State::closed && source.keeps()) ++keepers;
+        if (source.state != Source::State::closed && is_own_leaf(source)) ++free_links;
+    }
     std::ranges::stable_sort(due, {}, [&](const Source* source) {
         return std::tuple(!source->keeps() && source->info.id != self_, source->is_audit, source->due_since);
     });
     std::size_t waiting = 0;
-    auto keepers =
-        std::ranges::count_if(by_link_, [&](const auto& entry) { return sources_.at(entry.second).keeps(); });
     for (Source* source : due) {
-        if (source->keeps() && source->info.id != self_ && std::cmp_greater_equal(keepers++, kLinksMax / 2)) continue;
-        if (by_link_.size() < kLinksMax || source->info.id == self_)
+        if (is_own_leaf(*source)) {
+            dial(*source);
+            ++free_links;
+            continue;
+        }
+        if (source->keeps() && source->info.id != self_ && keepers++ >= kLinksMax / 2) continue;
+        if (by_link_.size() < kLinksMax + free_links || source->info.id == self_)
             dial(*source);
         else if (!source->is_audit)
             ++waiting;

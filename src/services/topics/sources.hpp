@@ -15,6 +15,8 @@
 //  4. After kAnswerPatience without an answer, the subscription stops waiting for a source, and redials it with
 //     backoff. This time keeps running when the source restarts, so a keeper in a crash loop cannot block a survey.
 //  5. The listing of a lost source is kept for kReturnPatience, so that its restart is not reported as a gap.
+//  6. A keeper's links to its own leaves do not count for rule 1 and are never parked, because they need no connection.
+//  7. A holder that the directory lacks is a source for as long as some source refers to it (holder.hpp).
 //
 // A *survey* asks sources to update their listings. Surveys are numbered, and the answer to one also answers all
 // earlier ones.
@@ -31,8 +33,8 @@
 
 namespace grapevine::services::topics {
 
-inline constexpr std::size_t kSourcesMax = 16384;
-inline constexpr std::size_t kLinksMax = 96;  // Links per subscription. A node dials at most 256 peers.
+inline constexpr std::size_t kSourcesMax = 32768;  // A full directory, and all leaves.
+inline constexpr std::size_t kLinksMax = 96;       // Links per subscription. A node dials at most 256 peers.
 inline constexpr int kAuditBurst = 8;
 inline constexpr base::Duration kAuditEvery = std::chrono::seconds(60);
 inline constexpr base::Duration kParkAfter = std::chrono::seconds(30);
@@ -73,9 +75,12 @@ struct Source {
     bool keeps_all = false;
     bool has_partial = false;  // It has listed a partial log at some point.
     std::map<wire::LogId, Holding> logs{};
-    std::vector<base::EndpointId> away{};  // Keepers that the source reports as absent.
-    std::set<std::uint64_t> reads{};       // The reads open on its link.
-    std::string error{};                   // Why the source has no listing.
+    std::vector<base::EndpointId> away{};           // Keepers that the source reports as absent.
+    std::map<base::EndpointId, LinkId> referred{};  // The holders that it refers to, and the link on which it did.
+    std::size_t referrers = 0;                      // The sources that refer to it.
+    bool is_only_referred = false;
+    std::set<std::uint64_t> reads{};  // The reads open on its link.
+    std::string error{};              // Why the source has no listing.
 
     bool is_due = false;     // Its link should be opened.
     bool is_needed = false;  // Dial it even if it would otherwise only be audited.
@@ -140,6 +145,7 @@ public:
 
     void on_heard(Source& source);
     void on_list_end(Source& source, const wire::ListEnd& end);
+    void on_referred(Source& source, const wire::HolderListed& listed);
     void on_parked(Source& source, const wire::Parked& parked);
     // Closes the source's link. The source is dialled again after `wait`, or with backoff.
     void fail(Source& source, const std::string& why, std::optional<base::Duration> wait = {});
@@ -154,6 +160,13 @@ public:
 
 private:
     [[nodiscard]] wire::Patterns patterns_for(const HolderInfo& holder) const;
+    // Returns null if the holder is of no use to this subscription.
+    Source* put(const HolderInfo& holder);
+    void drop(Source& source);
+    void end_referral(Source& referrer, const base::EndpointId& holder);
+    [[nodiscard]] bool is_own_leaf(const Source& source) const {
+        return source.info.is_attached && open_.role == wire::ReaderRole::keeper;
+    }
     void unlink(Source& source);
     void make_due(Source& source);
     void lose(Source& source);

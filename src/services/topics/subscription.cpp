@@ -175,6 +175,7 @@ void Subscription::on_frame(Source& source, wire::LogFrame& frame) {
     std::visit(base::Overloaded{
                    [&](wire::LogListed& listed) { on_listed(source, listed); },
                    [&](wire::ListEnd& end) { on_list_end(source, end); },
+                   [&](wire::HolderListed& listed) { sources_.on_referred(source, listed); },
                    [&](wire::Leaving&) { leaving_[source.info.id] = source.link; },
                    [&](wire::Parked& parked) { sources_.on_parked(source, parked); },
                    [&](wire::LogsRefused& refused) {

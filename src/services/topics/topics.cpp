@@ -126,7 +126,7 @@ bool Topics::is_in_closed_mesh(const base::EndpointId& holder) const {
 
 base::ByteView Topics::ticket_of(const base::EndpointId& node) const {
     if (node == context_.key.id()) return credentials_.own_ticket();
-    if (const directory::Entry* entry = context_.directory.find(node)) return entry->digest().ticket;
+    if (const wire::Digest* digest = context_.kernel.digest_of(node)) return digest->ticket;
     const auto remote = remote_tickets_.find(node);
     return remote == remote_tickets_.end() ? base::ByteView() : remote->second;
 }
@@ -169,10 +169,33 @@ void Topics::on_member(const base::EndpointId& id) {
     if (entry == nullptr) return engine_.remove_holder(id);
     const wire::Digest& digest = entry->digest();
     engine_.holder().on_peer_changed(id);
-    const bool is_seed = std::ranges::count(context_.config.seeds, id, &wire::EndpointAddr::id) > 0;
+    const bool is_seed =
+        is_leaf() ? is_parent(id) : std::ranges::count(context_.config.seeds, id, &wire::EndpointAddr::id) > 0;
     const wire::Holdings holdings = granted_holdings(id, digest);
     const std::uint64_t version = holdings.all().empty() ? 0 : base::siphash({}, digest.ticket);
-    engine_.set_holder({id, holdings, digest.started_unix_ms ^ version, false, is_seed});
+    engine_.set_holder({id, holdings, digest.started_unix_ms ^ version, false, is_seed, {}, false, is_parent(id)});
+}
+
+bool Topics::is_parent(const base::EndpointId& peer) const {
+    return is_leaf() && std::ranges::count(context_.kernel.mesh_neighbors(), peer) > 0;
+}
+
+bool Topics::is_own_leaf(const base::EndpointId& peer) const {
+    const node::Contact* contact = context_.contacts.find(peer);
+    return contact != nullptr && contact->is_attached();
+}
+
+void Topics::on_contact_changed(const node::ContactChanged& change) {
+    if (change.source != node::ContactSource::attached) return;
+    topics::HolderInfo leaf{change.id, {}};
+    if (is_own_leaf(change.id)) {
+        const wire::Digest& digest = context_.contacts.find(change.id)->digest;
+        leaf.holdings.publishes = digest.holdings.publishes;
+        leaf.version = digest.started_unix_ms ^ base::siphash({}, digest.ticket);
+        leaf.is_attached = true;
+        engine_.holder().on_peer_changed(change.id);
+    }
+    engine_.set_leaf(leaf);
 }
 
 void Topics::on_directory_changed(const directory::Effects& changes) {
@@ -185,7 +208,7 @@ void Topics::on_directory_changed(const directory::Effects& changes) {
         }
     }
     if (std::exchange(is_alone_, context_.directory.size() <= 1) == is_alone_) return;
-    if (!is_alone_) joined_at_ = now() + kFirstSync;
+    if (!is_alone_) joined_at_ = is_leaf() ? now() : now() + kFirstSync;  // A leaf gets its view at once.
     is_stale_ = true;
 }
 

@@ -52,6 +52,7 @@ private:
         bool is_dialled = false;  // We dialled it, and hold its session open.
         std::optional<StreamId> stream{};
         std::size_t unconsumed = 0;
+        bool is_of_mesh = false;  // The peer opened it, as a member of this mesh.
     };
 
     void on_start() override;
@@ -63,6 +64,7 @@ private:
     void on_leave() override { engine_.stop(); }
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_directory_changed(const directory::Effects& changes) override;
+    void on_contact_changed(const node::ContactChanged& change) override;
     [[nodiscard]] bool wants_to_write() const override;
     void write_more() override;
 
@@ -92,8 +94,15 @@ private:
     [[nodiscard]] base::TimePoint now() const override { return context_.kernel.now(); }
     void report(topics::Report report) override { report_(std::move(report)); }
     [[nodiscard]] bool is_member(const base::EndpointId& peer) const override {
-        return context_.directory.find(peer) != nullptr;
+        return context_.kernel.digest_of(peer) != nullptr;
     }
+    [[nodiscard]] bool is_of_mesh(const base::EndpointId& peer) const override;
+    [[nodiscard]] bool may_find(const base::EndpointId& peer) const override {
+        return is_member(peer) || lookups_.locator().needs_search(peer.hex());
+    }
+    [[nodiscard]] bool is_own_leaf(const base::EndpointId& peer) const override;
+    [[nodiscard]] bool is_leaf() const override { return context_.config.is_leaf; }
+    [[nodiscard]] bool is_parent(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const override;
     [[nodiscard]] bool is_alone() const override { return is_alone_; }
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right,
@@ -125,7 +134,7 @@ private:
     std::map<LinkId, Carrier> carriers_;  // As many as the engine has links.
     std::map<StreamId, LinkId> by_stream_;
     std::map<base::EndpointId, std::set<LinkId>> dialled_;
-    std::map<base::EndpointId, base::Bytes> remote_tickets_;  // Tickets of dialled holders in other meshes.
+    std::map<base::EndpointId, base::Bytes> remote_tickets_;  // Of dialled holders outside the directory.
     std::set<LinkId> unopened_;
     std::vector<std::pair<LinkId, topics::LinkEnd>> failed_;
     topics::Grants grants_;

@@ -9,9 +9,15 @@ namespace grapevine::services {
 
 void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) {
     carriers_.emplace(link, Carrier{peer});
-    if (const directory::Entry* entry = context_.directory.find(peer)) return connect(link, entry->digest(), wanted);
+    if (const wire::Digest* digest = context_.kernel.digest_of(peer)) return connect(link, *digest, wanted);
     const auto remote = finder_.remote(peer);
-    if (!remote) return fail(link, {"it is not in the directory"});
+    if (!remote && !may_find(peer)) return fail(link, {"it is not in the directory"});
+    if (!remote)
+        return lookups_.locator().search(peer.hex(), {}, [this, link, peer, wanted](Locator::Completeness) {
+            if (!carriers_.contains(link)) return;
+            const wire::Digest* digest = context_.kernel.digest_of(peer);
+            digest != nullptr ? connect(link, *digest, wanted) : fail(link, {"no parent knows it"});
+        });
     lookups_.find(remote->name, Lookups::Traced::no, [this, link, wanted](const fabric::Outcome& outcome) {
         if (!carriers_.contains(link)) return;
         if (outcome.verdict != fabric::LookupStatus::found || outcome.candidates.empty())
@@ -27,7 +33,9 @@ bool Topics::may_serve(const base::EndpointId& holder, const wire::Digest& diges
         return grants_.cover(digest.ticket, holder, right, pattern) != topics::Cover::none;
     };
     const auto may_read = [&](auto right) { return grants_.may(context_.key.id(), right, pattern).has_value(); };
-    return (may_hold(publish) || may_hold(keep)) && (!is_member(holder) || may_read(subscribe) || may_read(keep));
+    const bool may_refer = !digest.leaf_types.empty() || is_parent(holder);
+    return (may_hold(publish) || may_hold(keep) || may_refer) &&
+           (!is_member(holder) || may_read(subscribe) || may_read(keep));
 }
 
 void Topics::connect(LinkId link, const wire::Digest& digest, const wire::Patterns& wanted) {
@@ -37,7 +45,8 @@ void Topics::connect(LinkId link, const wire::Digest& digest, const wire::Patter
         std::ranges::none_of(wanted,
                              [&](const std::string& pattern) { return may_serve(carrier.peer, digest, pattern); }))
         return fail(link, {"", true});
-    if (!is_member(carrier.peer)) remote_tickets_[carrier.peer] = digest.ticket;
+    if (context_.directory.find(carrier.peer) == nullptr && !is_own_leaf(carrier.peer))
+        remote_tickets_[carrier.peer] = digest.ticket;
     carrier.is_dialled = true;
     dialled_[carrier.peer].insert(link);
     unopened_.insert(link);
@@ -64,7 +73,7 @@ void Topics::open_streams() {
 void Topics::on_session_down(const transport::SessionDown& session) {
     const auto links = dialled_.find(session.peer);
     if (links == dialled_.end()) return;
-    if (!is_member(session.peer)) lookups_.forget(session.peer);
+    if (context_.directory.find(session.peer) == nullptr) lookups_.forget(session.peer);
     for (const LinkId link : std::set(links->second))
         fail(link, {session.error});
 }
@@ -73,9 +82,16 @@ bool Topics::on_incoming(StreamId id, const transport::Sender& from, std::uint8_
     const auto link = engine_.links().accept(from.peer);
     if (!link) return false;
     streams_.isolate(id);
-    carriers_.emplace(*link, Carrier{from.peer, false, id});
+    carriers_.emplace(*link, Carrier{from.peer, false, id, 0, from.standing == node::PeerRole::member});
     by_stream_[id] = *link;
     return true;
+}
+
+// Between full members only the directory counts, because it tells each of the other's restart.
+bool Topics::is_of_mesh(const base::EndpointId& peer) const {
+    return is_member(peer) || (lookups_.locator().may_miss({}) && std::ranges::any_of(carriers_, [&](const auto& one) {
+                                   return one.second.is_of_mesh && one.second.peer == peer;
+                               }));
 }
 
 void Topics::on_data(const quic::StreamData& event) {

@@ -57,6 +57,8 @@ void World::Node::inject(std::size_t n, base::ByteView data) {
 }
 
 void World::Node::dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& /*wanted*/) {
+    if (!world_.by_id_.contains(peer))  // A holder may refer to any id.
+        return world_.later(*this, 1s, [this, link] { engine->links().on_closed(link, {"no parent knows it"}); });
     Node& other = world_.node(world_.by_id_.at(peer));
     ends_[link] = {other.index};
     ++world_.dials;

@@ -56,6 +56,7 @@ base::Result<NetworkState> load_state(const base::EndpointId& self, const Admiss
     if (const auto own = wire::read_ticket(mesh.admission.ticket);
         own && own->value.issuance && own->value.types.size() == 1)
         mesh.type = own->value.types.front();
+    if (const auto own = wire::read_ticket(mesh.admission.ticket); own && own->value.is_for_leaf()) mesh.is_leaf = true;
     if (const auto checked = services::check_admission(self, mesh); !checked) {
         const auto is_of_a_member = [](const std::string& name) {
             return name == kTicketFile || name == services::kRosterStore;

@@ -42,7 +42,7 @@ struct Policy {
 };
 
 struct Config {
-    std::size_t members_max = 16384;  // Members with a grant; matches the directory's capacity.
+    std::size_t members_max = 40960;  // Members with a grant: a full directory, all leaves, and those found or calling.
     std::size_t visitors_max = 4096;  // A separate limit, so that visitors cannot crowd out members.
     // Bounds on the interval between expiry checks. The maximum detects a forward clock jump within a minute. The
     // minimum prevents spinning if the wall clock stops or goes back. Our own choice.
@@ -67,6 +67,7 @@ struct Grant {
     Use use = Use::member;
     std::vector<std::string> types;  // Node types allowed for a member; empty means any.
     std::optional<std::uint64_t> expires_unix_s;
+    bool is_leaf = false;  // The holder may not gossip, nor be in a directory.
     friend bool operator==(const Grant&, const Grant&) = default;
 };
 

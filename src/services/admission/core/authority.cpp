@@ -52,6 +52,7 @@ std::vector<TextRow> describe(const wire::SignedTicket& signed_ticket, base::Wal
         {"mesh", ticket.mesh}, {"node", ticket.node.hex()}, {"use", std::string(wire::name(ticket.use))}};
     if (ticket.use == wire::AdmissionUse::member)
         rows.push_back({"types", ticket.types.empty() ? "any" : base::joined(ticket.types)});
+    if (ticket.is_for_leaf()) rows.push_back({"role", "leaf only"});
     if (!ticket.host().empty()) rows.push_back({"host name", ticket.host()});
     for (const wire::TopicGrant& grant : ticket.topics)
         rows.push_back({std::string(wire::name(grant.right)), grant.pattern});

@@ -97,7 +97,8 @@ Decision Gatekeeper::examine_for(const Applicant& applicant, base::WallTime wall
         return examine_peered(*with, applicant, wall);
     auto ticket = examine(rules_for(policy_, applicant.ticket), applicant, wall, memo());
     if (!ticket) return std::move(ticket.error());
-    return Grant{applicant.wanted, std::move(ticket->value.types), ticket->value.expires_unix_s};
+    return Grant{applicant.wanted, std::move(ticket->value.types), ticket->value.expires_unix_s,
+                 ticket->value.is_for_leaf()};
 }
 
 Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall) {

@@ -8,17 +8,20 @@ namespace grapevine::admission {
 namespace {
 
 constexpr std::uint8_t kInvitationsVersion = 1;
+constexpr std::uint8_t kIssuerRole = 1, kLeafRole = 2;
 
 InvitationState read_invitation_state(wire::Reader& in) {
     wire::Rights rights = wire::read_rights(in);
     if (rights.types.size() != 1 || !wire::check(rights)) in.fail("rights", "must be one type, and grants");
     if (!in.ok()) return {};
-    InvitationState state{{rights.types.front(), std::move(rights.topics), in.u32("life"), in.u32("uses"),
-                           static_cast<Lifetime>(in.boolean("ephemeral")),
-                           base::to_text(in.bytes("host name", wire::kNameMax)), in.boolean("issuer"), rights.control},
-                          in.u64("made"),
-                          in.u32("used"),
-                          in.boolean("withdrawn")};
+    InvitationTerms terms{rights.types.front(), std::move(rights.topics), in.u32("life"), in.u32("uses")};
+    terms.lifetime = static_cast<Lifetime>(in.boolean("ephemeral"));
+    terms.host = base::to_text(in.bytes("host name", wire::kNameMax));
+    const std::uint32_t role = in.discriminant("role", 3);
+    terms.makes_issuer = role == kIssuerRole;
+    terms.is_leaf = role == kLeafRole;
+    terms.control = rights.control;
+    InvitationState state{std::move(terms), in.u64("made"), in.u32("used"), in.boolean("withdrawn")};
     state.redeemers.resize(in.count("redeemers", kRedeemersKept));
     for (auto& [node, unix_ms] : state.redeemers) {
         node = in.id<base::EndpointId>("redeemer");
@@ -41,7 +44,7 @@ base::Bytes encode_invitations(const Invitations& invitations) {
         out.varint(state.terms.uses);
         out.u8(static_cast<std::uint8_t>(state.terms.lifetime));
         out.text(state.terms.host);
-        out.boolean(state.terms.makes_issuer);
+        out.u8(state.terms.makes_issuer ? kIssuerRole : state.terms.is_leaf ? kLeafRole : 0);
         out.varint(state.made_unix_ms);
         out.varint(state.used);
         out.boolean(state.is_withdrawn);

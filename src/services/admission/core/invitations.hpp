@@ -34,6 +34,7 @@ struct InvitationTerms {
     bool makes_issuer = false;  // The node also gets an issuer's certificate.
     wire::Control control = wire::Control::none;
     std::optional<base::EndpointId> asked_by{};  // The manager that had it made. The token ends with that grant.
+    bool is_leaf = false;                        // It admits leaves only.
     [[nodiscard]] wire::Rights rights() const { return {{type}, topics, control}; }
     friend bool operator==(const InvitationTerms&, const InvitationTerms&) = default;
 };

@@ -75,6 +75,8 @@ base::Result<wire::SignedInvitation> Issuer::invite(Invitations& invitations, co
     if (terms.uses == 0 || terms.uses > kInvitationUsesMax) return base::invalid("uses: must be 1 to 1000000");
     if (terms.uses > 1 && (!terms.host.empty() || terms.makes_issuer))
         return base::invalid("uses: must be 1 for a token with a name, and for a hub");
+    if (terms.is_leaf && (terms.makes_issuer || terms.type == wire::kGatewayType))
+        return base::invalid("leaf: neither a hub nor a gateway can be one");
     if (terms.life_s == 0 || terms.life_s > limits().expires_unix_s - wall.unix_ms / 1000)
         return base::invalid("a token must end before the issuer's certificate, " + utc_text(limits().expires_unix_s));
     std::erase_if(invitations, [&](const auto& one) { return has_expired(one.second.expires_unix_s(), wall); });
@@ -104,9 +106,16 @@ wire::TicketAnswer Issuer::redeem(Invitations& invitations, const base::Endpoint
     if (!is_repeated && state.used >= state.terms.uses) return {Verdict::used_up};
     const bool is_ephemeral = state.terms.lifetime == Lifetime::ephemeral;
     const std::uint64_t admitted = is_repeated ? before->second : std::max(wall.unix_ms, state.made_unix_ms);
-    const auto ticket =
-        issue(peer, state.terms.rights(),
-              {{}, admitted, wire::first_eight(invitation.key.view()), is_ephemeral, {}, std::move(host)}, wall);
+    const auto ticket = issue(peer, state.terms.rights(),
+                              {{},
+                               admitted,
+                               wire::first_eight(invitation.key.view()),
+                               is_ephemeral,
+                               {},
+                               std::move(host),
+                               {},
+                               state.terms.is_leaf},
+                              wall);
     if (!ticket) return answer_with(ticket);
     wire::AdmissionTicket as_invited = ticket->value;
     if (!is_repeated) as_invited.issuance->admitted_unix_ms = state.made_unix_ms;

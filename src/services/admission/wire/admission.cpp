@@ -52,7 +52,7 @@ base::Bytes body_of(const AdmissionTicket& ticket) {
         out.bytes(issuance->certificate.envelope);
         out.varint(issuance->admitted_unix_ms);
         write_eight(out, issuance->invitation);
-        out.boolean(issuance->is_ephemeral);
+        out.u8(issuance->flags());
         write_sponsors(out, issuance->sponsors);
         out.text(issuance->host);
         const DecisionTimes& amended = issuance->amended;
@@ -104,16 +104,18 @@ void Fields::read(AdmissionTicket& ticket) {
         grant = {static_cast<TopicRight>(in_.discriminant("right", 3)),
                  base::to_text(in_.bytes("pattern", kTopicBytesMax))};
     ticket.control = static_cast<Control>(in_.discriminant("control", 3));
-    if (in_.boolean("issued")) {
-        ticket.issuance = {read_certificate_field(in_),
-                           in_.u64("admitted"),
-                           read_eight(in_, "invitation"),
-                           in_.boolean("ephemeral"),
-                           read_sponsors(in_),
-                           base::to_text(in_.bytes("host name", kNameMax)),
-                           {in_.u64("type amended"), in_.u64("topics amended"), in_.u64("host name amended"),
-                            in_.u64("control amended")}};
-    }
+    if (!in_.boolean("issued")) return;
+    Issuance& issuance = ticket.issuance.emplace();
+    issuance.certificate = read_certificate_field(in_);
+    issuance.admitted_unix_ms = in_.u64("admitted");
+    issuance.invitation = read_eight(in_, "invitation");
+    const std::uint32_t flags = in_.discriminant("flags", 4);
+    issuance.is_ephemeral = (flags & 1U) != 0;
+    issuance.is_leaf = (flags & 2U) != 0;
+    issuance.sponsors = read_sponsors(in_);
+    issuance.host = base::to_text(in_.bytes("host name", kNameMax));
+    issuance.amended = {in_.u64("type amended"), in_.u64("topics amended"), in_.u64("host name amended"),
+                        in_.u64("control amended")};
 }
 
 std::optional<AdmissionError> Fields::finish() {

@@ -5,8 +5,8 @@
 //
 // The envelope is that of envelope.hpp, under "grapevine admission ticket 1". Body, in postcard: version u8 · mesh ·
 // node id (32 bytes) · use u8 · list of types · expiry u64 · signed u64 · list of grants (right u8, pattern) · control
-// u8 · Option of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), ephemeral bool, sponsors, host
-// name, four times of amendment u64).
+// u8 · Option of (the issuer's certificate (bytes), admitted u64, invitation (8 bytes), flags u8 (1: ephemeral,
+// 2: leaf), sponsors, host name, four times of amendment u64).
 //
 // Rules
 //  1. The encoding is canonical: shortest varints, strictly ascending types and grants, and no trailing bytes. An
@@ -61,6 +61,8 @@ struct Issuance {
     Sponsors sponsors{};
     std::string host{};       // The node's host name, which passes parse_name(); or empty.
     DecisionTimes amended{};  // 0 for a field that has not been changed since the admission.
+    bool is_leaf = false;     // The node may only be a leaf.
+    [[nodiscard]] std::uint8_t flags() const { return (is_ephemeral ? 1U : 0U) | (is_leaf ? 2U : 0U); }
     friend bool operator==(const Issuance&, const Issuance&) = default;
 };
 
@@ -87,6 +89,7 @@ struct AdmissionTicket {
     [[nodiscard]] const base::EndpointId* issuer() const {
         return issuance ? &issuance->certificate.value.issuer : nullptr;
     }
+    [[nodiscard]] bool is_for_leaf() const { return issuance && issuance->is_leaf; }
     [[nodiscard]] bool is_issuers_own() const { return issuance && *issuer() == node; }
     friend bool operator==(const AdmissionTicket&, const AdmissionTicket&) = default;
 };

@@ -156,7 +156,7 @@ KeptNode kept_as(const AdmissionTicket& ticket) {
          {ticket.admitted_unix_ms(), decided.type, decided.topics, decided.host, decided.control})
         out.varint(unix_ms);
     out.text(ticket.host());
-    out.boolean(ticket.issuance && ticket.issuance->is_ephemeral);
+    out.u8(ticket.issuance ? ticket.issuance->flags() : 0);
     KeptNode kept{ticket.node};
     base::blake3_xof(out.take(), kept.admission);
     return kept;

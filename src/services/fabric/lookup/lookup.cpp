@@ -36,17 +36,18 @@ bool changes_fabric(const directory::Effect& effect, const directory::Directory&
 
 }  // namespace
 
-Lookup::Lookup(const node::Context& context, node::Overlay& overlay, Credentials& credentials, DeliverySpans& spans,
-               std::function<void(FabricReport)> report)
+Lookup::Lookup(const node::Context& context, node::Overlay& overlay, Credentials& credentials, Locator& locator,
+               DeliverySpans& spans, std::function<void(FabricReport)> report)
     : kernel_(context.kernel),
       work_(context.work),
       config_(context.config),
       directory_(context.directory),
       overlay_(overlay),
       credentials_(credentials),
+      locator_(locator),
       spans_(spans),
       report_(std::move(report)),
-      fabric_(config_, directory_, credentials, context.key, context.rng, context.ledger),
+      fabric_(config_, directory_, context.contacts, credentials, context.key, context.rng, context.ledger),
       backbone_wants_(work_, [this](auto& effects) { carry_out(effects); }),
       resolver_wants_(work_, [this](auto& effects) { carry_out(effects); }) {
     overlay.reserve_swarm({fabric_.swarm(), "backbone", kBackboneDispatchMax}, *this);
@@ -147,14 +148,25 @@ void Lookup::on_swarm_neighbor(const base::EndpointId& peer, node::NeighborChang
 fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done) {
     const node::Kernel::Input input(kernel_, now);
     const fabric::QueryId query = next_query();
-    if (const auto id = base::EndpointId::parse(name)) {
-        done ? done(fabric_.find(*id, now)) : report_(fabric::Done{query, fabric_.find(*id, now)});
-        return query;
-    }
-    if (done) waiting_[query] = std::move(done);
-    spans_.asked(query, name, now);
-    fabric_.resolver().ask(query, name, deadline, now, resolver_wants_);
+    if (!done) done = [this, query](const fabric::Outcome& outcome) { report_(fabric::Done{query, outcome}); };
+    with_leaves(
+        name, deadline, [this, query, deadline, name = std::string(name), done](Locator::Completeness searched) {
+            const auto conclude = [done, searched](const fabric::Outcome& outcome) {
+                const bool may_exist = searched == Locator::Completeness::some_missing &&
+                                       outcome.verdict == fabric::LookupStatus::no_such_node;
+                may_exist ? done({fabric::LookupStatus::unreachable, {}, "a parent of leaves has not answered", {}, {}})
+                          : done(outcome);
+            };
+            if (const auto id = base::EndpointId::parse(name)) return conclude(fabric_.find(*id, kernel_.now()));
+            waiting_[query] = conclude;
+            spans_.asked(query, name, kernel_.now());
+            fabric_.resolver().ask(query, name, deadline, kernel_.now(), resolver_wants_);
+        });
     return query;
+}
+
+void Lookup::with_leaves(std::string_view name, std::optional<base::TimePoint> deadline, const Locator::OnDone& then) {
+    locator_.needs_search(name) ? locator_.search(name, deadline, then) : then(Locator::Completeness::all_answered);
 }
 
 void Lookup::find(std::string_view name, Traced traced, OnDone done) {
@@ -228,7 +240,10 @@ void Lookup::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::M
         ++served_;
         const fabric::AskRef ref{exchange.value};
         spans_.query_came(from.id, ref, *query, now);
-        return fabric_.resolver().on_query(from.id, ref, query->name, query->hops, now, resolver_wants_);
+        return with_leaves(query->name, {}, [this, peer = from.id, ref, query = *query](Locator::Completeness) {
+            if (theirs_.contains(node::ExchangeId{ref.value}))
+                fabric_.resolver().on_query(peer, ref, query.name, query.hops, kernel_.now(), resolver_wants_);
+        });
     }
     const auto answer = wire::decode_resolved(own);
     if (!answer) return violate(answer.error().message);

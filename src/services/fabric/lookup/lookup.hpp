@@ -23,8 +23,8 @@ namespace grapevine::services {
 
 class Lookup final : public node::Service, public Lookups {
 public:
-    Lookup(const node::Context& context, node::Overlay& overlay, Credentials& credentials, DeliverySpans& spans,
-           std::function<void(FabricReport)> report);
+    Lookup(const node::Context& context, node::Overlay& overlay, Credentials& credentials, Locator& locator,
+           DeliverySpans& spans, std::function<void(FabricReport)> report);
 
     // Looks up "mesh.type" or "mesh.type.digits" in any mesh, or an id in this mesh. By the deadline, and possibly at
     // once, it calls `done` if that is set, and otherwise reports one fabric::Done.
@@ -33,7 +33,11 @@ public:
     void find(std::string_view name, Traced traced, OnDone done) override;
     // Like find(), but bypasses the cache, for a peer that stopped responding. Returns false if it is not cached.
     bool find_again(const base::EndpointId& peer, OnDone done);
-    void forget(const base::EndpointId& peer) override { fabric_.resolver().forget(peer); }
+    void forget(const base::EndpointId& peer) override {
+        fabric_.resolver().forget(peer);
+        locator_.forget(peer);
+    }
+    [[nodiscard]] Locator& locator() override { return locator_; }
     [[nodiscard]] const fabric::Backbone& backbone() const override { return fabric_.backbone(); }
     void on_backbone_change(std::function<void(const fabric::Effects&)> listener) override {
         listeners_.push_back(std::move(listener));
@@ -72,6 +76,8 @@ private:
 
     [[nodiscard]] fabric::QueryId next_query() { return fabric::QueryId{++last_query_}; }
     void refresh();
+    // Calls `then` once the contacts have the nodes with this name, which is at once if no leaves are involved.
+    void with_leaves(std::string_view name, std::optional<base::TimePoint> deadline, const Locator::OnDone& then);
     void join_backbone(const std::vector<wire::EndpointAddr>& peers);
     void carry_out(fabric::Effects& effects);
     void carry_out(fabric::ResolverEffects& effects);
@@ -85,6 +91,7 @@ private:
     const directory::Directory& directory_;
     node::Overlay& overlay_;
     Credentials& credentials_;
+    Locator& locator_;
     DeliverySpans& spans_;
     std::function<void(FabricReport)> report_;
     MeshFabric fabric_;

@@ -49,9 +49,11 @@ wire::MeshHoldings holdings_of(const directory::Directory& directory) {
 
 }  // namespace
 
-MeshFabric::MeshFabric(const node::MeshConfig& config, const directory::Directory& directory, Credentials& admission,
-                       const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger)
+MeshFabric::MeshFabric(const node::MeshConfig& config, const directory::Directory& directory,
+                       const node::Contacts& contacts, Credentials& admission, const base::SecretKey& key,
+                       base::Rng& rng, telemetry::Ledger& ledger)
     : directory_(directory),
+      contacts_(contacts),
       admission_(admission),
       swarm_(fabric::backbone_swarm(config.fabric)),
       backbone_(backbone_config(config, admission), key, rng),
@@ -128,12 +130,14 @@ std::optional<base::TimePoint> MeshFabric::next_deadline() const {
 }
 
 fabric::Candidate MeshFabric::candidate(const base::EndpointId& id, base::TimePoint now) const {
+    if (const node::Contact* contact = directory_.find(id) == nullptr ? contacts_.find(id) : nullptr)
+        return {id, contact->digest, contact->envelope, {}, directory_.self()};
     const directory::Entry& entry = *directory_.find(id);
     return {id, entry.digest(), entry.envelope(), directory_.unheard_for(entry, now), directory_.self()};
 }
 
 fabric::Outcome MeshFabric::find(const base::EndpointId& id, base::TimePoint now) const {
-    if (directory_.find(id) == nullptr)
+    if (directory_.find(id) == nullptr && contacts_.find(id) == nullptr)
         return {fabric::LookupStatus::no_such_node, {}, "an id can be looked up only in this node's mesh", {}, {}};
     return {fabric::LookupStatus::found, {candidate(id, now)}, {}, fabric::Origin::own_mesh, {}};
 }
@@ -156,6 +160,13 @@ fabric::Lookup MeshFabric::lookup(const wire::NameParts& name, base::TimePoint n
     }
     for (const auto& id : ids)
         if (directory_.find(id) != nullptr) lookup.candidates.push_back(candidate(id, now));
+    if (name.digits.empty() || ids.empty()) {
+        contacts_.each_named(name.type, name.digits, [&](const base::EndpointId& id, const node::Contact&) {
+            if (directory_.find(id) == nullptr) lookup.candidates.push_back(candidate(id, now));
+            return lookup.candidates.size() < wire::kResolvedDigestsMax;
+        });
+        if (!name.digits.empty() && lookup.candidates.size() > 1) lookup.verdict = fabric::LookupStatus::ambiguous;
+    }
     if (!lookup.candidates.empty() && lookup.verdict != fabric::LookupStatus::ambiguous)
         lookup.verdict = fabric::LookupStatus::found;
     return lookup;

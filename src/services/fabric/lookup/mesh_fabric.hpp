@@ -20,6 +20,7 @@
 #include "base/rng.hpp"
 #include "base/time.hpp"
 #include "kernel/directory/directory.hpp"
+#include "kernel/node/contacts.hpp"
 #include "kernel/node/node_types.hpp"
 #include "net/paths/remembered.hpp"
 #include "services/common/credentials.hpp"
@@ -32,8 +33,8 @@ namespace grapevine::services {
 class MeshFabric : private fabric::Members {
 public:
     // Arguments passed by reference must outlive this object.
-    MeshFabric(const node::MeshConfig& config, const directory::Directory& directory, Credentials& admission,
-               const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
+    MeshFabric(const node::MeshConfig& config, const directory::Directory& directory, const node::Contacts& contacts,
+               Credentials& admission, const base::SecretKey& key, base::Rng& rng, telemetry::Ledger& ledger);
 
     // Call whenever the directory may have changed.
     void refresh(base::TimePoint now, fabric::Effects& out);
@@ -62,6 +63,7 @@ private:
     [[nodiscard]] fabric::OwnFacts facts() const;
 
     const directory::Directory& directory_;
+    const node::Contacts& contacts_;
     const Credentials& admission_;
     base::SwarmId swarm_;
     fabric::Backbone backbone_;

@@ -190,9 +190,18 @@ struct LogDescribed {
     friend bool operator==(const LogDescribed&, const LogDescribed&) = default;
 };
 
-using LogFrame =
-    std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd, ReadBegin,
-                 ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket, Leaving, HandedOver>;
+// Refers the reader to a holder that its directory lacks: a leaf of the sender, or, if the reader is such a leaf, a
+// full member. Sent before ListEnd, and later for each change, unless the sender keeps all of the reader's topics.
+struct HolderListed {
+    base::EndpointId holder;
+    std::uint64_t version = 0;               // Changes when the holder restarts.
+    std::uint64_t publishes = 0, keeps = 0;  // The bits of two TenantSets. Both are 0 if the holder is gone.
+    friend bool operator==(const HolderListed&, const HolderListed&) = default;
+};
+
+using LogFrame = std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd,
+                              ReadBegin, ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket,
+                              Leaving, HandedOver, HolderListed>;
 
 // The caller must respect the limits above and pass valid names.
 void append_frame(base::Bytes& out, const LogFrame& frame);

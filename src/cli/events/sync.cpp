@@ -1,0 +1,147 @@
+// `grapevine sync`: one waking of a device that sleeps. The node runs on a second thread, while this one runs `pub` and
+// `sub` through its control socket.
+
+#include <future>
+#include <thread>
+
+#include <grapevine/node.hpp>
+
+#include "api/cpp/node_main.hpp"
+#include "api/cpp/node_main_settings.hpp"
+#include "api/cpp/node_reload.hpp"
+#include "api/cpp/node_start.hpp"
+#include "base/encoding.hpp"
+#include "base/hashes.hpp"
+#include "cli/command.hpp"
+#include "cli/shared/query.hpp"
+#include "host/stack/services.hpp"
+#include "platform/process/process.hpp"
+
+namespace grapevine::apps {
+namespace {
+
+using SteadyClock = std::chrono::steady_clock;
+
+constexpr std::chrono::milliseconds kSettledCheckEvery{5};
+// A ticket is due long before it expires, so an issuer that is away must not keep the device awake.
+constexpr std::chrono::seconds kRenewalWaitMax{5};
+
+class AwakeNode {
+public:
+    AwakeNode() = default;
+    ~AwakeNode() {
+        if (!thread_.joinable()) return;
+        loop_.post([this] { node_->shutdown([this] { loop_.stop(); }); });
+        thread_.join();
+    }
+    AwakeNode(const AwakeNode&) = delete;
+    AwakeNode& operator=(const AwakeNode&) = delete;
+
+    base::Status start(const cli::Settings& settings, NodeOptions options) {
+        std::promise<base::Status> started;
+        auto status = started.get_future();
+        thread_ = std::thread([&, started = std::move(started)]() mutable {
+            configure_log(loop_.runtime().log(), settings);
+            auto node = Node::start(loop_, options);
+            if (!node) return started.set_value(tl::unexpected(node.error()));
+            node_ = std::move(*node);
+            started.set_value({});
+            loop_.run();
+            node_.reset();
+        });
+        const base::Status result = status.get();
+        if (!result) thread_.join();
+        return result;
+    }
+
+    // Waits until a keeper has all events, and a ticket that is due is renewed. Returns the number of events that no
+    // keeper has confirmed.
+    std::uint64_t settle(base::Duration timeout) {
+        loop_.post([this, timeout] { check(SteadyClock::now(), timeout); });
+        return uncopied_.get_future().get();
+    }
+
+private:
+    void check(SteadyClock::time_point began, base::Duration timeout) {
+        const stack::Services& services = *NodeStart::host_of(*node_).stack().services();
+        const std::uint64_t uncopied = services.topics.engine().hand_over().uncopied();
+        const auto waited = SteadyClock::now() - began;
+        const bool waits = uncopied > 0 || (services.renewal.is_due() && waited < kRenewalWaitMax);
+        if (!waits || waited >= timeout) return uncopied_.set_value(uncopied);
+        loop_.after(kSettledCheckEvery, [this, began, timeout] { check(began, timeout); });
+    }
+
+    Loop loop_;
+    std::unique_ptr<Node> node_;
+    std::promise<std::uint64_t> uncopied_;
+    std::thread thread_;
+};
+
+base::Result<cli::Settings> kept_settings(const cli::Parsed& parsed) {
+    cli::Parsed flags;
+    if (parsed.has("--data-dir")) flags.values["--data-dir"] = parsed.list("--data-dir");
+    flags.values["--log"] = {parsed.text("--log", "error")};
+    auto settings = cli::Settings::load(flags, io::variable, {});
+    if (!settings || (!settings->at("mesh").items.empty() && !settings->at("data_dir").items.empty())) return settings;
+    return base::fail(base::ErrorCode::not_found, "there is no node to wake; 'grapevine join TOKEN --leaf' makes one");
+}
+
+// Each pattern has a cursor of its own.
+std::string cursor_file(const std::filesystem::path& data_dir, const std::string& pattern) {
+    return (data_dir / ("sync-" + std::to_string(base::siphash({}, base::as_bytes(pattern))) + ".cursor")).string();
+}
+
+int run_sync(const cli::Parsed& parsed) {
+    const auto timeout = query_timeout(parsed);
+    if (!timeout) return cli::fail_with(timeout.error());
+    const auto settings = kept_settings(parsed);
+    const auto options = settings ? settings->node_options() : tl::unexpected(settings.error());
+    if (!options) return cli::fail_with(options.error());
+    cli::act_as_service_user(options->data_dir);
+    io::ignore_write_signals();
+    AwakeNode node;
+    if (const auto started = node.start(*settings, *options); !started) return cli::fail_with(started.error());
+
+    const auto run = [&](const Command& command, const std::string& argument, decltype(cli::Parsed::values) flags) {
+        flags["--data-dir"] = {options->data_dir.string()};
+        flags["--timeout"] = {parsed.text("--timeout", "10s")};
+        return command.run({command.name, std::move(flags), {argument}});
+    };
+    if (parsed.has("--pub"))
+        if (const int code = run(pub_command(), parsed.text("--pub"), {{"--copies", {"1"}}}); code != 0) return code;
+    int code = 0;
+    if (const std::string pattern = parsed.text("--sub"); parsed.has("--sub")) {
+        decltype(cli::Parsed::values) flags{
+            {"--from", {"start"}}, {"--until-caught-up", {}}, {"--cursor", {cursor_file(options->data_dir, pattern)}}};
+        if (parsed.has("--json")) flags["--json"];
+        code = run(sub_command(), pattern, std::move(flags));
+    }
+    const std::uint64_t uncopied = node.settle(*timeout);
+    if (uncopied == 0) return code;
+    return fail_query({base::ErrorCode::busy, "no keeper has confirmed " + std::to_string(uncopied) +
+                                                  " events; they stay on this disk until the next time"});
+}
+
+}  // namespace
+
+Command sync_command() {
+    return {.name = "sync",
+            .summary = "wake this host's node, exchange its events, and stop it again",
+            .details =
+                "For devices that sleep. Starts the node that 'grapevine join' has made, which must not be running. "
+                "Hands over all its events to a keeper, also those of earlier times that failed, renews its ticket if "
+                "that is due, and ends. With --pub, each line of stdin is published first. With --sub, the events "
+                "that have come since the last time are printed.",
+            .codes =
+                "0 a keeper has everything, 1 failed, 2 usage, 3 --sub may have missed events, 4 there is no node, "
+                "5 not granted, 124 no keeper has confirmed all events, which stay on this disk",
+            .flags = {{"--pub", cli::Arity::one, "TOPIC", "publish each line of stdin to this topic"},
+                      {"--sub", cli::Arity::one, "PATTERN", "print the new events of these topics"},
+                      {"--json", cli::Arity::none, "", "print events as 'grapevine sub --json' does"},
+                      {"--data-dir", cli::Arity::one, "DIR", "the node's data directory"},
+                      {"--timeout", cli::Arity::one, "TIME", "the longest wait without progress", "10s"},
+                      {"--log", cli::Arity::one, "FILTER", "what the node logs on stderr", "error"}},
+            .run = run_sync};
+}
+
+}  // namespace grapevine::apps

@@ -1,0 +1,333 @@
+// Leaves, between whole stacks: attaching, moving, being reached, and their events.
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "host/stack/admission_testing.hpp"
+#include "host/stack/cluster_testing.hpp"
+#include "host/stack/services.hpp"
+
+namespace grapevine::stack {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char* kLeafRelay = "https://relay.example/";
+
+// A closed mesh. Members 0 to 2 are full; each node answers requests with its index.
+class Leaves : public ::testing::Test {
+protected:
+    using Adjust = std::function<void(Config&)>;
+
+    std::size_t add(const std::string& type, std::vector<std::size_t> seeds, const Adjust& adjust = {}) {
+        const std::size_t index =
+            cluster_.add("mesh1", type, std::move(seeds), [adjust](Config& config, const base::EndpointId& id) {
+                wire::AdmissionTicket ticket = testing::ticket_for(id, 1);
+                ticket.topics = wire::all_topics();
+                testing::close_mesh(config, testing::signed_by(testing::authority(), ticket));
+                if (adjust) adjust(config);
+            });
+        (void)services(index).delivery.serve("", {}, cluster_.now());
+        return index;
+    }
+    void add_members(const Adjust& first = {}) {
+        add("hub", {}, first);
+        add("worker", {0});
+        add("laptop", {0});
+        ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({0, 1, 2}); }, 5s));
+    }
+    std::size_t add_leaf(std::size_t seed, const std::string& type = "sensor") {
+        return add(type, {seed}, [](Config& config) { config.mesh->is_leaf = true; });
+    }
+    [[nodiscard]] bool attaches(std::size_t leaf, base::Duration limit = 2s) {
+        const bool has_parent = cluster_.run_until([&] { return cluster_.stack(leaf).has_neighbor(); }, limit);
+        cluster_.run_for(1s);  // For the parent's digest to spread.
+        return has_parent;
+    }
+
+    Services& services(std::size_t index) { return *cluster_.stack(index).services(); }
+    const base::EndpointId& id(std::size_t index) { return cluster_.stack(index).id(); }
+    std::string name(std::size_t index) { return cluster_.stack(index).node().own_name(); }
+    std::vector<base::EndpointId> parent_of(std::size_t leaf) { return cluster_.stack(leaf).node().mesh_neighbors(); }
+    std::uint64_t bytes_of(std::size_t index) {
+        return cluster_.counter(index, "quic.bytes_sent") + cluster_.counter(index, "quic.bytes_received");
+    }
+
+    // Returns the index of the node that has answered, or why none has.
+    std::string ask(std::size_t from, const std::string& target) {
+        std::optional<std::string> result;
+        const auto keep = [&](const delivery::Finished& end) {
+            result = end.ending == delivery::Ending::acknowledged ? base::to_text(end.payload)
+                                                                  : std::string(delivery::name(end.ending));
+        };
+        if (!services(from).delivery.submit({{target}, delivery::MessageKind::request, {}, {}, {}}, cluster_.now(),
+                                            keep))
+            return "not submitted";
+        cluster_.settle(from);
+        cluster_.run_until([&] { return answer_all(), result.has_value(); }, 61s);
+        return result.value_or("no outcome");
+    }
+    void answer_all() {
+        for (std::size_t i = 0; i < cluster_.size(); ++i)
+            for (const Event& event : std::exchange(cluster_.member(i).events, {}))
+                if (const auto* handle = report_in<delivery::Handle>(event)) {
+                    services(i).delivery.answer(
+                        handle->handle, {delivery::Disposition::done, base::to_bytes(std::to_string(i)), {}, {}},
+                        cluster_.now());
+                    cluster_.settle(i);
+                }
+    }
+
+    void publish(std::size_t index, std::string_view topic, std::string_view text) {
+        ASSERT_TRUE(services(index).topics.publish(topic, {}, base::as_bytes(text), std::nullopt, cluster_.now()));
+        cluster_.settle(index);
+    }
+    services::topics::SubscriptionId subscribe(std::size_t index, const std::string& pattern) {
+        wire::Cursor cursor;
+        cursor.pattern = pattern;
+        const auto subscription =
+            services(index).topics.subscribe(cursor, wire::ReaderRole::subscriber, cluster_.now());
+        cluster_.settle(index);
+        return subscription.value();
+    }
+    // Returns the next event's payload, or an empty string.
+    std::string read(std::size_t index, services::topics::SubscriptionId subscription, base::Duration limit = 5s) {
+        std::string text;
+        cluster_.run_until(
+            [&] {
+                while (text.empty()) {
+                    const auto item = services(index).topics.next(subscription);
+                    if (!item) break;
+                    if (const auto* event = std::get_if<services::topics::Event>(&*item))
+                        text = base::to_text(event->content.payload);
+                }
+                return !text.empty();
+            },
+            limit);
+        cluster_.settle(index);
+        return text;
+    }
+
+    testing::ClosedCluster cluster_{59};
+};
+
+TEST_F(Leaves, ComeAndGoWithoutADigest) {
+    add_members();
+    ASSERT_TRUE(attaches(add_leaf(0)));
+    cluster_.run_for(10s);
+    const std::uint64_t accepted = cluster_.counter(1, "directory.accepted");
+    for (int round = 0; round < 5; ++round) {
+        const std::size_t leaf = add_leaf(0);
+        ASSERT_TRUE(attaches(leaf));
+        EXPECT_EQ(services(0).parent.size(), 2U);
+        cluster_.stack(leaf).leave(cluster_.now());
+        cluster_.settle(leaf);
+        ASSERT_TRUE(cluster_.run_until([&] { return services(0).parent.size() == 1; }, 1s));
+    }
+    EXPECT_EQ(cluster_.counter(1, "directory.accepted"), accepted);
+    EXPECT_TRUE(cluster_.converged({0, 1, 2}));
+}
+
+TEST_F(Leaves, AnIdleOneSendsOnlyItsEchoes) {
+    add_members([](Config& config) { config.topics.keep = {"**"}; });
+    const std::size_t leaf = add_leaf(0);
+    cluster_.put_behind(leaf, paths::kSymmetric);
+    ASSERT_TRUE(attaches(leaf, 5s));
+    publish(leaf, "farm/temp", "21");
+    cluster_.run_for(2min);
+    const std::uint64_t before = bytes_of(leaf);
+    cluster_.run_for(1h);
+    EXPECT_LE(bytes_of(leaf) - before, 2 * 29 * (3600 / 25 + 1));
+    EXPECT_EQ(cluster_.counter(leaf, "leaves.attachments"), 1U);
+    const std::uint64_t handshakes = cluster_.counter(leaf, "quic.handshakes_completed");
+    EXPECT_EQ(ask(0, name(leaf)), "3");
+    EXPECT_EQ(ask(leaf, name(0)), "0");
+    EXPECT_EQ(cluster_.counter(leaf, "quic.handshakes_completed"), handshakes);
+}
+
+TEST_F(Leaves, AreReachedBehindSymmetricNatsWhereverTheyGo) {
+    const auto keep = [](Config& config) { config.topics.keep = {"**"}; };
+    add("hub", {}, keep);
+    add("hub", {0}, keep);
+    add("laptop", {0});
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({0, 1, 2}); }, 5s));
+    cluster_.put_behind(2, paths::kSymmetric);
+    cluster_.use_relay(2, kLeafRelay);
+    const std::size_t leaf = add_leaf(0);
+    cluster_.put_behind(leaf, paths::kSymmetric);
+    cluster_.stack(leaf).set_relays({{kLeafRelay}}, cluster_.now());
+    ASSERT_TRUE(attaches(leaf, 5s));
+    cluster_.run_for(1h);
+    const base::TimePoint began = cluster_.now();
+    EXPECT_EQ(ask(2, name(leaf)), "3");
+    EXPECT_LT(cluster_.now() - began, 500ms);  // No retransmission was awaited.
+
+    cluster_.run_for(2min);
+    cluster_.nat(leaf).forget(base::SocketAddr::v4(203, 0, 113, 99, 0));
+    cluster_.run_for(node::kLeafKeepAlive + 2s);
+    EXPECT_EQ(ask(2, "mesh1.sensor"), "3");
+    EXPECT_EQ(cluster_.counter(leaf, "leaves.attachments"), 1U);
+
+    cluster_.silence(0);
+    ASSERT_TRUE(cluster_.run_until([&] { return parent_of(leaf) == std::vector{id(1)}; }, 60s));
+    cluster_.run_for(1s);
+    EXPECT_EQ(ask(2, name(leaf)), "3");
+}
+
+TEST_F(Leaves, WithoutARelayAWokenOneDialsItsCaller) {
+    add_members();
+    const std::size_t leaf = add_leaf(0);
+    cluster_.put_behind(leaf, paths::kSymmetric);
+    ASSERT_TRUE(attaches(leaf, 5s));
+    EXPECT_EQ(ask(1, id(leaf).hex()), "3");
+}
+
+TEST_F(Leaves, ReachMembersOutsideTheirViewAndLeavesOfOtherParents) {
+    add_members([](Config& config) { config.topics.keep = {"**"}; });
+    add("keeper", {0}, [](Config& config) { config.topics.keep = {"**"}; });
+    cluster_.run_for(3s);
+    const std::size_t first = add_leaf(0), second = add_leaf(3, "valve");
+    ASSERT_TRUE(attaches(first) && attaches(second));
+    EXPECT_EQ(cluster_.stack(first).node().directory_size(), 3U);
+    EXPECT_EQ(ask(first, "mesh1.worker"), "1");
+    EXPECT_EQ(ask(first, name(2)), "2");
+    EXPECT_EQ(ask(first, "mesh1.valve"), "5");
+    EXPECT_EQ(ask(second, name(first)), "4");
+    EXPECT_EQ(ask(first, "mesh1.nobody"), delivery::name(delivery::Ending::no_such_node));
+    EXPECT_EQ(ask(1, "mesh1.sensor.000000"), delivery::name(delivery::Ending::no_such_node));
+}
+
+TEST_F(Leaves, ReachOtherMeshesAndAreReachedFromThem) {
+    const auto add_open = [&](const std::string& mesh, const std::string& type, std::vector<std::size_t> seeds,
+                              const Adjust& adjust) {
+        (void)services(cluster_.add(mesh, type, std::move(seeds), adjust)).delivery.serve("", {}, cluster_.now());
+    };
+    add_open("farm", "gateway", {}, [](Config&) {});
+    add_open("farm", "hub", {0}, [](Config&) {});
+    add_open("office", "gateway", {}, [&](Config& config) { config.mesh->fabric_seeds = {cluster_.stack(0).addr()}; });
+    add_open("office", "laptop", {2}, [](Config&) {});
+    add_open("farm", "sensor", {1}, [](Config& config) { config.mesh->is_leaf = true; });
+    cluster_.put_behind(4, paths::kSymmetric);
+    cluster_.stack(4).set_relays({{kLeafRelay}}, cluster_.now());
+    ASSERT_TRUE(attaches(4, 5s));
+    cluster_.run_for(10s);
+    EXPECT_EQ(ask(3, name(4)), "4");
+    EXPECT_EQ(ask(4, "office.gateway"), "2");
+}
+
+TEST_F(Leaves, ADeadOneIsNoticedAfterItsKeepAliveAndTwentySeconds) {
+    add_members();
+    const std::size_t leaf = add_leaf(0);
+    ASSERT_TRUE(attaches(leaf));
+    cluster_.run_for(5min);
+    cluster_.silence(leaf);
+    EXPECT_FALSE(cluster_.run_until([&] { return services(0).parent.size() == 0; }, 19s));
+    EXPECT_TRUE(cluster_.run_until([&] { return services(0).parent.size() == 0; }, 27s));
+    cluster_.unsilence(leaf);
+    EXPECT_TRUE(cluster_.run_until([&] { return cluster_.counter(leaf, "leaves.attachments") == 2; }, 60s));
+}
+
+TEST_F(Leaves, AFullParentRefusesInWords) {
+    add_members([](Config& config) { config.mesh->leaves_max = 1; });
+    ASSERT_TRUE(attaches(add_leaf(0)));
+    const std::size_t late = add_leaf(0);
+    EXPECT_FALSE(attaches(late, 15s));
+    for (const auto& [index, code] :
+         {std::pair(late, services::leaves::kLeafDeclined), {0, services::leaves::kLeavesFull}}) {
+        telemetry::HealthBoard board;
+        cluster_.stack(index).check_health(board, cluster_.now());
+        ASSERT_NE(board.find(code), nullptr);
+        EXPECT_NE(board.find(code)->text.find(index == 0 ? "limit of 1" : "it is full"), std::string::npos);
+    }
+}
+
+TEST_F(Leaves, AFullParentNamesAHub) {
+    add_members([](Config& config) { config.mesh->leaves_max = 0; });
+    cluster_.use_relay(1, "http://" + cluster_.member(1).addr.text() + '/');
+    cluster_.run_for(3s);
+    const std::size_t leaf = add_leaf(0);
+    ASSERT_TRUE(attaches(leaf));
+    EXPECT_EQ(parent_of(leaf), std::vector{id(1)});
+}
+
+TEST_F(Leaves, TwoHubsShareThemAndAnyNodeListsThemByPages) {
+    add_members();
+    for (const std::size_t hub : {0U, 1U})
+        cluster_.use_relay(hub, "http://" + cluster_.member(hub).addr.text() + '/');
+    cluster_.run_for(3s);
+    constexpr std::size_t kCount = services::leaves::kSharedAbove + 40;
+    for (std::size_t i = 0; i < kCount; ++i) {
+        add_leaf(0);
+        cluster_.run_for(20ms);
+    }
+    cluster_.run_for(5s);
+    EXPECT_GT(services(1).parent.size(), 8U);
+    EXPECT_EQ(services(0).parent.size() + services(1).parent.size(), kCount);
+    for (const std::size_t asker : {2U, 3U}) {
+        std::set<base::EndpointId> listed;
+        for (bool has_more = true; has_more;) {
+            std::optional<wire::FoundLeaves> page;
+            services(asker).search.list(listed.empty() ? std::nullopt : std::optional(*listed.rbegin()), cluster_.now(),
+                                        [&](const wire::FoundLeaves& found) { page = found; });
+            cluster_.settle(asker);
+            ASSERT_TRUE(cluster_.run_until([&] { return page.has_value(); }, 6s));
+            EXPECT_TRUE(page->is_complete);
+            for (const wire::LeafRow& row : page->rows)
+                listed.insert(row.id);
+            has_more = page->has_more;
+        }
+        EXPECT_EQ(listed.size(), kCount);
+    }
+}
+
+TEST_F(Leaves, LearnOfRemovalsAndAreRemoved) {
+    add_members();
+    const std::size_t leaf = add_leaf(0), stolen = add_leaf(0);
+    ASSERT_TRUE(attaches(leaf) && attaches(stolen));
+    ASSERT_EQ(ask(stolen, name(leaf)), "3");
+    ASSERT_TRUE(services(1).records.publish(testing::removal_of(id(stolen), 1), cluster_.now()));
+    cluster_.settle(1);
+    cluster_.run_for(1s);
+    EXPECT_EQ(cluster_.counter(leaf, "admission.records"), 1U);
+    EXPECT_FALSE(services(leaf).admission.is_member(id(stolen)));
+    EXPECT_EQ(services(0).parent.size(), 1U);
+    EXPECT_FALSE(attaches(stolen, 60s));
+}
+
+TEST_F(Leaves, AKeeperTakesTheirEventsOnTheOneConnection) {
+    add_members([](Config& config) { config.topics.keep = {"**"}; });
+    const std::size_t leaf = add_leaf(0);
+    ASSERT_TRUE(attaches(leaf));
+    const auto subscription = subscribe(2, "farm/**");
+    for (const std::string text : {"one", "two", "three"}) {
+        publish(leaf, "farm/temp", text);
+        EXPECT_EQ(read(2, subscription), text);
+        cluster_.run_for(2min);
+        EXPECT_EQ(services(leaf).topics.engine().shortfall().uncopied, 0U);
+    }
+    EXPECT_EQ(cluster_.counter(leaf, "quic.handshakes_completed"), 1U);
+}
+
+TEST_F(Leaves, WithoutAKeeperReadersAreReferredToThem) {
+    add_members();
+    const auto early = subscribe(2, "farm/**");
+    const std::size_t sensor = add_leaf(0), valve = add_leaf(1, "valve");
+    ASSERT_TRUE(attaches(sensor) && attaches(valve));
+    const auto at_parent = subscribe(0, "farm/**"), at_leaf = subscribe(valve, "farm/**");
+    for (const auto& [publisher, text] : {std::pair(sensor, "one"), {sensor, "two"}, {2, "three"}, {2, "four"}}) {
+        publish(publisher, "farm/temp", text);
+        EXPECT_EQ(read(2, early), text);
+        EXPECT_EQ(read(0, at_parent), text);
+        EXPECT_EQ(read(valve, at_leaf), text);
+        cluster_.run_for(3min);  // All links are parked, so the next event must wake the readers.
+    }
+    const std::uint64_t before = bytes_of(sensor);
+    cluster_.run_for(10min);
+    EXPECT_LE(bytes_of(sensor) - before, 2 * 29 * (600 / 25 + 1));
+}
+
+}  // namespace
+}  // namespace grapevine::stack

@@ -1,0 +1,1 @@
+grapevine_layer(services_leaves DEPENDS services_common)

@@ -1,0 +1,58 @@
+// Tells readers of the holders that their directories lack: rule 7 of holder.hpp.
+
+#include <algorithm>
+
+#include "services/topics/holder.hpp"
+
+namespace grapevine::services::topics {
+
+bool Holder::keeps_all(const wire::Patterns& patterns) const {
+    return std::ranges::all_of(patterns, [this](const std::string& pattern) {
+        return wire::covers(config_.keep, pattern) && port_.cover(self_, wire::TopicRight::keep, pattern) == Cover::all;
+    });
+}
+
+bool Holder::is_for(const Reader& reader, const Referral& referral) const {
+    const wire::HolderListed& listed = referral.listed;
+    if (!reader.open || listed.holder == reader.peer) return false;
+    if (referral.audience == Audience::own_leaves && !port_.is_own_leaf(reader.peer)) return false;
+    return wire::TenantSet{listed.publishes | listed.keeps}.may_match(reader.open->patterns);
+}
+
+void Holder::queue_referrals(Reader& reader) {
+    if (referrals_.empty() || keeps_all(reader.open->patterns)) return;
+    for (const auto& [id, referral] : referrals_)
+        if (is_for(reader, referral)) reader.to_refer.insert(id);
+}
+
+void Holder::send_referral(LinkId link, Reader& reader) {
+    const base::EndpointId id = reader.to_refer.extract(reader.to_refer.begin()).value();
+    const auto referral = referrals_.find(id);
+    const bool stands = referral != referrals_.end() && is_for(reader, referral->second);
+    links_.send(link, stands ? referral->second.listed : wire::HolderListed{id});
+}
+
+void Holder::refer_to(const HolderInfo& holder, Audience audience) {
+    const wire::Holdings& held = holder.holdings;
+    const Referral after{{holder.id, holder.version, held.publishes.bits, held.keeps.bits | held.retired.bits},
+                         audience};
+    const auto known = referrals_.find(holder.id);
+    const Referral before = known != referrals_.end() ? known->second : Referral{{holder.id}, audience};
+    if (held.all().empty() ? known == referrals_.end() : before.listed == after.listed && before.audience == audience)
+        return;
+    held.all().empty() ? void(referrals_.erase(known)) : void(referrals_[holder.id] = after);
+    if (keeps_all({"**"})) return;
+
+    for (auto& [link, reader] : readers_) {
+        if (!(is_for(reader, before) || is_for(reader, after)) || keeps_all(reader.open->patterns)) continue;
+        reader.to_refer.insert(holder.id);
+        active_.insert(link);
+    }
+    const std::uint64_t tenants = held.all().bits | before.listed.publishes | before.listed.keeps;
+    sleepers_.wake_if([&](const base::EndpointId& peer, wire::TenantSet read) {
+        return (read.bits & tenants) != 0 && peer != holder.id &&
+               (audience == Audience::all || port_.is_own_leaf(peer));
+    });
+}
+
+}  // namespace grapevine::services::topics

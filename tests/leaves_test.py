@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""Leaves as an operator meets them: the token, the lists, names, rights and removal. Real processes on loopback."""
+
+import json
+import sys
+
+import cli_support as cli
+from join_support import LOOPBACK, Hosts
+
+
+def leaves_of(host):
+    return {row["id"]: row for row in host.ask("ls", "--leaves")["leaves"]}
+
+
+def join_leaf(hosts, hub, *invitation, words=()):
+    leaf = hosts.new().start("join", hub.say("invite", "--type", "sensor", "--leaf", *invitation), *LOOPBACK, *words)
+    cli.wait_until(lambda: leaf.id in leaves_of(hub), 20, "the leaf attaches")
+    return leaf
+
+
+def a_leaf_is_listed_reached_changed_and_removed(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        laptop = hosts.join(hub, "laptop", grants=("--observe",))
+        leaf = join_leaf(hosts, hub, "--name", "pump")
+        assert hub.known() == laptop.known() == {hub.id, laptop.id}
+        cli.wait_until(lambda: leaf.id in leaves_of(laptop), 20, "any member lists the leaf")
+        row = leaves_of(laptop)[leaf.id]
+        assert (row["name"], row["host"], row["parent"]) == (leaf.name, "pump", hub.name), row
+        assert leaf.name in laptop.say("ls", "--leaves")
+        assert hub.members()[leaf.id]["state"] == "present" and hub.members()[leaf.id]["is_leaf"]
+
+        for name in ("pump", leaf.name, "farm.sensor", leaf.id):
+            assert laptop.say("request", name, "hello") == "hello", name
+        assert leaf.say("request", "farm.laptop", "hello") == "hello"
+        assert laptop.ask("status", "--node", "pump")["id"] == leaf.id
+        assert laptop.members()[leaf.id]["state"] == "unknown"
+
+        leaf.say("pub", "farm/temp", "21.5", "--copies", "1")
+        assert laptop.say("sub", "farm/**", "--from", "start", "--until-caught-up") == "21.5"
+        for host in (hub, laptop, leaf):
+            assert host.issues() == {}, host.issues()
+
+        hub.say("set", "pump", "--name", "well")
+        cli.wait_until(lambda: laptop.run("request", "well", "hello")[0] == 0, 20, "the new name leads to the leaf")
+        hub.say("remove", "well")
+        cli.wait_until(lambda: "expelled" in leaf.issues(), 20, "the leaf says that it was removed")
+        assert leaves_of(hub) == {}
+
+
+def what_a_leaf_cannot_be_is_refused_in_words(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--max-leaves", "1")
+        code, _, err = hub.run("invite", "--type", "gateway", "--leaf")
+        assert code != 0 and "neither a hub nor a gateway" in err, err
+        code, _, err = hosts.new().run("join", hub.say("invite", "--leaf"), "--keep", "**", *LOOPBACK)
+        assert code != 0 and "leaf: cannot keep" in err, err
+        join_leaf(hosts, hub)
+        late = hosts.new().start("join", hub.say("invite", "--type", "sensor"), "--leaf", *LOOPBACK)
+        cli.wait_until(lambda: "leaves_full" in hub.issues(), 20, "the hub says that it is full")
+        assert json.loads(late.say("call", "leaves"))["is_complete"] is False
+
+
+def a_leaf_that_sleeps_syncs_with_one_command(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        assert hosts.new().run("sync")[0] == 4
+        leaf = join_leaf(hosts, hub)
+        assert leaf.run("sync")[0] == 1  # Its node runs.
+        leaf.program.end()
+        wake = ("sync", "--pub", "farm/temp", "--sub", "commands/**")
+        hub.say("pub", "commands/pump", "on")
+        assert leaf.say(*wake, stdin=b"1\n2\n") == "on"
+        assert leaf.say(*wake) == ""
+        hub.program.end()
+        code, _, err = leaf.run(*wake, "--timeout", "1s", stdin=b"3\n")
+        assert code == 124 and "keepers" in err, err
+        code, _, err = leaf.run("sync", "--timeout", "1s")
+        assert code == 124 and "no keeper has confirmed" in err, err
+        hub.start("node")
+        hub.say("pub", "commands/pump", "off")
+        assert leaf.say("sync", "--sub", "commands/**") == "off"
+        assert hub.say("sub", "farm/**", "--from", "start", "--until-caught-up").split() == ["1", "2", "3"]
+
+
+def a_leaf_that_only_syncs_is_renewed(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--ticket-life", f"{8 * cli.SLOW}s")
+        leaf = join_leaf(hosts, hub)
+        leaf.program.end()
+        ticket = leaf.data_dir / "ticket"
+        first = ticket.read_bytes()
+        cli.wait_until(lambda: leaf.run("sync")[0] == 0 and ticket.read_bytes() != first, 20, "the ticket is renewed", 500)
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words,
+                       a_leaf_that_sleeps_syncs_with_one_command, a_leaf_that_only_syncs_is_renewed]))
