@@ -44,14 +44,14 @@ void Parent::on_data(const quic::StreamData& event) {
     for (; link != links_.end() && !link->second.is_declined; link = links_.find(id)) {
         const auto frame = link->second.in.next();
         if (frame && !*frame) break;
-        if (frame && on_frame(id, link->second, **frame)) continue;
+        if (frame && take_frame(id, link->second, **frame)) continue;
         ++counters_.dropped;
         return close(id);
     }
     if (event.fin) close(id);
 }
 
-bool Parent::on_frame(StreamId id, Link& link, const wire::LeafFrame& frame) {
+bool Parent::take_frame(StreamId id, Link& link, const wire::LeafFrame& frame) {
     if (const auto* attach = std::get_if<wire::Attach>(&frame); attach != nullptr && !link.is_attached) {
         on_attach(id, link, *attach);
         return true;

@@ -69,7 +69,7 @@ private:
 
     [[nodiscard]] std::size_t limit() const;
     // Returns false if the frame is not allowed.
-    [[nodiscard]] bool on_frame(StreamId id, Link& link, const wire::LeafFrame& frame);
+    [[nodiscard]] bool take_frame(StreamId id, Link& link, const wire::LeafFrame& frame);
     void on_attach(StreamId id, Link& link, const wire::Attach& attach);
     // Returns the answer for a leaf that should go elsewhere.
     [[nodiscard]] std::optional<wire::Declined> elsewhere_for(const base::EndpointId& leaf, const wire::Attach& attach);

@@ -72,12 +72,12 @@ void Uplink::on_data(const quic::StreamData& event) {
         auto frame = link_->in.next();
         if (!frame) return close(frame.error().message);
         if (!*frame) break;
-        on_frame(**frame);
+        take_frame(**frame);
     }
     if (event.fin) on_ended(id);
 }
 
-void Uplink::on_frame(wire::LeafFrame& frame) {
+void Uplink::take_frame(wire::LeafFrame& frame) {
     if (link_->answer_by) {
         if (const auto* attached = std::get_if<wire::Attached>(&frame)) return on_attached(*attached);
         if (const auto* declined = std::get_if<wire::Declined>(&frame)) return on_declined(*declined);

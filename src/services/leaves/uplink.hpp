@@ -63,7 +63,7 @@ private:
     [[nodiscard]] const base::Bytes& own_digest() const;
     void dial_next();
     void ask(const base::EndpointId& peer, quic::ConnectionRef connection);
-    void on_frame(wire::LeafFrame& frame);
+    void take_frame(wire::LeafFrame& frame);
     void on_attached(const wire::Attached& attached);
     void on_declined(const wire::Declined& declined);
     void on_ended(StreamId id);
