@@ -9,7 +9,7 @@ base::TimePoint NeighborRefill::after_wait(base::Now now) {
 }
 
 void NeighborRefill::restart(std::size_t neighbors, std::size_t members, base::Now now) {
-    if (neighbors == 0 || neighbors >= kNeighborsWanted) return due_.reset();
+    if ((neighbors == 0 && members <= 1) || neighbors >= kNeighborsWanted) return due_.reset();
     const bool is_first_wait = due_ && attempts_ == 0;  // Never postponed, or constant joins would starve it.
     wait_ = std::min(kRefillWaitPerMember * static_cast<std::int64_t>(std::max(members, kNeighborsWanted)),
                      kRefillFirstWaitMax);

@@ -34,7 +34,7 @@ private:
     [[nodiscard]] base::TimePoint after_wait(base::Now now);
 
     base::Rng& rng_;
-    std::optional<base::TimePoint> due_;  // Absent if there are no neighbours, or enough.
+    std::optional<base::TimePoint> due_;  // Absent if there are enough neighbours, or nobody to ask.
     base::Duration wait_{};
     std::uint32_t attempts_ = 0;
 };

@@ -16,9 +16,11 @@ protected:
     NeighborRefill refill_{rng_};
 };
 
-TEST_F(NeighborRefillTest, AsksOnlyWithSomeNeighboursAndTooFew) {
-    refill_.restart(0, 20, now_);
+TEST_F(NeighborRefillTest, AsksWhileItHasTooFewNeighboursAndKnowsAMember) {
+    refill_.restart(0, 1, now_);
     EXPECT_FALSE(refill_.next_deadline());
+    refill_.restart(0, 2, now_);
+    EXPECT_TRUE(refill_.next_deadline());
     refill_.restart(1, 20, now_);
     EXPECT_FALSE(refill_.take_turn(now_));
     EXPECT_EQ(refill_.take_turn(now_ + 300ms), 0U);
