@@ -169,12 +169,18 @@ void RelayPlan::refresh(base::TimePoint now) {
     announce(now);
 }
 
-// Until the first attachment a seed stands in for the parent, so that the first digest seldom needs a second.
+// A leaf takes the relay of a hub, its parent if possible. Only without one does it take the relay that its parent
+// uses, which may belong to another mesh and not admit it. Until the first attachment a seed stands in for the parent,
+// so that the first digest seldom needs a second.
 void RelayPlan::refresh_leaf(base::TimePoint now) {
     const node::Node& node = stack_.node();
     std::vector<wire::TransportAddr> addrs;
-    for (const base::EndpointId& parent : node.mesh_neighbors())
-        if (const wire::Digest* digest = node.digest_of(parent)) addrs = digest->addrs;
+    for (const base::EndpointId& parent : node.mesh_neighbors()) {
+        std::optional<base::EndpointId> hub;
+        for (const node::KnownRelay& relay : node.known_relays().relays)
+            if (relay.server && is_vouched(relay.url) && (!hub || relay.server == parent)) hub = relay.server;
+        if (const wire::Digest* digest = node.digest_of(hub.value_or(parent))) addrs = digest->addrs;
+    }
     if (!stack_.has_neighbor() && !announced_.empty()) return;
     if (const auto seeds = node.seeds(); !stack_.has_neighbor() && !seeds.empty()) addrs = seeds.front().addr.addrs;
     std::vector<wire::RelayUrl> urls = named_;
