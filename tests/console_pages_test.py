@@ -56,6 +56,7 @@ def members_are_invited_and_removed(home):
     with Hosts(home) as hosts:
         hub = hosts.init()
         laptop = hosts.join(hub, "laptop")
+        hosts.new().start("join", hub.say("invite", "--type", "sensor", "--leaf"), "--bind", "127.0.0.1:0")
         with cli.Program(hub.home, "console", "--listen", "127.0.0.1:0", "--store", home / "store", "--json", "--bind",
                          "127.0.0.1:0", "--join", hub.say("invite", "--type", "console", "--manage")) as console:
             url, _, token = json.loads(console.line(30))["link"].partition("/#token=")
@@ -63,7 +64,7 @@ def members_are_invited_and_removed(home):
             assert "home.console." in hub.say("ls")
         assert laptop.id not in hub.known()
         audit = (home / "store" / "audit.log").read_text()
-        assert [json.loads(line)["what"] for line in audit.splitlines()] == ["invite", "withdraw", "remove"], audit
+        assert [json.loads(line)["what"] for line in audit.splitlines()] == ["invite", "withdraw", "remove", "remove"], audit
         assert "gvinvite" not in audit, audit
 
 

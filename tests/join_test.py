@@ -144,8 +144,10 @@ def an_issuer_with_a_full_disk_admits_nobody_and_loses_no_token(home):
 def an_ephemeral_node_is_forgotten(home):
     with Hosts(home) as hosts:
         hub = hosts.init()
-        job, lasting = hosts.join(hub, "job", "--ephemeral", grants=["--ephemeral"]), hosts.join(hub, "laptop")
-        assert hub.members()[job.id]["is_ephemeral"]
+        job = hosts.new().start("join", hub.say("invite", "--type", "job", "--ephemeral"), "--ephemeral", *LOOPBACK)
+        lasting = hosts.join(hub, "laptop")
+        cli.wait_until(lambda: job.id in hub.members(), 10, "the job attaches")
+        assert hub.members()[job.id]["is_ephemeral"] and hub.members()[job.id]["is_leaf"] and job.id not in hub.known()
         assert job.program.end() == lasting.program.end() == 0
         cli.wait_until(lambda: {row["type"]: row["state"] for row in hub.members().values()} == {"hub": "present", "laptop": "away"},
                        10, "the job is forgotten, and the laptop is not")

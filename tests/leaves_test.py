@@ -2,6 +2,7 @@
 """Leaves as an operator meets them: the token, the lists, names, rights and removal. Real processes on loopback."""
 
 import json
+import shutil
 import sys
 
 import cli_support as cli
@@ -30,11 +31,13 @@ def a_leaf_is_listed_reached_changed_and_removed(home):
         assert leaf.name in laptop.say("ls", "--leaves")
         assert hub.members()[leaf.id]["state"] == "present" and hub.members()[leaf.id]["is_leaf"]
 
+        laptop.say("debug", "ping", leaf.name, "--count", "1")
         for name in ("pump", leaf.name, "farm.sensor", leaf.id):
             assert laptop.say("request", name, "hello") == "hello", name
         assert leaf.say("request", "farm.laptop", "hello") == "hello"
         assert laptop.ask("status", "--node", "pump")["id"] == leaf.id
-        assert laptop.members()[leaf.id]["state"] == "unknown"
+        assert laptop.members()[leaf.id]["state"] == "present"
+        assert f"a leaf of {hub.name}" in laptop.say("why", "pump") and "a leaf of this node" in hub.say("why", "pump")
 
         leaf.say("pub", "farm/temp", "21.5", "--copies", "1")
         assert laptop.say("sub", "farm/**", "--from", "start", "--until-caught-up") == "21.5"
@@ -83,6 +86,42 @@ def a_leaf_that_sleeps_syncs_with_one_command(home):
         assert hub.say("sub", "farm/**", "--from", "start", "--until-caught-up").split() == ["1", "2", "3"]
 
 
+def sync_says_when_nobody_keeps_a_topic(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--keep", "farm/temp")
+        leaf = join_leaf(hosts, hub)
+        leaf.program.end()
+        for _ in range(2):
+            leaf.say("sync", "--pub", "farm/temp", stdin=b"1\n")
+        assert leaf.run("sync", "--pub", "farm/wind", "--timeout", "1s", stdin=b"2\n")[0] != 0
+        code, _, err = leaf.run("sync", "--timeout", "2s")
+        assert code == 124 and "the events of farm/wind" in err, (code, err)
+
+
+def members_come_in_pages(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        leaves = sorted(join_leaf(hosts, hub).id for _ in range(3))
+        first = json.loads(hub.say("call", "members", "only=leaves", "limit=2"))
+        rest = json.loads(hub.say("call", "members", "only=leaves", "limit=2", f"after={first['next']}"))
+        assert [row["id"] for row in first["members"] + rest["members"]] == leaves and rest["next"] is None
+        assert [row["id"] for row in json.loads(hub.say("call", "members", "only=full"))["members"]] == [hub.id]
+
+
+def a_cloned_leaf_is_reported(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        leaf, clone = join_leaf(hosts, hub, "--name", "pump"), hosts.new()
+        for _ in range(2):
+            leaf.program.end()
+            leaf.start("node")
+            cli.wait_until(lambda: leaf.id in leaves_of(hub), 20, "the leaf returns")
+        assert hub.issues() == {}
+        shutil.copytree(leaf.data_dir, clone.data_dir, ignore=shutil.ignore_patterns("*.sock", "node.json", "network"))
+        clone.start("node")
+        cli.wait_until(lambda: "(pump)" in hub.issues().get("leaf_cloned", ""), 60, "the hub names the cloned leaf")
+
+
 def a_leaf_that_only_syncs_is_renewed(home):
     with Hosts(home) as hosts:
         hub = hosts.init("farm", "--ticket-life", f"{8 * cli.SLOW}s")
@@ -95,4 +134,5 @@ def a_leaf_that_only_syncs_is_renewed(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words,
-                       a_leaf_that_sleeps_syncs_with_one_command, a_leaf_that_only_syncs_is_renewed]))
+                       a_leaf_that_sleeps_syncs_with_one_command, a_leaf_that_only_syncs_is_renewed,
+                       sync_says_when_nobody_keeps_a_topic, members_come_in_pages, a_cloned_leaf_is_reported]))

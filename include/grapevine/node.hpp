@@ -36,8 +36,10 @@ struct ForwardingOptions {
 };
 
 struct NodeOptions {
-    std::string mesh{};  ///< Mandatory, unless there is a `token`. [a-z0-9][a-z0-9-]{0,62}
-    std::string type{};  ///< Likewise.
+    /// Both are [a-z0-9][a-z0-9-]{0,62}, and a `token` gives both. With no type, token, data directory, seeds or
+    /// tickets, the node is a leaf of this host's node, with its rights (docs/concepts/leaves.md); `mesh` chooses among
+    /// several. Node::start() waits for that node's answer, and fails with not_found if none runs.
+    std::string mesh{}, type{};
     /// Tickets, "<64 hex>@<ip:port>", "<64 hex>@<host:port>", or only "<64 hex>" if there is a way to find it, such as
     /// `mdns`. Tried for ever.
     std::vector<std::string> seeds{};
@@ -124,8 +126,9 @@ struct NodeOptions {
     bool group_access = false;
     /// Makes the node a leaf, for metered links and large fleets. It does not gossip, and keeps one connection to one
     /// full member, its parent. directory() then lists only the hubs. Tokens of `grapevine invite --leaf` imply it.
-    /// A leaf cannot be a gateway, keep the events of others, or serve a relay.
-    bool leaf = false;
+    /// A leaf cannot be a gateway, keep the events of others, or serve a relay. If absent, a node with a `token` and no
+    /// `data_dir` is a leaf, unless it does one of these.
+    std::optional<bool> leaf{};
     /// How long a leaf's connection may be silent: 1 s to 1 h, and less than its NAT remembers an idle mapping. A
     /// parent notices a dead leaf 20 s after that, and a leaf a dead parent after 10 s. WireGuard advises 25 s.
     std::chrono::milliseconds keep_alive{25'000};

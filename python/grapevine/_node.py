@@ -2,6 +2,7 @@
 
 import array
 import asyncio
+import contextlib
 import ctypes
 import functools
 import json
@@ -25,6 +26,7 @@ from ._watch import Watch
 Setting = str | int | bool | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
 _TIMEOUT_MAX = 60
 _FLUSH_MAX = 2  # Seconds that close() gives to streams that are closed, and still write.
+_SEARCH_EVERY = 0.6  # Seconds between searches for leaves, which nobody announces. A node reuses one for 0.5 s.
 _RULES = ("expose", "allow", "proxy_protocol", "forward")
 _SEND_OPTIONS_SIZE = ctypes.sizeof(native.SendOptions)
 
@@ -163,9 +165,13 @@ class Node:
     It runs on a thread of its own, so it stays a member while Python is busy. This object belongs to the event loop
     that started it. In the child of a fork it is closed; start a new one there.
 
+    Without arguments it joins through the node that runs on this host, as a leaf of type "program" with that node's
+    topics and access to services. If several run, `mesh` chooses one.
+
     mesh, type: its name is "MESH.TYPE.HEX". Both are of a-z, 0-9 and "-".
     token: joins a closed mesh, in place of mesh, type and seeds: the text from `grapevine invite`, or a file with it.
         With `data_dir` it is used once; without, at each start, so use a token made with --ephemeral.
+        Without `data_dir` the node is a leaf, whose coming and going costs the mesh nothing; leaf=False prevents that.
     seeds: tickets of nodes to join through (`Node.ticket`, or from `grapevine status`). The first node has none.
     data_dir: keeps its key and its events, and lets the `grapevine` command find it. Without one, it is a new node
         after each start, and its events are only in memory and go with it.
@@ -198,15 +204,16 @@ class Node:
 
         Raises InvalidError for a wrong setting, and Error with the code "busy" if its port or data directory is in use.
         With a token it first waits for the issuer, and raises Error with the code "denied" if the token is used up,
-        expired or withdrawn.
+        expired or withdrawn. Without a token or a type, it raises Error with the code "not_found" if this host has no node.
         """
         if self._was_started:
             raise ClosedError("the node was started before; make a new one", code="closed")
         self._was_started = True
         is_debugging = log.isEnabledFor(logging.DEBUG) and not any(key == "log" for key, _ in self._settings)
         settings = native.settings([*self._settings, ("log_to", "queue"), ("log", "debug" if is_debugging else None)])
-        has_token = any(key == "token" for key, _ in self._settings)
-        node = await start_in_thread(settings) if has_token else native.opened(native.start, settings)
+        keys = {key for key, _ in self._settings}
+        may_wait = "token" in keys or "type" not in keys
+        node = await start_in_thread(settings) if may_wait else native.opened(native.start, settings)
         self._queue = Queue(node, asyncio.get_running_loop())
 
     async def close(self) -> bool:
@@ -286,7 +293,7 @@ class Node:
         return native.listed(native.own, self._started().node)[0].text()
 
     def members(self) -> list[Member]:
-        """The nodes of this mesh that are known now, this one included."""
+        """The full members of this mesh that are known now, and this node. A leaf knows only the hubs."""
         return [_member(item) for item in native.listed(native.members, self._started().node)]
 
     def health(self) -> list[Issue]:
@@ -306,14 +313,16 @@ class Node:
     async def wait_for(self, name: str, *, count: int = 1, timeout: float = 10) -> list[Member]:
         """Waits until at least `count` members of this mesh fit a name, and returns them.
 
-        The name is as for `request`, or that of the mesh. Raises DeadlineError after `timeout` seconds.
+        The name is as for `request`, or that of the mesh. Raises DeadlineError after `timeout` seconds. Leaves count
+        only for a type or a node, and up to 16 of them. On a leaf, the same holds for all members but the hubs.
         """
         native.text("name", name)
 
         async def look() -> list[Member]:
             with self.watch_members() as changes:
-                while len(found := [member for member in self.members() if _fits(member, name)]) < count:
-                    await changes._skip()
+                while len(found := await self._fitting(name, count)) < count:
+                    with contextlib.suppress(asyncio.TimeoutError):
+                        await asyncio.wait_for(changes._skip(), _SEARCH_EVERY)
                 return found
 
         try:
@@ -323,6 +332,18 @@ class Node:
             raise DeadlineError(
                 f"{name}: fewer than {count} within {timeout} s; known are {known}", code="deadline"
             ) from None
+
+    async def _fitting(self, name: str, enough: int) -> list[Member]:
+        members = self.members()
+        found = {member.id: member for member in members if _fits(member, name)}
+        node = name.partition("/")[0]
+        if len(found) < enough and (node.startswith(f"{members[0].mesh}.") or len(node) == len(self.id)):
+            for row in (await self.call("resolve", name=node))["candidates"]:
+                addresses, services = tuple(row["addrs"]), tuple(row["services"])
+                member = Member(row["name"], row["id"], row["mesh"], row["type"], addresses, services, row["version"])
+                if _fits(member, name):
+                    found.setdefault(member.id, member)
+        return list(found.values())
 
     async def _deliver(self, function: Any, name: str, payload: tuple[object, ...], timeout: float, flags: int) -> Item:
         traceparent = _tracing.current() if payload else None  # A stream has neither.

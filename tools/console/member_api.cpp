@@ -2,15 +2,35 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/encoding.hpp"
 #include "base/json.hpp"
 #include "host/control/control_request.hpp"
+#include "services/leaves/frames.hpp"
 
 namespace grapevine::console {
 
+namespace {
+
+constexpr std::size_t kFullMembersMax = 16'384;  // As many as a directory holds.
+
+}  // namespace
+
 std::vector<httpd::HttpRoute> MemberApi::routes() {
     using Request = const httpd::HttpRequest&;
-    return {{"GET", "/api/members", [this](Request request) { return ask(request, {{"op", "members"}}, {}); }},
+    return {{"GET", "/api/members", [this](Request request) { return list(request, {{"op", "members"}}); }},
+            {"GET", "/api/leaves", [this](Request request) { return list(request, {{"op", "leaves"}}); }},
             {"POST", "/api/members", [this](Request request) { return change(request); }}};
+}
+
+// Pages of leaves are equally long in both operations, so that the browser can merge them.
+httpd::HttpResponse MemberApi::list(const httpd::HttpRequest& request, boost::json::object asked) {
+    for (const char* name : {"after", "only"})
+        if (const std::string value(request.parameter(name)); !value.empty()) asked[name] = base::printable(value, 64);
+    if (asked.contains("only"))
+        asked["limit"] = base::text_in(asked, "only") == "leaves" ? wire::kLeafRowsMax : kFullMembersMax;
+    if (const auto valid = host::decode_control_request(boost::json::serialize(asked)); !valid)
+        return httpd::http_error(400, valid.error().message);
+    return ask(request, asked, {});
 }
 
 httpd::HttpResponse MemberApi::change(const httpd::HttpRequest& request) {

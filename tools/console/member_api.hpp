@@ -2,6 +2,7 @@
 
 // The members of a closed mesh, through one of its nodes: GET /api/members lists them, and POST /api/members
 // invites, withdraws or removes. The node decides what is allowed. Each change is in the audit log, without the token.
+// GET /api/leaves lists the attached leaves of any mesh.
 
 #include <functional>
 #include <vector>
@@ -23,6 +24,7 @@ public:
 private:
     using Outcome = std::function<void(const boost::json::object* answer, const std::string& error)>;
 
+    httpd::HttpResponse list(const httpd::HttpRequest& request, boost::json::object asked);
     httpd::HttpResponse change(const httpd::HttpRequest& request);
     // Forwards `asked` to the node that is named in the request's parameter.
     httpd::HttpResponse ask(const httpd::HttpRequest& request, const boost::json::object& asked, Outcome outcome);

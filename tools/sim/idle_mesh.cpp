@@ -38,11 +38,25 @@ std::size_t IdleMesh::add_member(MemberNetwork network) {
     return node;
 }
 
+void IdleMesh::add_leaves(std::size_t count) {
+    const std::size_t first = world.size();
+    world.on_configure([first](std::size_t node, stack::Config& config) { config.mesh->is_leaf = node >= first; });
+    const auto uses = static_cast<std::uint32_t>(count + 1);
+    const wire::JoinToken token = owner.invite(kHub, {.type = "meter", .uses = uses, .is_leaf = true});
+    for (std::size_t leaf = 0; leaf < count; ++leaf) {
+        owner.install(world.add({"farm", "meter", {}, {}, {}, {}, public_addr(world.size())}), token);
+        world.start(world.size() - 1);
+        owner.run_for(std::chrono::milliseconds(10));
+    }
+}
+
 IdleReport IdleMesh::measure(base::Duration time) {
     IdleReport report;
     std::vector<std::size_t> running;
     for (std::size_t node = 0; node < world.size(); ++node)
-        if (world.power(node) == Power::running && world.hostile(node) == nullptr) running.push_back(node);
+        if (world.power(node) == Power::running && world.hostile(node) == nullptr &&
+            !world.stack(node).node().is_leaf())
+            running.push_back(node);
     const auto members =
         static_cast<double>(std::ranges::count_if(running, [](std::size_t node) { return node != kHub; }));
     const auto add_totals = [&](int sign) {

@@ -35,6 +35,8 @@ public:
     IdleMesh(std::size_t members, MemberNetwork network, std::uint64_t seed = 1);
 
     std::size_t add_member(MemberNetwork network);
+    // They attach to the hub, and do not count as members in a report.
+    void add_leaves(std::size_t count);
     // No node may start or end meanwhile.
     IdleReport measure(base::Duration time);
 

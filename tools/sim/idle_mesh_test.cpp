@@ -83,6 +83,31 @@ TEST(IdleMesh, MembersBlameNoFirewallForAHubThatWasStopped) {
     EXPECT_EQ(name(mesh.world.stack(1).why(mesh.world.id(2).hex(), mesh.world.now()).obstacle.kind), "relay_silent");
 }
 
+TEST(IdleMesh, AMemberWithoutUdpLearnsOfAChangeThatItHasMissed) {
+    IdleMesh mesh(1, MemberNetwork::no_udp);
+    mesh.owner.run_for(30s);
+    mesh.owner.crash(1);
+    ASSERT_TRUE(mesh.owner.on(
+        IdleMesh::kHub, [&](auto& all, auto now) { return all.issuing.amend(mesh.world.id(1), {.type = "db"}, now); }));
+    mesh.owner.run_for(1min);
+    mesh.world.start(1);
+    EXPECT_TRUE(mesh.owner.run_until([&] { return mesh.owner.knows(IdleMesh::kHub, 1); }, 1min));
+    EXPECT_EQ(mesh.world.stack(1).node().type(), "db");
+}
+
+TEST(IdleMesh, LeavesCostOtherMembersNothing) {
+    const auto cost_with = [](std::size_t leaves) {
+        IdleMesh mesh(4, MemberNetwork::open);
+        mesh.add_leaves(leaves);
+        mesh.owner.run_for(2min);
+        EXPECT_EQ(mesh.owner.services(IdleMesh::kHub).parent.size(), leaves);
+        return mesh.measure(4min);
+    };
+    const IdleReport without = cost_with(0), with = cost_with(100);
+    EXPECT_LE(with.member.bytes_per_second, 1.1 * without.member.bytes_per_second);
+    EXPECT_EQ(with.member.handshakes_per_minute, without.member.handshakes_per_minute);
+}
+
 TEST(IdleMesh, ComesToRestOnSlowLinks) {
     IdleMesh mesh(kIdleMembers, MemberNetwork::mixed);
     for (std::size_t node = 1; node <= kIdleMembers; node += 2)

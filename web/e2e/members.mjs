@@ -1,4 +1,4 @@
-// The page Members, on the host of an issuer: a token is made and withdrawn, and a member is removed.
+// The page Members, on the host of an issuer: a token is made and withdrawn, and a member and a leaf are removed.
 
 import assert from 'node:assert/strict';
 import { open } from './browser.mjs';
@@ -20,6 +20,10 @@ await row('tokens', 'printer').getByText('withdrawn').waitFor();
 await row('members', 'home.laptop').getByRole('button').click();
 await confirm('Remove');
 await row('members', 'home.laptop').getByText('removed').waitFor();
+await row('leaves', 'home.sensor').getByText('present').waitFor();
+await row('leaves', 'home.sensor').getByRole('button').click();
+await confirm('Remove');
+await row('leaves', 'home.sensor').getByText('removed').waitFor();
 assert.equal(await row('members', 'home.hub').getByRole('button').count(), 0, 'an issuer cannot be removed here');
 assert.deepEqual(problems, []);
 await browser.close();

@@ -1,6 +1,7 @@
 #include "api/c/settings.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 
 #include "api/c/arguments.hpp"
@@ -67,18 +68,22 @@ const char* log_variable(const char* name) {
 NodeSettings read_settings(const char* const* settings) {
     NodeSettings read;
     cli::Parsed flags;
-    for (const auto& [key, value] : read_pairs("settings", settings))
+    const Pairs pairs = read_pairs("settings", settings);
+    for (const auto& [key, value] : pairs)
         if (key != "log_to")
             add(flags, key, value);
         else if (value == "queue" || value == "stderr")
             read.logs_to_queue = value == "queue";
         else
             refuse(key, "must be stderr or queue");
+    const bool is_program = std::ranges::none_of(std::array{"--type", "--token", "--data-dir", "--seed", "--ticket"},
+                                                 [&](const char* flag) { return flags.has(flag); });
     for (const std::string key : {"mesh", "type"})
-        if (!flags.has("--" + key) && !flags.has("--token")) refuse(key, "is required");
+        if (!flags.has("--" + key) && !flags.has("--token") && !is_program) refuse(key, "is required");
     const cli::Settings loaded =
         in_terms_of_keys(cli::Settings::load(flags, log_variable, {}, cli::Settings::Home::none));
-    read.options = in_terms_of_keys(loaded.node_options());
+    read.options = in_terms_of_keys(is_program ? loaded.unnamed_options() : loaded.node_options());
+    if (std::ranges::count(pairs, Pairs::value_type{"leaf", "false"}) > 0) read.options.leaf = false;
     read.options.token = in_terms_of_keys(loaded.token());
     // The default in the settings table is meant for logs on disk.
     if (!flags.has("--retention-size")) read.options.events.retention_bytes = 0;

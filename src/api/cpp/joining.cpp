@@ -220,11 +220,17 @@ tl::expected<Joined, JoinError> join_mesh(const NodeOptions& given) {
     if (!given.data_dir.empty()) return join_in_data_dir(given, *token);
     auto options = options_by(given, token->invitation);
     if (!options) return join_fails(options.error());
+    options->leaf = options->leaf.value_or(can_be_leaf(*options));
     const auto key = base::SecretKey::generate();
     const auto ticket = Applicant().run(*options, *token, key);
     if (!ticket) return tl::unexpected(ticket.error());
+    if (ticket->value.is_issuers_own()) options->leaf = false;
     options->tickets.push_back(wire::admission_text(*ticket));
     return Joined{std::move(*options), key};
+}
+
+bool can_be_leaf(const NodeOptions& options) {
+    return options.type != wire::kGatewayType && options.events.keep.empty() && !options.serve_relay;
 }
 
 bool is_inhabited(const fs::path& data_dir) {

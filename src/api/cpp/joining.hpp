@@ -8,6 +8,7 @@
 //  2. If the token is refused, all files created in the data directory are removed.
 //  3. A token that the node has used is not used again, unless its ticket has lapsed or was revoked. Any other token is
 //     used, and replaces the node's type and rights. A data directory of another mesh is never changed.
+//  4. A node that keeps no key is a leaf, unless its options say otherwise or need a full member.
 
 #include <cstdint>
 #include <filesystem>
@@ -38,6 +39,9 @@ base::Result<std::string> read_token(const std::string& given);
 
 // Blocks for at most `options.join_timeout`.
 tl::expected<Joined, JoinError> join_mesh(const NodeOptions& options);
+
+// False if the options give the node a job that needs a full member.
+[[nodiscard]] bool can_be_leaf(const NodeOptions& options);
 
 // Whether a node has run in this data directory, or was made there. A key alone does not count.
 [[nodiscard]] bool is_inhabited(const std::filesystem::path& data_dir);

@@ -155,6 +155,7 @@ void MeshPart::on_event(stack::Event& event) {
                             data_dir_ && record_.name != host_.stack().node().own_name();
     if (is_renamed) refresh_record();
     if (discovery_) discovery_->on_event(event);
+    if (renewal_) renewal_->on_event(event);
     if (state_) save(event);
     admission_health_.on_event(event);
     const NameOf name_of = [this](const base::EndpointId& id) { return host_.stack().node().name_of(id); };

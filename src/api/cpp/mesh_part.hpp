@@ -16,6 +16,7 @@
 #include "api/cpp/endpoint_impl.hpp"
 #include "api/cpp/node_gate.hpp"
 #include "api/cpp/producer.hpp"
+#include "api/cpp/program_admission.hpp"
 #include "api/cpp/user_code.hpp"
 #include "host/control/node_control.hpp"
 #include "host/control/node_registry.hpp"
@@ -47,6 +48,7 @@ public:
     void start_discovery(const base::SecretKey& key, const host::DiscoveryConfig& config) {
         discovery_.emplace(host_, key, config);
     }
+    void renew_at(const std::filesystem::path& principal_dir) { renewal_.emplace(host_, principal_dir); }
     // Call only if the node has a data directory.
     void save_state(const stack::AdmissionSettings& settings, const stack::NetworkState& loaded);
 
@@ -148,6 +150,7 @@ private:
     io::Task saving_;
     std::optional<stack::StateWriter> state_;
     std::optional<host::Discovery> discovery_;
+    std::optional<ProgramRenewal> renewal_;
     std::optional<host::DirectoryFiles> files_;  // Set if there is a data directory.
     services::AdmissionHealth admission_health_;
     host::NodeRecord record_;

@@ -79,12 +79,21 @@ Result<delivery::Submission> to_submission(std::string_view name, delivery::Mess
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::start(Loop& loop, const NodeOptions& options) {
+    const auto start_as = [&loop](const Joined& joined) {
+        NodeStart start(loop, joined.options, std::nullopt);
+        start.set_key(joined.key);
+        return start.run({});
+    };
+    if (needs_principal(options)) {
+        const auto admitted = admit_as_program(options);
+        if (!admitted) return tl::unexpected(admitted.error());
+        auto node = start_as(admitted->joined);
+        if (node) mesh_of((*node)->impl()).renew_at(admitted->principal_dir);
+        return node;
+    }
     if (options.token.empty()) return NodeStart(loop, options, std::nullopt).run({});
     const auto joined = join_mesh(options);
-    if (!joined) return tl::unexpected(joined.error().error);
-    NodeStart start(loop, joined->options, std::nullopt);
-    start.set_key(joined->key);
-    return start.run({});
+    return joined ? start_as(*joined) : tl::unexpected(joined.error().error);
 }
 
 Node::Node(Loop& loop, std::unique_ptr<Impl> impl) : Endpoint(std::move(impl)), loop_(loop) {}

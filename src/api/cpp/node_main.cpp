@@ -300,6 +300,9 @@ int join_and_run(const NodePreset& preset, cli::Parsed parsed, const cli::Settin
     if (!joined) cli::complain("warning: " + joined.error().error.message + "; the node starts as it was");
     if (!joined || (may_do_without && !joined->is_new)) return run_plain(preset, parsed);
     add_what_token_gave(*joined, settings, parsed);
+    const bool keeps_no_key = settings.is_on("ephemeral") && settings.at("data_dir").items.empty();
+    if (keeps_no_key && !options->leaf.has_value() && !joined->is_issuer && can_be_leaf(joined->options))
+        parsed.values["--leaf"];
     return cli::run_and_keep(preset, parsed, launcher);
 }
 

@@ -183,6 +183,10 @@ base::Result<NodeOptions> Settings::node_options() const {
                                  ", or '" + std::string(setting.key) + "' in the configuration file)");
         }
     }
+    return unnamed_options();
+}
+
+base::Result<NodeOptions> Settings::unnamed_options() const {
     const base::Duration interval = time("gossip_interval_ms");
     const base::Duration staleness = time("staleness_ms");
     if (staleness < kStalenessIntervals * interval) {
@@ -220,7 +224,7 @@ base::Result<NodeOptions> Settings::node_options() const {
     options.relays = at("relays").items;
     options.relay_ca = at("relay_ca").text();
     options.serve_relay = is_on("serve_relay");
-    options.leaf = is_on("leaf");
+    if (at("leaf").origin != "default") options.leaf = is_on("leaf");
     options.keep_alive = std::chrono::duration_cast<milliseconds>(time("keep_alive"));
     if (!at("max_leaves").items.empty()) options.max_leaves = static_cast<std::uint32_t>(number("max_leaves"));
     options.allow_faults = is_on("allow_faults");

@@ -66,6 +66,8 @@ public:
     // Builds the node's options, reading any files that the settings name. Fails if the mesh or type is missing, if
     // staleness is under three gossip intervals, or if a file is unreadable or is not a valid ticket or list.
     [[nodiscard]] base::Result<NodeOptions> node_options() const;
+    // Like node_options(), but mesh and type may be missing.
+    [[nodiscard]] base::Result<NodeOptions> unnamed_options() const;
     [[nodiscard]] ForwardingOptions forwarding() const;
     // Returns the token, reading its file if necessary, or an empty string if there is none. Errors never quote the
     // token. It is not part of node_options(), because a pipe can be read only once.

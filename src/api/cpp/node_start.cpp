@@ -73,7 +73,7 @@ base::Result<stack::MeshConfig> mesh_config(const NodeOptions& options, std::uin
     if (options.keep_alive < node::kLeafKeepAliveMin || options.keep_alive > node::kLeafKeepAliveMax)
         return base::invalid("keep-alive: must be 1 s to 1 h");
     if (options.max_leaves > node::kLeavesMax) return base::invalid("max leaves: must be at most 16384");
-    config.is_leaf = options.leaf;
+    config.is_leaf = options.leaf.value_or(false);
     config.keep_alive = options.keep_alive;
     config.leaves_max = options.max_leaves;
     config.release = wire::Release::parse(cli::version_number()).value_or(wire::Release{});

@@ -4,7 +4,9 @@
 #include <future>
 #include <thread>
 
+#include <algorithm>
 #include <grapevine/node.hpp>
+#include <sstream>
 
 #include "api/cpp/node_main.hpp"
 #include "api/cpp/node_main_settings.hpp"
@@ -15,6 +17,7 @@
 #include "cli/command.hpp"
 #include "cli/shared/query.hpp"
 #include "host/stack/services.hpp"
+#include "platform/files/files.hpp"
 #include "platform/process/process.hpp"
 
 namespace grapevine::apps {
@@ -25,6 +28,9 @@ using SteadyClock = std::chrono::steady_clock;
 constexpr std::chrono::milliseconds kSettledCheckEvery{5};
 // A ticket is due long before it expires, so an issuer that is away must not keep the device awake.
 constexpr std::chrono::seconds kRenewalWaitMax{5};
+constexpr const char* kTopicsFile = "sync.topics";
+constexpr std::size_t kTopicsMax = 256;  // Then the oldest is forgotten.
+constexpr std::size_t kTopicsFileMax = kTopicsMax * (wire::kTopicBytesMax + 1);
 
 class AwakeNode {
 public:
@@ -54,9 +60,10 @@ public:
         return result;
     }
 
-    // Waits until a keeper has all events, and a ticket that is due is renewed. Returns the number of events that no
-    // keeper has confirmed.
-    std::uint64_t settle(base::Duration timeout) {
+    // Waits until a keeper has all events, also those of `topics`, and a ticket that is due is renewed. Returns what no
+    // keeper has confirmed, or an empty string.
+    std::string settle(std::vector<std::string> topics, base::Duration timeout) {
+        topics_ = std::move(topics);
         loop_.post([this, timeout] { check(SteadyClock::now(), timeout); });
         return uncopied_.get_future().get();
     }
@@ -64,16 +71,20 @@ public:
 private:
     void check(SteadyClock::time_point began, base::Duration timeout) {
         const stack::Services& services = *NodeStart::host_of(*node_).stack().services();
-        const std::uint64_t uncopied = services.topics.engine().hand_over().uncopied();
+        const auto& hand_over = services.topics.engine().hand_over();
+        std::string uncopied = hand_over.uncopied() > 0 ? std::to_string(hand_over.uncopied()) + " events" : "";
+        for (const std::string& topic : topics_)
+            if (uncopied.empty() && !hand_over.is_copied(topic)) uncopied = "the events of " + base::printable(topic);
         const auto waited = SteadyClock::now() - began;
-        const bool waits = uncopied > 0 || (services.renewal.is_due() && waited < kRenewalWaitMax);
+        const bool waits = !uncopied.empty() || (services.renewal.is_due() && waited < kRenewalWaitMax);
         if (!waits || waited >= timeout) return uncopied_.set_value(uncopied);
         loop_.after(kSettledCheckEvery, [this, began, timeout] { check(began, timeout); });
     }
 
     Loop loop_;
     std::unique_ptr<Node> node_;
-    std::promise<std::uint64_t> uncopied_;
+    std::vector<std::string> topics_;
+    std::promise<std::string> uncopied_;
     std::thread thread_;
 };
 
@@ -91,6 +102,24 @@ std::string cursor_file(const std::filesystem::path& data_dir, const std::string
     return (data_dir / ("sync-" + std::to_string(base::siphash({}, base::as_bytes(pattern))) + ".cursor")).string();
 }
 
+// Returns the topics that `sync` has published to, with `topic` if that is valid. They are kept in a file, because a
+// node does not know the topics of the events from before its start.
+base::Result<std::vector<std::string>> note_topic(const std::filesystem::path& data_dir, const std::string& topic) {
+    const std::filesystem::path path = data_dir / kTopicsFile;
+    auto text = io::read_file("state file", path, kTopicsFileMax, io::Privacy::anyone);
+    if (!text && text.error().code != base::ErrorCode::not_found) return tl::unexpected(text.error());
+    std::istringstream lines(text.value_or(""));
+    std::vector<std::string> topics;
+    for (std::string line; std::getline(lines, line);)
+        topics.push_back(line);
+    if (!wire::check_topic(topic) || std::ranges::count(topics, topic) > 0) return topics;
+    if (topics.size() == kTopicsMax) topics.erase(topics.begin());
+    topics.push_back(topic);
+    const auto written =
+        io::write_file_atomically("state file", path, base::joined(topics, "\n") + '\n', 0600, io::Durability::synced);
+    return written ? base::Result<std::vector<std::string>>(std::move(topics)) : tl::unexpected(written.error());
+}
+
 int run_sync(const cli::Parsed& parsed) {
     const auto timeout = query_timeout(parsed);
     if (!timeout) return cli::fail_with(timeout.error());
@@ -101,6 +130,8 @@ int run_sync(const cli::Parsed& parsed) {
     io::ignore_write_signals();
     AwakeNode node;
     if (const auto started = node.start(*settings, *options); !started) return cli::fail_with(started.error());
+    const auto topics = note_topic(options->data_dir, parsed.text("--pub"));
+    if (!topics) return cli::fail_with(topics.error());
 
     const auto run = [&](const Command& command, const std::string& argument, decltype(cli::Parsed::values) flags) {
         flags["--data-dir"] = {options->data_dir.string()};
@@ -116,10 +147,10 @@ int run_sync(const cli::Parsed& parsed) {
         if (parsed.has("--json")) flags["--json"];
         code = run(sub_command(), pattern, std::move(flags));
     }
-    const std::uint64_t uncopied = node.settle(*timeout);
-    if (uncopied == 0) return code;
-    return fail_query({base::ErrorCode::busy, "no keeper has confirmed " + std::to_string(uncopied) +
-                                                  " events; they stay on this disk until the next time"});
+    const std::string uncopied = node.settle(*topics, *timeout);
+    if (uncopied.empty()) return code;
+    return fail_query({base::ErrorCode::busy,
+                       "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});
 }
 
 }  // namespace

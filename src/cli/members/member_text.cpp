@@ -1,6 +1,8 @@
 #include "cli/members/member_text.hpp"
 
+#include <algorithm>
 #include <boost/json/serialize.hpp>
+#include <set>
 
 #include "cli/command.hpp"
 #include "cli/mesh/mesh_options.hpp"
@@ -51,13 +53,39 @@ void ask_issuers(const cli::Parsed& parsed, const boost::json::object& request,
 // Each issuer knows only its own tokens. The list is whole, or an error.
 base::Result<Reply> ask_for_invites(const cli::Parsed& parsed) {
     std::optional<base::Result<Reply>> all;
-    ask_issuers(parsed, {{"op", "members"}}, [&](base::Result<Reply> reply) {
+    ask_issuers(parsed, {{"op", "members"}, {"limit", 1}}, [&](base::Result<Reply> reply) {
         if (all && reply)
             for (const boost::json::object* row : objects_in((*all)->value, "invites"))
                 if (boost::json::array* rows = reply->value["invites"].if_array()) rows->push_back(*row);
         return all.emplace(std::move(reply)).has_value();
     });
     return *all;
+}
+
+// Only its parent knows whether a leaf is there, so all parents are asked.
+base::Result<Reply> ask_for_members(const cli::Parsed& parsed) {
+    auto node = connect_issuer(parsed);
+    auto roster = node ? ask_all_pages(*node, {{"op", "members"}}) : tl::unexpected(node.error());
+    boost::json::array* rows = roster ? roster->value["members"].if_array() : nullptr;
+    const auto is_unknown = [](const boost::json::value& row) {
+        return row.is_object() && text_in(row.get_object(), "state") == "unknown";
+    };
+    if (rows == nullptr || std::ranges::none_of(*rows, is_unknown)) return roster;
+    const auto leaves = ask_all_pages(*node, {{"op", "leaves"}});
+    if (!leaves) return roster;
+    std::set<std::string> attached;
+    for_each_row(leaves->value, "leaves", [&](const auto& row) { attached.insert(text_in(row, "id")); });
+    for (boost::json::value& value : *rows) {
+        if (!is_unknown(value)) continue;
+        boost::json::object& row = value.get_object();
+        if (attached.contains(text_in(row, "id"))) {
+            row["state"] = "present";
+            row["is_leaf"] = true;
+        } else if (flag_in(row, "is_leaf") && flag_in(leaves->value, "is_complete")) {
+            row["state"] = "away";
+        }
+    }
+    return roster;
 }
 
 }  // namespace
@@ -77,9 +105,11 @@ base::Result<Reply> ask_issuer(const cli::Parsed& parsed, const boost::json::obj
 }
 
 base::Result<Reply> ask_for_list(const cli::Parsed& parsed, std::string_view list) {
-    auto reply = list == "invites" ? ask_for_invites(parsed) : ask(connect_issuer(parsed), R"({"op":"members"})");
+    auto reply = list == "invites"   ? ask_for_invites(parsed)
+                 : list == "members" ? ask_for_members(parsed)
+                                     : ask(connect_issuer(parsed), R"({"op":"members","limit":1})");
     if (!reply) return reply;
-    for (const std::string_view other : {"members", "invites", "peers"})
+    for (const std::string_view other : {"members", "invites", "peers", "next"})
         if (other != list) reply->value.erase(other);
     reply->line = boost::json::serialize(reply->value);
     return reply;

@@ -57,8 +57,8 @@ Command members_command() {
         .summary = "list the admitted nodes, present or away",
         .details =
             "Works on any member. It lists the nodes that it has seen, until their tickets can no longer be renewed. "
-            "The state is unknown for a node that may be another member's leaf; `grapevine ls --leaves` asks all "
-            "parents.",
+            "It asks all parents which leaves are present. `grapevine ls --leaves` also lists the leaves that this "
+            "node has not seen, and when each was last heard.",
         .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",
         .flags = joined_flags({kJsonFlag}, query_flags()),
         .run = [](const cli::Parsed& parsed) {

@@ -140,7 +140,8 @@ wire::IssuerCertificate limits_of(const KnownMember& issuer, const std::vector<K
 base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const host::Authority& authority,
                                           const KnownMember& issuer) {
     const auto since = since_of(parsed);
-    const auto known = since ? node.ask(R"({"op":"members","signed":true})") : tl::unexpected(since.error());
+    const auto known =
+        since ? ask_all_pages(node, {{"op", "members"}, {"signed", true}}) : tl::unexpected(since.error());
     if (!known) return tl::unexpected(known.error());
     if (const auto fit = check_witness(known->value, issuer); !fit) return tl::unexpected(fit.error());
     std::set<base::EndpointId> spared;

@@ -64,11 +64,6 @@ base::Result<Respondent> connect_through_mesh(const cli::Parsed& parsed, const N
                          " nodes, such as " + (*nodes)[0].label() + " and " + (*nodes)[1].label() + ": say which one");
 }
 
-// The data directories in which `init` and `join` make a node: the user's own, and then the host's.
-std::array<std::filesystem::path, 2> own_node_dirs() {
-    return {cli::default_node_dir(io::variable), io::host_node_dir()};
-}
-
 // Keeps only the node of `init` or `join`, if it runs, unless the target is in the mesh of another local node.
 void prefer_own_node(std::vector<host::NodeRecord>& running, const std::string& target) {
     for (const std::filesystem::path& data_dir : own_node_dirs()) {
@@ -110,27 +105,6 @@ base::Result<std::string> supervisor_dir(const cli::Parsed& parsed) {
     if (parsed.has("--up")) return parsed.text("--up");
     const auto found = host::only_supervisor();
     return found ? base::Result<std::string>(found->run_dir) : tl::unexpected(found.error());
-}
-
-base::Result<std::vector<host::NodeRecord>> running_nodes() {
-    const auto dir = host::registry_dir();
-    if (!dir) return tl::unexpected(dir.error());
-    std::vector<host::NodeRecord> running = host::NodeRegistry(*dir).list();
-    // A node created by `init` or `join` may run as a service, and is then in another user's registry.
-    for (const std::filesystem::path& data_dir : own_node_dirs()) {
-        const auto text =
-            io::read_file("state file", data_dir / "node.json", host::kRecordBytesMax, io::Privacy::anyone);
-        if (!text && text.error().code == base::ErrorCode::denied && running.empty() && data_dir == io::host_node_dir())
-            return base::fail(
-                base::ErrorCode::denied,
-                "this host's node belongs to a service; use it as root or an administrator, or let one run '" +
-                    io::host_service_words().to_add_user + "' and log in again");
-        const auto own = text && !data_dir.empty() ? host::decode_record<host::NodeRecord>(*text) : base::invalid("");
-        if (own && host::is_held_by(data_dir, own->pid) &&
-            std::ranges::count(running, own->id, &host::NodeRecord::id) == 0)
-            running.push_back(*own);
-    }
-    return running;
 }
 
 base::Result<host::NodeRecord> running_node(const NodeSelector& selector) {
@@ -298,6 +272,24 @@ base::Result<Reply> Respondent::ask(std::string_view request) {
 
 base::Result<Reply> ask(base::Result<Respondent> respondent, std::string_view request) {
     return respondent ? respondent->ask(request) : tl::unexpected(respondent.error());
+}
+
+base::Result<Reply> ask_all_pages(Respondent& node, boost::json::object request) {
+    const std::string list = text_in(request, "op");
+    auto all = node.ask(boost::json::serialize(request));
+    for (std::string next = all ? text_in(all->value, "next") : ""; next > text_in(request, "after");) {
+        request["after"] = next;
+        const auto page = node.ask(boost::json::serialize(request));
+        if (!page) return page;
+        boost::json::array* rows = all->value[list].if_array();
+        for (const boost::json::object* row : objects_in(page->value, list))
+            if (rows != nullptr) rows->push_back(*row);
+        if (page->value.contains("is_complete") && !flag_in(page->value, "is_complete"))
+            all->value["is_complete"] = false;
+        next = text_in(page->value, "next");
+    }
+    if (all) all->value.erase("next");
+    return all;
 }
 
 int show_reply(const cli::Parsed& parsed, const base::Result<Reply>& reply,

@@ -11,6 +11,7 @@
 
 #include <boost/json/object.hpp>
 
+#include "api/cpp/local_nodes.hpp"
 #include "api/toolkit/flags.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
@@ -52,6 +53,8 @@ struct Respondent {
 };
 // Sends the request, or passes on the error in `respondent`.
 base::Result<Reply> ask(base::Result<Respondent> respondent, std::string_view request);
+// For `members` and `leaves`, whose list has the operation's name. Returns the first page with the rows of all.
+base::Result<Reply> ask_all_pages(Respondent& node, boost::json::object request);
 
 // Prints a reply (raw with --json, else formatted by `text`) or its error. Returns the exit code.
 int show_reply(const cli::Parsed& parsed, const base::Result<Reply>& reply,
@@ -70,8 +73,6 @@ base::Result<Respondent> connect_node(const cli::Parsed& parsed);
 base::Result<Respondent> connect_named(const cli::Parsed& parsed, const std::string& selector);
 // Like connect_node(), but also accepts the positional argument [NODE].
 base::Result<Respondent> connect_subject(const cli::Parsed& parsed);
-// Returns this user's running nodes, plus the node created by `init` or `join` if it is running.
-base::Result<std::vector<host::NodeRecord>> running_nodes();
 // Connects to any node of the only local mesh, preferring one that answers and whose health is not critical.
 base::Result<Respondent> connect_any(const cli::Parsed& parsed);
 // Connects to a node of any mesh, for commands whose answer does not depend on the mesh.

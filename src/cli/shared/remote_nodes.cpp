@@ -64,7 +64,7 @@ ChosenNode node_in(const boost::json::object& row, const std::string& seat_dir) 
 }
 
 void add_away(Respondent& knower, const std::string& mesh, Nodes& nodes) {
-    if (const auto roster = knower.ask(R"({"op":"members"})"))
+    if (const auto roster = ask_all_pages(knower, {{"op", "members"}, {"only", "full"}}))
         for_each_row(roster->value, "members", [&](const auto& row) {
             ChosenNode node = node_in(row, "");
             node.is_away = true;
@@ -76,13 +76,8 @@ void add_away(Respondent& knower, const std::string& mesh, Nodes& nodes) {
 
 Nodes leaves_of_mesh(Respondent& seat, const std::string& seat_dir) {
     Nodes nodes;
-    boost::json::object request{{"op", "leaves"}};
-    while (const auto page = seat.ask(boost::json::serialize(request))) {
-        for_each_row(page->value, "leaves", [&](const auto& row) { nodes.push_back(node_in(row, seat_dir)); });
-        const std::string next = text_in(page->value, "next");
-        if (next <= text_in(request, "after")) break;
-        request["after"] = next;
-    }
+    if (const auto all = ask_all_pages(seat, {{"op", "leaves"}}))
+        for_each_row(all->value, "leaves", [&](const auto& row) { nodes.push_back(node_in(row, seat_dir)); });
     return nodes;
 }
 

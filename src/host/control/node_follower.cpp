@@ -63,11 +63,12 @@ void NodeFollower::ask_later(Query question, base::Duration delay) {
 }
 
 void NodeFollower::pump() {
-    static constexpr std::pair<Query, const char*> kRequests[] = {{Query::status, R"({"op":"status","brief":true})"},
-                                                                  {Query::directory, R"({"op":"ls"})"},
-                                                                  {Query::members, R"({"op":"members"})"},
-                                                                  {Query::meshes, R"({"op":"meshes"})"},
-                                                                  {Query::metrics, R"({"op":"metrics"})"}};
+    static constexpr std::pair<Query, const char*> kRequests[] = {
+        {Query::status, R"({"op":"status","brief":true})"},
+        {Query::directory, R"({"op":"ls"})"},
+        {Query::members, R"({"op":"members","only":"full","limit":16384})"},
+        {Query::meshes, R"({"op":"meshes"})"},
+        {Query::metrics, R"({"op":"metrics"})"}};
     for (const auto& request : kRequests) {
         const Query question = request.first;
         if (is_asking(question) || !std::exchange(pending(question).wanted, false)) continue;

@@ -50,8 +50,16 @@ CallResult show_network(const Call& call) {
     return answer;
 }
 
-CallResult show_why(const Call& call) {
-    return call.use<Host>().view().why(call.text("name"));
+// Searches first, because only its parent knows a leaf.
+void show_why(const Call& call, const services::Reply& reply) {
+    Host& host = call.use<Host>();
+    services::Lookup& lookup = host.stack().services()->lookup;
+    const auto show = [&host, reply, name = call.text("name")](const fabric::Outcome&) {
+        reply(host.view().why(name));
+    };
+    const auto full = host.stack().node().full_name(wire::split_service(call.text("name")).node);
+    if (!full || !lookup.locator().needs_search(*full, services::Locator::Reuse::briefly)) return show({});
+    lookup.ask(*full, call.now() + services::kLookupMax, call.now(), show, services::Locator::Reuse::briefly);
 }
 
 base::Error lookup_error(const std::string& name, const fabric::Outcome& outcome) {
@@ -62,15 +70,19 @@ base::Error lookup_error(const std::string& name, const fabric::Outcome& outcome
                 (outcome.text.empty() ? std::string(fabric::name(outcome.verdict)) : outcome.text)};
 }
 
-// A node of another mesh is looked up first.
+// A leaf, or a node of another mesh, is looked up first.
 void ping_node(const Call& call, const Reply& reply) {
     const std::string name = call.text("name");
     const stack::StackView& view = call.use<Host>().view();
     NodeControl& control = call.use<NodeControl>();
     const auto peer = view.node().resolve(name);
     if (peer) return control.ping(name, *peer, reply);
-    const auto parts = wire::split_name(name);
-    if (!parts || parts->digits.empty() || view.node().own_name().starts_with(std::string(parts->mesh) + '.')) {
+    const std::string full = view.node().full_name(name).value_or(name);
+    const auto parts = wire::split_name(full);
+    const bool may_be_leaf =
+        (!parts || !parts->digits.empty()) && call.use<services::Lookup>().locator().needs_search(full);
+    if (!may_be_leaf &&
+        (!parts || parts->digits.empty() || view.node().own_name().starts_with(std::string(parts->mesh) + '.'))) {
         const std::string why = view.why_not_reached(name);
         return reply(base::fail(peer.error().code, peer.error().message + (why.empty() ? "" : "; " + why)));
     }
@@ -79,7 +91,7 @@ void ping_node(const Call& call, const Reply& reply) {
             return reply(tl::unexpected(lookup_error(name, outcome)));
         control.ping(name, outcome.candidates.front().id, reply);
     };
-    call.use<services::Lookup>().ask(name, call.now() + kPingLookupMax, call.now(), found);
+    call.use<services::Lookup>().ask(full, call.now() + kPingLookupMax, call.now(), found);
 }
 
 void begin_watching(const Call& call, const Reply& /*reply*/) {

@@ -39,6 +39,24 @@ protected:
         add("laptop", {0});
         ASSERT_TRUE(cluster_.run_until([&] { return cluster_.converged({0, 1, 2}); }, 5s));
     }
+    // Nodes 0 and 1 are the gateway and the hub of the open mesh `farm`, 2 and 3 the gateway and a laptop of `office`,
+    // and 4 is a leaf of the hub, behind a symmetric NAT.
+    void add_two_meshes() {
+        const auto add_open = [&](const std::string& mesh, const std::string& type, std::vector<std::size_t> seeds,
+                                  const Adjust& adjust) {
+            (void)services(cluster_.add(mesh, type, std::move(seeds), adjust)).delivery.serve("", {}, cluster_.now());
+        };
+        add_open("farm", "gateway", {}, [](Config&) {});
+        add_open("farm", "hub", {0}, [](Config&) {});
+        add_open("office", "gateway", {},
+                 [&](Config& config) { config.mesh->fabric_seeds = {cluster_.stack(0).addr()}; });
+        add_open("office", "laptop", {2}, [](Config&) {});
+        add_open("farm", "sensor", {1}, [](Config& config) { config.mesh->is_leaf = true; });
+        cluster_.put_behind(4, paths::kSymmetric);
+        cluster_.stack(4).set_relays({{kLeafRelay}}, cluster_.now());
+        ASSERT_TRUE(attaches(4, 5s));
+        cluster_.run_for(10s);
+    }
     std::size_t add_leaf(std::size_t seed, const std::string& type = "sensor") {
         return add(type, {seed}, [](Config& config) { config.mesh->is_leaf = true; });
     }
@@ -201,21 +219,113 @@ TEST_F(Leaves, ReachMembersOutsideTheirViewAndLeavesOfOtherParents) {
 }
 
 TEST_F(Leaves, ReachOtherMeshesAndAreReachedFromThem) {
-    const auto add_open = [&](const std::string& mesh, const std::string& type, std::vector<std::size_t> seeds,
-                              const Adjust& adjust) {
-        (void)services(cluster_.add(mesh, type, std::move(seeds), adjust)).delivery.serve("", {}, cluster_.now());
-    };
-    add_open("farm", "gateway", {}, [](Config&) {});
-    add_open("farm", "hub", {0}, [](Config&) {});
-    add_open("office", "gateway", {}, [&](Config& config) { config.mesh->fabric_seeds = {cluster_.stack(0).addr()}; });
-    add_open("office", "laptop", {2}, [](Config&) {});
-    add_open("farm", "sensor", {1}, [](Config& config) { config.mesh->is_leaf = true; });
-    cluster_.put_behind(4, paths::kSymmetric);
-    cluster_.stack(4).set_relays({{kLeafRelay}}, cluster_.now());
-    ASSERT_TRUE(attaches(4, 5s));
-    cluster_.run_for(10s);
+    add_two_meshes();
     EXPECT_EQ(ask(3, name(4)), "4");
     EXPECT_EQ(ask(4, "office.gateway"), "2");
+}
+
+TEST_F(Leaves, ReadOtherMeshesAndAreReadFromThemWithoutAKeeper) {
+    add_two_meshes();
+    const auto at_laptop = subscribe(3, "farm/**"), at_leaf = subscribe(4, "office/**");
+    for (const std::string text : {"one", "two"}) {
+        publish(4, "farm/temp", text);
+        publish(3, "office/order", text);
+        EXPECT_EQ(read(3, at_laptop, 30s), text);
+        EXPECT_EQ(read(4, at_leaf, 30s), text);
+        cluster_.run_for(3min);
+    }
+}
+
+TEST_F(Leaves, AGatewayDoesNotDenyOneWhoseParentIsSilent) {
+    add_two_meshes();
+    std::optional<fabric::LookupStatus> verdict;
+    cluster_.silence(1);
+    services(2).lookup.ask(name(4), cluster_.now() + 10s, cluster_.now(),
+                           [&](const fabric::Outcome& outcome) { verdict = outcome.verdict; });
+    cluster_.settle(2);
+    ASSERT_TRUE(cluster_.run_until([&] { return verdict.has_value(); }, 11s));
+    EXPECT_EQ(verdict, fabric::LookupStatus::unreachable);
+}
+
+TEST_F(Leaves, APoolOfThemIsUsedAsItChanges) {
+    add_members();
+    const std::size_t client = add_leaf(0, "client"), first = add_leaf(0, "job"), second = add_leaf(0, "job");
+    ASSERT_TRUE(attaches(client) && attaches(first) && attaches(second));
+    EXPECT_NE(ask(client, "mesh1.job/stretch"), std::to_string(first));
+    for (const std::size_t job : {first, second}) {
+        (void)services(job).delivery.serve("/stretch", {}, cluster_.now());
+        cluster_.settle(job);
+        cluster_.run_for(3s);
+        const base::TimePoint began = cluster_.now();
+        EXPECT_EQ(ask(client, "mesh1.job/stretch"), std::to_string(job));
+        EXPECT_LT(cluster_.now() - began, 3s);
+        cluster_.stack(job).leave(cluster_.now());
+        cluster_.settle(job);
+        cluster_.run_for(1s);
+    }
+}
+
+TEST_F(Leaves, ACallerDoesNotWaitForOneThatHasLeft) {
+    add_members();
+    std::vector<std::size_t> jobs;
+    while (jobs.size() < 8)
+        jobs.push_back(add_leaf(0, "job"));
+    ASSERT_TRUE(attaches(jobs.back()));
+    const std::string answered = ask(2, "mesh1.job");
+    const std::size_t last = answered == std::to_string(jobs[0]) ? jobs[1] : jobs[0];
+    for (const std::size_t job : jobs)
+        if (job != last && std::to_string(job) != answered) cluster_.stack(job).leave(cluster_.now());
+    for (const std::size_t job : jobs)
+        cluster_.settle(job);
+    cluster_.run_for(1s);
+    for (int round = 0; round < 8; ++round) {
+        const std::string by = ask(2, "mesh1.job");
+        EXPECT_TRUE(by == answered || by == std::to_string(last)) << by;
+    }
+}
+
+TEST_F(Leaves, OneThatFloodsSlowsOnlyItself) {
+    add_members([](Config& config) { config.topics.keep = {"**"}; });
+    const std::size_t flooder = add_leaf(0), honest = add_leaf(0, "valve");
+    ASSERT_TRUE(attaches(flooder) && attaches(honest));
+    const auto subscription = subscribe(2, "farm/honest");
+    std::size_t unanswered = 0;
+    for (int second = 0; second < 5; ++second) {
+        for (int i = 0; i < 500; ++i) {
+            const std::string nobody = "mesh1.none-" + std::to_string(second * 500 + i);
+            services(flooder).lookup.ask(nobody, cluster_.now() + 5s, cluster_.now(), [&](const auto& outcome) {
+                unanswered += outcome.verdict != fabric::LookupStatus::no_such_node ? 1U : 0U;
+            });
+            (void)services(flooder).topics.publish("farm/junk", {}, base::Bytes(1000), std::nullopt, cluster_.now());
+        }
+        cluster_.settle(flooder);
+        const base::TimePoint began = cluster_.now();
+        publish(honest, "farm/honest", "here");
+        EXPECT_EQ(ask(honest, "mesh1.worker"), "1");
+        EXPECT_EQ(read(2, subscription), "here");
+        EXPECT_LT(cluster_.now() - began, second == 0 ? 3s : 500ms);
+        cluster_.run_for(1s);
+    }
+    cluster_.run_for(6s);
+    EXPECT_GT(unanswered, 1000U);
+    EXPECT_EQ(cluster_.counter(honest, "leaves.attachments"), 1U);
+}
+
+TEST_F(Leaves, WaitForAsManyCopiesAsTheyAskFor) {
+    const auto keep = [](Config& config) { config.topics.keep = {"**"}; };
+    add_members(keep);
+    add("keeper", {0}, keep);
+    cluster_.run_for(3s);
+    const std::size_t leaf = add_leaf(0);
+    ASSERT_TRUE(attaches(leaf));
+    for (int round = 0; round < 2; ++round) {
+        const services::topics::AckRequest ack{.copies = 2};
+        ASSERT_TRUE(services(leaf).topics.publish("farm/temp", {}, base::as_bytes("21"), ack, cluster_.now()));
+        cluster_.settle(leaf);
+        cluster_.run_for(10s);
+        EXPECT_EQ(services(leaf).topics.engine().shortfall().under_copied, 0U);
+        cluster_.run_for(5min);
+    }
 }
 
 TEST_F(Leaves, ADeadOneIsNoticedAfterItsKeepAliveAndTwentySeconds) {

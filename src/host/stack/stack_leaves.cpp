@@ -13,12 +13,13 @@ void Stack::Impl::wake_leaf(const base::EndpointId& peer) {
     if (contact != nullptr && contact->digest.is_leaf) node_.introduce_to(peer, node::kClaimsMax, now_);
 }
 
-// The contact may have moved to another parent, or restarted at another address.
+// The contact may have moved to another parent, restarted at another address, or gone.
 bool Stack::Impl::search_again(const base::EndpointId& peer) {
     const node::Contact* contact = node_.contact(peer);
     if (contact == nullptr || contact->is_attached()) return false;
     services_->search.search(peer.hex(), {}, [this, peer](services::Locator::Completeness) {
         if (!endpoint_.is_dialling(peer)) return;
+        if (node_.digest_of(peer) == nullptr) return node_.work().tell(node::ProbeSession{peer});
         endpoint_.add_candidates(peer, node_.candidates(peer, node_.now()), node_.now());
         node_.introduce_to(peer, node::kClaimsMax, node_.now());
     });
@@ -35,7 +36,7 @@ void Stack::Impl::wake_leaf_of(const std::string& mesh, const base::EndpointId& 
     services_->lookup.find(mesh + '.' + std::string(node::kGatewayType), services::Lookups::Traced::no, ask);
 }
 
-// Without a relay, only a dial of its own can get the leaf through a symmetric NAT.
+// Without a relay that admits it, only a dial of its own can get the leaf through a symmetric NAT.
 void Stack::Impl::on_woken(const node::OpenNats& caller) {
     if (std::ranges::count(node_.mesh_neighbors(), caller.via) == 0) return;
     std::vector<wire::RelayUrl> relays;
@@ -43,7 +44,10 @@ void Stack::Impl::on_woken(const node::OpenNats& caller) {
         if (const auto* relay = std::get_if<wire::RelayUrl>(&own)) relays.push_back(*relay);
     for (const wire::RelayUrl& relay : relays)
         send_probe({{{}, node_.relay_addrs().of({relay, caller.who})}, wire::empty_path_probe()});
-    if (!relays.empty() || peer_paths_.active(caller.who) || endpoint_.is_dialling(caller.who)) return;
+    const bool has_hub = std::ranges::any_of(node_.known_relays().relays, [&](const node::KnownRelay& relay) {
+        return relay.server && std::ranges::count(relays, relay.url) > 0;
+    });
+    if (has_hub || peer_paths_.active(caller.who) || endpoint_.is_dialling(caller.who)) return;
     node_.learn_address({caller.who, {caller.addresses.begin(), caller.addresses.end()}},
                         paths::AddressSource::peer_data);
     node_.dial_back(caller, now_);

@@ -14,13 +14,17 @@ services::Caller caller_of(const Stack& stack, const base::EndpointId& peer) {
         return {peer, std::string(own.mesh), std::string(own.type), is_closed, is_closed};
     }
     const transport::Sender* sender = stack.services()->streams.sender(peer);
-    if (sender == nullptr) return {peer, {}, {}, false, is_closed};
     const services::Admission& admission = stack.services()->admission;
+    services::Caller caller{peer, {}, {}, false, is_closed};
+    if (auto principal = admission.principal_of(peer)) caller.principal = {principal->id, std::move(principal->type)};
+    if (sender == nullptr) return caller;
     const auto* visitor = admission.state().gatekeeper().holders().find({peer, admission::Use::visitor});
     const bool is_of_peered_mesh = visitor != nullptr && visitor->mesh == sender->mesh &&
                                    visitor->type == sender->type && admission.peering(visitor->mesh) != nullptr;
-    return {peer, sender->mesh, sender->type,
-            is_closed && (sender->standing == node::PeerRole::member || is_of_peered_mesh), is_closed};
+    caller.mesh = sender->mesh;
+    caller.type = sender->type;
+    caller.is_vouched = is_closed && (sender->standing == node::PeerRole::member || is_of_peered_mesh);
+    return caller;
 }
 
 std::string StackView::name_of(const base::EndpointId& id) const {

@@ -113,7 +113,7 @@ void Stack::Impl::identify(Why& why, base::TimePoint now) const {
     const std::string full = node_.full_name(why.asked).value_or(why.asked);
     const auto parts = wire::split_name(full);
     if (const auto away = base::EndpointId::parse(parts ? parts->digits : "");
-        away && peer_history_.of(*away) != nullptr) {
+        away && (peer_history_.of(*away) != nullptr || (services_ && services_->issuing.roster().find(*away)))) {
         why.id = *away;
         return;
     }
@@ -144,10 +144,16 @@ void Stack::Impl::tell_of(Why& why, const base::EndpointId& id, base::TimePoint 
     if (history != nullptr) why.history = *history;
     for (DirectoryRow& row : node_.directory(now))
         if (row.id == id) why.row = std::move(row);
+    if (const node::Contact* contact = why.row ? nullptr : node_.contact(id)) why.contact = *contact;
+    const admission::RosterEntry* admitted = services_ ? services_->issuing.roster().find(id) : nullptr;
+    if (admitted != nullptr && !why.row && !why.contact && !services_->admission.is_removed(id))
+        why.admitted_seen = {admitted->last_seen_unix_s * 1000};
     if (id == endpoint_.id())
         why.acquaintance = Acquaintance::self;
     else if (why.row)
         why.acquaintance = Acquaintance::member;
+    else if (why.contact)
+        why.acquaintance = Acquaintance::contact;
     else if (why.cache && why.cache->id == id)
         why.acquaintance = Acquaintance::elsewhere;
     else
@@ -158,6 +164,8 @@ void Stack::Impl::tell_of(Why& why, const base::EndpointId& id, base::TimePoint 
                                                               : id.short_hex();
     if (why.acquaintance == Acquaintance::met && history != nullptr && !history->name_elsewhere.empty())
         why.name = history->name_elsewhere;
+    if (why.contact) why.name = node_.name_of(id);
+    if (why.acquaintance == Acquaintance::met && why.admitted_seen) why.name = services_->issuing.name_of(id);
     const auto neighbors = node_.mesh_neighbors();
     why.is_neighbor = std::find(neighbors.begin(), neighbors.end(), id) != neighbors.end();
     why.is_eager = why.is_neighbor && node_.is_eager(id);

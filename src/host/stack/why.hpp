@@ -14,6 +14,7 @@
 #include "host/stack/obstacle.hpp"
 #include "host/stack/peer_history.hpp"
 #include "host/stack/stack_types.hpp"
+#include "kernel/node/contacts.hpp"
 #include "net/paths/address_book.hpp"
 #include "net/paths/birthday_traversal.hpp"
 #include "net/paths/peer_paths.hpp"
@@ -23,6 +24,7 @@ namespace grapevine::stack {
 
 GRAPEVINE_NAMED_ENUM(Acquaintance, self,
                      member,     // In this node's mesh, according to the directory.
+                     contact,    // In this node's mesh, and one of the two is a leaf.
                      elsewhere,  // In another mesh, according to a gateway.
                      gone,       // Was a member.
                      met,        // Was in contact with this node, but never a member.
@@ -58,6 +60,8 @@ struct Why {
     std::string name;
     std::optional<DirectoryRow> row;        // Set for a member, and for this node itself.
     std::optional<fabric::CacheRow> cache;  // The cached lookup: a node of another mesh, or how the query ended.
+    std::optional<node::Contact> contact;
+    std::optional<base::WallTime> admitted_seen;  // When it was last seen, if it is admitted but not known to be there.
     std::optional<History> history;
     bool is_neighbor = false;
     bool is_eager = false;

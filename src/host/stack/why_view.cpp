@@ -13,6 +13,7 @@
 #include "host/stack/why.hpp"
 #include "kernel/wire/gossip.hpp"
 #include "kernel/wire/mesh.hpp"
+#include "services/admission/core/calendar.hpp"
 #include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
@@ -94,6 +95,13 @@ std::string with_obstacle(std::string text, const Why& why) {
     return obstacle.empty() ? text : std::move(text) + "; " + obstacle;
 }
 
+std::string contact_text(const StackView& view, const node::Contact& contact) {
+    if (contact.is_attached()) return "a leaf of this node";
+    const std::string when = seconds_text(view.now() - contact.known_at) + " ago";
+    return contact.digest.is_leaf ? "a leaf of " + list_of(view, contact.parents) + ", as a search found " + when
+                                  : "a member, as this leaf's parent said " + when;
+}
+
 // A one-sentence summary.
 std::string verdict_of(const StackView& view, const Why& why) {
     switch (why.acquaintance) {
@@ -105,12 +113,16 @@ std::string verdict_of(const StackView& view, const Why& why) {
             }
             if (why.row->is_cut_off) return "cut off: no chain of neighbours leads to it; " + connection_text(why);
             return "a member; its last digest is " + seconds_text(why.row->age) + " old; " + connection_text(why);
+        case Acquaintance::contact: return contact_text(view, *why.contact) + "; " + connection_text(why);
         case Acquaintance::elsewhere:
             return "a member of another mesh, as " +
                    (why.cache->via ? view.name_of(*why.cache->via) : std::string("a gateway")) + " said " +
                    seconds_text(why.cache->as_of) + " ago; " + connection_text(why);
         case Acquaintance::gone: return "not a member any more: " + ending_of(view, why);
         case Acquaintance::met:
+            if (why.admitted_seen)
+                return "admitted, but not known to be present; this node last saw it at " +
+                       admission::utc_text(why.admitted_seen->unix_ms / 1000) + "; " + connection_text(why);
             return "has been in contact with this node, but not as a member; " + connection_text(why);
         case Acquaintance::several:
             return "stands for " + std::to_string(why.fits.size()) + " nodes: " + list_of(view, why.fits);

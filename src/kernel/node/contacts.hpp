@@ -59,11 +59,16 @@ public:
 
     [[nodiscard]] const Contact* find(const base::EndpointId& id) const;
     // Calls `visit` with the id and contact of each node of the type whose id begins with `digits`, in the order of
-    // ids, until it returns false.
+    // ids, until it returns false. Without digits, it begins at `first` and wraps around.
     template <typename Visit>
-    void each_named(std::string_view type, std::string_view digits, Visit visit) const {
-        for (auto it = first_named(type, digits); it != by_type_.end() && fits(*it, type, digits); ++it)
-            if (!visit(it->second, contacts_.at(it->second))) return;
+    void each_named(std::string_view type, std::string_view digits, Visit visit,
+                    const base::EndpointId& first = {}) const {
+        const auto begin = first_named(type, digits);
+        const auto middle =
+            digits.empty() && begin != by_type_.end() ? by_type_.lower_bound({std::string(type), first}) : begin;
+        for (const auto& [from, to] : {std::pair(middle, by_type_.end()), std::pair(begin, middle)})
+            for (auto it = from; it != to && fits(*it, type, digits); ++it)
+                if (!visit(it->second, contacts_.at(it->second))) return;
     }
     [[nodiscard]] bool has_type(std::string_view type) const;
     // As Directory::resolve().

@@ -97,7 +97,9 @@ void write(Writer& out, const Digest& digest) {
         out.text(service);
     digest.holdings == Holdings{} ? fields.absent() : write(fields.present(), digest.holdings);
     digest.leaf_types.empty() ? fields.absent() : fields.present().varint(digest.leaf_types.bits);
-    if (digest.is_leaf) fields.present();
+    if (!digest.is_leaf) return;
+    fields.present();
+    if (digest.holdings.wants_all_keepers) fields.present();
 }
 
 void write(Writer& out, const Accusation& accusation) {
@@ -154,6 +156,7 @@ Digest read_digest(Reader& in, BodyCheck& check) {
             {in.u64("publishes")}, {in.u64("keeps")}, in.u32("elsewhere"), {in.u64("retired")}, {in.u64("sole")}};
     if (in.has_trailing("types of leaves")) digest.leaf_types = {in.u64("types of leaves")};
     digest.is_leaf = in.has_trailing("leaf");
+    digest.holdings.wants_all_keepers = in.has_trailing("wants all keepers") && digest.is_leaf;
     return digest;
 }
 

@@ -11,7 +11,7 @@
 // list of addresses · list of neighbour ids (32 bytes each) · messages sent u64 · received u64 · CPU, memory, CPU
 // budget, memory budget u32 · context · admission ticket · release · upkeep u8 · observed (no bytes) · list of
 // services · holdings (tenants published u64, tenants kept u64, elsewhere u32, tenants retired u64, sole u64) · types
-// of leaves u64 · leaf (no bytes).
+// of leaves u64 · leaf (no bytes) · wants all keepers (no bytes).
 //
 // The body of an accusation (kind 2): version u8 · mesh · accused id (32 bytes) · sequence u64 · phase u8 · reason u8 ·
 // context.

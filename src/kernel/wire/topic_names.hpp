@@ -62,8 +62,9 @@ struct Holdings {
     TenantSet keeps;
     // Gateways only: changes whenever the holders in other meshes do, and is 0 if there are none.
     std::uint32_t elsewhere = 0;
-    TenantSet retired{};  // Tenants whose copies from an earlier run are served, but get no new events.
-    TenantSet sole{};     // Retired tenants for which no keeper is known to have all of this node's copies.
+    TenantSet retired{};             // Tenants whose copies from an earlier run are served, but get no new events.
+    TenantSet sole{};                // Retired tenants for which no keeper is known to have all of this node's copies.
+    bool wants_all_keepers = false;  // Leaves only: one copy is not enough, so every keeper should read from it.
     [[nodiscard]] TenantSet all() const { return {publishes.bits | keeps.bits | retired.bits}; }
     friend bool operator==(const Holdings&, const Holdings&) = default;
 };

@@ -48,23 +48,24 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
             board_.clear(kNotAdmitted);
             board_.clear(kTicketExpiresSoon);
             board_.raise(kExpelled, "",
-                         "this node was expelled from mesh " + mesh_ +
-                             ": its ticket is revoked; if that is a mistake, " +
-                             (is_renewable() ? "give it a new token (grapevine invite, grapevine join)"
-                                             : "have it admitted again (grapevine mesh admit)"),
+                         "this node was expelled from mesh " + mesh_ + ": its ticket is revoked; " + how_to_return(),
                          view_.now());
             break;
     }
 }
 
-bool AdmissionHealth::is_renewable() const {
+std::string AdmissionHealth::how_to_return() const {
     const auto ticket = wire::read_ticket(admission_.own_ticket());
-    return ticket && ticket->value.issuance;
+    if (ticket && ticket->value.principal) return "it returns as soon as this host's node has a valid one";
+    return ticket && ticket->value.issuance
+               ? "if that is a mistake, give it a new token (grapevine invite, grapevine join)"
+               : "if that is a mistake, have it admitted again (grapevine mesh admit)";
 }
 
 std::string AdmissionHealth::how_to_renew() const {
     const auto ticket = wire::read_ticket(admission_.own_ticket());
-    if (!is_renewable())
+    if (ticket && ticket->value.principal) return "; it is renewed as soon as this host's node has a later one";
+    if (!ticket || !ticket->value.issuance)
         return "; have another one signed (grapevine mesh admit), and give it to this node (grapevine mesh give)";
     return "; it is renewed as soon as an issuer answers. After " +
            admission::utc_text(admission::lapses_unix_s(ticket->value)) +

@@ -37,7 +37,7 @@ private:
     void on_news(const AdmissionNews& news);
     void on_ticket(const TicketReplaced& replaced);
     void on_issuer_news(const AdmissionNews& news);
-    [[nodiscard]] bool is_renewable() const;
+    [[nodiscard]] std::string how_to_return() const;
     [[nodiscard]] std::string how_to_renew() const;
     [[nodiscard]] bool may_read_why_soon(const AdmissionNews& news);
     [[nodiscard]] std::string refusal_text(const AdmissionNews& news) const;

@@ -153,6 +153,8 @@ base::Status HostNames::check_free(const base::EndpointId& node, const std::stri
             if (id != node && !is_removed(*roster_.find(id))) return id;
         return std::nullopt;
     };
+    if (type == wire::kProgramType || host == wire::kProgramType)
+        return base::invalid("'program': is the type of programs that use their host's node; choose another word");
     if (const auto other = owner_of(type); other && roster_.find(*other)->type != type)
         return base::invalid("type '" + type + "': is the name of " + exact_name(*other, wire::kNameDigits) +
                              "; rename that with 'grapevine set', or choose another type");

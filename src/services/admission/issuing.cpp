@@ -179,6 +179,12 @@ void Issuing::withdraw_tokens_of_former_managers() {
     }
 }
 
+base::Result<wire::SignedTicket> Issuing::derive_ticket(const base::EndpointId& program) const {
+    if (gatekeeper().has_lost_own())
+        return base::fail(base::ErrorCode::denied, "this node's own ticket has expired or is revoked");
+    return wire::derive_ticket(key_, admission_.own_ticket(), gatekeeper().policy().type, program);
+}
+
 base::Status Issuing::remove(const base::EndpointId& node, base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
     const auto self = issuer();
@@ -355,10 +361,11 @@ void Issuing::note(const base::EndpointId& node) {
     note(*ticket, digest.type, digest.addrs);
 }
 
-// Records a ticket in the roster. If the node has two valid tickets and the older one grants more, revokes the older
-// one, because a node whose rights were narrowed may have kept it.
+// Records a ticket in the roster, unless it is derived. If the node has two valid tickets and the older one grants
+// more, revokes the older one, because a node whose rights were narrowed may have kept it.
 void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
                    const std::vector<wire::TransportAddr>& addrs) {
+    if (ticket.value.principal) return;
     const admission::RosterEntry* known = roster_.find(ticket.value.node);
     const auto other = wire::read_ticket(known != nullptr ? known->ticket : base::ByteView());
     const auto counts = [&](const wire::SignedTicket& one) {

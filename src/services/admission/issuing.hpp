@@ -48,6 +48,9 @@ public:
     // Signs and publishes a peering with another mesh. Overwrites its `changed_unix_ms`.
     base::Status peer(wire::Peering peering, base::TimePoint now);
 
+    // Admits a program on this host with this node's rights. This node need not be an issuer.
+    [[nodiscard]] base::Result<wire::SignedTicket> derive_ticket(const base::EndpointId& program) const;
+
     // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
     [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;
     // The issuers in the directory, including this node.

@@ -16,7 +16,8 @@ std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::Endpoint
     const admission::RosterEntry* member = shown.empty() ? roster_.find(peer) : nullptr;
     if (member != nullptr) shown = member->ticket;
     const auto ticket = wire::read_ticket(shown);
-    if (!ticket || ticket->value.node != peer || !gatekeeper().trusts(ticket->authority)) return std::nullopt;
+    if (!ticket || ticket->value.node != peer || ticket->value.principal || !gatekeeper().trusts(ticket->authority))
+        return std::nullopt;
     const auto voiding = [&] { return gatekeeper().records().voiding(ticket->authority, ticket->value); };
     if (voiding() != nullptr) {
         if (!wire::signature_holds(*ticket, config_.verified)) return std::nullopt;

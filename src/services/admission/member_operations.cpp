@@ -1,6 +1,7 @@
 // The operations that list, invite and remove members, and that peer with other meshes.
 
 #include <algorithm>
+#include <ranges>
 #include "base/encoding.hpp"
 #include "base/wire/postcard.hpp"
 #include "kernel/wire/names.hpp"
@@ -21,6 +22,7 @@ namespace json = boost::json;
 
 constexpr std::size_t kTokenIdDigits = 16;  // The eight bytes of the token's id that a ticket stores.
 constexpr std::size_t kIdDigitsMin = 4;
+constexpr std::int64_t kMemberPage = 4096;  // With their tickets, these fill half of a control socket's answer.
 
 void add_grants(const wire::Rights& rights, json::object& row) {
     row["control"] = wire::name(rights.control);
@@ -106,7 +108,12 @@ private:
     [[nodiscard]] bool is_removed(const admission::RosterEntry& member) const {
         return admission_.names().is_removed(member);
     }
+    [[nodiscard]] bool is_leaf(const base::EndpointId& id, const admission::RosterEntry& member) const {
+        const wire::Digest* digest = view_.node().digest_of(id);
+        return digest != nullptr ? digest->is_leaf : member.is_leaf;
+    }
     [[nodiscard]] base::Result<base::EndpointId> find(const std::string& name) const;
+    [[nodiscard]] CallResult member_page(const std::optional<base::EndpointId>& only) const;
     [[nodiscard]] json::object member_row(const base::EndpointId& id, const admission::RosterEntry& member) const;
     [[nodiscard]] json::object invitation_row(const base::EndpointId& key,
                                               const admission::InvitationState& state) const;
@@ -158,7 +165,6 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
     const auto in_use =
         wire::read_ticket(is_present(id) && !member.is_issuer ? admission_.ticket_of(id) : base::ByteView());
     const wire::AdmissionTicket ticket = (in_use ? in_use : wire::read_ticket(member.ticket))->value;
-    const wire::Digest* digest = view_.node().digest_of(id);
     json::object row{{"name", issuing_.name_of(id)},
                      {"id", id.hex()},
                      {"host", member.host},
@@ -169,7 +175,7 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
                                                                                       : "away"},
                      {"is_issuer", member.is_issuer},
                      {"is_ephemeral", member.is_ephemeral},
-                     {"is_leaf", ticket.is_for_leaf() || (digest != nullptr && digest->is_leaf)},
+                     {"is_leaf", is_leaf(id, member)},
                      {"is_renewed", ticket.issuance.has_value()},
                      {"first_seen_unix_s", member.first_seen_unix_s},
                      {"last_seen_unix_s", is_present(id) ? wall_.unix_ms / 1000 : member.last_seen_unix_s},
@@ -223,6 +229,26 @@ wire::Peering MemberHandler::own_card() const {
     return card;
 }
 
+CallResult MemberHandler::member_page(const std::optional<base::EndpointId>& only) const {
+    const auto after = call_.has("after") ? call_.parsed("after", base::EndpointId::parse) : base::EndpointId{};
+    if (!after) return tl::unexpected(after.error());
+    const auto& all = issuing_.roster().members();
+    const std::string kind = call_.text("only");
+    json::array rows;
+    json::value next;
+    for (const auto& [id, member] : std::ranges::subrange(all.upper_bound(*after), all.end())) {
+        if (only ? id != *only : admission::has_expired(member.lapses_unix_s, wall_)) continue;
+        if (!kind.empty() && is_leaf(id, member) != (kind == "leaves")) continue;
+        if (rows.size() == call_.integer<std::size_t>("limit")) {
+            next = rows.back().at("id");
+            break;
+        }
+        json::object& row = rows.emplace_back(member_row(id, member)).as_object();
+        if (call_.flag("signed")) row["ticket"] = wire::admission_text(*wire::read_ticket(member.ticket));
+    }
+    return json::object{{"members", std::move(rows)}, {"next", std::move(next)}};
+}
+
 CallResult MemberHandler::list() {
     const std::string name = call_.text("name");
     const bool with_signed = call_.flag("signed");
@@ -232,12 +258,9 @@ CallResult MemberHandler::list() {
                               " is open, so anybody is a member: 'grapevine ls' lists who is there");
     const auto only = name.empty() ? gatekeeper_.self() : find(name);
     if (!only) return tl::unexpected(only.error());
-    json::array members, invites, records;
-    for (const auto& [id, member] : issuing_.roster().members()) {
-        if (name.empty() ? admission::has_expired(member.lapses_unix_s, wall_) : id != *only) continue;
-        json::object& row = members.emplace_back(member_row(id, member)).as_object();
-        if (with_signed) row["ticket"] = wire::admission_text(*wire::read_ticket(member.ticket));
-    }
+    auto answer = member_page(name.empty() ? std::nullopt : std::optional(*only));
+    if (!answer || call_.has("after")) return answer;
+    json::array invites, records;
     for (const auto& [key, state] : issuing_.invitations())
         if (!admission::has_expired(state.expires_unix_s(), wall_)) invites.push_back(invitation_row(key, state));
     for (const admission::KeptRecord* kept :
@@ -245,16 +268,15 @@ CallResult MemberHandler::list() {
         records.push_back(
             {{"record", wire::record_text(kept->record)}, {"learned_unix_s", kept->learned.unix_ms / 1000}});
     const wire::Peering card = own_card();
-    json::object answer{{"id", gatekeeper_.self().hex()},
-                        {"authority", card.authority->hex()},
-                        {"is_issuer", issuing_.certificate() != nullptr},
-                        {"card", wire::card_text(card)},
-                        {"has_gateway", !card.gateways.empty()},
-                        {"members", std::move(members)},
-                        {"invites", std::move(invites)},
-                        {"peers", peer_rows()}};
-    if (with_signed) answer["records"] = std::move(records);
-    return done({}, std::move(answer));
+    answer->insert({{"id", gatekeeper_.self().hex()},
+                    {"authority", card.authority->hex()},
+                    {"is_issuer", issuing_.certificate() != nullptr},
+                    {"card", wire::card_text(card)},
+                    {"has_gateway", !card.gateways.empty()},
+                    {"invites", std::move(invites)},
+                    {"peers", peer_rows()}});
+    if (with_signed) (*answer)["records"] = std::move(records);
+    return done({}, std::move(*answer));
 }
 
 CallResult MemberHandler::invite() {
@@ -406,8 +428,11 @@ std::vector<Operation> member_operations() {
         {"members",
          "list the members, open tokens and peered meshes",
          reads,
-         {P::text("name", "only this member", kNameArgumentMax), P::flag("signed", "add the tickets and the records")},
-         "members[], invites[], peers[], records[], id, authority, is_issuer, card, has_gateway, node, mesh, "
+         {P::text("name", "only this member", kNameArgumentMax), P::flag("signed", "add the tickets and the records"),
+          P::choice("only", "list only one kind of member", {"full", "leaves"}),
+          P::integer("limit", "the most members in one page", {1, admission::kRosterMax}, kMemberPage),
+          P::text("after", "the value of `next` in the page before; the answer then has only members and next")},
+         "members[], next, invites[], peers[], records[], id, authority, is_issuer, card, has_gateway, node, mesh, "
          "has_neighbor",
          at_desk<&MemberHandler::list>},
         {"invite", "make a token with which nodes can join; needs an issuer", changes,

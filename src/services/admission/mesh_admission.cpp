@@ -133,7 +133,9 @@ base::Status MeshAdmission::examine_guest(const base::EndpointId& peer, const st
         if (peering != nullptr ? peering->authority != ticket->authority
                                : mesh != mesh_ || !gatekeeper_.trusts(ticket->authority))
             continue;
-        const admission::Rules rules{mesh, ticket->authority, &gatekeeper_.records()};
+        const wire::SignedRecord* voiding = gatekeeper_.records().voiding(ticket->authority, ticket->value);
+        const bool is_replaced = mesh == mesh_ && voiding != nullptr && wire::is_replacement(*voiding);
+        const admission::Rules rules{mesh, ticket->authority, is_replaced ? nullptr : &gatekeeper_.records()};
         const admission::Applicant applicant{peer, admission::Use::visitor, "", bytes, mesh};
         const auto holds = admission::has_expired(admission::lapses_unix_s(ticket->value), wall(now))
                                ? admission::examine(rules, applicant, wall(now), others_)

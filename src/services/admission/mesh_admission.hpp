@@ -28,8 +28,8 @@
 // 11. The application's swarms are for admitted peers only. Its protocols are for members, and for visitors that have a
 //     session. A served relay is for clients that show a ticket. Strangers can use only what AdmissionConfig::open
 //     names, and a gateway's backbone.
-// 12. A relay also takes those who need it to reach an issuer: a node whose ticket can still be renewed, and one that
-//     applies to a member that is an issuer, until its token expires.
+// 12. A relay also takes those who need it to reach an issuer: a node whose ticket can still be renewed, or was
+//     replaced while it was away, and one that applies to a member that is an issuer, until its token expires.
 
 #include <algorithm>
 #include <array>

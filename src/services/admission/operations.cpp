@@ -1,7 +1,10 @@
 #include "services/admission/operations.hpp"
 
 #include <algorithm>
+#include "net/wire/peer_text.hpp"
 #include "services/admission/issuing.hpp"
+#include "services/common/lookups.hpp"
+#include "services/common/node_view.hpp"
 
 namespace grapevine::services {
 
@@ -44,6 +47,32 @@ CallResult admit(const Call& call) {
     const auto authority = call.parsed("authority", base::EndpointId::parse);
     if (!authority) return tl::unexpected(authority.error());
     return admission_after(call, admission.set_admission(*authority, ticket->envelope, call.now()));
+}
+
+// A leaf takes no leaves, so its programs attach to its parent.
+CallResult admit_program(const Call& call) {
+    const auto program = call.parsed("id", base::EndpointId::parse);
+    if (!program) return tl::unexpected(program.error());
+    const NodeView& view = call.use<NodeView>();
+    const Admission& admission = call.use<Admission>();
+    wire::EndpointAddr seed = view.addr();
+    if (view.node().is_leaf()) {
+        const std::vector<base::EndpointId> parent = view.node().mesh_neighbors();
+        const wire::Digest* digest = parent.empty() ? nullptr : view.node().digest_of(parent.front());
+        if (digest == nullptr) return base::fail("this node is a leaf, and has no parent at the moment");
+        seed = {parent.front(), digest->addrs};
+    }
+    boost::json::object answer{{"mesh", admission.state().gatekeeper().policy().mesh},
+                               {"fabric", call.use<Lookups>().backbone().config().fabric},
+                               {"seed", wire::ticket_text(seed)}};
+    const AdmissionView trusted = admission.view();
+    if (!trusted.authority) return answer;
+    const auto ticket = call.use<Issuing>().derive_ticket(*program);
+    if (!ticket) return tl::unexpected(ticket.error());
+    answer["ticket"] = wire::admission_text(*ticket);
+    answer["authority"] = trusted.authority->hex();
+    if (trusted.second_authority) answer["second_authority"] = trusted.second_authority->hex();
+    return answer;
 }
 
 CallResult trust(const Call& call) {
@@ -100,6 +129,12 @@ std::vector<Operation> admission_operations() {
            P::text("authority", "close the mesh with this authority, and expel the nodes that it has not admitted")},
           "closed, authority, second_authority, ticket, control, is_issuer, present_issuers[]",
           admit},
+         {"admit_program",
+          "let a program on this host join as a leaf, with this node's rights",
+          uses,
+          {P::text("id", "the program's id").required()},
+          "mesh, fabric, seed, authority, second_authority, ticket",
+          admit_program},
          {"finish_restore",
           "let a restored node go on without the members that it waits for",
           changes_locally,

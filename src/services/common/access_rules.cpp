@@ -31,8 +31,10 @@ bool pin_names(std::vector<std::string>& allowed, const Credentials& credentials
 
 std::string refusal_of(const Caller& caller, const std::vector<std::string>& allowed, const Credentials& credentials) {
     if (!caller.is_among(allowed)) {
-        const std::string host = credentials.host_of(caller.id);
-        return "not allowed: no rule names " + caller.name() + (host.empty() ? "" : " (" + host + ")");
+        const Caller named =
+            caller.principal ? Caller{caller.principal->first, caller.mesh, caller.principal->second} : caller;
+        const std::string host = credentials.host_of(named.id);
+        return "not allowed: no rule names " + named.name() + (host.empty() ? "" : " (" + host + ")");
     }
     if (credentials.is_catching_up()) return std::string(kCatchingUpRefusal);
     return {};

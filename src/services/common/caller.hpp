@@ -2,8 +2,10 @@
 
 // Identifies the sender of a message or stream to its receiver.
 
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.hpp"
@@ -20,6 +22,8 @@ struct Caller {
     // Otherwise `mesh` and `type` are unverified claims.
     bool is_vouched = false;
     bool is_in_closed_mesh = false;  // The receiver's mesh is closed, so rules ignore unverified claims.
+    // For a program that its host's node has admitted: that node. Rules then see its id and type, not the program's.
+    std::optional<std::pair<base::EndpointId, std::string>> principal{};
     // "mesh.type.239dc9", or the beginning of the id.
     [[nodiscard]] std::string name() const;
     // Whether the caller matches an entry of an access rule: an id in hex, "mesh.type", "mesh" or kAnybody.

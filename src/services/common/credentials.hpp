@@ -36,6 +36,12 @@ public:
     [[nodiscard]] virtual bool is_guest(const base::EndpointId& peer) const = 0;
     // Returns the peer's member ticket, or else its visitor ticket. Empty if it is not admitted.
     [[nodiscard]] virtual base::ByteView ticket_of(const base::EndpointId& peer) const = 0;
+    // The member on whose behalf the peer acts, if its ticket is derived (services/admission/wire/admission.hpp).
+    [[nodiscard]] std::optional<wire::Principal> principal_of(const base::EndpointId& peer) const {
+        const base::ByteView ticket = ticket_of(peer);
+        const bool is_derived = !ticket.empty() && ticket.front() == wire::kDerivedTicketKind;
+        return is_derived ? wire::read_ticket(ticket).value_or(wire::SignedTicket{}).value.principal : std::nullopt;
+    }
     // What the peer's ticket lets it ask of this node; for a member of a peered mesh, no more than the peering allows.
     [[nodiscard]] virtual wire::Control control_of(const base::EndpointId& peer) const = 0;
     // Whether this node's mesh accepts tickets from `authority`.

@@ -18,9 +18,12 @@ public:
     enum class Completeness : std::uint8_t { all_answered, some_missing };
     using OnDone = std::function<void(Completeness)>;
 
-    // `name` is an id in hex, or a name as Kernel::full_name() returns it. False for the names of other meshes.
-    [[nodiscard]] virtual bool needs_search(std::string_view name) const = 0;
-    // Adds the nodes with this name to the contacts (kernel/node/contacts.hpp). `done` is called once, in a later step,
+    // Whether an earlier search that has found some nodes stands for long, or only for a moment.
+    enum class Reuse : std::uint8_t { usual, briefly };
+    // `name` is an id in hex, or a name as Kernel::full_name() returns it, and may end with "/service". False for the
+    // names of other meshes.
+    [[nodiscard]] virtual bool needs_search(std::string_view name, Reuse reuse = Reuse::usual) const = 0;
+    // Updates the contacts (kernel/node/contacts.hpp) that have this name. `done` is called once, in a later step,
     // within kLookupMax and by the deadline.
     virtual void search(std::string_view name, std::optional<base::TimePoint> deadline, OnDone done) = 0;
     // Drops a contact that a search has found, because it may have moved.

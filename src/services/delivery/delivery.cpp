@@ -45,19 +45,23 @@ delivery::Resolution resolution_of(const fabric::Outcome& outcome, std::optional
 // Adds the contacts with this name to what the directory has. An exact name of a member never means a leaf, because a
 // leaf's name is longer.
 delivery::Resolution with_contacts(delivery::Resolution members, const node::Contacts& contacts,
-                                   const wire::NameParts& name, std::optional<std::string_view> service) {
+                                   const wire::NameParts& name, std::optional<std::string_view> service,
+                                   const base::EndpointId& first) {
     constexpr std::size_t kContactsMax = 64;  // A hub may have thousands of one type, and the outbox needs few.
     const bool is_exact = !name.digits.empty();
     if (members ? is_exact : members.error() != delivery::ResolveFailure::no_such_node) return members;
     std::vector<delivery::Candidate> offering, others;
-    contacts.each_named(name.type, name.digits, [&](const base::EndpointId& id, const node::Contact& contact) {
-        if (members && std::ranges::count(*members, id, &delivery::Candidate::id) > 0) return true;
-        if (is_exact || offers(contact.digest, service))
-            offering.push_back({id, delivery::Fitness::good});
-        else if (others.empty())
-            others.push_back({id, delivery::Fitness::good});
-        return offering.size() < kContactsMax;
-    });
+    contacts.each_named(
+        name.type, name.digits,
+        [&](const base::EndpointId& id, const node::Contact& contact) {
+            if (members && std::ranges::count(*members, id, &delivery::Candidate::id) > 0) return true;
+            if (is_exact || offers(contact.digest, service))
+                offering.push_back({id, delivery::Fitness::good});
+            else if (others.empty())
+                others.push_back({id, delivery::Fitness::good});
+            return offering.size() < kContactsMax;
+        },
+        first);
     if (is_exact && offering.size() > 1) return tl::unexpected(delivery::ResolveFailure::ambiguous);
     if (offering.empty()) return members || others.empty() ? members : others;
     if (members) offering.insert(offering.end(), members->begin(), members->end());
@@ -152,7 +156,9 @@ void Delivery::carry_out(delivery::InboxEffects& effects) {
 // The name is expanded again after a search, which may have revealed a host name.
 void Delivery::resolve(const delivery::Resolve& asked) {
     Locator& locator = lookups_.locator();
-    const auto full = locator.may_miss({}) ? kernel_.full_name(wire::split_service(asked.name).node) : std::string();
+    const auto [node, service] = wire::split_service(asked.name);
+    auto full = locator.may_miss({}) ? kernel_.full_name(node) : std::string();
+    if (full && service && wire::parse_name("", *service)) *full += '/' + std::string(*service);
     if (!full || !locator.needs_search(*full)) return resolve_known(asked, Locator::Completeness::all_answered);
     locator.search(*full, {},
                    [this, asked](Locator::Completeness completeness) { resolve_known(asked, completeness); });
@@ -172,8 +178,10 @@ void Delivery::resolve_known(const delivery::Resolve& asked, Locator::Completene
     if (!full) return resolved(tl::unexpected(delivery::ResolveFailure::ambiguous));
     const auto parts = wire::split_name(*full);
     if (!parts) return resolved(mesh_.candidates(*full, service));
-    if (parts->mesh == config_.mesh)
-        return resolved(with_contacts(mesh_.candidates(*full, service), contacts_, *parts, service));
+    if (parts->mesh == config_.mesh) {
+        ++first_contact_.bytes[0];
+        return resolved(with_contacts(mesh_.candidates(*full, service), contacts_, *parts, service, first_contact_));
+    }
     const auto traced = asked.name.ends_with(kControlService) ? Lookups::Traced::no : Lookups::Traced::yes;
     lookups_.find(node, traced, [resolved, name = asked.name](const fabric::Outcome& outcome) {
         resolved(resolution_of(outcome, wire::split_service(name).service));

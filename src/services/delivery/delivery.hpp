@@ -112,6 +112,7 @@ private:
     node::Kernel& kernel_;
     const node::MeshConfig& config_;
     const node::Contacts& contacts_;
+    base::EndpointId first_contact_;  // It rotates, so that all of many contacts get messages.
     base::EndpointId self_;
     Lookups& lookups_;
     DeliverySpans& spans_;

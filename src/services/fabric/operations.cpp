@@ -15,16 +15,19 @@ json::array addrs_array(const std::vector<wire::TransportAddr>& addrs) {
     return base::array_of(addrs, wire::addr_text);
 }
 
-std::string member_name(const std::string& mesh, const std::string& type, const base::EndpointId& id) {
-    return mesh + "." + type + "." + id.short_hex(wire::kNameDigits);
+std::string member_name(const wire::Digest& digest, const base::EndpointId& id) {
+    return digest.mesh + "." + digest.type + "." +
+           id.short_hex(digest.is_leaf ? wire::kLeafNameDigits : wire::kNameDigits);
 }
 
 json::object candidate_object(const NodeView& view, const fabric::Candidate& candidate) {
-    return {{"name", member_name(candidate.digest.mesh, candidate.digest.type, candidate.id)},
+    return {{"name", member_name(candidate.digest, candidate.id)},
             {"id", candidate.id.hex()},
             {"mesh", candidate.digest.mesh},
             {"type", candidate.digest.type},
             {"addrs", addrs_array(candidate.digest.addrs)},
+            {"services", json::array(candidate.digest.services.begin(), candidate.digest.services.end())},
+            {"version", candidate.digest.release.text()},
             {"age_ms", base::in_ms(candidate.age)},
             {"via", candidate.via.hex()},
             {"via_name", view.name_of(candidate.via)}};
@@ -153,7 +156,7 @@ void resolve_name(const Call& call, const Reply& reply) {
     const auto full = call.use<NodeView>().node().full_name(wire::split_service(name).node);
     if (!full) return reply(tl::unexpected(full.error()));
     call.use<Lookup>().ask(*full + name.substr(wire::split_service(name).node.size()),
-                           call.now() + call.milliseconds("deadline_ms"), call.now(), done);
+                           call.now() + call.milliseconds("deadline_ms"), call.now(), done, Locator::Reuse::briefly);
 }
 
 }  // namespace

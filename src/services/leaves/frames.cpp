@@ -11,7 +11,7 @@ namespace grapevine::wire {
 namespace {
 
 constexpr std::size_t kFrameOfLeafMax = kSignedMessageMax + 64;
-constexpr std::size_t kSoughtNameMax = 2 * kNameMax + 2 * base::kIdBytes + 2;
+constexpr std::size_t kSoughtNameMax = 3 * kNameMax + 2 * base::kIdBytes + 3;
 
 template <std::size_t Limit>
 std::optional<FrameRule> rule_of_leaf_frame(std::uint8_t tag) {
@@ -150,7 +150,8 @@ base::Result<FindLeaves> decode_find_leaves(base::ByteView message) {
     Reader in("search for leaves", message);
     FindLeaves query{base::to_text(in.bytes("name", kSoughtNameMax)), in.boolean("everywhere")};
     if (in.boolean("has cursor")) query.after = in.id<base::EndpointId>("cursor");
-    if (!query.name.empty() && !split_name(query.name) && !base::EndpointId::parse(query.name))
+    const std::string_view node = split_service(query.name).node;
+    if (!query.name.empty() && !split_name(node) && !base::EndpointId::parse(node))
         in.fail("name", "must be an id, or a full name");
     return in.finish(std::move(query));
 }

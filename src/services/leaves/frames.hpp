@@ -88,7 +88,9 @@ inline constexpr std::uint8_t kFoundLeavesKind = kFindLeavesKind + 1;
 inline constexpr std::uint8_t kWakeLeafKind = kFindLeavesKind + 2;
 
 struct FindLeaves {
-    std::string name;  // An id in hex, "mesh.type.digits", or "mesh.word" for a type or a host name. Empty: a listing.
+    // An id in hex, "mesh.type.digits", or "mesh.word" for a type or a host name; "/service" may follow. Empty asks for
+    // a listing.
+    std::string name;
     bool is_everywhere = false;               // From a leaf to its parent, which also asks the others.
     std::optional<base::EndpointId> after{};  // A listing begins after this id.
     friend bool operator==(const FindLeaves&, const FindLeaves&) = default;

@@ -80,7 +80,7 @@ Module leaves_module() {
                             "leaves[], next, is_complete",
                             list_leaves}},
             .metrics = {kLeafMetrics, kLeafDrops},
-            .health_codes = {leaves::kLeavesFull, leaves::kLeafDeclined}};
+            .health_codes = {leaves::kLeavesFull, leaves::kLeafDeclined, leaves::kLeafCloned}};
 }
 
 }  // namespace grapevine::services

@@ -82,7 +82,9 @@ void Parent::on_attach(StreamId id, Link& link, const wire::Attach& attach) {
     link.is_attached = true;
     attached_[link.leaf] = id;
     streams_.attach(id.connection, keep_alive);
-    const base::Duration delay = context_.rng.between({}, kReturnPerLeaf * static_cast<std::int64_t>(attached_.size()));
+    const base::Duration delay =
+        is_cloned(link.leaf) ? kCloneReturnAfter
+                             : context_.rng.between({}, kReturnPerLeaf * static_cast<std::int64_t>(attached_.size()));
     const wire::Attached answer{static_cast<std::uint32_t>(base::in_ms(delay)), view_->digests()};
     (void)streams_.write(id, wire::encode_leaf_frame(answer));
 }
@@ -104,6 +106,17 @@ std::optional<wire::Declined> Parent::elsewhere_for(const base::EndpointId& leaf
             declined.others.push_back({other, context_.directory.find(other)->digest().addrs});
     if (is_full && limit() > 0) was_full_at_ = context_.kernel.now();
     return declined;
+}
+
+bool Parent::is_cloned(const base::EndpointId& leaf) {
+    if (runs_.size() >= 2 * node::kLeavesMax) runs_.clear();
+    const std::uint64_t started = context_.contacts.find(leaf)->digest.started_unix_ms;
+    auto& [last, before] = runs_[leaf];
+    if (started == last) return false;
+    if (std::exchange(before, std::exchange(last, started)) != started) return false;
+    const std::string host = credentials_.host_of(leaf);
+    clone_ = {context_.kernel.now(), context_.contacts.name_of(leaf) + (host.empty() ? "" : " (" + host + ")")};
+    return true;
 }
 
 // The leaf closes the stream when it has read the answer.
@@ -189,6 +202,13 @@ void Parent::add_counters(std::vector<node::NamedCounter>& counters) const {
 }
 
 void Parent::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
+    if (clone_ && now - clone_->first <= 3 * kCloneReturnAfter)
+        board.raise(kLeafCloned, "",
+                    "two devices have the key of leaf " + clone_->second +
+                        ", and displace each other; delete the data directory of one, and let it join again",
+                    now);
+    else
+        board.clear(kLeafCloned);
     if (!was_full_at_ || now - *was_full_at_ > kFullShownFor) return void(board.clear(kLeavesFull));
     board.raise(kLeavesFull, "",
                 "this node declines leaves, because it has its limit of " + std::to_string(limit()) +

@@ -10,7 +10,10 @@
 //     this node has stopped, so that the leaves do not all return at once.
 //  3. A leaf is detached if it breaks the protocol, sends digests faster than its rate, or leaves more than
 //     kUnsentBytesMax unread. It then attaches again, and starts afresh.
+//  4. Two leaves with one key displace each other. That shows when a run of a leaf returns after another run has
+//     attached. It is reported, and both are told to wait kCloneReturnAfter, which bounds their traffic.
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -30,6 +33,8 @@ inline constexpr std::size_t kSharedAbove = 256;  // Below it, sharing is not wo
 inline constexpr base::Duration kReturnPerLeaf = std::chrono::milliseconds(4);  // A few times a handshake's CPU time.
 inline constexpr std::size_t kUnsentBytesMax = 2 * wire::kMeshFrameMax;
 inline constexpr telemetry::HealthCode kLeavesFull{"leaves_full"};
+inline constexpr telemetry::HealthCode kLeafCloned{"leaf_cloned"};
+inline constexpr base::Duration kCloneReturnAfter = std::chrono::minutes(1);
 
 struct ParentCounters {
     GRAPEVINE_COUNTERS(taken, redirected, declined_full, declined_invalid, dropped);
@@ -73,6 +78,8 @@ private:
     void on_attach(StreamId id, Link& link, const wire::Attach& attach);
     // Returns the answer for a leaf that should go elsewhere.
     [[nodiscard]] std::optional<wire::Declined> elsewhere_for(const base::EndpointId& leaf, const wire::Attach& attach);
+    // Notes this run of an attached leaf, and returns whether another one uses its key.
+    [[nodiscard]] bool is_cloned(const base::EndpointId& leaf);
     void decline(StreamId id, Link& link, wire::Declined declined);
     void send_to_all(base::ByteView frames);
     void close(StreamId id);
@@ -86,6 +93,9 @@ private:
     std::map<base::EndpointId, StreamId> attached_;
     std::deque<std::pair<base::TimePoint, StreamId>> unattached_;  // When to close each link that has not attached.
     std::optional<base::TimePoint> was_full_at_;
+    // The start times of each leaf's last two runs, newest first. Cleared when it has twice node::kLeavesMax entries.
+    std::map<base::EndpointId, std::array<std::uint64_t, 2>> runs_;
+    std::optional<std::pair<base::TimePoint, std::string>> clone_;  // The last one seen: when, and its name.
     ParentCounters counters_;
 };
 

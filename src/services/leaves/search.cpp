@@ -6,6 +6,18 @@
 
 namespace grapevine::services::leaves {
 
+namespace {
+
+// A node that is named alone is asked for a service even if its digest lacks it.
+bool is_sought(const wire::Digest& digest, std::string_view name) {
+    const auto [node, service] = wire::split_service(name);
+    const auto parts = wire::split_name(node);
+    return !service || !parts || !parts->digits.empty() || parts->type != digest.type ||
+           std::ranges::count(digest.services, *service) > 0;
+}
+
+}  // namespace
+
 Search::Search(const node::Context& context, node::Attachments& attachments, const Credentials& credentials,
                const Parent& parent)
     : context_(context),
@@ -22,7 +34,7 @@ void Search::on_directory_changed(const directory::Effects& changes) {
         const directory::Entry* entry = context_.directory.find(id);
         if (entry == nullptr || entry->digest().leaf_types.empty()) return void(parents_.erase(id));
         const wire::TenantSet types = entry->digest().leaf_types;
-        if (id != context_.directory.self() && std::exchange(parents_[id], types) != types) fresh_until_.clear();
+        if (id != context_.directory.self() && std::exchange(parents_[id], types) != types) searched_.clear();
     };
     for (const directory::Effect& change : changes) {
         if (const auto* added = std::get_if<directory::EntryAdded>(&change)) note(added->id);
@@ -38,7 +50,7 @@ bool Search::may_miss(std::string_view type) const {
 
 std::vector<base::EndpointId> Search::parents_for(std::string_view name) const {
     if (context_.config.is_leaf) return context_.kernel.mesh_neighbors();
-    const auto parts = wire::split_name(name);
+    const auto parts = wire::split_name(wire::split_service(name).node);
     const bool is_type =
         parts && (!parts->digits.empty() || !credentials_.authority() || context_.contacts.has_type(parts->type) ||
                   !context_.directory.of_type(parts->type).empty());
@@ -48,17 +60,21 @@ std::vector<base::EndpointId> Search::parents_for(std::string_view name) const {
     return parents;
 }
 
-bool Search::needs_search(std::string_view name) const {
+bool Search::needs_search(std::string_view with_service, Reuse reuse) const {
     if (!may_miss({})) return false;
+    const std::string_view name = wire::split_service(with_service).node;
     const auto parts = wire::split_name(name);
     if (parts ? parts->mesh != context_.config.mesh : !base::EndpointId::parse(name)) return false;
-    if (const auto fresh = fresh_until_.find(name);
-        fresh != fresh_until_.end() && context_.kernel.now() < fresh->second)
-        return false;
+    if (const auto last = searched_.find(with_service); last != searched_.end()) {
+        const base::Duration stands = last->second.has_found && reuse == Reuse::usual ? kFoundFor : kMissingFor;
+        if (context_.kernel.now() < last->second.at + stands) return false;
+    }
     // No node knows all leaves, so fewer digits than those of a leaf's name may also fit another parent's.
     const bool is_unique = !parts || parts->digits.size() >= wire::kLeafNameDigits;
     if (!std::holds_alternative<directory::NoSuchName>(context_.directory.resolve(name))) return false;
-    if (is_unique && !std::holds_alternative<directory::NoSuchName>(context_.contacts.resolve(name))) return false;
+    const directory::Resolution known = is_unique ? context_.contacts.resolve(name) : directory::NoSuchName{};
+    if (const auto* id = std::get_if<base::EndpointId>(&known))
+        if (reuse == Reuse::usual || context_.contacts.find(*id)->is_attached()) return false;
     return context_.config.is_leaf || !parents_for(name).empty();
 }
 
@@ -66,7 +82,7 @@ void Search::forget(const base::EndpointId& peer) {
     const node::Contact* contact = context_.contacts.find(peer);
     if (contact == nullptr || contact->is_attached()) return;
     attachments_.remove_contact(peer, node::ContactSource::found);
-    fresh_until_.clear();
+    searched_.clear();
 }
 
 void Search::search(std::string_view name, std::optional<base::TimePoint> deadline, OnDone done) {
@@ -91,6 +107,7 @@ void Search::begin(wire::FindLeaves query, OnAnswer done, std::optional<base::Ti
         if (flight.query == query && !flight.waiting.empty() && flight.ends_at <= ends_at)
             return flight.waiting.push_back(std::move(done));
     Flight flight{std::move(query), ends_at};
+    flight.began = context_.kernel.now();
     flight.waiting.push_back(std::move(done));
     flight.unasked = parents_for(flight.query.name);
     if (flight.query.name.empty()) flight.answer = parent_.list(flight.query.after);
@@ -114,16 +131,31 @@ void Search::advance(std::uint64_t number) {
                                                context_.kernel.now() + kSearchOfLeafMax});
     }
     if (flight.open > 0) return;
+    if (flight.answer.is_complete && !flight.is_partial) drop_unconfirmed(flight);
     conclude(flight);
     flights_.erase(number);
+}
+
+void Search::drop_unconfirmed(const Flight& flight) {
+    const std::string_view name = wire::split_service(flight.query.name).node;
+    std::vector<base::EndpointId> asked_for;
+    if (const auto id = base::EndpointId::parse(name)) asked_for.push_back(*id);
+    if (const auto parts = wire::split_name(name))
+        context_.contacts.each_named(parts->type, parts->digits, [&](const base::EndpointId& id, const auto& contact) {
+            if (!contact.is_attached()) asked_for.push_back(id);
+            return true;
+        });
+    for (const base::EndpointId& id : asked_for)
+        if (const node::Contact* contact = context_.contacts.find(id); contact && contact->known_at < flight.began)
+            forget(id);
 }
 
 void Search::conclude(Flight& flight) {
     if (flight.waiting.empty()) return;
     if (flight.open > 0) flight.answer.is_complete = false;
     if (!flight.query.name.empty() && (flight.has_found || flight.answer.is_complete)) {
-        if (fresh_until_.size() >= kSearchesMax) fresh_until_.clear();
-        fresh_until_[flight.query.name] = context_.kernel.now() + (flight.has_found ? kFoundFor : kMissingFor);
+        if (searched_.size() >= kSearchesMax) searched_.clear();
+        searched_[flight.query.name] = {context_.kernel.now(), flight.has_found};
     }
     for (OnAnswer& done : std::exchange(flight.waiting, {}))
         later_->emplace_back([done = std::move(done), answer = flight.answer] { done(answer); });
@@ -134,11 +166,14 @@ void Search::conclude(Flight& flight) {
 void Search::take(Flight& flight, const base::EndpointId& from, wire::FoundLeaves answer) {
     wire::FoundLeaves& all = flight.answer;
     all.is_complete = all.is_complete && answer.is_complete;
-    for (const base::Bytes& digest : answer.digests)
-        if (!attachments_.add_contact(from, digest, node::ContactSource::found))
-            ++counters_.lies;
-        else if (!std::exchange(flight.has_found, true))
+    flight.is_partial = flight.is_partial || answer.digests.size() == wire::kFoundDigestsMax;
+    for (const base::Bytes& envelope : answer.digests) {
+        const auto id = attachments_.add_contact(from, envelope, node::ContactSource::found);
+        if (!id) ++counters_.lies;
+        const wire::Digest* digest = id ? context_.kernel.digest_of(*id) : nullptr;
+        if (digest != nullptr && is_sought(*digest, flight.query.name) && !std::exchange(flight.has_found, true))
             flight.ends_at = std::min(flight.ends_at, context_.kernel.now() + kGathering);
+    }
     if (!flight.query.name.empty()) return;
     for (wire::LeafRow& row : answer.rows) {
         if (!context_.config.is_leaf) row.parent = from;
@@ -161,26 +196,33 @@ std::vector<base::EndpointId> Search::known_as(const std::string& name, Whose wh
         if (is_known && ids.size() < wire::kFoundDigestsMax && std::ranges::count(ids, id) == 0) ids.push_back(id);
         return ids.size() < wire::kFoundDigestsMax;
     };
-    const auto parts = wire::split_name(name);
-    if (const auto id = base::EndpointId::parse(name)) add(*id);
+    const std::string_view node = wire::split_service(name).node;
+    const auto parts = wire::split_name(node);
+    if (const auto id = base::EndpointId::parse(node)) add(*id);
     if (!parts || parts->mesh != context_.config.mesh) return ids;
     if (parts->digits.empty()) std::ranges::for_each(credentials_.hosts_called(std::string(parts->type)), add);
     std::vector<base::EndpointId> members = context_.directory.of_type(parts->type);
     std::erase_if(members, [&](const base::EndpointId& id) { return !wire::begins_with(id, parts->digits); });
     context_.rng.shuffle(members);
-    std::ranges::for_each(members, add);
-    // Those that offer a service come first, because the asker may want one, and gets only a few.
-    for (const bool wants_services : {true, false})
-        context_.contacts.each_named(parts->type, parts->digits,
-                                     [&](const base::EndpointId& id, const node::Contact& contact) {
-                                         return (wants_services && contact.digest.services.empty()) || add(id);
-                                     });
+    base::EndpointId first;
+    context_.rng.fill(first.bytes);
+    // Those that offer the service come first, because the asker gets only a few.
+    for (const bool must_offer : {true, false}) {
+        for (const base::EndpointId& id : members)
+            if (!must_offer || is_sought(*context_.kernel.digest_of(id), name)) add(id);
+        context_.contacts.each_named(
+            parts->type, parts->digits,
+            [&](const base::EndpointId& id, const node::Contact& contact) {
+                return (must_offer && !is_sought(contact.digest, name)) || add(id);
+            },
+            first);
+    }
     return ids;
 }
 
 void Search::serve(node::ExchangeId exchange, const wire::FindLeaves& query) {
     const Whose whose = query.is_everywhere ? Whose::all : Whose::own_leaves;
-    if (whose == Whose::own_leaves || (!query.name.empty() && !needs_search(query.name)))
+    if (whose == Whose::own_leaves || (!query.name.empty() && !needs_search(query.name, Reuse::briefly)))
         return answer(exchange, query.name, whose,
                       query.name.empty() ? parent_.list(query.after) : wire::FoundLeaves{});
     begin({query.name, false, query.after}, [this, exchange, name = query.name](const wire::FoundLeaves& found) {

@@ -7,7 +7,8 @@
 //     name. Each answers for its own leaves. A leaf asks its parent, which answers for the whole mesh.
 //  2. The answers are signed digests, and a leaf's digest names its parent. So a parent can hide only its own leaves.
 //  3. A search by name ends when all have answered, or kGathering after the first find. Later answers still count.
-//  4. A name is not searched for again within kFoundFor, or within kMissingFor if nothing was found.
+//  4. A name is not searched for again within kFoundFor, or within kMissingFor if nothing was found that offers its
+//     service. A contact is dropped if a search finds that nobody has it. Of many that fit, an answer has random ones.
 //  5. At most kAskedAtOnce parents are asked at a time. Beyond kSearchesMax, a search fails at once.
 //  6. A caller of another mesh may have a leaf woken. That request is passed on once, to the leaf's parents.
 
@@ -50,7 +51,7 @@ public:
     // Lists the next page of all leaves of the mesh. `done` is called once, in a later step.
     void list(const std::optional<base::EndpointId>& after, base::TimePoint now, OnAnswer done);
 
-    [[nodiscard]] bool needs_search(std::string_view name) const override;
+    [[nodiscard]] bool needs_search(std::string_view name, Reuse reuse = Reuse::usual) const override;
     void search(std::string_view name, std::optional<base::TimePoint> deadline, OnDone done) override;
     void forget(const base::EndpointId& peer) override;
     [[nodiscard]] bool may_miss(std::string_view type) const override;
@@ -63,6 +64,12 @@ private:
         std::vector<base::EndpointId> unasked{};
         std::size_t open = 0;
         wire::FoundLeaves answer{};  // So far; without digests, which go to the contacts.
+        bool has_found = false;
+        bool is_partial = false;  // An answer had no room for more digests.
+        base::TimePoint began{};
+    };
+    struct Searched {
+        base::TimePoint at;
         bool has_found = false;
     };
     enum class Whose : std::uint8_t { own_leaves, all };
@@ -83,6 +90,7 @@ private:
     void begin(wire::FindLeaves query, OnAnswer done, std::optional<base::TimePoint> deadline = {});
     void advance(std::uint64_t number);
     void conclude(Flight& flight);
+    void drop_unconfirmed(const Flight& flight);
     void take(Flight& flight, const base::EndpointId& from, wire::FoundLeaves answer);
     void on_wake(const node::Peer& from, const wire::WakeLeaf& wake);
     void serve(node::ExchangeId exchange, const wire::FindLeaves& query);
@@ -96,7 +104,7 @@ private:
     std::map<base::EndpointId, wire::TenantSet> parents_;  // The other members with leaves, and their types.
     std::map<std::uint64_t, Flight> flights_;
     std::map<node::ExchangeId, std::uint64_t> asked_;
-    std::map<std::string, base::TimePoint, std::less<>> fresh_until_;  // Cleared when it has kSearchesMax entries.
+    std::map<std::string, Searched, std::less<>> searched_;  // Cleared when it has kSearchesMax entries.
     std::uint64_t last_flight_ = 0;
     SearchCounters counters_;
 };

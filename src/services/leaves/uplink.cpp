@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/encoding.hpp"
+#include "services/admission/wire/admission.hpp"
 
 namespace grapevine::services::leaves {
 
@@ -48,8 +49,8 @@ void Uplink::ask(const base::EndpointId& peer, quic::ConnectionRef connection) {
     attachments_.name_parent(peer);
     link_ = Link{peer, *stream, own_digest(), context_.kernel.now() + transport::kAttachmentPatience};
     const auto keep_alive_ms = static_cast<std::uint32_t>(base::in_ms(context_.config.keep_alive));
-    (void)streams_.write(*stream,
-                         wire::encode_leaf_frame(wire::Attach{keep_alive_ms, !refusal_.empty(), link_->digest}));
+    const bool insists = !refusal_.empty() || context_.config.type == wire::kProgramType;
+    (void)streams_.write(*stream, wire::encode_leaf_frame(wire::Attach{keep_alive_ms, insists, link_->digest}));
 }
 
 void Uplink::on_session_down(const transport::SessionDown& session) {

@@ -8,6 +8,7 @@
 //     each with its backoff. They are dialled in that order, kDialStagger apart, and the first that answers is asked.
 //  2. The parent of the previous run comes first, and so do those that a declining parent names.
 //  3. After a parent has declined, the leaf insists until it is attached. So two parents cannot send it back and forth.
+//     A program that uses its host's node always insists.
 
 #include <cstdint>
 #include <deque>

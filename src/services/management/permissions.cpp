@@ -13,6 +13,7 @@ base::Status deny(const std::string& why) {
 }  // namespace
 
 base::Status Permissions::check(const base::EndpointId& caller, wire::Control needed) const {
+    if (credentials_.principal_of(caller)) return deny("not allowed: a program without a token controls no node");
     const wire::Control named = !credentials_.is_guest(caller)       ? wire::Control::none
                                 : policy_.managers.contains(caller)  ? wire::Control::manage
                                 : policy_.observers.contains(caller) ? wire::Control::observe

@@ -43,6 +43,7 @@ public:
     [[nodiscard]] bool is_restored(wire::Position event) const { return restored_.at(event) != nullptr; }
     // The position up to which some keeper has all topics. In contrast, reached_by() ignores topics that nobody keeps.
     [[nodiscard]] wire::Position copied_whole() const { return confirmed_by(1, log_.id.tenant + "/**"); }
+    [[nodiscard]] wire::Position copied_of(std::string_view topic) const { return confirmed_by(1, topic); }
     // Advances `from` past any restored events that come next in the log.
     [[nodiscard]] wire::Position after_restored(wire::Position from) const;
 

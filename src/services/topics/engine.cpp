@@ -186,7 +186,9 @@ void Engine::on_appended(const Log& log) {
     }
     if (holder_.is_waking()) hand_over_.on_news();
     if (publisher_.copies(log.id)->wanted() > 0) watch_.look_soon();
-    if (holdings_.publishes.may_contain(log.id.tenant)) return;
+    const bool wants_all = holdings_.wants_all_keepers || (port_.is_leaf() && publisher_.copies(log.id)->wanted() > 1);
+    if (holdings_.publishes.may_contain(log.id.tenant) && wants_all == holdings_.wants_all_keepers) return;
+    holdings_.wants_all_keepers = wants_all;
     holdings_.publishes.add(log.id.tenant);
     hand_over_.on_news();
     update_holdings();

@@ -144,9 +144,18 @@ std::vector<std::string> Finder::unreached(const wire::Patterns& patterns) const
 
 std::optional<Finder::Remote> Finder::remote(const base::EndpointId& holder) const {
     const auto name = mesh_of_.find(holder);
-    if (name == mesh_of_.end()) return std::nullopt;
+    if (name == mesh_of_.end()) return leaves_.contains(holder) ? std::optional(leaves_.at(holder)) : std::nullopt;
     const Mesh& mesh = meshes_.at(name->second);
     return Remote{name->second + '.' + mesh.holders.at(holder) + '.' + holder.hex(), mesh.listed.is_closed};
+}
+
+void Finder::introduce(const HolderInfo& holder) {
+    leaves_.erase(holder.id);
+    const auto mesh = holder.remote_parent ? mesh_of_.find(*holder.remote_parent) : mesh_of_.end();
+    if (mesh == mesh_of_.end() || !wire::parse_name("type", holder.type)) return;
+    if (leaves_.size() >= kSourcesMax) leaves_.clear();
+    leaves_[holder.id] = {mesh->second + '.' + holder.type + '.' + holder.id.hex(),
+                          meshes_.at(mesh->second).listed.is_closed};
 }
 
 bool Finder::begin(Inquiry& inquiry) {

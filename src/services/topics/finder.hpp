@@ -50,6 +50,8 @@ public:
     // Implements Port::unreached(). A peered mesh is included even while no gateway hears from it.
     [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const;
     [[nodiscard]] std::optional<Remote> remote(const base::EndpointId& holder) const;
+    // Implements Port::introduce(). Gateways list no leaves, so remote() learns of them here.
+    void introduce(const HolderInfo& holder);
 
     [[nodiscard]] bool has_work() const { return is_dirty_; }
     void run();
@@ -101,6 +103,7 @@ private:
     bool has_meshes_ = false;
     std::map<std::string, Mesh> meshes_;
     std::map<base::EndpointId, std::string> mesh_of_;
+    std::map<base::EndpointId, Remote> leaves_;  // Cleared when it has kSourcesMax entries.
     bool is_dirty_ = false;
     std::optional<base::TimePoint> deadline_;
 };

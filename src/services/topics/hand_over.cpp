@@ -51,6 +51,14 @@ std::uint64_t HandOver::uncopied() const {
     return events;
 }
 
+bool HandOver::is_copied(std::string_view topic) const {
+    bool lacks = false;
+    parts_.publisher.each_log([&](const Log& log, const Copies& copies) {
+        lacks = lacks || (log.id.tenant == wire::tenant_of(topic) && log.events_from(copies.copied_of(topic)) > 0);
+    });
+    return !lacks;
+}
+
 std::string HandOver::failure_of(const Log& log, const Copies& copies) const {
     const std::uint64_t events = log.events_from(copies.reached_by(1));
     if (events == 0 || !wire::within_tenant(parts_.config.keep, log.id.tenant).empty()) return "";

@@ -46,8 +46,10 @@ public:
 
     void begin();
     [[nodiscard]] bool is_waiting() const;
-    // The number of this node's events that no keeper has confirmed since it started.
+    // The number of this node's events that no keeper has confirmed since it started, but for topics that none keeps.
     [[nodiscard]] std::uint64_t uncopied() const;
+    // Whether a keeper of this topic has confirmed all that this node has in its tenant.
+    [[nodiscard]] bool is_copied(std::string_view topic) const;
     void end();
     // Valid after end(). The error says which events were not handed over, and whether they are lost.
     [[nodiscard]] const base::Status& result() const { return result_; }

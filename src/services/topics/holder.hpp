@@ -13,7 +13,8 @@
 //  5. A reader that has parked is woken when one of its tenants changes (sleepers.hpp).
 //  6. When the node leaves, each subscriber is asked to say when it has everything (hand_over.hpp).
 //  7. Directories have no leaves, and leaves have no directory. So a parent *refers* its readers to its leaves, and its
-//     leaves to the other holders, unless it keeps all of the reader's topics itself (holder_referrals.cpp).
+//     leaves to the other holders, unless it keeps all of the reader's topics itself (holder_referrals.cpp). Even
+//     then, keepers are referred to a leaf that waits for more than one copy.
 
 #include <cstdint>
 #include <deque>
@@ -164,6 +165,8 @@ private:
     struct Referral {
         wire::HolderListed listed;
         Audience audience = Audience::all;
+        bool is_for_all_keepers = false;
+        friend bool operator==(const Referral&, const Referral&) = default;
     };
     [[nodiscard]] bool keeps_all(const wire::Patterns& patterns) const;
     [[nodiscard]] bool is_for(const Reader& reader, const Referral& referral) const;

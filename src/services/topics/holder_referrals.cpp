@@ -16,13 +16,16 @@ bool Holder::is_for(const Reader& reader, const Referral& referral) const {
     const wire::HolderListed& listed = referral.listed;
     if (!reader.open || listed.holder == reader.peer) return false;
     if (referral.audience == Audience::own_leaves && !port_.is_own_leaf(reader.peer)) return false;
-    return wire::TenantSet{listed.publishes | listed.keeps}.may_match(reader.open->patterns);
+    if (!wire::TenantSet{listed.publishes | listed.keeps}.may_match(reader.open->patterns)) return false;
+    return (referral.is_for_all_keepers && reader.open->role == wire::ReaderRole::keeper) ||
+           !keeps_all(reader.open->patterns);
 }
 
 void Holder::queue_referrals(Reader& reader) {
-    if (referrals_.empty() || keeps_all(reader.open->patterns)) return;
+    const bool has_all = !referrals_.empty() && keeps_all(reader.open->patterns);
+    if (has_all && reader.open->role != wire::ReaderRole::keeper) return;
     for (const auto& [id, referral] : referrals_)
-        if (is_for(reader, referral)) reader.to_refer.insert(id);
+        if ((!has_all || referral.is_for_all_keepers) && is_for(reader, referral)) reader.to_refer.insert(id);
 }
 
 void Holder::send_referral(LinkId link, Reader& reader) {
@@ -34,17 +37,18 @@ void Holder::send_referral(LinkId link, Reader& reader) {
 
 void Holder::refer_to(const HolderInfo& holder, Audience audience) {
     const wire::Holdings& held = holder.holdings;
-    const Referral after{{holder.id, holder.version, held.publishes.bits, held.keeps.bits | held.retired.bits},
-                         audience};
+    const Referral after{
+        {holder.id, holder.version, held.publishes.bits, held.keeps.bits | held.retired.bits, holder.type},
+        audience,
+        held.wants_all_keepers};
     const auto known = referrals_.find(holder.id);
     const Referral before = known != referrals_.end() ? known->second : Referral{{holder.id}, audience};
-    if (held.all().empty() ? known == referrals_.end() : before.listed == after.listed && before.audience == audience)
-        return;
+    if (held.all().empty() ? known == referrals_.end() : before == after) return;
     held.all().empty() ? void(referrals_.erase(known)) : void(referrals_[holder.id] = after);
-    if (keeps_all({"**"})) return;
+    if (!before.is_for_all_keepers && !after.is_for_all_keepers && keeps_all({"**"})) return;
 
     for (auto& [link, reader] : readers_) {
-        if (!(is_for(reader, before) || is_for(reader, after)) || keeps_all(reader.open->patterns)) continue;
+        if (!is_for(reader, before) && !is_for(reader, after)) continue;
         reader.to_refer.insert(holder.id);
         active_.insert(link);
     }

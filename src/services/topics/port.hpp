@@ -6,6 +6,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -38,6 +39,8 @@ struct HolderInfo {
     wire::Patterns shared{};    // If its mesh is peered: the topics that it may publish or keep. Empty: all.
     bool only_keeps = false;    // Its mesh may publish nothing here, so it need not let our mesh read.
     bool is_attached = false;   // This node's leaf or its parent, so a link to it needs no connection.
+    std::string type{};         // Set for a leaf.
+    std::optional<base::EndpointId> remote_parent{};  // For a leaf in another mesh: the holder that refers to it.
     friend bool operator==(const HolderInfo&, const HolderInfo&) = default;
 };
 
@@ -61,12 +64,14 @@ public:
     virtual void report(Report report) = 0;
 
     [[nodiscard]] virtual bool is_member(const base::EndpointId& peer) const = 0;
-    // The next four differ from their defaults only where leaves are involved.
+    // The next five differ from their defaults only where leaves are involved.
     // Whether a connected peer is of this mesh, and whether a dial might find it.
     [[nodiscard]] virtual bool is_of_mesh(const base::EndpointId& peer) const { return is_member(peer); }
     [[nodiscard]] virtual bool may_find(const base::EndpointId& peer) const { return is_member(peer); }
     [[nodiscard]] virtual bool is_own_leaf(const base::EndpointId& /*peer*/) const { return false; }
     [[nodiscard]] virtual bool is_leaf() const { return false; }
+    // Called before a holder that the directory lacks is dialled, with what is needed to look it up.
+    virtual void introduce(const HolderInfo& /*holder*/) {}
     [[nodiscard]] virtual bool is_alone() const = 0;
     // Describes each mesh that may have holders of these topics but has not listed them yet.
     [[nodiscard]] virtual std::vector<std::string> unreached(const wire::Patterns& patterns) const = 0;

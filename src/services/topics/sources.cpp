@@ -125,14 +125,21 @@ void Sources::drop(Source& source) {
 }
 
 // A source that is only referred to may refer to others only if this node is a leaf, whose parent names other parents.
+// Another mesh cannot claim a holder that this mesh refers to.
 void Sources::on_referred(Source& source, const wire::HolderListed& listed) {
     if (listed.holder == self_ || listed.holder == source.info.id) return;
-    if (source.is_only_referred && !port_.is_leaf()) return;
+    if (source.is_only_referred && (!port_.is_leaf() || source.info.is_remote)) return;
     Source* holder = find(listed.holder);
     if ((listed.publishes | listed.keeps) == 0) {
         holder = nullptr;
-    } else if (holder == nullptr || holder->is_gone || holder->is_only_referred) {
-        holder = put({listed.holder, {{listed.publishes}, {listed.keeps}}, listed.version});
+    } else if (holder == nullptr || holder->is_gone ||
+               (holder->is_only_referred && (holder->info.is_remote || !source.info.is_remote))) {
+        HolderInfo info{listed.holder, {{listed.publishes}, {listed.keeps}}, listed.version, source.info.is_remote};
+        info.shared = source.info.shared;
+        info.only_keeps = source.info.only_keeps;
+        info.type = listed.type;
+        if (info.is_remote) info.remote_parent = source.info.id;
+        holder = put(info);
         if (holder != nullptr) holder->is_only_referred = true;
     }
     if (holder == nullptr) return end_referral(source, listed.holder);
@@ -305,6 +312,7 @@ void Sources::dial(Source& source) {
     }
     const wire::OpenLogs open{open_.role, patterns_for(source.info), survey_};
     const wire::Patterns wanted = listener_.has_read_from(source.info.id) ? wire::Patterns() : open.patterns;
+    if (source.is_only_referred) port_.introduce(source.info);
     source.link = links_.dial(source.info.id, wanted, wire::LogFrameReader::Batches::allowed, owner_);
     by_link_[source.link] = source.info.id;
     source.state = Source::State::listing;

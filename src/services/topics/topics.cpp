@@ -191,6 +191,8 @@ void Topics::on_contact_changed(const node::ContactChanged& change) {
     if (is_own_leaf(change.id)) {
         const wire::Digest& digest = context_.contacts.find(change.id)->digest;
         leaf.holdings.publishes = digest.holdings.publishes;
+        leaf.holdings.wants_all_keepers = digest.holdings.wants_all_keepers;
+        leaf.type = digest.type;
         leaf.version = digest.started_unix_ms ^ base::siphash({}, digest.ticket);
         leaf.is_attached = true;
         engine_.holder().on_peer_changed(change.id);

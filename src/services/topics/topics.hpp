@@ -102,6 +102,7 @@ private:
     }
     [[nodiscard]] bool is_own_leaf(const base::EndpointId& peer) const override;
     [[nodiscard]] bool is_leaf() const override { return context_.config.is_leaf; }
+    void introduce(const topics::HolderInfo& holder) override { finder_.introduce(holder); }
     [[nodiscard]] bool is_parent(const base::EndpointId& peer) const;
     [[nodiscard]] std::vector<std::string> unreached(const wire::Patterns& patterns) const override;
     [[nodiscard]] bool is_alone() const override { return is_alone_; }

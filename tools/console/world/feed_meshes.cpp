@@ -93,11 +93,12 @@ void Feed::read_roster_after(const std::string& name, base::Duration delay) {
         const auto route = mesh.issuer ? route_to(*mesh.issuer) : std::nullopt;
         if (!route) return;
         read_roster_after(name, kRosterEvery);
-        mesh.roster.ask(*route, R"({"op":"members"})", 2 * route->patience, [this, name](const auto& line) {
-            if (const auto rows = line ? decode_roster(*line) : base::invalid(""))
-                world_.on_roster(name, *rows, moment());
-            changed_();
-        });
+        mesh.roster.ask(*route, R"({"op":"members","only":"full","limit":16384})", 2 * route->patience,
+                        [this, name](const auto& line) {
+                            if (const auto rows = line ? decode_roster(*line) : base::invalid(""))
+                                world_.on_roster(name, *rows, moment());
+                            changed_();
+                        });
     });
 }
 

@@ -10,6 +10,7 @@ import { Empty } from '../ui/Empty';
 import { Choice } from '../ui/fields';
 import { rightsText, withCode } from '../ui/Shell';
 import { Table, type Column } from '../ui/Table';
+import { Leaves } from './Leaves';
 
 const EVERY_MS = 2000;
 
@@ -18,7 +19,7 @@ interface Member {
   host: string;
   control: string;
   id: string;
-  state: 'present' | 'away' | 'removed';
+  state: 'present' | 'away' | 'removed' | 'unknown';
   is_issuer: boolean;
   is_ephemeral: boolean;
   last_seen_unix_s: number;
@@ -49,7 +50,7 @@ function date<Row>(key: string, name: string, of: (row: Row) => number): Column<
   return { key, name, minor: true, sort: of, cell: (row) => dateAndClock(of(row) * 1000) };
 }
 
-function removal(member: Member): Change | null {
+function removal(member: Pick<Member, 'id' | 'name' | 'state'> & { is_issuer?: boolean }): Change | null {
   if (member.is_issuer || member.state === 'removed') return null;
   const effect = 'Every member drops it within seconds. It needs a new token to return.';
   return { verb: 'Remove', subject: member.name, effect, request: { op: 'remove', name: member.id } };
@@ -82,16 +83,24 @@ export function Members({ query }: { query: URLSearchParams }): React.JSX.Elemen
         </div>
       </div>
       {!node && store.loaded && <Empty>No node answers. On a member, type `grapevine members`.</Empty>}
-      {node && <Tables key={node.id} path={withParameters('/api/members', { node: node.id })} query={query} />}
+      {node && <Tables key={node.id} node={node.id} query={query} />}
     </section>
   );
 }
 
-function Tables({ path, query }: { path: string; query: URLSearchParams }): React.JSX.Element {
+function Tables({ node, query }: { node: string; query: URLSearchParams }): React.JSX.Element {
   const store = useWorld();
-  const { data, error, again } = useFetched<Roster>(path, EVERY_MS);
+  const path = withParameters('/api/members', { node });
+  const { data, error, again } = useFetched<Roster>(withParameters('/api/members', { node, only: 'full' }), EVERY_MS);
   const [asked, setAsked] = useState<Change | 'invite' | null>(null);
-  if (error) return <Empty>{error}</Empty>;
+  if (error) {
+    return (
+      <>
+        <Empty>{error}</Empty>
+        <Leaves node={node} />
+      </>
+    );
+  }
   if (!data) return <p role="status">Asking the node…</p>;
   const whyNot = data.is_issuer ? rightsText(store.readOnly, true, '') : 'This node is not an issuer. Choose one.';
   function action<Row>(of: (row: Row) => Change | null): Column<Row> {
@@ -139,6 +148,7 @@ function Tables({ path, query }: { path: string; query: URLSearchParams }): Reac
         {whyNot && <p className="why">{withCode(whyNot)}</p>}
       </div>
       <Table label="Members" columns={members} rows={data.members} keyOf={(m) => m.id} query={query} first="name" />
+      <Leaves node={node} action={action(removal)} />
       {data.invites.length > 0 && (
         <>
           <h2>Tokens</h2>

@@ -98,13 +98,17 @@ Decision Gatekeeper::examine_for(const Applicant& applicant, base::WallTime wall
     auto ticket = examine(rules_for(policy_, applicant.ticket), applicant, wall, memo());
     if (!ticket) return std::move(ticket.error());
     return Grant{applicant.wanted, std::move(ticket->value.types), ticket->value.expires_unix_s,
-                 ticket->value.is_for_leaf()};
+                 ticket->value.is_for_leaf(), ticket->value.principal_id()};
 }
 
 Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base::WallTime wall) {
     Decision verdict = examine_for(applicant, wall);
     if (auto* denial = std::get_if<Denial>(&verdict)) return deny(applicant, std::move(*denial));
     const Grant& grant = std::get<Grant>(verdict);
+    if (grant.principal && holders_.find({applicant.id, applicant.wanted}) == nullptr &&
+        holders_.programs_of(*grant.principal) >= config_.programs_max)
+        return deny(applicant, {Cause::holders_full, "its host has " + std::to_string(config_.programs_max) +
+                                                         " programs in the mesh already"});
     HolderEntry entry{grant, std::string(applicant.type), kept_ticket(applicant.ticket), std::string(applicant.mesh)};
     if (holders_.put({applicant.id, applicant.wanted}, std::move(entry)) == base::Admitted::no) {
         if (closed()) return deny(applicant, {Cause::holders_full, "too many peers are admitted already"});
@@ -118,7 +122,8 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
 std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& denial) {
     std::string words(kDenialText);
     const bool could_be_told = denial.cause == Cause::wrong_use || denial.cause == Cause::wrong_type ||
-                               denial.cause == Cause::expired || denial.cause == Cause::revoked;
+                               denial.cause == Cause::expired || denial.cause == Cause::revoked ||
+                               denial.cause == Cause::holders_full;
     const auto ticket =
         could_be_told ? wire::open_ticket(applicant.ticket, &memo()) : tl::unexpected(wire::AdmissionError{});
     const wire::Peering* with = peering(applicant.mesh);

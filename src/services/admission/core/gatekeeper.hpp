@@ -31,6 +31,7 @@
 // 12. Whoever says that it is of a peered mesh needs a member's ticket of that mesh's authority, for a type that may
 //     visit. Gateways always may, because they look up names.
 // 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed.
+// 14. A derived ticket (wire/admission.hpp) is void whenever its principal's is, and visits as its principal's type.
 //
 // The bounds are in Config. An input costs at most two signature checks; a new record or policy also walks the holders.
 // rate_limits.hpp limits how often a peer can cause a check.

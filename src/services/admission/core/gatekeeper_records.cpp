@@ -36,10 +36,10 @@ base::Result<bool> Gatekeeper::take_record(base::ByteView envelope, base::WallTi
     return true;
 }
 
-// Ends the grants whose tickets a record voids. Checks only `node` if given, otherwise all holders.
+// Ends the grants whose tickets a record voids. Checks only `node` and its programs if given, otherwise all.
 void Gatekeeper::expel_voided(const std::optional<base::EndpointId>& node, Effects& out) {
     auto holders = holders_.remove_if([&](const Holder& holder, HolderEntry& entry) {
-        if (node && holder.id != *node) return false;
+        if (node && holder.id != *node && entry.grant.principal != node) return false;
         const auto ticket = wire::read_ticket(entry.ticket);
         return ticket && records_.voiding(ticket->authority, ticket->value) != nullptr &&
                !move_to_successor(holder, entry, ticket->value);
@@ -50,7 +50,7 @@ void Gatekeeper::expel_voided(const std::optional<base::EndpointId>& node, Effec
 
 bool Gatekeeper::move_to_successor(const Holder& holder, HolderEntry& entry, const wire::AdmissionTicket& ticket) {
     const auto next = successor_of(holder.id);
-    if (!next || next->value.types.front() != entry.type ||
+    if (!next || ticket.principal || next->value.types.front() != entry.type ||
         !wire::check_within({{entry.type}, ticket.topics, ticket.control}, next->value.rights()))
         return false;
     entry.ticket = next->envelope;
@@ -88,11 +88,11 @@ Decision Gatekeeper::examine_peered(const wire::Peering& peering, const Applican
     if (!ticket) return ticket.error();
     const std::vector<std::string>& types = peering.visitors.types;
     const bool has_control = std::min(ticket->value.control, peering.visitors.control) != wire::Control::none;
-    if (!types.empty() && !has_control && applicant.type != wire::kGatewayType &&
-        std::ranges::count(types, applicant.type) == 0)
-        return Denial{Cause::wrong_type, "type '" + std::string(applicant.type) + "' of mesh '" + peering.mesh +
+    const std::string_view type = ticket->value.principal ? ticket->value.principal->type : applicant.type;
+    if (!types.empty() && !has_control && type != wire::kGatewayType && std::ranges::count(types, type) == 0)
+        return Denial{Cause::wrong_type, "type '" + std::string(type) + "' of mesh '" + peering.mesh +
                                              "' may not visit mesh '" + policy_.mesh + "' (grapevine peer)"};
-    return Grant{Use::visitor, {}, ticket->value.expires_unix_s};
+    return Grant{Use::visitor, {}, ticket->value.expires_unix_s, false, ticket->value.principal_id()};
 }
 
 tl::expected<wire::SignedTicket, Denial> Gatekeeper::examine_renewable(const base::EndpointId& node,

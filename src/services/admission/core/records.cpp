@@ -141,7 +141,9 @@ const wire::SignedRecord* Records::voiding(const Id& authority, const wire::Admi
         if (kept->record.authority == authority && removal_voids(kept->record.value, ticket) &&
             (found == nullptr || removal_rank(*found) < removal_rank(kept->record)))
             found = &kept->record;
-    return found;
+    if (!ticket.principal || (found != nullptr && !wire::is_replacement(*found))) return found;
+    const wire::SignedRecord* of_principal = voiding(authority, wire::read_ticket(ticket.principal->ticket)->value);
+    return of_principal != nullptr ? of_principal : found;
 }
 
 bool Records::is_revoked(const Id& authority, const Id& issuer) const {

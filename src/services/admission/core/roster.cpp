@@ -18,6 +18,7 @@ void set_ticket(RosterEntry& entry, const wire::SignedTicket& ticket) {
     entry.host = ticket.value.host();
     entry.lapses_unix_s = lapses_unix_s(ticket.value);
     entry.is_issuer = ticket.value.is_issuers_own();
+    entry.is_leaf = ticket.value.is_for_leaf();
     entry.is_ephemeral = ticket.value.issuance && ticket.value.issuance->is_ephemeral;
 }
 

@@ -38,6 +38,7 @@ struct RosterEntry {
     std::uint64_t lapses_unix_s = 0;
     bool is_issuer = false;
     bool is_ephemeral = false;
+    bool is_leaf = false;  // Its ticket admits only a leaf.
     friend bool operator==(const RosterEntry&, const RosterEntry&) = default;
 };
 

@@ -9,6 +9,7 @@
 #include "base/wire/envelope.hpp"
 #include "base/wire/postcard.hpp"
 #include "kernel/wire/digest.hpp"
+#include "services/admission/wire/strict_envelope.hpp"
 
 namespace grapevine::wire {
 
@@ -139,7 +140,7 @@ tl::expected<SignedEnvelope, AdmissionError> read_ticket_envelope(std::string_vi
     return *envelope;
 }
 
-OpenedTicket read_as(std::string_view what, base::ByteView bytes) {
+OpenedTicket read_original(std::string_view what, base::ByteView bytes) {
     const auto envelope = read_ticket_envelope(what, bytes);
     if (!envelope) return tl::unexpected(envelope.error());
     Fields fields(what, envelope->body);
@@ -156,6 +157,51 @@ OpenedTicket read_as(std::string_view what, base::ByteView bytes) {
         return refuse(AdmissionFault::malformed, said_of(what, "its certificate is another node's"));
     const base::EndpointId authority = certificate != nullptr ? certificate->authority : envelope->signer;
     return SignedTicket{authority, std::move(value), base::Bytes(bytes.begin(), bytes.end())};
+}
+
+struct Derivation {
+    base::EndpointId node;
+    std::string type;
+    base::Bytes ticket;
+};
+
+const StrictFormat<Derivation> kDerivedFormat{
+    "derived ticket",
+    "grapevine derived ticket 1",
+    kDerivedTicketKind,
+    kAdmissionTicketMax,
+    [](Writer& out, const Derivation& value) {
+        out.raw(value.node.view());
+        out.text(value.type);
+        out.bytes(value.ticket);
+    },
+    [](Reader& in) {
+        Derivation value{in.id<base::EndpointId>("node"), read_checked_name(in, "type"), {}};
+        const base::ByteView ticket = in.bytes("ticket", kAdmissionTicketMax);
+        value.ticket.assign(ticket.begin(), ticket.end());
+        return value;
+    },
+    [](const Derivation&) { return base::Status(); }};
+
+OpenedTicket read_derived(base::ByteView bytes) {
+    auto read = kDerivedFormat.read(bytes);
+    if (!read) return refuse(AdmissionFault::malformed, read.error().message);
+    auto& [signer, derivation] = *read;
+    const OpenedTicket original = read_original(kDerivedFormat.what, derivation.ticket);
+    if (!original) return original;
+    const AdmissionTicket& from = original->value;
+    const bool has_type = from.types.empty() || std::ranges::count(from.types, derivation.type) > 0;
+    if (from.node != signer || derivation.node == signer || from.use != AdmissionUse::member || !has_type)
+        return refuse(AdmissionFault::malformed,
+                      said_of(kDerivedFormat.what, "must be signed by a member of that type, for another node"));
+    AdmissionTicket value{from.mesh,           derivation.node,     AdmissionUse::member, {std::string(kProgramType)},
+                          from.expires_unix_s, from.signed_unix_ms, from.topics};
+    value.principal = {signer, std::move(derivation.type), std::move(derivation.ticket)};
+    return SignedTicket{original->authority, std::move(value), base::Bytes(bytes.begin(), bytes.end())};
+}
+
+OpenedTicket read_as(std::string_view what, base::ByteView bytes) {
+    return !bytes.empty() && bytes.front() == kDerivedTicketKind ? read_derived(bytes) : read_original(what, bytes);
 }
 
 OpenedTicket open_as(std::string_view what, base::ByteView bytes, base::VerificationMemo* memo) {
@@ -218,10 +264,18 @@ std::string_view name(AdmissionUse use) {
 }
 
 SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket) {
-    GRAPEVINE_ASSERT(check(ticket).has_value(), "only a valid ticket is signed");
+    GRAPEVINE_ASSERT(check(ticket).has_value() && !ticket.principal, "only a valid ticket is signed");
     const base::EndpointId authority = ticket.issuance ? ticket.issuance->certificate.authority : key.id();
     base::Bytes envelope = sign_envelope(key, kTicketDomain, kAdmissionTicketKind, body_of(ticket));
     return {authority, std::move(ticket), std::move(envelope)};
+}
+
+base::Result<SignedTicket> derive_ticket(const base::SecretKey& key, base::ByteView own, const std::string& type,
+                                         const base::EndpointId& node) {
+    const auto envelope = kDerivedFormat.sign(key, {node, type, {own.begin(), own.end()}});
+    if (!envelope) return base::invalid(envelope.error().message + ", because this node's ticket has many patterns");
+    auto ticket = read_derived(*envelope);
+    return ticket ? base::Result<SignedTicket>(std::move(*ticket)) : base::invalid(ticket.error().message);
 }
 
 OpenedTicket read_ticket(base::ByteView envelope) {
@@ -229,6 +283,10 @@ OpenedTicket read_ticket(base::ByteView envelope) {
 }
 
 bool signature_holds(const SignedTicket& ticket, base::VerificationMemo* memo) {
+    if (const auto& principal = ticket.value.principal) {
+        const auto original = open_ticket(principal->ticket, memo);
+        return original && original->authority == ticket.authority && kDerivedFormat.holds(ticket.envelope, memo);
+    }
     const auto envelope = read_ticket_envelope(kTicketName, ticket.envelope);
     const auto& issuance = ticket.value.issuance;
     if (!envelope || envelope->signer != (issuance ? *ticket.value.issuer() : ticket.authority)) return false;

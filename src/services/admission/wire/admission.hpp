@@ -15,6 +15,10 @@
 //  3. A member's ticket names at most kTicketTypesMax node types, or none for any type. A visitor has no type.
 //  4. If an issuer has signed it, the envelope names the issuer, and Signed::authority is that of the certificate. A
 //     ticket that exceeds its certificate is malformed.
+//  5. A member can *derive* a ticket from its own for a program on its host, as with the proxy certificates of RFC
+//     3820. The member is the program's *principal*. A derived ticket admits a leaf of type kProgramType, with the
+//     principal's topics and expiry, and no control. Nothing can be derived from it. Its envelope is under "grapevine
+//     derived ticket 1", and its body is: version u8 · node id (32 bytes) · the principal's type · its ticket (bytes).
 
 #include <cstddef>
 #include <cstdint>
@@ -37,6 +41,8 @@ namespace grapevine::wire {
 
 inline constexpr std::uint8_t kAdmissionVersion = 1;
 inline constexpr std::uint8_t kAdmissionTicketKind = 0x11;
+inline constexpr std::uint8_t kDerivedTicketKind = 0x16;
+inline constexpr std::string_view kProgramType = "program";  // No member can be given this type.
 // The longest lifetime of a ticket signed by the authority itself. A removal must last as long, because the node may
 // hold such a ticket that no member has seen. Our own choice.
 inline constexpr std::uint64_t kHandSignedLifeMaxS = 731ULL * 86'400;
@@ -66,6 +72,13 @@ struct Issuance {
     friend bool operator==(const Issuance&, const Issuance&) = default;
 };
 
+struct Principal {
+    base::EndpointId id;
+    std::string type;    // One that its ticket allows.
+    base::Bytes ticket;  // The envelope.
+    friend bool operator==(const Principal&, const Principal&) = default;
+};
+
 struct AdmissionTicket {
     std::string mesh;
     base::EndpointId node;
@@ -74,8 +87,9 @@ struct AdmissionTicket {
     std::uint64_t expires_unix_s = 0;
     std::uint64_t signed_unix_ms = 0;
     std::vector<TopicGrant> topics{};    // At most kPatternsMax.
-    std::optional<Issuance> issuance{};  // Absent: the authority has signed it.
+    std::optional<Issuance> issuance{};  // Absent: the authority has signed it, or it is derived.
     Control control = Control::none;
+    std::optional<Principal> principal{};  // Set if the ticket is derived.
     [[nodiscard]] Rights rights() const { return {types, topics, control}; }
     // When the node was admitted. It is compared with removals, so neither a renewal nor an amendment changes it.
     [[nodiscard]] std::uint64_t admitted_unix_ms() const {
@@ -89,7 +103,10 @@ struct AdmissionTicket {
     [[nodiscard]] const base::EndpointId* issuer() const {
         return issuance ? &issuance->certificate.value.issuer : nullptr;
     }
-    [[nodiscard]] bool is_for_leaf() const { return issuance && issuance->is_leaf; }
+    [[nodiscard]] std::optional<base::EndpointId> principal_id() const {
+        return principal ? std::optional(principal->id) : std::nullopt;
+    }
+    [[nodiscard]] bool is_for_leaf() const { return principal || (issuance && issuance->is_leaf); }
     [[nodiscard]] bool is_issuers_own() const { return issuance && *issuer() == node; }
     friend bool operator==(const AdmissionTicket&, const AdmissionTicket&) = default;
 };
@@ -107,6 +124,11 @@ base::Status check(const AdmissionTicket& ticket);
 // The ticket must pass check(). `key` is the ticket's issuer, or else the authority.
 SignedTicket sign_ticket(const base::SecretKey& key, AdmissionTicket ticket);
 
+// Derives a ticket for `node` from `own`, the ticket of `key`, which runs as `type`. Fails if `own` is derived itself,
+// or leaves no room within kAdmissionTicketMax.
+base::Result<SignedTicket> derive_ticket(const base::SecretKey& key, base::ByteView own, const std::string& type,
+                                         const base::EndpointId& node);
+
 GRAPEVINE_NAMED_ENUM(AdmissionFault, malformed, oversized, unknown_version, unknown_kind, bad_name, bad_signature);
 inline constexpr std::size_t kAdmissionFaults = 6;
 
@@ -119,8 +141,8 @@ struct AdmissionError {
 // Parses a ticket and checks everything but its signature. Do not trust the result until signature_holds() passes.
 tl::expected<SignedTicket, AdmissionError> read_ticket(base::ByteView envelope);
 
-// Whether Signed::authority signed the ticket, directly or through an issuer. The caller must check that it trusts that
-// authority. `memo` caches valid signatures.
+// Whether Signed::authority signed the ticket, directly or through an issuer or a principal. The caller must check
+// that it trusts that authority. `memo` caches valid signatures.
 [[nodiscard]] bool signature_holds(const SignedTicket& ticket, base::VerificationMemo* memo = nullptr);
 
 // read_ticket() followed by signature_holds().

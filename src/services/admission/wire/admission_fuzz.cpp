@@ -29,8 +29,9 @@ void check_ticket(base::ByteView bytes) {
         return;
     }
     require(*read == *opened && opened->envelope == base::Bytes(bytes.begin(), bytes.end()));
-    require(wire::check(opened->value).has_value());
     require(wire::parse_admission_text(wire::admission_text(*opened)) == *opened);
+    if (opened->value.principal) return require(!wire::read_record(bytes) && opened->value.is_for_leaf());
+    require(wire::check(opened->value).has_value());
     if (opened->authority == key().id()) require(wire::sign_ticket(key(), opened->value) == *opened);
 }
 
@@ -41,6 +42,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     check_ticket(input);
     if (const auto ticket = wire::parse_admission_text(base::as_text(input))) check_ticket(ticket->envelope);
     check_ticket(wire::sign_envelope(key(), "grapevine admission ticket 1", wire::kAdmissionTicketKind, input));
+    check_ticket(wire::sign_envelope(key(), "grapevine derived ticket 1", wire::kDerivedTicketKind, input));
+    if (const auto derived = wire::derive_ticket(key(), input, "broker", {})) check_ticket(derived->envelope);
     (void)wire::parse_record_text(base::as_text(input));
     return 0;
 }

@@ -10,6 +10,7 @@
 #include "base/wire/vectors_testing.hpp"
 #include "kernel/wire/digest.hpp"
 #include "services/admission/wire/admission_testing.hpp"
+#include "services/admission/wire/mesh_record.hpp"
 
 namespace grapevine::wire {
 namespace {
@@ -227,6 +228,45 @@ TEST(Admission, TheLargestFitTheirLimits) {
     ticket.signed_unix_ms = kExpiryMax * 1000;
     EXPECT_LE(sign_ticket(key_of(1), ticket).envelope.size(), kAdmissionTicketMax);
     EXPECT_TRUE(parse_admission_text(admission_text(sign_ticket(key_of(1), ticket))));
+}
+
+TEST(DerivedTicket, HasItsBytesAndNoMoreRightsThanItsPrincipal) {
+    AdmissionTicket own = typical();
+    own.node = key_of(2).id();
+    own.topics = {{TopicRight::publish, "acme/**"}};
+    own.control = Control::manage;
+    const base::Bytes original = sign_ticket(key_of(1), own).envelope;
+    const SignedTicket derived = derive_ticket(key_of(2), original, "broker", key_of(3).id()).value();
+    Writer body;
+    body.u8(1);
+    body.raw(key_of(3).id().view());
+    body.text("broker");
+    body.bytes(original);
+    EXPECT_EQ(derived.envelope, envelope(0x16, "grapevine derived ticket 1", body.take(), key_of(2)));
+    EXPECT_EQ(open_ticket(derived.envelope).value(), derived);
+    EXPECT_EQ(derived.authority, key_of(1).id());
+    EXPECT_EQ(derived.value.rights(), (Rights{{"program"}, own.topics, Control::none}));
+    EXPECT_EQ(derived.value.expires_unix_s, own.expires_unix_s);
+    EXPECT_TRUE(derived.value.is_for_leaf());
+    EXPECT_FALSE(read_record(derived.envelope)) << "as a record, it would void the tickets of any node";
+}
+
+TEST(DerivedTicket, NeedsItsPrincipalsOwnTicketAndBothSignatures) {
+    AdmissionTicket own = typical();
+    own.node = key_of(2).id();
+    base::Bytes original = sign_ticket(key_of(1), own).envelope;
+    base::Bytes derived = derive_ticket(key_of(2), original, "broker", key_of(3).id())->envelope;
+    EXPECT_FALSE(derive_ticket(key_of(4), original, "broker", key_of(3).id())) << "the ticket is another's";
+    EXPECT_FALSE(derive_ticket(key_of(2), original, "admin", key_of(3).id()));
+    EXPECT_FALSE(derive_ticket(key_of(2), original, "broker", key_of(2).id()));
+    EXPECT_FALSE(derive_ticket(key_of(3), derived, "program", key_of(4).id()));
+    derived.back() ^= 1U;
+    EXPECT_EQ(open_ticket(derived).error().fault, AdmissionFault::bad_signature);
+    original.back() ^= 1U;
+    EXPECT_FALSE(signature_holds(*derive_ticket(key_of(2), original, "broker", key_of(3).id())));
+    own.use = AdmissionUse::visitor;
+    own.types.clear();
+    EXPECT_FALSE(derive_ticket(key_of(2), sign_ticket(key_of(1), own).envelope, "broker", key_of(3).id()));
 }
 
 TEST(AdmissionDeathTest, SigningWhatBreaksARuleIsOurOwnBug) {

@@ -137,7 +137,7 @@ constexpr StrictFormat<MeshRecord> kRecordFormat{"record",           "grapevine 
 // Reads a ticket signed by the authority as a record that replaces the node's earlier tickets.
 base::Result<SignedRecord> as_record(const SignedTicket& ticket) {
     const AdmissionTicket& value = ticket.value;
-    if (value.issuance || value.signed_unix_ms == 0 || value.use != AdmissionUse::member)
+    if (value.issuance || value.principal || value.signed_unix_ms == 0 || value.use != AdmissionUse::member)
         return base::invalid("record: is a ticket, and not one that the authority has signed for a member");
     const std::uint64_t expires =
         std::min(kExpiryMax, value.signed_unix_ms / 1000 + kHandSignedLifeMaxS + 2 * kClockSkewMaxS);

@@ -17,6 +17,7 @@ namespace {
 // How long gossip announcements are batched. Unbatched, they would be four of five packets on an idle backbone. It is
 // shorter than BackboneConfig::turn.
 constexpr base::Duration kBackboneDispatchMax = std::chrono::milliseconds(800);
+constexpr const char* kParentSilent = "a parent of leaves has not answered";
 
 // A gateway's summary depends on all members. Other nodes only track the gateways and their addresses.
 bool changes_fabric(const directory::Effect& effect, const directory::Directory& directory) {
@@ -145,17 +146,17 @@ void Lookup::on_swarm_neighbor(const base::EndpointId& peer, node::NeighborChang
     if (change == node::NeighborChange::up) fabric_.backbone().on_neighbor_up(peer, kernel_.now(), backbone_wants_);
 }
 
-fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done) {
+fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done,
+                            Locator::Reuse reuse) {
     const node::Kernel::Input input(kernel_, now);
     const fabric::QueryId query = next_query();
     if (!done) done = [this, query](const fabric::Outcome& outcome) { report_(fabric::Done{query, outcome}); };
     with_leaves(
-        name, deadline, [this, query, deadline, name = std::string(name), done](Locator::Completeness searched) {
+        name, reuse, deadline, [this, query, deadline, name = std::string(name), done](Locator::Completeness searched) {
             const auto conclude = [done, searched](const fabric::Outcome& outcome) {
                 const bool may_exist = searched == Locator::Completeness::some_missing &&
                                        outcome.verdict == fabric::LookupStatus::no_such_node;
-                may_exist ? done({fabric::LookupStatus::unreachable, {}, "a parent of leaves has not answered", {}, {}})
-                          : done(outcome);
+                may_exist ? done({fabric::LookupStatus::unreachable, {}, kParentSilent, {}, {}}) : done(outcome);
             };
             if (const auto id = base::EndpointId::parse(name)) return conclude(fabric_.find(*id, kernel_.now()));
             waiting_[query] = conclude;
@@ -165,8 +166,10 @@ fabric::QueryId Lookup::ask(std::string_view name, base::TimePoint deadline, bas
     return query;
 }
 
-void Lookup::with_leaves(std::string_view name, std::optional<base::TimePoint> deadline, const Locator::OnDone& then) {
-    locator_.needs_search(name) ? locator_.search(name, deadline, then) : then(Locator::Completeness::all_answered);
+void Lookup::with_leaves(std::string_view name, Locator::Reuse reuse, std::optional<base::TimePoint> deadline,
+                         const Locator::OnDone& then) {
+    locator_.needs_search(name, reuse) ? locator_.search(name, deadline, then)
+                                       : then(Locator::Completeness::all_answered);
 }
 
 void Lookup::find(std::string_view name, Traced traced, OnDone done) {
@@ -190,15 +193,21 @@ void Lookup::carry_out(fabric::ResolverEffects& effects) {
         std::visit(Overloaded{
                        [&](fabric::SendQuery& e) { send(e); },
                        [&](const fabric::DropQuery& e) { drop(e.id); },
-                       [&](fabric::Answer& e) {
-                           spans_.query_answered(e.ref, e.resolved);
-                           theirs_.erase(node::ExchangeId{e.ref.value});
-                           work_.tell(node::SendFrame{node::ExchangeId{e.ref.value}, wire::frame_of(e.resolved)});
-                       },
+                       [&](fabric::Answer& e) { send(e); },
                        [&](fabric::Done& e) { on_done(e); },
                        [&](fabric::Lied& e) { report_(std::move(e)); },
                    },
                    effect);
+}
+
+void Lookup::send(fabric::Answer& answer) {
+    const node::ExchangeId exchange{answer.ref.value};
+    const auto asker = theirs_.extract(exchange);
+    if (!asker.empty() && asker.mapped() == Locator::Completeness::some_missing &&
+        answer.resolved.code == wire::ResolveCode::no_such_node)
+        answer.resolved = {wire::ResolveCode::unreachable, {}, kParentSilent};
+    spans_.query_answered(answer.ref, answer.resolved);
+    work_.tell(node::SendFrame{exchange, wire::frame_of(answer.resolved)});
 }
 
 // The query is resent if its session is lost, since that session may have been with a previous incarnation.
@@ -236,14 +245,18 @@ void Lookup::on_frame(const node::Peer& from, node::ExchangeId exchange, wire::M
     if (own.kind == wire::kResolveKind) {
         const auto query = wire::decode_resolve(own);
         if (!query) return violate(query.error().message);
-        if (!theirs_.insert(exchange).second) return violate("a query on a stream that is in use");
+        if (!theirs_.emplace(exchange, Locator::Completeness::all_answered).second)
+            return violate("a query on a stream that is in use");
         ++served_;
         const fabric::AskRef ref{exchange.value};
         spans_.query_came(from.id, ref, *query, now);
-        return with_leaves(query->name, {}, [this, peer = from.id, ref, query = *query](Locator::Completeness) {
-            if (theirs_.contains(node::ExchangeId{ref.value}))
-                fabric_.resolver().on_query(peer, ref, query.name, query.hops, kernel_.now(), resolver_wants_);
-        });
+        const auto serve = [this, peer = from.id, ref, query = *query](Locator::Completeness searched) {
+            const auto asker = theirs_.find(node::ExchangeId{ref.value});
+            if (asker == theirs_.end()) return;
+            asker->second = searched;
+            fabric_.resolver().on_query(peer, ref, query.name, query.hops, kernel_.now(), resolver_wants_);
+        };
+        return with_leaves(query->name, Locator::Reuse::briefly, {}, serve);
     }
     const auto answer = wire::decode_resolved(own);
     if (!answer) return violate(answer.error().message);

@@ -28,7 +28,8 @@ public:
 
     // Looks up "mesh.type" or "mesh.type.digits" in any mesh, or an id in this mesh. By the deadline, and possibly at
     // once, it calls `done` if that is set, and otherwise reports one fabric::Done.
-    fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done = nullptr);
+    fabric::QueryId ask(std::string_view name, base::TimePoint deadline, base::TimePoint now, OnDone done = nullptr,
+                        Locator::Reuse reuse = Locator::Reuse::usual);
 
     void find(std::string_view name, Traced traced, OnDone done) override;
     // Like find(), but bypasses the cache, for a peer that stopped responding. Returns false if it is not cached.
@@ -77,11 +78,13 @@ private:
     [[nodiscard]] fabric::QueryId next_query() { return fabric::QueryId{++last_query_}; }
     void refresh();
     // Calls `then` once the contacts have the nodes with this name, which is at once if no leaves are involved.
-    void with_leaves(std::string_view name, std::optional<base::TimePoint> deadline, const Locator::OnDone& then);
+    void with_leaves(std::string_view name, Locator::Reuse reuse, std::optional<base::TimePoint> deadline,
+                     const Locator::OnDone& then);
     void join_backbone(const std::vector<wire::EndpointAddr>& peers);
     void carry_out(fabric::Effects& effects);
     void carry_out(fabric::ResolverEffects& effects);
     void send(fabric::SendQuery& query);
+    void send(fabric::Answer& answer);
     void drop(fabric::TryId query);
     void on_done(fabric::Done& done);
 
@@ -101,7 +104,7 @@ private:
     std::map<fabric::QueryId, OnDone> waiting_;  // Bounded by the resolver's limit on open lookups.
     std::map<node::ExchangeId, fabric::TryId> ours_;
     std::map<fabric::TryId, node::ExchangeId> by_try_;
-    std::set<node::ExchangeId> theirs_;  // Peers' queries not yet answered.
+    std::map<node::ExchangeId, Locator::Completeness> theirs_;  // Peers' queries not yet answered.
     std::uint64_t last_query_ = 0;
     std::uint64_t served_ = 0;
 };

@@ -127,7 +127,10 @@ void fields_of(auto& io, T& frame) {
         fields_of_part(io, frame.shortfall);
     }
     if constexpr (kIsFrame<T, HandedOver>) io.flag(frame.has_all);
-    if constexpr (kIsFrame<T, HolderListed>) io(frame.holder), io(frame.version), io(frame.publishes), io(frame.keeps);
+    if constexpr (kIsFrame<T, HolderListed>) {
+        io(frame.holder), io(frame.version), io(frame.publishes), io(frame.keeps);
+        io.text(frame.type, kNameMax, any_text);
+    }
     if constexpr (requires { frame.span; }) fields_of_part(io, frame.span);
     if constexpr (kIsFrame<T, LogKept>) {
         fields_of_list(io, frame.denied.topics, 0, kPatternsMax), io(frame.denied.until);

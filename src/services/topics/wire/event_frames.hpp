@@ -191,11 +191,12 @@ struct LogDescribed {
 };
 
 // Refers the reader to a holder that its directory lacks: a leaf of the sender, or, if the reader is such a leaf, a
-// full member. Sent before ListEnd, and later for each change, unless the sender keeps all of the reader's topics.
+// full member. holder.hpp says to whom. It is sent before ListEnd, and later for each change.
 struct HolderListed {
     base::EndpointId holder;
     std::uint64_t version = 0;               // Changes when the holder restarts.
     std::uint64_t publishes = 0, keeps = 0;  // The bits of two TenantSets. Both are 0 if the holder is gone.
+    std::string type{};                      // Of a leaf. Readers in other meshes look it up by its name.
     friend bool operator==(const HolderListed&, const HolderListed&) = default;
 };
 
