@@ -108,6 +108,28 @@ def members_come_in_pages(home):
         assert [row["id"] for row in json.loads(hub.say("call", "members", "only=full"))["members"]] == [hub.id]
 
 
+def sleeping_leaves_outlast_the_hub_that_admitted_them(home):
+    with Hosts(home) as hosts:
+        authority = "--authority", home / "authority"
+        first = hosts.init("farm", "--name", "first", "--authority-file", home / "authority")
+        early = join_leaf(hosts, first)
+        second = hosts.join(first, "hub", grants=("--hub", *authority))
+        changed = join_leaf(hosts, first, "--name", "silo")
+        for leaf in early, changed:
+            cli.wait_until(lambda: second.id in leaf.known(), 20, "the leaf knows the second hub")
+            leaf.program.end()
+        first.say("set", "silo", "--publish", "farm/**", "--subscribe", "commands/**")
+        cli.wait_until(lambda: early.id in (known := second.members()) and known.get(changed.id, {}).get("publish") == ["farm/**"],
+                       30, "the second hub knows both")
+        first.program.proc.kill()
+        second.say("remove", "first", *authority, "--since", "now")
+        for leaf in early, changed:
+            leaf.say("sync", "--pub", "farm/temp", "--timeout", "30s", stdin=b"1\n")
+        assert second.say("sub", "farm/**", "--from", "start", "--until-caught-up").split() == ["1", "1"]
+        second.say("remove", "silo")
+        assert changed.run("sync", "--pub", "farm/temp", "--timeout", "5s", stdin=b"2\n")[0] == 5
+
+
 def a_cloned_leaf_is_reported(home):
     with Hosts(home) as hosts:
         hub = hosts.init("farm")
@@ -135,4 +157,5 @@ def a_leaf_that_only_syncs_is_renewed(home):
 if __name__ == "__main__":
     sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words,
                        a_leaf_that_sleeps_syncs_with_one_command, a_leaf_that_only_syncs_is_renewed,
-                       sync_says_when_nobody_keeps_a_topic, members_come_in_pages, a_cloned_leaf_is_reported]))
+                       sync_says_when_nobody_keeps_a_topic, members_come_in_pages, a_cloned_leaf_is_reported,
+                       sleeping_leaves_outlast_the_hub_that_admitted_them]))

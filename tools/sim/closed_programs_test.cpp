@@ -75,22 +75,35 @@ TEST_F(Programs, KeepNoRightThatTheirHostsNodeHasLost) {
     EXPECT_TRUE(attaches(program, 1min));
 }
 
-TEST_F(Programs, OfOneHostTakeOnlyTheirShareOfAHub) {
-    admission::Gatekeeper& gate = w.services(hub).admission.state().gatekeeper();
-    const auto is_admitted = [&](std::size_t principal, std::size_t number) {
-        const base::EndpointId program{base::blake3(base::as_bytes(std::to_string(number)))};
-        const base::Bytes shown = w.services(principal).issuing.derive_ticket(program)->envelope;
-        return std::holds_alternative<admission::Grant>(
-            gate.judge({program, admission::Use::member, wire::kProgramType, shown}, world.now(), world.wall()));
+TEST_F(Programs, OfOneHostHaveALimitedNumberOfSessions) {
+    services::MeshAdmission& gate = w.services(hub).admission.state();
+    const auto program = [](std::size_t number) {
+        return base::EndpointId{base::blake3(base::as_bytes(std::to_string(number)))};
     };
-    const std::size_t most = admission::Config{}.programs_max;
-    for (std::size_t number = 0; number < most; ++number)
-        ASSERT_TRUE(is_admitted(laptop, number));
-    EXPECT_FALSE(is_admitted(laptop, most));
-    EXPECT_TRUE(is_admitted(laptop, 0));
-    EXPECT_TRUE(is_admitted(hub, most));
-    for (std::size_t number = 0; number <= most; ++number)
-        gate.release({{base::blake3(base::as_bytes(std::to_string(number)))}, admission::Use::member});
+    const auto is_greeted = [&](std::size_t principal, std::size_t number) {
+        wire::Hello hello{1, "home", std::string(wire::kProgramType)};
+        hello.ticket = w.services(principal).issuing.derive_ticket(program(number))->envelope;
+        hello.is_leaf = true;
+        return gate.greet(program(number), hello, node::Caller::them, world.now()).standing == node::PeerRole::member;
+    };
+    for (std::size_t number = 0; number < services::kProgramsMax; ++number) {
+        ASSERT_TRUE(is_greeted(laptop, number));
+        gate.session_began(program(number), node::PeerRole::member);
+    }
+    EXPECT_FALSE(is_greeted(laptop, 1000));
+    EXPECT_TRUE(is_greeted(laptop, 0));
+    EXPECT_TRUE(is_greeted(hub, 1001));
+    EXPECT_FALSE(is_greeted(hub, 0)) << "a program cannot change its principal";
+    gate.session_ended(program(0), node::PeerRole::member);
+    EXPECT_TRUE(is_greeted(laptop, 1000));
+}
+
+TEST_F(Programs, CannotHaveTheKeyOfARemovedMember) {
+    const std::size_t stolen = member(hub);
+    ASSERT_TRUE(remove(hub, stolen));
+    w.run_for(kSoon);
+    const wire::SignedTicket derived = w.services(member(hub)).issuing.derive_ticket(id(stolen)).value();
+    EXPECT_NE(records(hub).voiding(derived.authority, derived.value), nullptr);
 }
 
 TEST_F(Programs, HaveATypeThatNoMemberCanGet) {

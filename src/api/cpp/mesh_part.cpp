@@ -159,7 +159,9 @@ void MeshPart::on_event(stack::Event& event) {
     if (state_) save(event);
     admission_health_.on_event(event);
     const NameOf name_of = [this](const base::EndpointId& id) { return host_.stack().node().name_of(id); };
-    log_event(host_.runtime().log(), event, name_of);
+    // A leaf forgets the hubs whenever it has no parent, which says nothing about them.
+    if (!host_.stack().node().is_leaf() || changed == nullptr || changed->change != stack::EntryChange::stale)
+        log_event(host_.runtime().log(), event, name_of);
     if (!listeners_.on_event) return;
     if (const auto seen = to_node_event(event, name_of))
         tell("the listener of Node::on_event", listeners_.on_event, *seen);

@@ -159,7 +159,7 @@ int run_pub(const cli::Parsed& parsed) {
                                     ? " waiting for keepers; the node keeps what it has accepted, and 'grapevine "
                                       "topics' shows what they lack"
                                     : " waiting for the node's disk";
-    if (!*event) done.error().message += " (the first " + std::to_string(publishing.stored()) + " lines are stored)";
+    if (!*event) done.error().message += " (the first " + std::to_string(publishing.stored()) + " lines are confirmed)";
     return fail_query(done.error());
 }
 

@@ -68,6 +68,12 @@ public:
         return uncopied_.get_future().get();
     }
 
+    [[nodiscard]] bool is_shut_out() {
+        std::promise<bool> answer;
+        loop_.post([&] { answer.set_value(!NodeStart::host_of(*node_).view().why_shut_out().empty()); });
+        return answer.get_future().get();
+    }
+
 private:
     void check(SteadyClock::time_point began, base::Duration timeout) {
         const stack::Services& services = *NodeStart::host_of(*node_).stack().services();
@@ -138,8 +144,12 @@ int run_sync(const cli::Parsed& parsed) {
         flags["--timeout"] = {parsed.text("--timeout", "10s")};
         return command.run({command.name, std::move(flags), {argument}});
     };
+    const auto unless_shut_out = [&](int code) {
+        return node.is_shut_out() ? cli::exit_code(cli::Exit::denied) : code;
+    };
     if (parsed.has("--pub"))
-        if (const int code = run(pub_command(), parsed.text("--pub"), {{"--copies", {"1"}}}); code != 0) return code;
+        if (const int code = run(pub_command(), parsed.text("--pub"), {{"--copies", {"1"}}}); code != 0)
+            return unless_shut_out(code);
     int code = 0;
     if (const std::string pattern = parsed.text("--sub"); parsed.has("--sub")) {
         decltype(cli::Parsed::values) flags{
@@ -148,9 +158,10 @@ int run_sync(const cli::Parsed& parsed) {
         code = run(sub_command(), pattern, std::move(flags));
     }
     const std::string uncopied = node.settle(*topics, *timeout);
-    if (uncopied.empty()) return code;
-    return fail_query({base::ErrorCode::busy,
-                       "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});
+    if (!uncopied.empty())
+        code = fail_query({base::ErrorCode::busy,
+                           "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});
+    return code == 0 ? 0 : unless_shut_out(code);
 }
 
 }  // namespace
@@ -165,7 +176,7 @@ Command sync_command() {
                 "that have come since the last time are printed.",
             .codes =
                 "0 a keeper has everything, 1 failed, 2 usage, 3 --sub may have missed events, 4 there is no node, "
-                "5 not granted, 124 no keeper has confirmed all events, which stay on this disk",
+                "5 not granted or not admitted, 124 no keeper has confirmed all events, which stay on this disk",
             .flags = {{"--pub", cli::Arity::one, "TOPIC", "publish each line of stdin to this topic"},
                       {"--sub", cli::Arity::one, "PATTERN", "print the new events of these topics"},
                       {"--json", cli::Arity::none, "", "print events as 'grapevine sub --json' does"},

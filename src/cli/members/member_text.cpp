@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <boost/json/serialize.hpp>
-#include <set>
+#include <map>
 
 #include "cli/command.hpp"
 #include "cli/mesh/mesh_options.hpp"
@@ -10,6 +10,7 @@
 #include "cli/shared/numbers.hpp"
 #include "cli/shared/text.hpp"
 #include "services/admission/store.hpp"
+#include "services/admission/wire/admission.hpp"
 
 namespace grapevine::apps {
 
@@ -62,29 +63,32 @@ base::Result<Reply> ask_for_invites(const cli::Parsed& parsed) {
     return *all;
 }
 
-// Only its parent knows whether a leaf is there, so all parents are asked.
+// Only its parent knows whether a leaf is there, so all parents are asked. A leaf that this node has never seen gets a
+// row without the facts of its ticket.
 base::Result<Reply> ask_for_members(const cli::Parsed& parsed) {
     auto node = connect_issuer(parsed);
     auto roster = node ? ask_all_pages(*node, {{"op", "members"}}) : tl::unexpected(node.error());
     boost::json::array* rows = roster ? roster->value["members"].if_array() : nullptr;
-    const auto is_unknown = [](const boost::json::value& row) {
-        return row.is_object() && text_in(row.get_object(), "state") == "unknown";
-    };
-    if (rows == nullptr || std::ranges::none_of(*rows, is_unknown)) return roster;
-    const auto leaves = ask_all_pages(*node, {{"op", "leaves"}});
+    const auto leaves = rows != nullptr ? ask_all_pages(*node, {{"op", "leaves"}}) : base::invalid("");
     if (!leaves) return roster;
-    std::set<std::string> attached;
-    for_each_row(leaves->value, "leaves", [&](const auto& row) { attached.insert(text_in(row, "id")); });
+    std::map<std::string, const boost::json::object*> attached;
+    for (const boost::json::object* row : objects_in(leaves->value, "leaves"))
+        if (text_in(*row, "type") != wire::kProgramType) attached[text_in(*row, "id")] = row;
     for (boost::json::value& value : *rows) {
-        if (!is_unknown(value)) continue;
-        boost::json::object& row = value.get_object();
-        if (attached.contains(text_in(row, "id"))) {
-            row["state"] = "present";
-            row["is_leaf"] = true;
-        } else if (flag_in(row, "is_leaf") && flag_in(leaves->value, "is_complete")) {
-            row["state"] = "away";
-        }
+        boost::json::object* row = value.if_object();
+        const bool is_attached = row != nullptr && attached.erase(text_in(*row, "id")) > 0;
+        if (row == nullptr || text_in(*row, "state") != "unknown") continue;
+        if (is_attached) (*row)["is_leaf"] = true;
+        if (is_attached || (flag_in(*row, "is_leaf") && flag_in(leaves->value, "is_complete")))
+            (*row)["state"] = is_attached ? "present" : "away";
     }
+    for (const auto& [id, leaf] : attached)
+        rows->push_back(boost::json::object{{"name", text_in(*leaf, "name")},
+                                            {"id", id},
+                                            {"host", text_in(*leaf, "host")},
+                                            {"type", text_in(*leaf, "type")},
+                                            {"state", "present"},
+                                            {"is_leaf", true}});
     return roster;
 }
 
@@ -148,6 +152,7 @@ std::string topics_cell(const boost::json::object& row) {
 
 std::string when_cell(const boost::json::object& row, std::string_view key) {
     constexpr std::uint64_t kDayS = 86'400;
+    if (!row.contains(key)) return "-";
     const std::uint64_t then = number_in(row, key), now = wall_now().unix_ms / 1000;
     const std::uint64_t apart = then > now ? then - now : now - then;
     const std::string time = apart >= 2 * kDayS ? std::to_string((apart + kDayS / 2) / kDayS) + " d"

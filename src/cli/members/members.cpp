@@ -33,7 +33,7 @@ std::string roster_text(const boost::json::object& answer) {
                         {state == "present" ? "now" : when_cell(*row, "last_seen_unix_s")},
                         {state == "removed" ? "-" : when_cell(*row, "expires_unix_s")},
                         {text_in(*row, "token_id").empty() ? "-" : text_in(*row, "token_id").substr(0, 8)},
-                        {topics_cell(*row)}});
+                        {row->contains("publish") ? topics_cell(*row) : "-"}});
     }
     std::ranges::sort(rows, {}, [](const std::vector<Cell>& row) { return row.front().text; });
     return table_text(inspect_terminal(1),
@@ -57,8 +57,8 @@ Command members_command() {
         .summary = "list the admitted nodes, present or away",
         .details =
             "Works on any member. It lists the nodes that it has seen, until their tickets can no longer be renewed. "
-            "It asks all parents which leaves are present. `grapevine ls --leaves` also lists the leaves that this "
-            "node has not seen, and when each was last heard.",
+            "It asks all parents which leaves are present. Only issuers know all leaves that are away, and LAST SEEN "
+            "is by the node that is asked.",
         .codes = "0 listed, 1 failed, 2 usage, 4 no node runs here, 5 the mesh is open, 124 no answer",
         .flags = joined_flags({kJsonFlag}, query_flags()),
         .run = [](const cli::Parsed& parsed) {

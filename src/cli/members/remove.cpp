@@ -212,11 +212,22 @@ int remove_by_authority(const cli::Parsed& parsed) {
     return print((is_dry ? "would remove " : "removed ") + joined(plan->names) + '\n');
 }
 
+// Only its parent knows an ephemeral leaf or a program. Empty unless one attached leaf has exactly this name.
+std::string id_of_leaf(const cli::Parsed& parsed, const std::string& name) {
+    const boost::json::object request{{"op", "resolve"}, {"name", cli::json_text(name)}};
+    const auto found = ask(connect_issuer(parsed), boost::json::serialize(request));
+    const auto nodes = found ? objects_in(found->value, "candidates") : std::vector<const boost::json::object*>();
+    return nodes.size() == 1 && text_in(*nodes.front(), "name") == name ? text_in(*nodes.front(), "id") : "";
+}
+
 int run_remove(const cli::Parsed& parsed) {
     if (parsed.has("--authority")) return remove_by_authority(parsed);
     for (const char* flag : {"--since", "--keep", "--dry-run"})
         if (parsed.has(flag)) return cli::fail_usage(std::string(flag) + ": needs --authority");
-    const auto reply = ask_issuer(parsed, {{"op", "remove"}, {"name", cli::json_text(parsed.positionals[0])}});
+    auto reply = ask_issuer(parsed, {{"op", "remove"}, {"name", cli::json_text(parsed.positionals[0])}});
+    if (!reply && reply.error().code == base::ErrorCode::not_found)
+        if (const std::string id = id_of_leaf(parsed, parsed.positionals[0]); !id.empty())
+            reply = ask_issuer(parsed, {{"op", "remove"}, {"name", id}});
     return show_reply(parsed, reply, [](const boost::json::object& answer) {
         warn_if_alone(answer);
         if (const std::uint64_t away = number_in(answer, "away"); away > 0)

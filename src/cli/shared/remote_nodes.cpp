@@ -63,14 +63,17 @@ ChosenNode node_in(const boost::json::object& row, const std::string& seat_dir) 
     return node;
 }
 
-void add_away(Respondent& knower, const std::string& mesh, Nodes& nodes) {
-    if (const auto roster = ask_all_pages(knower, {{"op", "members"}, {"only", "full"}}))
+void add_away(Respondent& knower, const std::string& mesh, Nodes& nodes, const char* kind = "full") {
+    std::set<std::string> present;
+    for (const ChosenNode& node : nodes)
+        present.insert(node.id);
+    if (const auto roster = ask_all_pages(knower, {{"op", "members"}, {"only", kind}}))
         for_each_row(roster->value, "members", [&](const auto& row) {
             ChosenNode node = node_in(row, "");
             node.is_away = true;
-            if (text_in(row, "state") == "away" && mesh_in(node.name) == mesh &&
-                std::ranges::count(nodes, node.id, &ChosenNode::id) == 0)
-                nodes.push_back(std::move(node));
+            const std::string state = text_in(row, "state");
+            const bool is_absent = state == "away" || (state == "unknown" && flag_in(row, "is_leaf"));
+            if (is_absent && mesh_in(node.name) == mesh && !present.contains(node.id)) nodes.push_back(std::move(node));
         });
 }
 
@@ -108,7 +111,11 @@ base::Result<Nodes> find_through(const std::string& seat_dir, const std::string&
     });
     add_away(*seat, mesh_in(own), nodes);
     nodes = matching(nodes, selector);
-    if (nodes.empty()) nodes = matching(leaves_of_mesh(*seat, seat_dir), selector);
+    if (nodes.empty()) {
+        nodes = leaves_of_mesh(*seat, seat_dir);
+        add_away(*seat, mesh_in(own), nodes, "leaves");
+        nodes = matching(nodes, selector);
+    }
     const std::string mesh = mesh_in(selector);
     if (!nodes.empty() || mesh == mesh_in(own) || !services::is_name(mesh)) return nodes;
     // A single word is more likely a mistyped host name than a mesh that nobody has heard of.

@@ -336,6 +336,8 @@ TEST_F(Leaves, ADeadOneIsNoticedAfterItsKeepAliveAndTwentySeconds) {
     cluster_.silence(leaf);
     EXPECT_FALSE(cluster_.run_until([&] { return services(0).parent.size() == 0; }, 19s));
     EXPECT_TRUE(cluster_.run_until([&] { return services(0).parent.size() == 0; }, 27s));
+    EXPECT_LE(services(0).issuing.roster().find(id(leaf))->last_seen_unix_s + 19,
+              services(0).admission.state().estimate(cluster_.now()).unix_ms / 1000);
     cluster_.unsilence(leaf);
     EXPECT_TRUE(cluster_.run_until([&] { return cluster_.counter(leaf, "leaves.attachments") == 2; }, 60s));
 }
@@ -419,6 +421,17 @@ TEST_F(Leaves, AKeeperTakesTheirEventsOnTheOneConnection) {
         EXPECT_EQ(services(leaf).topics.engine().shortfall().uncopied, 0U);
     }
     EXPECT_EQ(cluster_.counter(leaf, "quic.handshakes_completed"), 1U);
+}
+
+TEST_F(Leaves, LeaveNoGrantBehindAtAKeeperThatHasReadThem) {
+    add_members([](Config& config) { config.topics.keep = {"**"}; });
+    const std::size_t leaf = add_leaf(2, std::string(wire::kProgramType));
+    ASSERT_TRUE(attaches(leaf));
+    publish(leaf, "farm/temp", "21");
+    ASSERT_TRUE(cluster_.run_until([&] { return services(0).admission.is_member(id(leaf)); }, 30s));
+    cluster_.stack(leaf).leave(cluster_.now());
+    cluster_.settle(leaf);
+    EXPECT_TRUE(cluster_.run_until([&] { return !services(0).admission.is_member(id(leaf)); }, 60s));
 }
 
 TEST_F(Leaves, WithoutAKeeperReadersAreReferredToThem) {

@@ -28,8 +28,10 @@ Services::Services(node::Node& node, transport::StreamTable& table, services::De
       watch(node.context(), admission, lookup, delivery, streams, unpacking(report)),
       records(node.context(), node.overlay(), admission, lookup, unpacking(report)),
       issuing(node.context(), admission, records, unpacking(report)),
+      sharing(node.context(), admission, issuing),
       timekeeping(node.context(), admission, unpacking(report)),
       renewal(node.context(), node.overlay(), admission, issuing, unpacking(report)) {
+    issuing.set_quiet_for([this](const base::EndpointId& leaf) { return parent.quiet_before_end(leaf); });
     for (node::Service* service : all())
         node.add(*service);
     table.add(parent);

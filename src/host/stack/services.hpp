@@ -12,6 +12,7 @@
 #include "services/admission/issuing.hpp"
 #include "services/admission/record_exchange.hpp"
 #include "services/admission/renewal.hpp"
+#include "services/admission/roster_sharing.hpp"
 #include "services/admission/timekeeping.hpp"
 #include "services/common/delivery_spans.hpp"
 #include "services/delivery/carriers.hpp"
@@ -42,13 +43,14 @@ struct Services {
     services::Watch watch;
     services::RecordExchange records;
     services::Issuing issuing;
+    services::RosterSharing sharing;
     services::Timekeeping timekeeping;
     services::Renewal renewal;
 
     // In the order in which the node calls them.
-    [[nodiscard]] std::array<node::Service*, 13> all() {
-        return {&admission, &timekeeping, &records,  &issuing, &renewal, &parent, &uplink,
-                &search,    &lookup,      &delivery, &streams, &topics,  &watch};
+    [[nodiscard]] std::array<node::Service*, 14> all() {
+        return {&admission, &timekeeping, &records, &issuing,  &sharing, &renewal, &parent,
+                &uplink,    &search,      &lookup,  &delivery, &streams, &topics,  &watch};
     }
 };
 

@@ -62,7 +62,9 @@ bool MeshSessions::has_isolated_streams(quic::ConnectionRef connection) const {
 
 void MeshSessions::on_silent(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,
                              SessionEffects& out) {
-    if (!has_isolated_streams(connection)) {
+    // A silent leaf's connection stays for the moment, so that its parent can see when it was last heard.
+    const bool is_of_leaf = error == kSilentText && sessions_.at(connection).origin == quic::Origin::incoming;
+    if (!has_isolated_streams(connection) && !is_of_leaf) {
         endpoint_.close(connection, kCloseOver, "no answer", now);
         return end_session(connection, error, now, out);
     }

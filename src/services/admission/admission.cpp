@@ -169,6 +169,7 @@ void Admission::on_removal(std::function<void(const base::EndpointId&)> listener
     on_record([listener = std::move(listener)](const wire::SignedRecord& record) {
         const auto* removal = std::get_if<wire::Removal>(&record.value.content);
         if (removal != nullptr && !removal->is_replacement) listener(removal->node);
+        if (const auto* revoked = std::get_if<wire::IssuerRevocation>(&record.value.content)) listener(revoked->issuer);
     });
 }
 
@@ -418,6 +419,8 @@ void Admission::add_counters(std::vector<node::NamedCounter>& counters) const {
 base::Status Admission::admits_to_relay(const base::EndpointId& peer, const std::vector<base::Bytes>& tickets,
                                         base::TimePoint now) {
     base::Status admitted = state_.examine_guest(peer, tickets, now);
+    if (const admission::RosterEntry* known = admitted ? nullptr : roster_.find(peer))
+        if (state_.examine_guest(peer, {known->ticket}, now)) return {};  // It has missed this later ticket.
     if (!admitted) on_denied(peer, peer.short_hex() + " connects to the relay: " + admitted.error().message, now);
     return admitted;
 }

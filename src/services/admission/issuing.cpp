@@ -180,6 +180,8 @@ void Issuing::withdraw_tokens_of_former_managers() {
 }
 
 base::Result<wire::SignedTicket> Issuing::derive_ticket(const base::EndpointId& program) const {
+    if (admission_.own_ticket().empty() || admission_.own_ticket().front() == wire::kDerivedTicketKind)
+        return base::fail(base::ErrorCode::denied, "this node has no ticket of its own, so it cannot admit programs");
     if (gatekeeper().has_lost_own())
         return base::fail(base::ErrorCode::denied, "this node's own ticket has expired or is revoked");
     return wire::derive_ticket(key_, admission_.own_ticket(), gatekeeper().policy().type, program);
@@ -331,7 +333,7 @@ void Issuing::on_directory_changed(const directory::Effects& changes) {
 void Issuing::on_contact_changed(const node::ContactChanged& change) {
     if (!gatekeeper().closed()) return;
     if (kernel_.digest_of(change.id) != nullptr) return note(change.id);
-    if (change.source == node::ContactSource::attached) note(roster_.note_gone(change.id, wall()));
+    if (change.source == node::ContactSource::attached) note_gone(change.id);
 }
 
 // Where a leaf is involved, the hello may be all that is known of a caller. Access rules need its host name and type.
@@ -344,8 +346,7 @@ void Issuing::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
 }
 
 void Issuing::on_peer_down(const base::EndpointId& peer, node::PeerRole standing) {
-    if (standing == node::PeerRole::member && gatekeeper().closed() && !admission_.is_member(peer))
-        note(roster_.note_gone(peer, wall()));
+    if (standing == node::PeerRole::member && gatekeeper().closed() && !admission_.is_member(peer)) note_gone(peer);
 }
 
 // The gatekeeper has verified the ticket of everybody in the directory, and of each contact.
@@ -374,19 +375,47 @@ void Issuing::note(const wire::SignedTicket& ticket, std::string_view type,
                gatekeeper().records().voiding(one.authority, one.value) == nullptr;
     };
     if (!other || other->value.decided() == ticket.value.decided() || !counts(ticket) || !counts(*other))
-        return note(roster_.note(ticket, type, addrs, wall()));
+        return put(ticket, type, addrs);
     const auto [older, newer] =
         std::ranges::minmax(ticket, *other, {}, [](const auto& one) { return one.value.decided(); });
     // If the newer ticket's issuer may not grant the older ticket's types, it cannot revoke the older ticket either.
     // The roster then keeps the older one.
     const auto& issuance = newer.value.issuance;
     const bool outranks = issuance && !wire::check_within({older.value.types, {}}, issuance->certificate.value.rights);
-    note(roster_.note(outranks ? older : ticket, type, addrs, wall()));
+    put(outranks ? older : ticket, type, addrs);
     if (wire::check_within(older.value.rights(), newer.value.rights())) return;
     if (!issuance) return (void)exchange_.publish(newer.envelope, kernel_.now());
     const auto self = certificate_ ? issuer() : base::invalid("");
     if (const auto record = self ? self->supersede(older.value, newer, wall()) : std::nullopt)
         (void)exchange_.publish(record->envelope, kernel_.now());
+}
+
+void Issuing::put(const wire::SignedTicket& ticket, std::string_view type,
+                  const std::vector<wire::TransportAddr>& addrs) {
+    const admission::RosterEntry* known = roster_.find(ticket.value.node);
+    const bool is_new = known == nullptr || known->ticket != ticket.envelope;
+    note(roster_.note(ticket, type, addrs, wall()));
+    if (is_new && on_new_ticket_) on_new_ticket_(ticket.value.node);
+}
+
+// The member was there when it was admitted, which is all that this node learns of its presence.
+void Issuing::take_shared(base::ByteView envelope) {
+    const auto shown = wire::read_ticket(envelope);
+    if (!shown || kernel_.digest_of(shown->value.node) != nullptr) return;
+    const base::EndpointId& node = shown->value.node;
+    const admission::RosterEntry* known = roster_.find(node);
+    if (known != nullptr && (known->is_issuer || std::ranges::equal(known->ticket, envelope))) return;
+    const auto ticket = gatekeeper().examine_renewable(node, envelope);
+    if (!ticket || ticket->value.is_issuers_own() || ticket->value.types.size() != 1) return;
+    const std::uint64_t seen_ms =
+        std::max(known != nullptr ? known->last_seen_unix_s * 1000 : 0, ticket->value.admitted_unix_ms());
+    note(roster_.note(*ticket, ticket->value.types.front(), {}, wall()));
+    (void)roster_.note_gone(node, {std::min(seen_ms, wall().unix_ms)});
+}
+
+void Issuing::note_gone(const base::EndpointId& node) {
+    const auto quiet_ms = static_cast<std::uint64_t>(quiet_for_ ? base::in_ms(quiet_for_(node)) : 0);
+    note(roster_.note_gone(node, {wall().unix_ms - quiet_ms}));
 }
 
 void Issuing::note(admission::Roster::Change change) {
@@ -412,9 +441,9 @@ std::vector<wire::EndpointAddr> Issuing::issuers() const {
 std::string Issuing::name_of(const base::EndpointId& node) const {
     if (directory_.find(node) != nullptr) return directory_.name_of(node);
     const admission::RosterEntry* member = roster_.find(node);
-    const std::size_t digits = kernel_.digest_of(node) != nullptr && kernel_.digest_of(node)->is_leaf
-                                   ? wire::kLeafNameDigits
-                                   : wire::kNameDigits;
+    const wire::Digest* digest = kernel_.digest_of(node);
+    const bool is_leaf = digest != nullptr ? digest->is_leaf : member != nullptr && member->is_leaf;
+    const std::size_t digits = is_leaf ? wire::kLeafNameDigits : wire::kNameDigits;
     return member != nullptr ? config_.mesh + '.' + member->type + '.' + node.short_hex(digits) : node.short_hex();
 }
 

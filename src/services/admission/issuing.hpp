@@ -9,10 +9,12 @@
 //     refusal carries the answer. A member renews with RenewTicket.
 //  2. The use of an invitation is saved before the ticket is sent. If saving fails, no ticket is issued.
 //  3. A node that cannot renew a ticket itself refers the ticket's holder, and nobody else, to the issuers it knows.
-//  4. A member that shows no ticket, because its file is damaged, gets the one from the roster.
+//  4. A member that shows no ticket, because its file is damaged, gets the one from the roster. So does one whose
+//     ticket was revoked with its issuer, if the revocation spares the later ticket that it has missed.
 //  5. For a token that makes an issuer, the authority's key is held in memory until the token is used, is withdrawn or
 //     expires. It is never saved, so a restart makes that token useless.
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -50,6 +52,15 @@ public:
 
     // Admits a program on this host with this node's rights. This node need not be an issuer.
     [[nodiscard]] base::Result<wire::SignedTicket> derive_ticket(const base::EndpointId& program) const;
+
+    // `listener` is called at once when the roster gets another ticket for a member, except by take_shared().
+    void on_new_ticket(std::function<void(const base::EndpointId&)> listener) { on_new_ticket_ = std::move(listener); }
+    // Notes a ticket that another issuer has sent (roster_sharing.hpp), if it is valid.
+    void take_shared(base::ByteView envelope);
+    // `quiet_for` says how long a leaf that has just gone had not been heard. That time does not count as seen.
+    void set_quiet_for(std::function<base::Duration(const base::EndpointId&)> quiet_for) {
+        quiet_for_ = std::move(quiet_for);
+    }
 
     // The other issuers, with their last addresses: those in the directory first, then the most recently seen.
     [[nodiscard]] std::vector<wire::EndpointAddr> issuers() const;
@@ -98,6 +109,8 @@ private:
     void note(const base::EndpointId& node);
     void note(const wire::SignedTicket& ticket, std::string_view type, const std::vector<wire::TransportAddr>& addrs);
     void note(admission::Roster::Change change);
+    void put(const wire::SignedTicket& ticket, std::string_view type, const std::vector<wire::TransportAddr>& addrs);
+    void note_gone(const base::EndpointId& node);
     [[nodiscard]] wire::AdmissionTicket with_amendments(const wire::SignedTicket& ticket) const;
     void merge_amendments(const wire::SignedTicket& ticket);
     void on_removal(const wire::SignedRecord& record, const wire::Removal& removal);
@@ -122,6 +135,8 @@ private:
     std::map<base::EndpointId, base::SecretKey> authorities_;  // By the key of the invitation.
     wire::SignedCertificate delegated_;  // The last one signed with these, in case its answer was lost.
     admission::Roster& roster_;
+    std::function<void(const base::EndpointId&)> on_new_ticket_;
+    std::function<base::Duration(const base::EndpointId&)> quiet_for_;
     std::set<base::EndpointId> present_issuers_;
     base::TimePoint upkeep_at_{};  // Needs no timer, because the gatekeeper wakes the node every minute.
     bool has_warned_ = false;      // The certificate's expiry warning was given.

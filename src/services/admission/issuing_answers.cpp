@@ -21,6 +21,10 @@ std::optional<wire::TicketAnswer> Issuing::on_refused_hello(const base::Endpoint
     const auto voiding = [&] { return gatekeeper().records().voiding(ticket->authority, ticket->value); };
     if (voiding() != nullptr) {
         if (!wire::signature_holds(*ticket, config_.verified)) return std::nullopt;
+        const admission::RosterEntry* known = roster_.find(peer);
+        const bool is_spared = std::holds_alternative<wire::IssuerRevocation>(voiding()->value.content) &&
+                               known != nullptr && gatekeeper().examine_renewable(peer, known->ticket);
+        if (is_spared) return wire::TicketAnswer{Verdict::granted, {}, known->ticket};
         merge_amendments(*ticket);
         return wire::TicketAnswer{Verdict::removed, {}, voiding()->envelope};
     }

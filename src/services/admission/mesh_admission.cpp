@@ -133,9 +133,7 @@ base::Status MeshAdmission::examine_guest(const base::EndpointId& peer, const st
         if (peering != nullptr ? peering->authority != ticket->authority
                                : mesh != mesh_ || !gatekeeper_.trusts(ticket->authority))
             continue;
-        const wire::SignedRecord* voiding = gatekeeper_.records().voiding(ticket->authority, ticket->value);
-        const bool is_replaced = mesh == mesh_ && voiding != nullptr && wire::is_replacement(*voiding);
-        const admission::Rules rules{mesh, ticket->authority, is_replaced ? nullptr : &gatekeeper_.records()};
+        const admission::Rules rules{mesh, ticket->authority, &gatekeeper_.records()};
         const admission::Applicant applicant{peer, admission::Use::visitor, "", bytes, mesh};
         const auto holds = admission::has_expired(admission::lapses_unix_s(ticket->value), wall(now))
                                ? admission::examine(rules, applicant, wall(now), others_)
@@ -181,13 +179,24 @@ node::Judgement MeshAdmission::greet(const base::EndpointId& peer, const wire::H
         std::string words = gatekeeper_.words_for(applicant, *denial);
         return {node::PeerRole::outsider, std::move(denial->message), std::move(words)};
     }
-    if (same_mesh && std::get<admission::Grant>(verdict).is_leaf && !hello.is_leaf) {
+    const admission::Grant& grant = std::get<admission::Grant>(verdict);
+    const bool is_no_leaf = same_mesh && grant.is_leaf && !hello.is_leaf;
+    if (is_no_leaf || (grant.principal && other_programs(*grant.principal, peer) >= kProgramsMax)) {
         if (!stands(peer, use, Entry::absent)) gatekeeper_.release({peer, use});
-        const std::string why = "its ticket admits only a leaf";
+        const std::string why = is_no_leaf ? "its ticket admits only a leaf"
+                                           : "its host has " + std::to_string(kProgramsMax) + " programs here already";
         return {node::PeerRole::outsider, peer.short_hex() + ": " + why,
                 std::string(admission::kDenialText) + ": " + why};
     }
     return {same_mesh ? node::PeerRole::member : node::PeerRole::visitor, {}};
+}
+
+std::size_t MeshAdmission::other_programs(const base::EndpointId& principal, const base::EndpointId& besides) const {
+    std::size_t count = 0;
+    gatekeeper_.holders().for_each([&](const admission::Holder& holder, const admission::HolderEntry& entry) {
+        if (entry.grant.principal == principal && holder.id != besides && sessions_.contains(holder)) ++count;
+    });
+    return count;
 }
 
 bool MeshAdmission::admits(const base::EndpointId& author, const wire::Digest& digest, base::TimePoint now) {

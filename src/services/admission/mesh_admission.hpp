@@ -63,7 +63,8 @@ inline constexpr std::size_t kHeldMessagesMax = 16;    // Held per peer; further
 inline constexpr std::size_t kAcquaintancesMax = 1024;
 // Limit on peers known to be in other meshes. When full, the table is cleared.
 inline constexpr std::size_t kHostsMax = 1024;
-inline constexpr std::size_t kVisitsMax = 256;  // Meshes with a visitor ticket; adding more fails.
+inline constexpr std::size_t kVisitsMax = 256;    // Meshes with a visitor ticket; adding more fails.
+inline constexpr std::size_t kProgramsMax = 256;  // Programs of one member that have a session here. Our own choice.
 
 struct AdmissionCounters {
     GRAPEVINE_COUNTERS(strangers,      // Gossip dropped because its sender has no grant.
@@ -170,6 +171,7 @@ private:
                                                   const admission::Applicant& applicant);
     [[nodiscard]] base::Status examine_applicant(const base::EndpointId& peer, base::ByteView envelope,
                                                  base::TimePoint now);
+    [[nodiscard]] std::size_t other_programs(const base::EndpointId& principal, const base::EndpointId& besides) const;
     [[nodiscard]] bool stands(const base::EndpointId& peer, admission::Use use, Entry entry) const;
     [[nodiscard]] static admission::Gatekeeper make_gatekeeper(const base::EndpointId& self,
                                                                const node::MeshConfig& config);

@@ -26,6 +26,12 @@ bool renews(const wire::AdmissionTicket& next, const wire::AdmissionTicket& own,
     return wire::kept_as(next) == wire::kept_as(own);
 }
 
+// Whether `next` is a change of the same admission, as a record could have brought it.
+bool amends(const wire::AdmissionTicket& next, const wire::AdmissionTicket& own) {
+    return !own.is_issuers_own() && next.admitted_unix_ms() == own.admitted_unix_ms() &&
+           next.issuance->flags() == own.issuance->flags() && wire::is_behind(own, next) && !wire::is_behind(next, own);
+}
+
 }  // namespace
 
 Renewal::Renewal(const node::Context& context, node::Overlay& overlay, Admission& admission, Issuing& issuing,
@@ -131,7 +137,9 @@ void Renewal::take(wire::TicketAnswer answer) {
         const auto ticket = wire::read_ticket(answer.evidence);
         if (!ticket || !ticket->value.issuance || ticket->value.mesh != admission_.state().gatekeeper().policy().mesh)
             return;
-        if (plan_ && !renews(ticket->value, wire::read_ticket(plan_->ticket)->value, issuing_.certificate())) return;
+        const auto own = wire::read_ticket(plan_ ? plan_->ticket : base::ByteView());
+        if (own && !renews(ticket->value, own->value, issuing_.certificate()) && !amends(ticket->value, own->value))
+            return;
         base::Status taken = admission_.take_ticket(*ticket, kernel_.now());
         if (const auto certificate = wire::read_certificate(answer.certificate);
             taken && certificate && wire::signature_holds(*certificate))

@@ -71,15 +71,18 @@ void Parent::on_attach(StreamId id, Link& link, const wire::Attach& attach) {
     if (!link.objection.empty()) return refuse(link.objection);
     if (keep_alive < node::kLeafKeepAliveMin || keep_alive > node::kLeafKeepAliveMax)
         return refuse("keep-alive: must be 1 s to 1 h");
+    const auto principal = credentials_.principal_of(link.leaf);
+    link.is_visiting_program = principal && principal->id != context_.directory.self();
     if (!view_) view_.emplace(context_.directory, context_.config.fabric);
     if (const auto former = attached_.find(link.leaf); former != attached_.end()) close(StreamId(former->second));
     if (wants_to_write()) write_more();
-    if (auto elsewhere = elsewhere_for(link.leaf, attach)) return decline(id, link, std::move(*elsewhere));
+    if (auto elsewhere = elsewhere_for(link, attach)) return decline(id, link, std::move(*elsewhere));
     if (const auto added = attachments_.add_contact(link.leaf, attach.digest, node::ContactSource::attached); !added)
         return refuse(added.error().message);
 
     ++counters_.taken;
     link.is_attached = true;
+    if (link.is_visiting_program) ++visiting_programs_;
     attached_[link.leaf] = id;
     streams_.attach(id.connection, keep_alive);
     const base::Duration delay =
@@ -89,10 +92,10 @@ void Parent::on_attach(StreamId id, Link& link, const wire::Attach& attach) {
     (void)streams_.write(id, wire::encode_leaf_frame(answer));
 }
 
-std::optional<wire::Declined> Parent::elsewhere_for(const base::EndpointId& leaf, const wire::Attach& attach) {
+std::optional<wire::Declined> Parent::elsewhere_for(const Link& link, const wire::Attach& attach) {
     const base::EndpointId& self = context_.directory.self();
-    const std::vector<base::EndpointId> parents = view_->parents_for(leaf);
-    const bool is_full = attached_.size() >= limit();
+    const std::vector<base::EndpointId> parents = view_->parents_for(link.leaf);
+    const bool is_full = size() >= limit() || (link.is_visiting_program && 4 * visiting_programs_ >= limit());
     const bool has_better =
         view_->is_outranked_by(parents.front()) || (size() >= kSharedAbove && parents.front() != self);
     if (!is_full && (attach.insists || !has_better)) return std::nullopt;
@@ -109,11 +112,11 @@ std::optional<wire::Declined> Parent::elsewhere_for(const base::EndpointId& leaf
 }
 
 bool Parent::is_cloned(const base::EndpointId& leaf) {
-    if (runs_.size() >= 2 * node::kLeavesMax) runs_.clear();
+    if (past_.size() >= 2 * node::kLeavesMax) past_.clear();
     const std::uint64_t started = context_.contacts.find(leaf)->digest.started_unix_ms;
-    auto& [last, before] = runs_[leaf];
-    if (started == last) return false;
-    if (std::exchange(before, std::exchange(last, started)) != started) return false;
+    Past& past = past_[leaf];
+    if (started == past.started) return false;
+    if (std::exchange(past.started_before, std::exchange(past.started, started)) != started) return false;
     const std::string host = credentials_.host_of(leaf);
     clone_ = {context_.kernel.now(), context_.contacts.name_of(leaf) + (host.empty() ? "" : " (" + host + ")")};
     return true;
@@ -134,8 +137,21 @@ void Parent::close(StreamId id) {
     streams_.let_idle(id);
     if (!link.mapped().is_attached) return;
     attached_.erase(link.mapped().leaf);
+    if (link.mapped().is_visiting_program) --visiting_programs_;
+    if (const auto past = past_.find(link.mapped().leaf); past != past_.end()) {
+        past->second.heard_at = streams_.last_heard(id.connection);
+        past->second.ended_at = context_.kernel.now();
+    }
     attachments_.remove_contact(link.mapped().leaf, node::ContactSource::attached);
     streams_.detach(id.connection);
+}
+
+base::Duration Parent::quiet_before_end(const base::EndpointId& leaf) const {
+    constexpr base::Duration kSessionOutlastsBy = std::chrono::minutes(2);  // Twice the usual outage of streams.
+    const base::TimePoint now = context_.kernel.now();
+    const auto past = attached_.contains(leaf) ? past_.end() : past_.find(leaf);
+    const bool is_recent = past != past_.end() && now - past->second.ended_at <= kSessionOutlastsBy;
+    return is_recent ? std::max(base::Duration(), now - past->second.heard_at) : base::Duration();
 }
 
 void Parent::send_to_all(base::ByteView frames) {

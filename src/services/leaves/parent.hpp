@@ -4,7 +4,8 @@
 // the records of a closed mesh.
 //
 // Rules
-//  1. A leaf is declined if this node is full. Unless it insists, it is also declined if a hub is the better parent,
+//  1. A leaf is declined if this node is full. Any member can admit programs, so those of other nodes get a quarter of
+//     the places. Unless it insists, it is also declined if a hub is the better parent,
 //     or, beyond kSharedAbove leaves, if it belongs to an equal hub's share. The answer names other parents.
 //  2. Each leaf gets a random delay of up to kReturnPerLeaf for each leaf that is attached. It waits that long after
 //     this node has stopped, so that the leaves do not all return at once.
@@ -13,7 +14,6 @@
 //  4. Two leaves with one key displace each other. That shows when a run of a leaf returns after another run has
 //     attached. It is reported, and both are told to wait kCloneReturnAfter, which bounds their traffic.
 
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -47,6 +47,8 @@ public:
 
     // The next page of this node's own leaves.
     [[nodiscard]] wire::FoundLeaves list(const std::optional<base::EndpointId>& after) const;
+    // How long the leaf had been silent when it was detached. Zero unless that was just now.
+    [[nodiscard]] base::Duration quiet_before_end(const base::EndpointId& leaf) const;
     [[nodiscard]] std::size_t size() const { return attached_.size(); }
 
 private:
@@ -56,6 +58,7 @@ private:
         wire::LeafFrameReader in{wire::LeafFrameReader::From::leaf};
         std::string objection{};  // Why the peer cannot be a leaf here, if its hello shows that.
         bool is_attached = false, is_declined = false;
+        bool is_visiting_program = false;  // Another node has admitted it.
     };
 
     [[nodiscard]] bool takes_stream(std::uint8_t tag) const override { return tag == wire::kAttachTag; }
@@ -77,7 +80,7 @@ private:
     [[nodiscard]] bool take_frame(StreamId id, Link& link, const wire::LeafFrame& frame);
     void on_attach(StreamId id, Link& link, const wire::Attach& attach);
     // Returns the answer for a leaf that should go elsewhere.
-    [[nodiscard]] std::optional<wire::Declined> elsewhere_for(const base::EndpointId& leaf, const wire::Attach& attach);
+    [[nodiscard]] std::optional<wire::Declined> elsewhere_for(const Link& link, const wire::Attach& attach);
     // Notes this run of an attached leaf, and returns whether another one uses its key.
     [[nodiscard]] bool is_cloned(const base::EndpointId& leaf);
     void decline(StreamId id, Link& link, wire::Declined declined);
@@ -92,9 +95,13 @@ private:
     std::map<StreamId, Link> links_;
     std::map<base::EndpointId, StreamId> attached_;
     std::deque<std::pair<base::TimePoint, StreamId>> unattached_;  // When to close each link that has not attached.
+    std::size_t visiting_programs_ = 0;
     std::optional<base::TimePoint> was_full_at_;
-    // The start times of each leaf's last two runs, newest first. Cleared when it has twice node::kLeavesMax entries.
-    std::map<base::EndpointId, std::array<std::uint64_t, 2>> runs_;
+    struct Past {
+        std::uint64_t started = 0, started_before = 0;  // Of the leaf's last two runs.
+        base::TimePoint heard_at{}, ended_at{};         // Of its last attachment.
+    };
+    std::map<base::EndpointId, Past> past_;  // Cleared when it has twice node::kLeavesMax entries.
     std::optional<std::pair<base::TimePoint, std::string>> clone_;  // The last one seen: when, and its name.
     ParentCounters counters_;
 };

@@ -43,6 +43,11 @@ void Search::on_directory_changed(const directory::Effects& changes) {
     }
 }
 
+// An earlier search no longer stands if its find was expelled or displaced.
+void Search::on_contact_changed(const node::ContactChanged& change) {
+    if (change.source == node::ContactSource::found && context_.contacts.find(change.id) == nullptr) searched_.clear();
+}
+
 bool Search::may_miss(std::string_view type) const {
     return context_.config.is_leaf ||
            std::ranges::any_of(parents_, [&](const auto& one) { return type.empty() || one.second.may_contain(type); });

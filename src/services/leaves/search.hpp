@@ -79,6 +79,8 @@ private:
     void on_leave() override;
     void add_counters(std::vector<node::NamedCounter>& counters) const override;
     void on_directory_changed(const directory::Effects& changes) override;
+    void on_contact_changed(const node::ContactChanged& change) override;
+    void on_peer_down(const base::EndpointId& peer, node::PeerRole /*standing*/) override { forget(peer); }
     [[nodiscard]] std::optional<node::Terms> terms(const wire::MeshFrame& frame) const override;
     void on_frame(const node::Peer& from, node::ExchangeId exchange, wire::MeshFrame& frame, base::TimePoint now,
                   node::Work& work) override;

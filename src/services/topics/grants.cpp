@@ -40,11 +40,12 @@ base::Status Grants::may(const base::EndpointId& peer, wire::TopicRight right, s
                                                        " here that covers '" + std::string(pattern) +
                                                        "' (grapevine peer)");
     if (has_right(ticket, right, pattern)) return {};
-    return base::fail(
-        base::ErrorCode::denied,
-        "node " + peer.short_hex() + " has no admission ticket with a --" + verb + " that covers '" +
-            std::string(pattern) +
-            (ticket != nullptr && ticket->value.issuance ? "' (grapevine invite)" : "' (grapevine mesh admit)"));
+    return base::fail(base::ErrorCode::denied,
+                      "node " + peer.short_hex() + " has no admission ticket with a --" + verb + " that covers '" +
+                          std::string(pattern) +
+                          (ticket != nullptr && ticket->value.principal  ? "' (grapevine set, for its host's node)"
+                           : ticket != nullptr && ticket->value.issuance ? "' (grapevine invite)"
+                                                                         : "' (grapevine mesh admit)"));
 }
 
 base::Status Grants::may_anywhere(wire::TopicRight right, std::string_view pattern) {

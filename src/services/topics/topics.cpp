@@ -42,6 +42,7 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
     });
     credentials_.on_removal([this](const base::EndpointId& node) {
         if (!credentials_.is_member(node)) engine_.forget_keeper(node);
+        is_stale_ = true;  // It may have been the last seed.
     });
 }
 
@@ -218,8 +219,9 @@ void Topics::on_directory_changed(const directory::Effects& changes) {
 // The other nodes are then down, and it already knows which of them are keepers.
 bool Topics::is_joining() const {
     const node::MeshConfig& config = context_.config;
-    const bool has_seed =
-        std::ranges::any_of(config.seeds, [&](const auto& seed) { return seed.id != context_.key.id(); });
+    const bool has_seed = std::ranges::any_of(config.seeds, [&](const auto& seed) {
+        return seed.id != context_.key.id() && (!is_alone_ || !credentials_.is_removed(seed.id));
+    });
     if (!has_seed && config.known.members.empty()) return false;
     return joined_at_ || (is_alone_ && (has_seed || engine_.config().keep.empty()));
 }

@@ -44,7 +44,6 @@ struct Policy {
 struct Config {
     std::size_t members_max = 40960;  // Members with a grant: a full directory, all leaves, and those found or calling.
     std::size_t visitors_max = 4096;  // A separate limit, so that visitors cannot crowd out members.
-    std::size_t programs_max = 256;   // Holders of tickets that one member has derived. Our own choice.
     // Bounds on the interval between expiry checks. The maximum detects a forward clock jump within a minute. The
     // minimum prevents spinning if the wall clock stops or goes back. Our own choice.
     base::Duration recheck_min = std::chrono::seconds(1);

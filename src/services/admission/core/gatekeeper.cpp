@@ -105,10 +105,9 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
     Decision verdict = examine_for(applicant, wall);
     if (auto* denial = std::get_if<Denial>(&verdict)) return deny(applicant, std::move(*denial));
     const Grant& grant = std::get<Grant>(verdict);
-    if (grant.principal && holders_.find({applicant.id, applicant.wanted}) == nullptr &&
-        holders_.programs_of(*grant.principal) >= config_.programs_max)
-        return deny(applicant, {Cause::holders_full, "its host has " + std::to_string(config_.programs_max) +
-                                                         " programs in the mesh already"});
+    for (const Use use : {Use::member, Use::visitor})
+        if (const Grant* before = find({applicant.id, use}); before != nullptr && before->principal != grant.principal)
+            return deny(applicant, {Cause::other_node, "ticket rests on another member than the one in use"});
     HolderEntry entry{grant, std::string(applicant.type), kept_ticket(applicant.ticket), std::string(applicant.mesh)};
     if (holders_.put({applicant.id, applicant.wanted}, std::move(entry)) == base::Admitted::no) {
         if (closed()) return deny(applicant, {Cause::holders_full, "too many peers are admitted already"});
@@ -122,8 +121,7 @@ Decision Gatekeeper::judge(const Applicant& applicant, base::TimePoint now, base
 std::string Gatekeeper::words_for(const Applicant& applicant, const Denial& denial) {
     std::string words(kDenialText);
     const bool could_be_told = denial.cause == Cause::wrong_use || denial.cause == Cause::wrong_type ||
-                               denial.cause == Cause::expired || denial.cause == Cause::revoked ||
-                               denial.cause == Cause::holders_full;
+                               denial.cause == Cause::expired || denial.cause == Cause::revoked;
     const auto ticket =
         could_be_told ? wire::open_ticket(applicant.ticket, &memo()) : tl::unexpected(wire::AdmissionError{});
     const wire::Peering* with = peering(applicant.mesh);

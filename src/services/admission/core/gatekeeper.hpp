@@ -32,6 +32,7 @@
 //     visit. Gateways always may, because they look up names.
 // 13. An own ticket that an issuer has signed is never an error for having expired, since it may be renewed.
 // 14. A derived ticket (wire/admission.hpp) is void whenever its principal's is, and visits as its principal's type.
+//     A holder cannot change its principal, because its open streams would outlast the removal of the first.
 //
 // The bounds are in Config. An input costs at most two signature checks; a new record or policy also walks the holders.
 // rate_limits.hpp limits how often a peer can cause a check.

@@ -26,11 +26,6 @@ const HolderEntry* Holders::find(const Holder& holder) const {
     return found == entries_.end() ? nullptr : &found->second;
 }
 
-std::size_t Holders::programs_of(const base::EndpointId& principal) const {
-    return static_cast<std::size_t>(
-        std::ranges::count(entries_, principal, [](const auto& one) { return one.second.grant.principal; }));
-}
-
 std::optional<std::uint64_t> Holders::earliest_expiry() const {
     std::optional<std::uint64_t> earliest;
     for (const auto& [holder, entry] : entries_) {

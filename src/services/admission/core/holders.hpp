@@ -58,8 +58,6 @@ public:
             visit(holder, entry);
     }
 
-    // The number of grants that rest on tickets which this member has derived.
-    [[nodiscard]] std::size_t programs_of(const base::EndpointId& principal) const;
     // Absent if no grant expires.
     [[nodiscard]] std::optional<std::uint64_t> earliest_expiry() const;
     [[nodiscard]] std::size_t size(Use use) const { return counts_[static_cast<std::size_t>(use)]; }

@@ -29,6 +29,7 @@ const wire::IssuerRevocation& revocation_in(const KeptRecord& kept) {
 bool removal_voids(const wire::MeshRecord& record, const wire::AdmissionTicket& ticket) {
     if (record.mesh != ticket.mesh) return false;
     const auto& removal = std::get<wire::Removal>(record.content);
+    if (ticket.principal) return !removal.is_replacement;  // Any member can derive a later one.
     const bool is_older = removal.successor.empty()
                               ? ticket.admitted_unix_ms() <= removal.admitted_until_unix_ms
                               : wire::is_behind(ticket, wire::read_ticket(removal.successor)->value);
@@ -141,9 +142,8 @@ const wire::SignedRecord* Records::voiding(const Id& authority, const wire::Admi
         if (kept->record.authority == authority && removal_voids(kept->record.value, ticket) &&
             (found == nullptr || removal_rank(*found) < removal_rank(kept->record)))
             found = &kept->record;
-    if (!ticket.principal || (found != nullptr && !wire::is_replacement(*found))) return found;
-    const wire::SignedRecord* of_principal = voiding(authority, wire::read_ticket(ticket.principal->ticket)->value);
-    return of_principal != nullptr ? of_principal : found;
+    if (found != nullptr || !ticket.principal) return found;
+    return voiding(authority, wire::read_ticket(ticket.principal->ticket)->value);
 }
 
 bool Records::is_revoked(const Id& authority, const Id& issuer) const {

@@ -43,6 +43,9 @@ void write_message(Writer& out, const RecordPage& page) {
     for (const base::Bytes& envelope : page.envelopes)
         out.bytes(envelope);
 }
+void write_message(Writer& out, const SharedTickets& shared) {
+    write_message(out, RecordPage{shared.tickets});
+}
 
 base::Bytes read_envelope_field(Reader& in, std::string_view field, std::size_t limit) {
     const base::ByteView bytes = in.bytes(field, limit);
@@ -75,6 +78,14 @@ RecordPage read_record_page(Reader& in) {
     return page;
 }
 
+SharedTickets read_shared_tickets(Reader& in) {
+    static_assert(kSharedTicketsMax * (kAdmissionTicketMax + kVarint16Max) + 2 <= kServiceMessageMax);
+    SharedTickets shared{std::vector<base::Bytes>(in.count("tickets", kSharedTicketsMax))};
+    for (base::Bytes& ticket : shared.tickets)
+        ticket = read_envelope_field(in, "ticket", kAdmissionTicketMax);
+    return shared;
+}
+
 AdmissionMessage read_admission_message(Reader& in) {
     switch (in.discriminant("kind", std::variant_size_v<AdmissionMessage>)) {
         case 0: return RenewTicket{read_envelope_field(in, "ticket", kAdmissionTicketMax)};
@@ -83,7 +94,8 @@ AdmissionMessage read_admission_message(Reader& in) {
         case 3: return OfferRecords{base::to_text(in.bytes("mesh", kNameMax)), in.u64("fingerprint")};
         case 4: return read_known_records(in);
         case 5: return read_record_page(in);
-        default: return TellTime{in.u64("time")};
+        case 6: return TellTime{in.u64("time")};
+        default: return read_shared_tickets(in);
     }
 }
 

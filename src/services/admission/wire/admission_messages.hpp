@@ -20,6 +20,7 @@ namespace grapevine::wire {
 inline constexpr std::size_t kIssuerHintsMax = 3;
 inline constexpr std::size_t kKnownRecordsMax = 7000;
 inline constexpr std::size_t kPageRecordsMax = 256;
+inline constexpr std::size_t kSharedTicketsMax = 64;  // So many of the largest fit one message.
 
 // A member asks an issuer for a new ticket. TicketAnswer follows.
 struct RenewTicket {
@@ -76,8 +77,14 @@ struct TellTime {
     friend bool operator==(const TellTime&, const TellTime&) = default;
 };
 
-using AdmissionMessage =
-    std::variant<RenewTicket, TicketAnswer, ShowTicket, OfferRecords, KnownRecords, RecordPage, TellTime>;
+// An issuer tells another of members that the directory lacks. There is no answer.
+struct SharedTickets {
+    std::vector<base::Bytes> tickets;  // At most kSharedTicketsMax.
+    friend bool operator==(const SharedTickets&, const SharedTickets&) = default;
+};
+
+using AdmissionMessage = std::variant<RenewTicket, TicketAnswer, ShowTicket, OfferRecords, KnownRecords, RecordPage,
+                                      TellTime, SharedTickets>;
 
 // The caller must respect the limits above. An answer's text is truncated and escaped.
 base::Bytes encode_admission_message(const AdmissionMessage& message);

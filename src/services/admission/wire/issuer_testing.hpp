@@ -61,10 +61,10 @@ inline std::vector<SignedRecord> sample_records() {
 }
 
 inline std::vector<AdmissionMessage> sample_admission_messages() {
-    return {RenewTicket{{1, 2}},      TicketAnswer{Verdict::lapsed, "too late", {3}, {sample_issuer_addr()}},
-            ShowTicket{{4}},          OfferRecords{"home", 300},
-            KnownRecords{{1, ~0ULL}}, RecordPage{{{5}, {6, 7}}},
-            TellTime{kIssuedS * 1000}};
+    return {RenewTicket{{1, 2}},       TicketAnswer{Verdict::lapsed, "too late", {3}, {sample_issuer_addr()}},
+            ShowTicket{{4}},           OfferRecords{"home", 300},
+            KnownRecords{{1, ~0ULL}},  RecordPage{{{5}, {6, 7}}},
+            TellTime{kIssuedS * 1000}, SharedTickets{{{8}, {9, 10}}}};
 }
 
 }  // namespace grapevine::wire::testing
