@@ -63,13 +63,13 @@ bool MeshSessions::has_isolated_streams(quic::ConnectionRef connection) const {
 void MeshSessions::on_silent(quic::ConnectionRef connection, const std::string& error, base::TimePoint now,
                              SessionEffects& out) {
     // A silent leaf's connection stays for the moment, so that its parent can see when it was last heard.
-    const bool is_of_leaf = error == kSilentText && sessions_.at(connection).origin == quic::Origin::incoming;
+    Session& session = sessions_.at(connection);
+    const bool is_of_leaf = error == kSilentText && session.attachment && session.origin == quic::Origin::incoming;
     if (!has_isolated_streams(connection) && !is_of_leaf) {
         endpoint_.close(connection, kCloseOver, "no answer", now);
         return end_session(connection, error, now, out);
     }
     endpoint_.ping(connection);  // So that QUIC notices the outage, too.
-    Session& session = sessions_.at(connection);
     end_attachment(session);
     session.probe_at = session.probed_at = std::nullopt;
     // A parent also sends on a session that its leaf has dialled.
