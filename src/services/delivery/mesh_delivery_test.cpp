@@ -81,7 +81,7 @@ private:
     }
     void forget(const base::EndpointId&) override {}
     [[nodiscard]] Locator& locator() override { return *this; }
-    [[nodiscard]] bool needs_search(std::string_view) const override { return false; }
+    [[nodiscard]] bool needs_search(std::string_view, Reuse) const override { return false; }
     [[nodiscard]] bool may_miss(std::string_view) const override { return false; }
     void search(std::string_view, std::optional<base::TimePoint>, Locator::OnDone) override { std::abort(); }
     [[nodiscard]] const fabric::Backbone& backbone() const override { std::abort(); }
