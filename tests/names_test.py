@@ -177,11 +177,12 @@ def a_handler_serves_only_whom_it_allows(home):
 def a_joiner_cannot_hide(home):
     with Hosts(home) as hosts:
         hub = hosts.init()
-        shy = hosts.new().start("join", hub.say("invite"), *LOOPBACK, "--ephemeral")
-        cli.wait_until(lambda: shy.id in hub.known(), 20, "it has joined")
-        shy.program.end()
-        cli.wait_until(lambda: shy.id not in hub.known(), 20, "it has left")
-        assert hub.members()[shy.id]["state"] == "away"
+        for is_leaf in ("true", "false"):
+            shy = hosts.new().start("join", hub.say("invite"), *LOOPBACK, "--ephemeral", env={"MESH_LEAF": is_leaf})
+            cli.wait_until(lambda: hub.members()[shy.id]["state"] == "present", 20, "it has joined")
+            assert hub.members()[shy.id]["is_leaf"] == (is_leaf == "true")
+            shy.program.end()
+            cli.wait_until(lambda: hub.members()[shy.id]["state"] == "away", 20, "it is still listed after it has left")
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ using testing::HasSubstr;
 
 TEST(CApi, ABadSettingIsNamed) {
     EXPECT_EQ(said(grapevine_start(nullptr, nullptr)), "2 node: is NULL");
-    EXPECT_EQ(start_with({"mesh=m"}), "2 type: is required");
+    EXPECT_EQ(start_with({"type=t"}), "2 mesh: is required");
     EXPECT_EQ(start_with({"mesh"}), "2 settings: 'mesh' is not KEY=VALUE");
     EXPECT_EQ(start_with({"mesh=m", "type=\xff"}), "2 settings[1]: is not UTF-8");
     EXPECT_THAT(start_with({"mesh=m", "type=t", "sedes=x"}),
