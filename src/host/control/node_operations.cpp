@@ -8,6 +8,7 @@
 #include "host/control/network_view.hpp"
 #include "host/control/node_control.hpp"
 #include "host/control/node_views.hpp"
+#include "host/stack/services.hpp"
 #include "host/telemetry/exporter_gzip.hpp"
 #include "kernel/wire/names.hpp"
 #include "services/delivery/operations.hpp"
