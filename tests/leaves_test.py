@@ -49,6 +49,9 @@ def a_leaf_is_listed_reached_changed_and_removed(home):
         hub.say("remove", "well")
         cli.wait_until(lambda: "expelled" in leaf.issues(), 20, "the leaf says that it was removed")
         assert leaves_of(hub) == {}
+        assert hub.program.end() == 0
+        cli.wait_until(lambda: "no_issuer" in laptop.issues(), 40, "a member misses the issuer")
+        assert "no_issuer" not in leaf.issues(), "a node that was removed cannot know that"
 
 
 def what_a_leaf_cannot_be_is_refused_in_words(home):

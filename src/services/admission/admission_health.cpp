@@ -46,6 +46,7 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
             break;
         case AdmissionEvent::own_revoked:
             board_.clear(kNotAdmitted);
+            board_.clear(kNoIssuer);
             board_.clear(kTicketExpiresSoon);
             board_.raise(kExpelled, "",
                          "this node was expelled from mesh " + mesh_ + ": its ticket is revoked; " + how_to_return(),
@@ -81,6 +82,7 @@ void AdmissionHealth::on_issuer_news(const AdmissionNews& news) {
         return set(kIssuerExpiresSoon, "",
                    "this node is an issuer of mesh " + mesh_ + " until " + news.text +
                        ", and its tickets end then; fetch the authority's file, and type 'grapevine mesh delegate'");
+    if (board_.find(kExpelled) != nullptr) return;  // It sees no member at all.
     set(kNoIssuer, "",
         "no issuer of mesh " + mesh_ +
             " is in reach, and without one nobody can join and no ticket is renewed; members stay admitted until " +
