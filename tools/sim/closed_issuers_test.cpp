@@ -208,6 +208,12 @@ TEST_P(ChangesInARow, TheMemberOfARevokedIssuerIsBackSoon) {
     world.network().hurt_link(node, other, {rng.between(0ms, 200ms), rng.index(2) == 0 ? 0.0 : 0.2});
     revoke(hub, other, {node});
     pause();
+    for (int stall = 0; stall < 3 * (GetParam() % 2); ++stall) {  // An overloaded node looks for no new neighbours.
+        world.pause(node);
+        w.run_for(1100ms);
+        world.resume(node);
+        w.run_for(10ms);
+    }
     ASSERT_TRUE(amend({"attic"}));
     pause();
     ASSERT_TRUE(amend({.type = "db"}));

@@ -160,7 +160,10 @@ void Renewal::take(wire::TicketAnswer answer) {
 void Renewal::on_refused(const base::EndpointId&, const wire::Refused& refusal) {
     if (!plan_ && (!admission_.authority() || !admission_.own_ticket().empty())) return;
     auto detail = wire::decode_admission_message(refusal.detail);
-    if (auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr) take(std::move(*answer));
+    if (auto* answer = detail ? std::get_if<wire::TicketAnswer>(&*detail) : nullptr) return take(std::move(*answer));
+    // A closed gossip link carries no reason. If it was the last, only a hello can fetch a ticket that was missed.
+    const bool is_knocking = backoff_ != base::Duration();
+    if (plan_ && !is_knocking && look_at_ > kernel_.now() + kAfterRefusal) look_after(kAfterRefusal);
 }
 
 std::optional<node::Terms> Renewal::terms(const wire::MeshFrame& frame) const {
