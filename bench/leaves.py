@@ -88,8 +88,11 @@ def grapevine(options, report, folder, stack):
     report_period(report, 'grapevine', hub, empty, delays, lambda: time.sleep(options.every))
     rates = [processes.rates_between(cost, processes.cost_of(fleet.pid), options.every) for cost, fleet in zip(before, fleets)]
     report.add('grapevine_cpu_of_all_leaves', sum(rate.cpu_percent for rate in rates), '% of a core')
+    began = time.monotonic()
     hub.terminate()
-    hub.wait()
+    if hub.wait() != 0:
+        report.fail(f'the hub has not stopped gracefully: exit code {hub.returncode}')
+    report.add('grapevine_stop', time.monotonic() - began, 's')
     start_hub('node')
     return report.add('grapevine_all_back', seconds_until(all_attached, 'all leaves are back'), 's')
 
