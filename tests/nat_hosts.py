@@ -132,6 +132,7 @@ class SixHosts(contextlib.ExitStack):
         (self.db.host.home / "slow").touch()
         self.cloud.say("expose", "pg", "--allow", "app", "--remove", "--node", "db")
         self.photos.close()
+        cli.wait_until(lambda: self.app.run("request", self.db.name, "hello").returncode == 0, SECONDS, "app reaches db again")
         self.try_services()
         with contextlib.suppress(OSError), open(self.nas.host.home / "films", "wb", buffering=0) as films:
             while True:
