@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/socket_addr.hpp"
@@ -109,6 +110,7 @@ public:
         hosts_[host_of(source)] += weight;
         networks_[network_of(source)] += weight;
         weight_ += weight;
+        victim_.reset();
     }
     void erase(const Key& key) {
         const auto it = std::ranges::find(places_, key, &Place::key);
@@ -117,6 +119,7 @@ public:
         count_down(networks_, network_of(it->source), it->weight);
         weight_ -= it->weight;
         places_.erase(it);
+        victim_.reset();
     }
     // Oldest first.
     [[nodiscard]] const std::vector<Place>& places() const { return places_; }
@@ -125,8 +128,14 @@ public:
 
     // Returns the slot to evict next. The table must not be empty.
     [[nodiscard]] Place next_victim() const {
-        return *std::ranges::max_element(
-            places_, {}, [this](const Place& place) { return std::pair(share_of(place.source), place.weight); });
+        if (victim_) return *victim_;
+        std::pair<std::pair<std::size_t, std::size_t>, std::size_t> most{};
+        for (const Place& place : places_)
+            if (const std::pair rank(share_of(place.source), place.weight); !victim_ || rank > most) {
+                victim_ = place;
+                most = rank;
+            }
+        return *victim_;
     }
     Key evict() {
         const Key key = next_victim().key;
@@ -155,6 +164,7 @@ private:
     std::vector<Place> places_;
     Counts hosts_, networks_;
     std::size_t weight_ = 0;
+    mutable std::optional<Place> victim_;  // Kept, because each packet of a flood asks for it.
 };
 
 }  // namespace grapevine::base

@@ -36,10 +36,11 @@ std::vector<quic::ConnectionRef> MeshSessions::sessions_with(const base::Endpoin
 
 void MeshSessions::close_idlest(base::TimePoint now, SessionEffects& out) {
     std::optional<std::pair<base::TimePoint, quic::ConnectionRef>> idlest;
-    for (const auto& [peer, connection] : by_peer_)
-        if (const Session& session = sessions_.at(connection);
-            session.is_idle() && (!idlest || session.idle_since < idlest->first))
-            idlest.emplace(session.idle_since, connection);
+    for (const auto& [connection, session] : active_) {
+        if (!session->is_idle() || (idlest && idlest->first <= session->idle_since)) continue;
+        if (const auto own = by_peer_.find(session->peer); own != by_peer_.end() && own->second == connection)
+            idlest.emplace(session->idle_since, connection);
+    }
     if (!idlest) return;
     endpoint_.close(idlest->second, kCloseIdle, "idle", now);
     end_session(idlest->second, "idle", now, out);

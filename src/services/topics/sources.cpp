@@ -93,6 +93,7 @@ Source* Sources::put(const HolderInfo& holder) {
         is_added || source.is_gone || source.info.version != info.version || source.info.shared != info.shared;
     if (!is_new && source.info == info) return &source;
     source.info = info;
+    stir(source);
     if (source.keeps()) keepers_.insert(info.id);
     if (is_new) {
         if (source.is_gone) source.answer_by.reset();
@@ -112,6 +113,7 @@ void Sources::remove(const base::EndpointId& id) {
     if (source->referrers == 0) return drop(*source);
     source->is_only_referred = true;  // A leaf has moved from this node to another parent.
     source->info.is_attached = false;
+    stir(*source);
 }
 
 void Sources::drop(Source& source) {
@@ -156,9 +158,19 @@ void Sources::on_wake(const base::EndpointId& id) {
     if (Source* source = find(id)) make_due(*source);
 }
 
+bool Sources::may_rest(const Source& source) const {
+    return is_own_leaf(source) && !source.keeps() && source.state == Source::State::open &&
+           source.asked <= source.sent && !source.answer_by && !source.forget_at;
+}
+
+void Sources::stir(Source& source) {
+    stirred_.emplace(source.info.id, &source);
+    is_dirty_ = true;
+}
+
 void Sources::make_due(Source& source) {
     if (!std::exchange(source.is_due, true)) source.due_since = port_.now();
-    is_dirty_ = true;
+    stir(source);
 }
 
 void Sources::need(Source& source) {
@@ -171,11 +183,12 @@ void Sources::ask(Source& source, std::uint64_t survey, Thorough thorough) {
     source.asked = survey;
     if (thorough == Thorough::yes && std::exchange(source.is_given_up, false)) source.retry_at = {};
     if (source.state == Source::State::closed || source.state == Source::State::parking) need(source);
-    is_dirty_ = true;
+    stir(source);
 }
 
 void Sources::unlink(Source& source) {
-    is_dirty_ = true;
+    stir(source);
+    if (source.state == Source::State::open && port_.now() - source.opened_at >= kTurn) source.backoff = kRetryMin;
     if (std::exchange(source.state, Source::State::closed) == Source::State::closed) return;
     links_.close(source.link);
     by_link_.erase(source.link);
@@ -327,7 +340,6 @@ void Sources::dial(Source& source) {
 void Sources::tend(Source& source, std::size_t& waiting) {
     if (source.state == Source::State::parking && waiting > 0) --waiting;
     if (source.state != Source::State::open) return;
-    if (port_.now() - source.opened_at >= kTurn) source.backoff = kRetryMin;
     if (source.asked > source.sent) {
         links_.send(source.link, wire::Survey{source.sent = survey_});
     } else if (source.answer_by || source.info.id == self_ || is_own_leaf(source)) {
@@ -353,11 +365,13 @@ void Sources::tend(Source& source, std::size_t& waiting) {
 
 void Sources::run() {
     deadline_.reset();
-    for (auto next = sources_.begin(); next != sources_.end();) {
-        const auto entry = next++;
-        if (check_timers(entry->second)) continue;
-        keepers_.erase(entry->first);
-        sources_.erase(entry);
+    for (auto next = stirred_.begin(); next != stirred_.end();) {
+        const auto [id, source] = *next++;
+        const bool is_kept = check_timers(*source);
+        if (!is_kept || may_rest(*source)) stirred_.erase(id);
+        if (is_kept) continue;
+        keepers_.erase(id);
+        sources_.erase(id);
     }
     is_dirty_ = false;
     const bool are_keepers_awaited =
@@ -365,11 +379,11 @@ void Sources::run() {
         std::ranges::any_of(keepers_, [&](const auto& id) { return !sources_.at(id).has_answered(1); }) &&
         !has_come(began_ + kKeepersFirst);
     std::vector<Source*> due;
-    std::size_t keepers = 0, free_links = 0;
-    for (auto& [id, source] : sources_) {
-        if (may_dial(source, are_keepers_awaited)) due.push_back(&source);
-        if (source.state != Source::State::closed && source.keeps()) ++keepers;
-        if (source.state != Source::State::closed && is_own_leaf(source)) ++free_links;
+    std::size_t keepers = 0, free_links = sources_.size() - stirred_.size();
+    for (const auto& [id, source] : stirred_) {
+        if (may_dial(*source, are_keepers_awaited)) due.push_back(source);
+        if (source->state != Source::State::closed && source->keeps()) ++keepers;
+        if (source->state != Source::State::closed && is_own_leaf(*source)) ++free_links;
     }
     std::ranges::stable_sort(due, {}, [&](const Source* source) {
         return std::tuple(!source->keeps() && source->info.id != self_, source->is_audit, source->due_since);
@@ -387,8 +401,11 @@ void Sources::run() {
         else if (!source->is_audit)
             ++waiting;
     }
-    for (const auto& [link, id] : by_link_)
-        tend(sources_.at(id), waiting);
+    std::map<LinkId, Source*> oldest_first;
+    for (const auto& [id, source] : stirred_)
+        if (source->state != Source::State::closed) oldest_first.emplace(source->link, source);
+    for (const auto& [link, source] : oldest_first)
+        tend(*source, waiting);
 }
 
 void Sources::on_deadline() {

@@ -167,6 +167,9 @@ private:
     [[nodiscard]] bool is_own_leaf(const Source& source) const {
         return source.info.is_attached && open_.role == wire::ReaderRole::keeper;
     }
+    // Whether run() has nothing to do for the source until something else changes it.
+    [[nodiscard]] bool may_rest(const Source& source) const;
+    void stir(Source& source);
     void unlink(Source& source);
     void make_due(Source& source);
     void lose(Source& source);
@@ -187,6 +190,7 @@ private:
     base::EndpointId self_;
     wire::OpenLogs open_;
     std::map<base::EndpointId, Source> sources_;
+    std::map<base::EndpointId, Source*> stirred_;  // Those that run() looks at. The others are links of rule 6.
     std::set<base::EndpointId> keepers_;
     std::map<LinkId, base::EndpointId> by_link_;
     std::uint64_t survey_ = 1;
