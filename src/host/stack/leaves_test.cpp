@@ -395,6 +395,29 @@ TEST_F(Leaves, TwoHubsShareThemAndAnyNodeListsThemByPages) {
     }
 }
 
+TEST_F(Leaves, ReturnInTurnsAndWaitAsLongAfterAFailure) {
+    add("hub", {});
+    constexpr std::size_t kCount = 120;
+    for (std::size_t i = 0; i < kCount; ++i) {
+        add_leaf(0);
+        cluster_.run_for(20ms);
+    }
+    cluster_.run_for(5s);
+    cluster_.stack(0).leave(cluster_.now());
+    cluster_.settle(0);
+    ASSERT_TRUE(cluster_.run_until([&] { return parent_of(kCount).empty(); }, 15s));
+    cluster_.silence(0);
+    const auto has_dialled = [&](std::size_t leaf, std::uint64_t times) {
+        return cluster_.counter(leaf, "mesh.dials") > times;
+    };
+    cluster_.run_for(kCount / 2 * services::leaves::kReturnPerLeaf);
+    for (std::size_t leaf = kCount / 2 + 10; leaf <= kCount; ++leaf)
+        EXPECT_FALSE(has_dialled(leaf, 1)) << leaf;
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.counter(kCount, "leaves.attempts_failed") > 0; }, 15s));
+    EXPECT_FALSE(cluster_.run_until([&] { return has_dialled(kCount, 2); }, 450ms));
+    EXPECT_TRUE(cluster_.run_until([&] { return has_dialled(kCount, 2); }, 5s));
+}
+
 TEST_F(Leaves, LearnOfRemovalsAndAreRemoved) {
     add_members();
     const std::size_t leaf = add_leaf(0), stolen = add_leaf(0);

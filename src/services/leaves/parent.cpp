@@ -83,11 +83,11 @@ void Parent::on_attach(StreamId id, Link& link, const wire::Attach& attach) {
     ++counters_.taken;
     link.is_attached = true;
     if (link.is_visiting_program) ++visiting_programs_;
+    link.turn = free_turns_.empty() ? size() : free_turns_.extract(free_turns_.begin()).value();
     attached_[link.leaf] = id;
     streams_.attach(id.connection, keep_alive);
     const base::Duration delay =
-        is_cloned(link.leaf) ? kCloneReturnAfter
-                             : context_.rng.between({}, kReturnPerLeaf * static_cast<std::int64_t>(attached_.size()));
+        is_cloned(link.leaf) ? kCloneReturnAfter : kReturnPerLeaf * static_cast<std::int64_t>(link.turn);
     const wire::Attached answer{static_cast<std::uint32_t>(base::in_ms(delay)), view_->digests()};
     (void)streams_.write(id, wire::encode_leaf_frame(answer));
 }
@@ -137,6 +137,7 @@ void Parent::close(StreamId id) {
     streams_.let_idle(id);
     if (!link.mapped().is_attached) return;
     attached_.erase(link.mapped().leaf);
+    free_turns_.insert(link.mapped().turn);
     if (link.mapped().is_visiting_program) --visiting_programs_;
     if (const auto past = past_.find(link.mapped().leaf); past != past_.end()) {
         past->second.heard_at = streams_.last_heard(id.connection);

@@ -7,8 +7,8 @@
 //  1. A leaf is declined if this node is full. Any member can admit programs, so those of other nodes get a quarter of
 //     the places. Unless it insists, it is also declined if a hub is the better parent,
 //     or, beyond kSharedAbove leaves, if it belongs to an equal hub's share. The answer names other parents.
-//  2. Each leaf gets a random delay of up to kReturnPerLeaf for each leaf that is attached. It waits that long after
-//     this node has stopped, so that the leaves do not all return at once.
+//  2. Each leaf gets the first free *turn*, and waits kReturnPerLeaf for each turn before its own after this node has
+//     stopped. So the leaves return at an even rate.
 //  3. A leaf is detached if it breaks the protocol, sends digests faster than its rate, or leaves more than
 //     kUnsentBytesMax unread. It then attaches again, and starts afresh.
 //  4. Two leaves with one key displace each other. That shows when a run of a leaf returns after another run has
@@ -18,6 +18,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -59,6 +60,7 @@ private:
         std::string objection{};  // Why the peer cannot be a leaf here, if its hello shows that.
         bool is_attached = false, is_declined = false;
         bool is_visiting_program = false;  // Another node has admitted it.
+        std::size_t turn = 0;
     };
 
     [[nodiscard]] bool takes_stream(std::uint8_t tag) const override { return tag == wire::kAttachTag; }
@@ -95,6 +97,7 @@ private:
     std::map<StreamId, Link> links_;
     std::map<base::EndpointId, StreamId> attached_;
     std::deque<std::pair<base::TimePoint, StreamId>> unattached_;  // When to close each link that has not attached.
+    std::set<std::size_t> free_turns_;  // With those of the attached leaves, they leave no gap from 0 up.
     std::size_t visiting_programs_ = 0;
     std::optional<base::TimePoint> was_full_at_;
     struct Past {

@@ -22,11 +22,18 @@ void Uplink::on_join_wanted(const base::EndpointId& peer) {
     dial_next();
 }
 
+base::TimePoint Uplink::dial_time_of(const base::EndpointId& peer) const {
+    const auto again = again_at_.find(peer);
+    return std::max(
+        {return_at_, dialled_.empty() ? return_at_ : dial_at_, again == again_at_.end() ? return_at_ : again->second});
+}
+
 void Uplink::dial_next() {
     const base::TimePoint now = context_.kernel.now();
-    if (link_ || proposed_.empty() || now < return_at_ || (!dialled_.empty() && now < dial_at_)) return;
-    const base::EndpointId peer = proposed_.front();
-    proposed_.pop_front();
+    const auto next = std::ranges::find_if(proposed_, [&](const auto& peer) { return dial_time_of(peer) <= now; });
+    if (link_ || next == proposed_.end()) return;
+    const base::EndpointId peer = *next;
+    proposed_.erase(next);
     dial_at_ = now + kDialStagger;
     dialled_.insert(peer);
     streams_.connect(peer);
@@ -56,11 +63,12 @@ void Uplink::ask(const base::EndpointId& peer, quic::ConnectionRef connection) {
 void Uplink::on_session_down(const transport::SessionDown& session) {
     if (link_ && link_->parent == session.peer) {
         // Silence is noticed at each leaf's own time. All leaves learn of any other end at once.
-        if (session.error != transport::kSilentText) return_at_ = context_.kernel.now() + link_->return_after;
+        if (session.error != transport::kSilentText) return_at_ = context_.kernel.now() + return_after_;
         return close(session.error);
     }
     if (dialled_.erase(session.peer) == 0) return;
     ++counters_.attempts_failed;
+    again_at_[session.peer] = context_.kernel.now() + return_after_;
     attachments_.on_detached(session.peer, session.error);
     dial_next();
 }
@@ -92,8 +100,8 @@ void Uplink::take_frame(wire::LeafFrame& frame) {
 
 void Uplink::on_attached(const wire::Attached& attached) {
     link_->answer_by.reset();
-    link_->return_after =
-        std::min<base::Duration>(std::chrono::milliseconds(attached.return_after_ms), kReturnAfterMax);
+    again_at_.clear();
+    return_after_ = std::min<base::Duration>(std::chrono::milliseconds(attached.return_after_ms), kReturnAfterMax);
     streams_.attach(link_->stream.connection, context_.config.keep_alive);
     attachments_.on_attached(link_->parent);
     for (const base::Bytes& digest : attached.view)
@@ -118,7 +126,7 @@ void Uplink::on_declined(const wire::Declined& declined) {
 
 void Uplink::on_ended(StreamId id) {
     if (!link_ || link_->stream != id) return;
-    return_at_ = context_.kernel.now() + link_->return_after;
+    return_at_ = context_.kernel.now() + return_after_;
     close("the parent has ended the attachment");
 }
 
@@ -149,8 +157,10 @@ void Uplink::on_deadline(base::Now now, node::Work& /*work*/) {
 
 std::optional<base::TimePoint> Uplink::next_deadline() const {
     if (link_) return link_->answer_by;
-    if (proposed_.empty()) return std::nullopt;
-    return dialled_.empty() ? return_at_ : std::max(return_at_, dial_at_);
+    std::optional<base::TimePoint> first;
+    for (const base::EndpointId& peer : proposed_)
+        first = base::earliest(first, dial_time_of(peer));
+    return first;
 }
 
 void Uplink::add_counters(std::vector<node::NamedCounter>& counters) const {

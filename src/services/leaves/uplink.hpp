@@ -9,9 +9,12 @@
 //  2. The parent of the previous run comes first, and so do those that a declining parent names.
 //  3. After a parent has declined, the leaf insists until it is attached. So two parents cannot send it back and forth.
 //     A program that uses its host's node always insists.
+//  4. The leaf waits for its turn (parent.hpp) when its parent has stopped, and as long again before it repeats a dial
+//     that has failed. Otherwise a fleet would gather during a reboot, and overrun the hub afterwards.
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -43,7 +46,6 @@ private:
         StreamId stream;
         base::Bytes digest;                          // As last sent.
         std::optional<base::TimePoint> answer_by{};  // Set until the parent has answered.
-        base::Duration return_after{};
         wire::LeafFrameReader in{wire::LeafFrameReader::From::parent};
     };
 
@@ -62,6 +64,7 @@ private:
     void on_stopped(const quic::StreamStopped& event) override { on_ended({event.connection, event.stream}); }
 
     [[nodiscard]] const base::Bytes& own_digest() const;
+    [[nodiscard]] base::TimePoint dial_time_of(const base::EndpointId& peer) const;
     void dial_next();
     void ask(const base::EndpointId& peer, quic::ConnectionRef connection);
     void take_frame(wire::LeafFrame& frame);
@@ -75,8 +78,10 @@ private:
     transport::Streams streams_;
     std::deque<base::EndpointId> proposed_;  // Bounded by the seeds and the remembered members.
     std::set<base::EndpointId> dialled_;
-    base::TimePoint dial_at_{};  // No dial begins earlier while another is under way.
+    base::TimePoint dial_at_{};      // No dial begins earlier while another is under way.
+    base::Duration return_after_{};  // As the last parent has said.
     base::TimePoint return_at_{};
+    std::map<base::EndpointId, base::TimePoint> again_at_;  // For each failed dial since the last attachment.
     std::optional<Link> link_;
     std::string refusal_;  // Why a parent has declined since the last attachment.
     std::optional<base::TimePoint> declined_since_;
