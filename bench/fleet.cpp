@@ -1,14 +1,17 @@
 // Many leaves in one process, for bench/leaves.py: bench_fleet TOKEN FIRST COUNT SECONDS.
 //
 // Each joins with the token, has a loopback address of its own, and publishes its monotonic clock every SECONDS. The
-// program prints "joined" when all have tickets, and starts them after a line on stdin.
+// program prints "joined" when all have tickets, and starts them after a line on stdin, each when the one before has
+// attached. Starting a node costs more than attaching it, so at a fixed rate this process would be the bottleneck.
 
 #include <chrono>
 #include <iostream>
 #include <string>
 #include <vector>
 
+#include <functional>
 #include <grapevine/node.hpp>
+#include <utility>
 
 #include "api/cpp/joining.hpp"
 #include "api/cpp/node_start.hpp"
@@ -55,13 +58,23 @@ int main(int argc, char** argv) {
     Loop loop;
     loop.runtime().log().set_filter(*telemetry::Filter::parse("off"));
     std::vector<std::unique_ptr<Node>> nodes;
-    for (std::size_t i = 0; i < tickets.size(); ++i)
-        loop.after(std::chrono::nanoseconds(every) * i / count, [&, i] {
-            NodeStart start(loop, tickets[i].options, std::nullopt);
-            start.set_key(tickets[i].key);
-            auto node = start.run({});
-            if (!node) std::exit(fail(node.error().message));
-            report_after(*nodes.emplace_back(std::move(*node)), {}, every);
+    const auto began = std::chrono::steady_clock::now();
+    const std::function<void()> start_next = [&] {
+        const std::size_t i = nodes.size();
+        if (i == tickets.size()) return;
+        NodeStart start(loop, tickets[i].options, std::nullopt);
+        start.set_key(tickets[i].key);
+        auto started = start.run({});
+        if (!started) std::exit(fail(started.error().message));
+        Node& node = *nodes.emplace_back(std::move(*started));
+        node.on_event([&, is_first = true](const NodeEvent& event) mutable {
+            if (event.kind == NodeEvent::Kind::neighbor_up && std::exchange(is_first, false))
+                loop.after({}, start_next);
         });
+        const std::chrono::nanoseconds period = every;
+        const auto phase = period * static_cast<std::int64_t>(i) / count;
+        report_after(node, (phase + period - (std::chrono::steady_clock::now() - began) % period) % period, every);
+    };
+    loop.after({}, start_next);
     loop.run();
 }

@@ -2,7 +2,8 @@
 """One hub with a fleet of leaves that each send a reading a minute, beside Mosquitto with TLS and as many clients (QoS 1).
 
 The hub is a process as `grapevine init` makes it. The leaves share processes (bench/fleet.cpp), and one subscriber on the hub's
-host measures the delay. After a restart, leaves return when they see fit, and Mosquitto's clients one after another."""
+host measures the delay. The server has the first core to itself, and the clients share the others.
+After a restart, leaves return when they see fit, and Mosquitto's clients one after another."""
 
 import contextlib
 import json
@@ -23,12 +24,17 @@ from events import make_certificates
 
 LEAVES_PER_PROCESS = 1000
 PATIENCE_S = 300
+CORES = sorted(os.sched_getaffinity(0))
 
 
 def started(stack, *command, **more):
     process = subprocess.Popen([*map(str, command)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, **more)
     stack.callback(lambda: (process.kill(), process.wait()))
     return process
+
+
+def started_server(stack, *command):
+    return started(stack, 'taskset', '--cpu-list', CORES[0], *command)
 
 
 def seconds_until(condition, what):
@@ -65,7 +71,7 @@ def grapevine(options, report, folder, stack):
         return subprocess.run([program, *words, *data], capture_output=True, text=True, check=True).stdout.strip()
 
     def start_hub(*words):
-        hub = started(stack, program, *words, *data, '--log', 'error')
+        hub = started_server(stack, program, *words, *data, '--log', 'error')
         hub.stdout.readline()
         return hub
 
@@ -111,7 +117,7 @@ def mosquitto(options, report, folder, stack):
     tls = ssl.create_default_context(cafile=folder / 'authority.pem')
 
     def start_broker():
-        broker = started(stack, 'mosquitto', '-c', folder / 'conf')
+        broker = started_server(stack, 'mosquitto', '-c', folder / 'conf')
         seconds_until(lambda: socket.socket().connect_ex(('127.0.0.1', port)) == 0, 'Mosquitto listens')
         return broker
 
@@ -150,6 +156,7 @@ def main():
     options = parser.parse_args()
     report = figures.Figures('leaves', options)
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    os.sched_setaffinity(0, CORES[1:] or CORES)
     for measure in (grapevine, mosquitto):
         with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
             measure(options, report, Path(folder), stack)
