@@ -51,7 +51,7 @@ def each_bad_token_has_its_sentence_and_code(home):
 
         hub.program.end()
         code, _, err = host.run("join", good, "--join-timeout", "1s", *LOOPBACK)
-        assert code == 124 and "same token again" in err, (code, err)
+        assert code == 124 and "same token works" in err, (code, err)
         hub.start("node")
         meet(hub, host.start("join", good, *LOOPBACK))
 

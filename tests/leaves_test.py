@@ -74,6 +74,8 @@ def a_leaf_that_sleeps_syncs_with_one_command(home):
         leaf = join_leaf(hosts, hub)
         assert leaf.run("sync")[0] == 1  # Its node runs.
         leaf.program.end()
+        for name in (leaf.name, "farm.sensor", leaf.id):
+            cli.wait_until(lambda: "is admitted but away" in hub.run("request", name, "hello")[2], 20, f"{name} is called away")
         wake = ("sync", "--pub", "farm/temp", "--sub", "commands/**")
         hub.say("pub", "commands/pump", "on")
         assert leaf.say(*wake, stdin=b"1\n2\n") == "on"

@@ -253,7 +253,10 @@ class Node:
             queue.stop()
 
     async def wait_closed(self) -> None:
-        """Waits until the node is closed. A program that only serves ends with this, and with Ctrl-C."""
+        """Waits until the node is closed. A program that only serves ends with this, and with Ctrl-C.
+
+        A node that is removed from its mesh stays open. It logs an error, and `watch_health` yields "expelled".
+        """
         if not self._started().stopped.is_set():
             await self._on_loop().stopped.wait()
 

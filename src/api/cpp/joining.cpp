@@ -88,9 +88,10 @@ public:
         if (auto ticket = wire::read_ticket(services().admission.own_ticket())) return std::move(*ticket);
         if (const auto& refusal = services().renewal.refusal()) return token_is_refused(*refusal, invitation);
         if (has_expired) return token_is_refused({wire::Verdict::expired}, invitation);
-        return join_fails({base::ErrorCode::failed, "token: its issuer has not answered within " + base::written(wait) +
-                                                        troubles() + "; you can try the same token again"},
-                          JoinFault::no_answer);
+        return join_fails(
+            {base::ErrorCode::failed, "token: its issuer has not answered within " + base::written(wait) + troubles() +
+                                          "; once it is back the same token works, unless it was removed"},
+            JoinFault::no_answer);
     }
 
 private:

@@ -156,8 +156,8 @@ int run_pub(const cli::Parsed& parsed) {
     if (done) return 0;
     if (done.error().code == base::ErrorCode::busy)
         done.error().message += parsed.text("--copies", "0") != "0"
-                                    ? " waiting for keepers; the node keeps what it has accepted, and 'grapevine "
-                                      "topics' shows what they lack"
+                                    ? " waiting for keepers other than this node; it keeps what it has accepted, and "
+                                      "'grapevine topics' shows what they lack"
                                     : " waiting for the node's disk";
     if (!*event) done.error().message += " (the first " + std::to_string(publishing.stored()) + " lines are confirmed)";
     return fail_query(done.error());
@@ -177,7 +177,7 @@ Command pub_command() {
             .codes = "0 on disk, 1 failed or disk full, 2 usage, 4 no such node runs, 5 not granted, 124 timed out",
             .flags = joined_flags(
                 {{"--copies", cli::Arity::one, "N",
-                  "also wait until N keepers have these and all earlier events on disk", "0"},
+                  "also wait until N other keepers have these and all earlier events on disk", "0"},
                  {"--id", cli::Arity::one, "ID",
                   "an id that makes the log ignore duplicates, so that the command can be repeated; line N gets ID:N"},
                  {"--header", cli::Arity::many, "NAME=VALUE", "a header for each event"},

@@ -39,6 +39,16 @@ void add_once(std::vector<base::EndpointId>& ids, const base::EndpointId& id) {
     if (std::find(ids.begin(), ids.end(), id) == ids.end()) ids.push_back(id);
 }
 
+// Leaves have no history, since they are in no directory.
+std::optional<base::EndpointId> last_seen_of(const admission::Roster& roster, const wire::NameParts& name) {
+    std::optional<std::pair<std::uint64_t, base::EndpointId>> last;
+    for (const auto& [id, entry] : roster.members())
+        if (entry.type == name.type && (!last || entry.last_seen_unix_s > last->first) &&
+            (name.digits.empty() || id.hex().starts_with(name.digits)))
+            last.emplace(entry.last_seen_unix_s, id);
+    return last ? std::optional(last->second) : std::nullopt;
+}
+
 // Whether the address has not answered lately. If a dial has only just begun, the previous dial's result counts.
 bool is_unanswered(const TriedAddress& tried, base::TimePoint now) {
     if (tried.fate == AddressFate::trying && now - tried.at >= kAnswerMax) return true;
@@ -103,7 +113,8 @@ bool is_predicted(const paths::PathRow& path, const Why& why) {
 
 }  // namespace
 
-// Resolves the name from the directory first, then from gateways' answers, and then from the local history.
+// Resolves the name from the directory first, then from gateways' answers, then from the local history, and
+// last from the roster.
 void Stack::Impl::identify(Why& why, base::TimePoint now) const {
     const auto member = node_.resolve(why.asked);
     if (member) {
@@ -130,6 +141,8 @@ void Stack::Impl::identify(Why& why, base::TimePoint now) const {
     if (why.fits.empty() && is_start) why.fits = peer_history_.beginning_with(why.asked);
     if (why.fits.empty())
         if (const auto last = peer_history_.last_gone_of(full)) why.fits.push_back(*last);
+    if (why.fits.empty() && parts && services_ && parts->mesh == config_.mesh->mesh)
+        if (const auto last = last_seen_of(services_->issuing.roster(), *parts)) why.fits.push_back(*last);
     if (why.fits.size() > 1) {
         why.acquaintance = Acquaintance::several;
     } else if (!why.fits.empty()) {

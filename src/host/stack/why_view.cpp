@@ -64,11 +64,14 @@ std::string ending_of(const StackView& view, const Why& why) {
 
 // A shorter description of how the member departed, for the sender of a message to it.
 std::string shorter_ending_of(const StackView& view, const Why& why) {
+    const bool is_any = !why.id || (why.asked != why.name && why.asked != why.id->hex());
+    const std::string who = is_any ? "the last one, " + base::printable(why.name) + ',' : "it";
+    if (why.acquaintance == Acquaintance::met && why.admitted_seen && text_of(why.obstacle).empty())
+        return who + " is admitted but away; this node last saw it at " +
+               admission::utc_text(why.admitted_seen->unix_ms / 1000);
     const HistoryEvent* event = why.history ? last_end(*why.history) : nullptr;
     if (why.acquaintance != Acquaintance::gone || event == nullptr) return {};
-    const bool is_any = !why.id || (why.asked != why.name && why.asked != why.id->hex());
     const std::string ago = ' ' + seconds_text(view.now() - event->last) + " ago";
-    const std::string who = is_any ? "the last one, " + base::printable(why.name) + ',' : "it";
     switch (event->kind) {
         case HistoryKind::left: return who + " left" + ago;
         case HistoryKind::died: return who + " died" + ago + doubt_of(view, *event);
