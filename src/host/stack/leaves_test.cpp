@@ -397,7 +397,7 @@ TEST_F(Leaves, TwoHubsShareThemAndAnyNodeListsThemByPages) {
 
 TEST_F(Leaves, ReturnInTurnsAndWaitAsLongAfterAFailure) {
     add("hub", {});
-    constexpr std::size_t kCount = 120;
+    constexpr std::size_t kCount = 140;  // More than are closed at once.
     for (std::size_t i = 0; i < kCount; ++i) {
         add_leaf(0);
         cluster_.run_for(20ms);

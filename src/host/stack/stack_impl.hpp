@@ -166,6 +166,7 @@ public:
     bool is_handing_over_ = false;
     std::optional<base::TimePoint> emptied_at_;  // While leaving: when the last delivery in progress finished.
     std::optional<base::TimePoint> goodbye_at_;
+    std::optional<base::TimePoint> close_more_at_;
     bool left_ = false;
 
 private:

@@ -9,6 +9,12 @@
 
 namespace grapevine::stack {
 
+namespace {
+
+constexpr base::Duration kClosePause = std::chrono::milliseconds(10);  // Between two bursts of closes: 10 Mbit/s.
+
+}  // namespace
+
 void Stack::Impl::leave(base::TimePoint now) {
     if (leaving_since_) return;
     leaving_since_ = now;
@@ -42,6 +48,7 @@ void Stack::Impl::say_goodbye(base::TimePoint now) {
 
 std::optional<base::TimePoint> Stack::Impl::leave_deadline() const {
     if (left_) return std::nullopt;
+    if (close_more_at_) return close_more_at_;
     if (!goodbye_at_) return goodbye_deadline();
     if (sessions_ && !sessions_->has_greeted() && links_.peers() == 0 && app_.empty())
         return goodbye_at_;  // No peer to wait for.
@@ -54,10 +61,10 @@ void Stack::Impl::finish_leaving(base::TimePoint now) {
     if (const auto due = goodbye_deadline(); due && *due <= now) say_goodbye(now);
     const auto due = leave_deadline();
     if (!due || *due > now) return;
-    left_ = true;
-    endpoint_.shutdown(0, "leaving", now);
+    left_ = endpoint_.shutdown(0, "leaving", now);
+    close_more_at_ = now + kClosePause;
     pump(now);
-    events_.push_back(Left{});
+    if (left_) events_.push_back(Left{});
 }
 
 }  // namespace grapevine::stack

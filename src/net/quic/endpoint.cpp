@@ -124,8 +124,8 @@ void Endpoint::close(ConnectionRef connection, std::uint64_t code, std::string_v
     impl_->close(connection, CloseCause::application_local, code, reason, now);
 }
 
-void Endpoint::shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now) {
-    impl_->shutdown(code, reason, now);
+bool Endpoint::shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now) {
+    return impl_->shutdown(code, reason, now);
 }
 
 base::Result<ConnectionRef> Endpoint::discover_address(const std::vector<base::SocketAddr>& relay,

@@ -210,10 +210,13 @@ void Endpoint::Impl::close(ConnectionRef ref, CloseCause cause, std::uint64_t co
     }
 }
 
-void Endpoint::Impl::shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now) {
+bool Endpoint::Impl::shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now) {
+    constexpr std::size_t kClosedAtOnce = 128;  // Their packets fit into a socket's usual buffer.
     shut_down_ = true;
-    for (const ConnectionRef ref : connections())
-        close(ref, CloseCause::endpoint_shutdown, code, reason, now);
+    const std::vector<ConnectionRef> open = connections();
+    for (std::size_t i = 0; i < std::min(open.size(), kClosedAtOnce); ++i)
+        close(open[i], CloseCause::endpoint_shutdown, code, reason, now);
+    return open.size() <= kClosedAtOnce;
 }
 
 void Endpoint::Impl::steer(const base::EndpointId& peer, const Steering& steering) {
@@ -297,7 +300,12 @@ bool Endpoint::Impl::redial(Connection& connection, base::TimePoint now) {
 void Endpoint::Impl::linger(Connection& connection, base::TimePoint now) {
     Ending& ending = connection.ending();
     if (ending.linger <= base::Duration::zero()) return;
-    if (closed_connections_.size() >= kClosedConnectionsMax) forget(closed_connections_.begin()->first);
+    if (closed_connections_.size() >= kClosedConnectionsMax) {
+        auto& [ref, oldest] = *closed_connections_.begin();
+        for (std::size_t i = 0; oldest.send_wanted && i < oldest.packets.size(); ++i)
+            answers_.push_back({oldest.destination, std::move(oldest.packets[i])});
+        forget(ConnectionRef(ref));
+    }
     ClosedConnection& late = closed_connections_[connection.ref()];
     late.cids = std::exchange(connection.cids, CidOwner{});
     late.packets = std::move(ending.packets);

@@ -42,7 +42,7 @@ public:
     void close(ConnectionRef ref, CloseCause cause, std::uint64_t code, std::string_view reason, base::TimePoint now);
     void prove(ConnectionRef ref, Proof proof);
     void penalize(ConnectionRef ref, base::TimePoint now);
-    void shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
+    bool shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
     void steer(const base::EndpointId& peer, const Steering& steering);
     [[nodiscard]] bool is_dialling(const base::EndpointId& peer) const;
     void dial_again(const std::vector<ConnectionRef>& refs, base::Duration age_min, base::TimePoint now);
