@@ -45,7 +45,7 @@ endif()
 
 # Several sources of a library or of a test program as one: a build from nothing takes a third of the time, one after a
 # change of a single source some seconds more. Then two sources of one target may not have names of their own that clash.
-option(GRAPEVINE_UNITY "compile sources in groups" OFF)
+option(GRAPEVINE_UNITY "compile sources in groups" ON)
 # Large groups parse each header, and compile each template, less often. Small ones are faster after a change.
 set(GRAPEVINE_UNITY_GROUP 48 CACHE STRING "sources of a library in one group")
 if(GRAPEVINE_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -29,7 +29,7 @@ jobs:
         env:
           CMAKE_PREFIX_PATH: ${{ github.workspace }}/build/deps/host
         run: |
-          cmake -B build/plain -G Ninja -DCMAKE_BUILD_TYPE=Debug -DGRAPEVINE_TESTS=ON -DGRAPEVINE_UNITY=ON
+          cmake -B build/plain -G Ninja -DCMAKE_BUILD_TYPE=Debug -DGRAPEVINE_TESTS=ON
           cmake --build build/plain
       - run: ctest --test-dir build/plain --output-on-failure --label-regex 'unit|golden|sim'
       - run: build/plain/bin/grapevine up --for 30s --json
