@@ -1,6 +1,5 @@
 """The C interface from Go and Rust, and the wheel as users install it. The cases are those of tests/examples_test.py."""
 
-import json
 import os
 import shutil
 import subprocess
@@ -13,7 +12,7 @@ import peers
 from harness import Failure
 
 ROOT = peers.HERE.parent
-CLIENTS = ("nats-py==2.17.0", "kafka-python==3.0.13", "pytest", "opentelemetry-api")
+CLIENTS = ("paho-mqtt==2.2.0", "pytest", "opentelemetry-api")
 PYTHON_CASES = ("worker_pool", "sensor")
 # Debian's own tools need these. They are removed from the bare root, so that the wheel cannot use them.
 NOT_IN_BARE_ROOT = ("gnutls", "nettle", "hogweed", "gmp", "idn2", "unistring", "tasn1", "p11-kit", "stdc++")
@@ -41,7 +40,7 @@ def wheel(preset):
     """The wheel, and a folder with those of the clients."""
     folder = peers.CACHE / f"wheel-{preset}"
     shutil.rmtree(folder, ignore_errors=True)
-    clients = engines.fetched("python-clients", lambda into: [sys.executable, "-m", "pip", "download", "--only-binary=:all:",
+    clients = engines.fetched("wheel-clients", lambda into: [sys.executable, "-m", "pip", "download", "--only-binary=:all:",
                                                               "--dest", into, *CLIENTS])
     return Path(must(ROOT / "scripts/wheel", "--preset", preset, "--out", folder).splitlines()[-1]), clients
 
@@ -52,6 +51,7 @@ def installed(_grapevine, wheels, _seed, _form):
         programs = Path(folder) / "bin"
         must(sys.executable, "-m", "venv", folder)
         must(programs / "pip", "install", "--no-index", "--find-links", wheels[1], wheels[0], *CLIENTS)
+        must(programs / "grapevine-mqtt", "--help")
         tests = shutil.copytree(ROOT / "python/tests", Path(folder) / "tests")
         must(programs / "pytest", "-k", "blocking_face or span", tests, cwd=folder)
         return examples(programs / "grapevine", PYTHON_CASES, GRAPEVINE_PYTHON=str(programs / "python"))
@@ -72,11 +72,11 @@ def bare_debian(name, codename, packages):
 
 
 def bare_root_parts():
-    return bare_debian("bare-root", "bookworm", "python3-venv"), wheel("manylinux"), engines.nats_programs()[0], engines.kafka_programs()
+    return bare_debian("bare-root", "bookworm", "python3-venv"), wheel("manylinux")
 
 
 def bare_root(grapevine, parts, _seed, _form):
-    pristine, (built, clients), nats, java = parts
+    pristine, (built, clients) = parts
     with tempfile.TemporaryDirectory(dir=peers.CACHE) as folder:
         root, python = Path(folder) / "root", Path(folder) / "python"
         must("cp", "-a", pristine, root)
@@ -86,15 +86,15 @@ def bare_root(grapevine, parts, _seed, _form):
         shutil.copytree(clients, root / "wheels")
         shutil.copy(built, root / "wheels")
         must("chroot", root, "/usr/bin/python3", "-m", "venv", "/venv")
-        must("chroot", root, "/venv/bin/pip", "install", "--no-index", "--find-links", "/wheels", "grapevine", *CLIENTS[:2])
+        must("chroot", root, "/venv/bin/pip", "install", "--no-index", "--find-links", "/wheels", "grapevine[mqtt]")
+        must("chroot", root, "/venv/bin/grapevine-mqtt", "--help")
         python.write_text(f"""#!/bin/sh
 exec unshare --mount sh -c 'for d in tmp proc dev; do mount --rbind /$d {root}/$d; done; exec chroot {root} /venv/bin/python "$@"' - "$@"
 """)
         python.chmod(0o755)
         version = must(python, "-m", "grapevine", "--version").strip()
         return f"{built.stat().st_size / 1e6:.1f} MB, {version}: " + examples(
-            grapevine, [*PYTHON_CASES, "jetstream", "kafka"], GRAPEVINE_PYTHON=str(python), NATS_SERVER=str(nats),
-            KAFKA_JAVA=json.dumps(java), TMPDIR="/tmp")
+            grapevine, PYTHON_CASES, GRAPEVINE_PYTHON=str(python), TMPDIR="/tmp")
 
 
 SCENARIOS = {

@@ -4,14 +4,12 @@
 Usage: examples_test.py [CASE...]
 
 Without a case, those run that need nothing but what scripts/setup installs. interop/bindings.py runs the others, and
-gives them these variables: GRAPEVINE_PYTHON, a Python that has the wheel; NATS_SERVER; KAFKA_JAVA, a command as JSON.
+gives them the variable GRAPEVINE_PYTHON, a Python that has the wheel.
 """
 
 import contextlib
 import hashlib
-import json
 import os
-import random
 import shutil
 import socket
 import subprocess
@@ -108,76 +106,6 @@ def sensor(home):
             while got[-1] != readings[-1]:
                 got.append(reader.line(60))
     assert [each for each in got if each in readings] == readings
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
-
-
-def script(home, text):
-    done = subprocess.run([PYTHON, "-c", text], capture_output=True, text=True, timeout=120, check=False,
-                          env=dict(cli.clean_environment(home), **ENV))
-    return done.stdout.splitlines() if done.returncode == 0 else None
-
-
-def bridge(home, read, *sink):
-    """Kills the bridge at random moments while events flow. `read` prints key and number of all that the broker has."""
-    count, rng, cursor = 0, random.Random(1), home / "cursor"
-    with broker(home) as ticket:
-        def publish():
-            nonlocal count
-            ask(home, "pub", "acme/numbers", stdin="".join(f"{n}\n" for n in range(count, count + 3000)).encode())
-            count += 3000
-        for _ in range(10):
-            publish()
-            before = cursor.read_text() if cursor.exists() else ""
-            with python(home, "bridge.py", ticket, "acme/**", cursor, *sink) as running:
-                cli.wait_until(lambda: cursor.exists() and cursor.read_text() != before or running.proc.poll(), 90, "progress", 1)
-                with contextlib.suppress(subprocess.TimeoutExpired):
-                    assert running.proc.wait(rng.uniform(0, 0.1)) is None, running.errors()
-        publish()
-        with python(home, "bridge.py", ticket, "acme/**", cursor, *sink):
-            records = []
-            cli.wait_until(lambda: records.append(script(home, read)) or (records[-1] or [""])[-1].endswith(f" {count - 1}"),
-                           180, "the last event at the broker")
-    unique = list(dict(record.split() for record in records[-1]).values())
-    assert unique == [str(n) for n in range(count)], f"{len(unique)} of {count}, or out of order"
-    print(f"        {count} events after 10 kills, in {len(records[-1])} records")
-    return len(records[-1]) - count
-
-
-def jetstream(home):
-    url = f"nats://127.0.0.1:{(port := free_port())}"
-    opening = f"import asyncio, nats\nasync def main():\n stream = (await nats.connect('{url}')).jetstream()\n"
-    read = opening + """ left = (await stream.stream_info('g')).state.messages
- source = await stream.pull_subscribe('grapevine.>')
- while left > 0:
-  for message in await source.fetch(min(left, 1000), timeout=30):
-   print(message.headers['Nats-Msg-Id'], message.data.decode()); left -= 1; await message.ack()
-asyncio.run(main())"""
-    with cli.Program(home, "-js", "-a", "127.0.0.1", "-p", port, "-sd", home / "nats", program=os.environ["NATS_SERVER"]):
-        create = opening + " await stream.add_stream(name='g', subjects=['grapevine.>'])\nasyncio.run(main())"
-        cli.wait_until(lambda: script(home, create) is not None, 60, "a stream")
-        assert bridge(home, read, "jetstream", url) == 0, "JetStream has kept duplicates"
-
-
-def kafka(home):
-    java, *options = json.loads(os.environ["KAFKA_JAVA"])
-    address, controller = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
-    (settings := home / "server.properties").write_text(
-        f"process.roles=broker,controller\nnode.id=1\nlog.dirs={home}/kafka\ncontroller.listener.names=CONTROLLER\n"
-        f"listeners=PLAINTEXT://{address},CONTROLLER://{controller}\ncontroller.quorum.voters=1@{controller}\n")
-    subprocess.run([java, *options, "kafka.tools.StorageTool", "format", "-t", "Z3JhcGV2aW5lLXRlc3QtMQ", "-c", settings],
-                   check=True, capture_output=True)
-    read = f"""import kafka
-source, partition = kafka.KafkaConsumer(bootstrap_servers='{address}', consumer_timeout_ms=3000), kafka.TopicPartition('grapevine', 0)
-source.assign([partition]); source.seek(partition, 0)
-for record in source: print(record.key.decode(), record.value.decode())"""
-    with cli.Program(home, *options, "kafka.Kafka", settings, program=java):
-        ready = f"import kafka; assert kafka.KafkaProducer(bootstrap_servers='{address}').partitions_for('grapevine')"
-        cli.wait_until(lambda: script(home, ready) is not None, 180, "a topic")
-        bridge(home, read, "kafka", address)
 
 
 if __name__ == "__main__":

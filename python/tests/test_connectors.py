@@ -1,0 +1,26 @@
+"""How topics and headers are mapped. tests/connectors.py has the real engines."""
+
+import sys
+
+import pytest
+from grapevine.connectors import _command, _records
+from grapevine.connectors._records import Record
+
+
+@pytest.mark.parametrize("topic, expected", [
+    ("acme/eu/x", "acme/eu/x"), ("zigbee/lamp", "acme/eu/zigbee/lamp"), ("/a b", "acme/eu/=/a=20b"), ("acme/*", "acme/eu/acme/=2A")])
+def test_an_import_stays_within_its_topic(topic, expected):
+    assert _records.topic_of(Record(topic.split("/"), b"", {}), ["acme", "eu"]) == expected
+    assert _records.topic_of(Record(["other"], b"", {"grapevine-topic": topic}), ["acme", "eu"]) == expected
+
+
+def test_only_the_engine_names_an_event():
+    headers = _records.headers_of(Record([], b"", {"event-id": "1", "grapevine-via": "mesh:a"}), "mqtt:b")
+    assert headers == {"source-event-id": "1", "grapevine-via": "mesh:a,mqtt:b"}
+    ids = {_records.headers_of(Record([], b"", {"event-id": "1"}, name), "kafka:c")["event-id"] for name in ("t/0/1", "t/0/1", "t/0/2")}
+    assert len(ids) == 2
+
+
+def test_a_missing_client_is_named_with_its_extra(monkeypatch, capsys):
+    monkeypatch.setitem(sys.modules, "confluent_kafka", None)
+    assert _command.kafka() == 1 and "pip install 'grapevine[kafka]'" in capsys.readouterr().err

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""The connectors against real Mosquitto, NATS and Kafka. interop/connectors.py runs it, in a Python that has their clients.
+
+Usage: connectors.py mqtt|jetstream|kafka COMMAND... [-k CASE], where COMMAND starts the server (for Kafka: java and its options)."""
+
+import contextlib
+import json
+import os
+import random
+import subprocess
+import sys
+from pathlib import Path
+
+import cli_support as cli
+import connector_servers as servers
+from connector_servers import SECONDS, SIZE_MAX
+
+SOURCES = {"PYTHONPATH": os.pathsep.join([str(Path("python").resolve()), os.environ.get("PYTHONPATH", "")]),
+           "GRAPEVINE_LIBRARY": str(cli.BIN.parent.resolve() / "lib/libgrapevine.so"), "PYTHONDONTWRITEBYTECODE": "1"}
+KILLS, EACH = 8, 1500
+
+
+class Site(servers.Hub):
+    """A hub, and an engine."""
+
+    def __enter__(self):
+        try:
+            self.start()
+            self.engine = self.enter_context(getattr(servers, KIND.title())(self.home, COMMAND))
+            self.engine.start()
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def events(self, pattern):
+        return [json.loads(line) for line in self.say("sub", pattern, "--from", "start", "--until-caught-up", "--json").splitlines() if '"topic"' in line]
+
+    def own_node(self, name):
+        return "--token", self.say("invite", "--type", "connector", "--leaf").strip(), "--data-dir", self.home / name, "--set", "bind=127.0.0.1:0"
+
+    def connector(self, *words):
+        start = f"import sys, grapevine.connectors._command as c; sys.exit(c.{KIND}())"
+        running = cli.Program(self.home, "-c", start, *words, "--server", self.engine.server, program=sys.executable, env=SOURCES)
+        cli.wait_until(lambda: "porting " in running.errors() or running.proc.poll() is not None, SECONDS, "the connector starts")
+        assert running.proc.poll() is None, running.errors()
+        return running
+
+
+def through_kills(site, words, feed, arrived):
+    """Kills the connector while it copies, and at last restarts the server under it. Returns the duplicates."""
+    rng = random.Random(1)
+
+    def waits_for(running, condition, what):
+        try:
+            cli.wait_until(condition, SECONDS, what, 50)
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {running.errors()[-2000:]}") from None
+    for round in range(KILLS):
+        with site.connector(*words) as running:
+            before = len(arrived())
+            feed(range(2 * round * EACH, (2 * round + 1) * EACH))
+            waits_for(running, lambda: len(arrived()) > before, "progress")
+            feed(range((2 * round + 1) * EACH, (2 * round + 2) * EACH))
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                assert running.proc.wait(rng.uniform(0, 0.1)) is None, running.errors()
+    count = 2 * KILLS * EACH + EACH
+    with site.connector(*words) as running:
+        site.engine.restart()
+        feed(range(count - EACH, count))
+        waits_for(running, lambda: len(set(arrived())) == count, "all have arrived")
+        assert running.end(seconds=SECONDS) == 0, running.errors()
+    numbers = arrived()
+    assert list(dict.fromkeys(numbers)) == list(range(count)), "out of order"
+    print(f"        {count} events, {len(numbers) - count} duplicates")
+    assert len(numbers) == count or not site.engine.is_exact
+
+
+def export_survives_kills(home):
+    with Site(home) as site:
+        through_kills(site, ("export", "acme/**", "--name", "out", *(site.own_node("out") if KIND == "mqtt" else ())),
+                      lambda numbers: site.say("pub", "acme/n", stdin="".join(f"{n}\n" for n in numbers).encode()),
+                      lambda: [int(data) for _, data, _ in site.engine.taken()])
+
+
+def import_survives_kills(home):
+    with Site(home) as site:
+        through_kills(site, ("import", site.engine.source, "--into", "acme/in", "--name", "in", *site.own_node("in")),
+                      lambda numbers: site.engine.put([("shop/n", b"%d" % n, {}) for n in numbers]),
+                      lambda: list(map(int, site.say("sub", "acme/**", "--from", "start", "--until-caught-up").split())))
+
+
+def nothing_circles_and_refusals_block_nothing(home):
+    with Site(home) as site, site.connector("export", "shop/**", "--name", "out", *site.own_node("out")) as out, \
+            site.connector("import", site.engine.source, "--into", "shop", "--name", "in") as into:
+        engine = site.engine
+        site.say("pub", "shop/a.b+c", "first", "--header", "unit=EUR", "--header", "Nats-Rollup=all")
+        site.say("pub", "shop/large", stdin=b"small\n" + b"x" * 2 * SIZE_MAX + b"\nsmall too\n" + b"y" * 20 * SIZE_MAX + b"\n")
+        site.say("pub", "shop/last", "last")
+        engine.put([(engine.odd_topic or "shop/till", b"odd", {"unit": "kg", "event-id": "1", "Status": "404"}), ("shop/till", b"same id", {"event-id": "1"}),
+                    ("shop/till", b"crowded", {f"h{n}": "x" for n in range(40)}), ("shop/till", b"deep", {"grapevine-topic": "a/" * 20}),
+                    ("shop/till", b"elsewhere", {"grapevine-topic": "bank/pay"})])
+        cli.wait_until(lambda: len(engine.taken()) >= 9 and len(site.events("**")) >= 13, SECONDS, "all have arrived", 200)
+        # These two follow whatever would come back.
+        site.say("pub", "shop/end", "end")
+        cli.wait_until(lambda: b"end" in [data for _, data, _ in engine.taken()], SECONDS, "the last event")
+        engine.put([("shop/till", b"closed", {})])
+        cli.wait_until(lambda: "closed" in [event["payload"] for event in site.events("**")], SECONDS, "the last record", 200)
+        assert out.end() == 0 and into.end() == 0, out.errors() + into.errors()
+        exported, imported = json.loads(out.line()), json.loads(into.line())
+        assert (exported["copied"], exported["dead_lettered"], imported["copied"], imported["dead_lettered"]) == (5, 2, 4, 2), (exported, imported)
+        assert imported["returning"] == 5 and exported["returning"] >= 6, (exported, imported)
+
+        records = {data: (topic, headers) for topic, data, headers in engine.taken()}
+        assert len(engine.taken()) == 11 and {b"small", b"small too", b"last"} < records.keys(), records.keys()
+        assert records[b"first"][0] == {"mqtt": "shop/a.b=2Bc", "jetstream": "shop/a=2Eb+c", "kafka": "shop/a.b+c"}[KIND]
+        assert {"unit": "EUR", "grapevine-topic": "shop/a.b+c", "grapevine-via": "mesh:farm"}.items() <= records[b"first"][1].items()
+        events = {event["payload"]: event for event in site.events("**") if "dead-letters" not in event["topic"]}
+        assert events["odd"]["topic"] == "/".join(filter(None, ["shop", engine.odd_part])) and events["odd"]["headers"]["unit"] == "kg"
+        assert events["elsewhere"]["topic"] == "shop/bank/pay" and "same id" in events and len(events) == 11, events.keys()
+        letters = site.events("shop/dead-letters/*")
+        assert sorted(letter["payload"][:7] for letter in letters) == ["crowded", "deep", "xxxxxxx", "yyyyyyy"]
+        assert all(letter["headers"]["dead-reason"] for letter in letters)
+
+
+if __name__ == "__main__":
+    chosen = sys.argv.index("-k") if "-k" in sys.argv else len(sys.argv)
+    KIND, COMMAND = sys.argv[1], sys.argv[2:chosen]
+    cases = [nothing_circles_and_refusals_block_nothing, export_survives_kills, import_survives_kills]
+    sys.exit(cli.main([case for case in cases if "".join(sys.argv[chosen + 1:]) in case.__name__]))
