@@ -42,6 +42,8 @@ nav:
       - concepts/delivery.md
       - concepts/forwarding.md
       - concepts/topics.md
+      - concepts/groups.md
+      - concepts/connectors.md
       - concepts/leaves.md
       - concepts/testing.md
   - Reference:

@@ -169,7 +169,7 @@ typedef struct grapevine_send_options {
 typedef struct grapevine_serve_options {
     size_t size;
     uint32_t concurrency; /* Unanswered messages at a time; default 64. */
-    uint32_t queue_max; /* Messages queued beyond that; default 1,024. Further ones are answered as busy. */
+    uint32_t queue_max;   /* Messages queued beyond that; default 1,024. Further ones are answered as busy. */
     uint64_t payload_max; /* In bytes; default 16 MiB. */
     /* Who may call, up to a NULL: host names, ids, "mesh.type", "mesh", or "*" for all. The default is everybody in an
      * open mesh, and no other node in a closed one. */
@@ -193,6 +193,14 @@ typedef struct grapevine_subscribe_options {
     const char* cursor; /* From grapevine_cursor(), for the same pattern. It replaces `from_ms`. */
     uint64_t flags;     /* enum grapevine_subscribe_flag */
 } grapevine_subscribe_options;
+
+typedef struct grapevine_group_options {
+    size_t size;
+    int64_t from_ms;      /* Where a new group begins: at this Unix time. 0: at all that is left. -1: now. */
+    uint32_t concurrency; /* How many events may be unsettled, up to 1024. 0: 1. */
+    uint32_t attempts;    /* The failures after which an event is a dead letter, up to 1000. 0: 5. */
+    uint64_t ack_wait_ms; /* An event fails unless it is settled in this time, of 100 ms to 24 h. 0: 30 s. */
+} grapevine_group_options;
 
 /* Releases an error, a batch or a text. NULL is allowed. */
 void grapevine_free(const void* memory);
@@ -241,8 +249,8 @@ grapevine_error* grapevine_close(grapevine_node node, grapevine_handle handle);
 /* ---- Messages. 4,096 of them, or 32 MiB, may be under way; then GRAPEVINE_AGAIN. */
 
 /* Sends up to 16 MiB to a node ("mesh1.broker.239dc9"), to any of a type ("mesh1.broker"), to a service
- * ("mesh1.db/pg") or to an id. The outcome is a GRAPEVINE_DONE with this `tag`, and with `flags` and `peer`. Its code is
- * GRAPEVINE_OK if a handler has acknowledged the message. */
+ * ("mesh1.db/pg") or to an id. The outcome is a GRAPEVINE_DONE with this `tag`, and with `flags` and `peer`. Its code
+ * is GRAPEVINE_OK if a handler has acknowledged the message. */
 grapevine_error* grapevine_send(grapevine_node node, uint64_t tag, const char* name, const void* data, size_t size,
                                 const grapevine_send_options* options);
 
@@ -318,6 +326,17 @@ grapevine_error* grapevine_publish_many(grapevine_node node, uint64_t tag, const
  * items with grapevine_read(). */
 grapevine_error* grapevine_subscribe(grapevine_node node, const char* pattern,
                                      const grapevine_subscribe_options* options, grapevine_handle* subscription);
+
+/* As grapevine_subscribe(), but shares the events with the other members of a consumer group (docs/concepts/groups.md).
+ * The `code` of each GRAPEVINE_EVENT counts its attempts. A GRAPEVINE_NOTE whose `code` is an error is the last item.
+ * */
+grapevine_error* grapevine_consume(grapevine_node node, const char* pattern, const char* group,
+                                   const grapevine_group_options* options, grapevine_handle* subscription);
+
+/* Settles the `number`-th GRAPEVINE_EVENT of a subscription of grapevine_consume(), counted from 1. A `failure` of NULL
+ * acknowledges it. Otherwise that says why it has failed, and it is tried again. */
+grapevine_error* grapevine_settle(grapevine_node node, grapevine_handle subscription, uint64_t number,
+                                  const char* failure);
 
 /* Returns the cursor after the subscription's first `count` items. DONE does not count, and each event in a
  * GRAPEVINE_EVENTS counts as one. `count` must include all items before the last read. It also works after

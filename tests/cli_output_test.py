@@ -32,7 +32,7 @@ ASKING = {
 BY_HELP = {"up", "lab spawn", "lab stop", "lab kill", "lab restart", "lab wedge", "lab resume", "lab logs", "lab events", "node", "serve", "send", "request",
            "why", "debug bench", "telemetry collect", "console", "top", "telemetry traces", "telemetry trace", "telemetry boot", "telemetry spans", "telemetry metrics", "iroh gossip",
            "iroh listen", "iroh connect", "relay", "lab nat", "iroh ticket", "mesh show", "mesh give", "mesh trust", "mesh distrust",
-           "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub", "sync", "purge", "init", "join", "remove", "peer",
+           "chaos run", "chaos soak", "chaos replay", "test run", "dial", "pub", "sub", "sync", "groups", "purge", "init", "join", "remove", "peer",
            "mesh delegate", "set", "backup", "restore"}
 
 

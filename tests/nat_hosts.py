@@ -107,6 +107,7 @@ class SixHosts(contextlib.ExitStack):
             backend.settimeout(SECONDS)
             assert self.enter_context(backend.accept()[0]).recv(5) == b"hello"
         self.nas.say("pub", "sensors/cellar", "12.5", "--copies", "1")
+        self.laptop.say("sub", "sensors/**", "--group", "archive", "--count", "1")
         self.cloud.say("pub", "orders/new", "1", "--copies", "1")
 
     def start_console(self, *words):

@@ -18,8 +18,8 @@ def await_export(host, pattern, code, text):
     cli.wait_until(is_so, 90, f"an export of {pattern} ends with {code} and '{text}'", look_ms=300)
 
 
-def peered(hosts, *grants):
-    farm, city = hosts.init("farm", "--type", "gateway", "--no-keep"), hosts.init("city", "--type", "gateway")
+def peered(hosts, *grants, keeper="city"):
+    farm, city = (hosts.init(mesh, "--type", "gateway", *["--no-keep"] * (mesh != keeper)) for mesh in ("farm", "city"))
     farm.say("peer", city.say("peers", "--card"), "--visit", "*", "--subscribe", "acme/**", *grants)
     city.say("peer", farm.say("peers", "--card"), "--visit", "*", "--publish", "acme/**")
     return farm, city
@@ -60,6 +60,24 @@ def copies_in_a_mesh_that_only_keeps_are_read_back(home):
         assert export(farm, "acme/**")[:2] == (0, "copied\n")
 
 
+def a_peer_has_groups_of_its_own_and_loses_them_with_its_grant(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts, keeper="farm")
+        drain = "sub", "acme/**", "--group", "books", "--until-caught-up"
+        farm.say(*drain)
+        farm.say("pub", "acme/a", "one")
+        await_export(city, "acme/**", 0, "one")
+        with cli.Program(city.home, *drain[:-1]) as member, cli.Program(city.home, "sub", "acme/**", "--from", "start") as reader:
+            assert member.line(30) == reader.line(30) == "one"
+            assert farm.say(*drain) == "one"
+            assert [row["name"] for row in farm.ask("groups")["groups"]] == ["books", "city--books"]
+            assert [row["members"] != [] for row in city.ask("groups")["groups"]] == [True]
+            farm.say("peer", city.say("peers", "--card"), "--visit", "*")
+            assert member.proc.wait(30 * cli.SLOW) == 5, member.errors()
+            cli.wait_until(lambda: "has no --subscribe" in reader.errors(), 30, "the reader is refused")
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
-                       a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back]))
+                       a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back,
+                       a_peer_has_groups_of_its_own_and_loses_them_with_its_grant]))

@@ -22,6 +22,8 @@
 #include <variant>
 #include <vector>
 
+#include <grapevine/result.hpp>
+
 namespace grapevine {
 
 /// What a node stores. Logs are in the folder "events" of its data directory, or in memory if it has none.
@@ -64,6 +66,8 @@ struct Event {
     Position position;
     std::chrono::sys_time<std::chrono::milliseconds> time;  ///< By the publisher's clock.
     Headers headers;
+    std::uint64_t receipt = 0;  ///< In a group: counts the events of this subscription, from 1.
+    std::uint32_t attempt = 0;  ///< In a group: 1, and one more for each failure that the group's keeper has seen.
 };
 
 /// Events that no holder has at present. They may include some of topics that the pattern does not match.
@@ -91,6 +95,9 @@ struct CaughtUp {
 struct HolderNote {
     std::string holder_id;  ///< Empty: the node is still looking for holders.
     std::string text;       ///< Human-readable.
+    /// In a group: the subscription has ended. invalid (the group has another pattern, is full, or was deleted),
+    /// denied, or not_found (no keeper).
+    std::optional<Error::Code> fatal{};
 };
 
 /// A HolderNote says that a holder has refused the subscription, or has broken a rule. It is tried again later.
@@ -107,6 +114,19 @@ struct SubscribeOptions {
     std::string cursor{};  ///< Resumes a subscription to the same pattern, made on any node. Overrides `from`.
 };
 
+/// For Node::consume(). docs/concepts/groups.md says what a consumer group promises.
+struct GroupOptions {
+    /// Where the group begins if it is new.
+    SubscribeOptions::From from = SubscribeOptions::From::start;
+    std::chrono::sys_time<std::chrono::nanoseconds> time{};
+    /// How many events next() returns that are not settled yet; 1 to 1024. Never two of one publisher and topic.
+    std::uint32_t concurrency = 1;
+    /// An event fails unless it is settled in this time; 100 ms to 24 h. The default is JetStream's.
+    std::chrono::milliseconds ack_wait = std::chrono::seconds(30);
+    /// After this many failures an event goes to the topic TENANT/dead-letters/GROUP; 1 to 1000.
+    std::uint32_t attempts = 5;
+};
+
 /// Use only on the thread of the node's loop. Destroying it unsubscribes. It is empty once the node is destroyed.
 class Subscription {
 public:
@@ -117,13 +137,18 @@ public:
     /// Returns nullopt if nothing is ready; the callback of Node::subscribe() fires when there is more. Only a few MiB
     /// of unread events are buffered. The rest stay with their holders.
     [[nodiscard]] std::optional<Notification> next();
+    /// In a group, each event must be *settled* by one of these. One that is rejected is tried again after a pause, and
+    /// so are those that are unsettled when the subscription ends. They do nothing for an unknown receipt.
+    void acknowledge(std::uint64_t receipt);
+    void reject(std::uint64_t receipt, std::string_view why);
     /// Returns the position after everything next() has returned, as one line of about 80 characters per publisher.
     /// Store it together with your results to process each event exactly once. After the node is destroyed, this
-    /// returns the same cursor as the last call.
+    /// returns the same cursor as the last call. In a group it is empty.
     [[nodiscard]] std::string cursor() const;
     /// The holders that have not answered, or have events that are still to come.
     [[nodiscard]] std::vector<HolderNote> waiting_for() const;
     /// The number of known but unread events, across all topics of the tenants. It may be a few seconds out of date.
+    /// In a group it is 0; the operation "groups" has the group's.
     [[nodiscard]] std::uint64_t lag() const;
 
 private:

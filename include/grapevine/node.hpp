@@ -453,6 +453,12 @@ public:
     /// future), denied, exhausted (256 subscriptions).
     Result<std::unique_ptr<Subscription>> subscribe(std::string_view pattern, const SubscribeOptions& options,
                                                     std::function<void(Subscription&)> readable);
+    /// As subscribe(), but shares the events with the other members of a consumer group, at least once. A keeper
+    /// remembers what the group has acknowledged, and its refusal comes as a HolderNote. `group` is a name of a-z, 0-9
+    /// and "-". Errors: invalid (name, pattern, options), denied, exhausted (256 subscriptions).
+    Result<std::unique_ptr<Subscription>> consume(std::string_view pattern, std::string_view group,
+                                                  const GroupOptions& options,
+                                                  std::function<void(Subscription&)> readable);
 
     /// Leaves the mesh. Forwarded connections get NodeOptions::drain to finish. Then it hands over its own events, for
     /// up to 7 s: to the reachable keepers, or else to its subscribers. The goodbye takes up to 2 s more. `done` gets

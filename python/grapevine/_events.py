@@ -21,7 +21,7 @@ Start = Literal["now", "start"] | datetime.datetime
 Notification = Event | Gap | CaughtUp | Note
 
 
-def _from_ms(start: object) -> int:
+def from_ms(start: object) -> int:
     if isinstance(start, datetime.datetime):
         return max(1, int(start.timestamp() * 1000))
     if start not in ("now", "start"):
@@ -29,7 +29,7 @@ def _from_ms(start: object) -> int:
     return int(start == "start")
 
 
-def _convert(item: Item) -> Notification:
+def convert(item: Item) -> Notification:
     _, _, kind, _, _, name, peer, _, data, epoch, offset, time_ms, fields = item
     position = tuple.__new__(Position, (epoch, offset))
     if kind == native.EVENT:
@@ -44,7 +44,7 @@ def _convert(item: Item) -> Notification:
 def _expand(item: Item) -> list[Notification]:
     """The loops over packed events all run within the interpreter, which is several times as fast as Python code."""
     if item.kind != native.EVENTS:
-        return [_convert(item)]
+        return [convert(item)]
     same = itertools.repeat
     new: Any = tuple.__new__
     sizes = memoryview(item.fields[0][1]).cast("I")
@@ -54,13 +54,13 @@ def _expand(item: Item) -> list[Notification]:
     return list(map(new, same(Event), members))
 
 
-def _complain(told: Notification) -> None:
+def complain(told: Notification) -> None:
     """An iteration over events alone must not skip bad news in silence."""
     if isinstance(told, Gap):
         count = told.end.offset - told.start.offset
         log.warning("%d events of %s by %s will not come: %s", count, told.tenant, told.publisher[:10], told.reason)
     elif isinstance(told, Note):
-        log.warning("subscription at %s: %s", told.holder[:10], told.text)
+        log.warning("subscription%s: %s", f" at {told.holder[:10]}" if told.holder else "", told.text)
 
 
 def _set(event: asyncio.Event, _: Item) -> None:
@@ -80,7 +80,7 @@ class Subscription(Resource):
         self._read_tag = queue.new_tag()
         options = native.SubscribeOptions(
             ctypes.sizeof(native.SubscribeOptions),
-            _from_ms(start),
+            from_ms(start),
             None if cursor is None else native.text("cursor", cursor),
             native.PACKED,
         )
@@ -171,7 +171,7 @@ class Subscription(Resource):
         events: list[Event] = [told for told in self._ready if told.__class__ is Event]  # type: ignore[misc]
         count, empty = len(self._ready), collections.deque[Notification]()
         for told in self._ready if len(events) < count else ():
-            _complain(told)
+            complain(told)
         if not self._is_open:
             return []
         self._ready = empty
@@ -180,7 +180,7 @@ class Subscription(Resource):
 
     def _take_event(self) -> Event | None:
         while (told := self._take()) is not None and told.__class__ is not Event:
-            _complain(told)
+            complain(told)
         return told  # type: ignore[return-value]
 
     async def batches(self) -> AsyncIterator[list[Event]]:

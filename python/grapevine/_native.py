@@ -45,6 +45,16 @@ class SubscribeOptions(ctypes.Structure):
     _fields_ = [("size", c_size_t), ("from_ms", c_int64), ("cursor", c_char_p), ("flags", c_uint64)]
 
 
+class GroupOptions(ctypes.Structure):
+    _fields_ = [
+        ("size", c_size_t),
+        ("from_ms", c_int64),
+        ("concurrency", c_uint32),
+        ("attempts", c_uint32),
+        ("ack_wait_ms", c_uint64),
+    ]
+
+
 _ERROR, _BATCH, _FIELD = struct.Struct("IP"), struct.Struct("PN"), struct.Struct("PPN")
 _ITEM = struct.Struct("PQQIIIIPPNPNPNPNQQq")
 
@@ -88,6 +98,8 @@ set_forwarding = _function(_WAITING, "set_forwarding", _NUMBER, POINTER(c_char_p
 publish = _function(_QUICK, "publish", _NUMBER, _NUMBER, c_char_p, *_DATA, POINTER(PublishOptions))
 publish_many = _function(_QUICK, "publish_many", _NUMBER, _NUMBER, c_char_p, c_char_p, *_DATA, POINTER(PublishOptions))
 subscribe = _function(_WAITING, "subscribe", _NUMBER, c_char_p, POINTER(SubscribeOptions), POINTER(_NUMBER))
+consume = _function(_WAITING, "consume", _NUMBER, c_char_p, c_char_p, POINTER(GroupOptions), POINTER(_NUMBER))
+settle = _function(_QUICK, "settle", _NUMBER, _NUMBER, _NUMBER, c_char_p)
 cursor = _function(_WAITING, "cursor", _NUMBER, _NUMBER, c_uint64, POINTER(c_void_p))
 waiting_for = _function(_WAITING, "waiting_for", _NUMBER, _NUMBER, POINTER(c_void_p))
 

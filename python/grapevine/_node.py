@@ -14,8 +14,9 @@ from typing import Any
 
 from . import _native as native
 from . import _tracing
-from ._errors import ClosedError, DeadlineError, Error, InvalidError
-from ._events import Start, Subscription
+from ._errors import ClosedError, DeadlineError, DeniedError, Error, InvalidError
+from ._events import Start, Subscription, from_ms
+from ._groups import Consumer, EventHandler
 from ._native import Buffer, Item
 from ._queue import Queue, Resource, log, start_in_thread
 from ._serving import Handler, Service
@@ -26,6 +27,7 @@ from ._watch import Watch
 Setting = str | int | bool | os.PathLike[str] | Iterable[str | os.PathLike[str]] | None
 _TIMEOUT_MAX = 60
 _FLUSH_MAX = 2  # Seconds that close() gives to streams that are closed, and still write.
+_EXPELLED_FOR = 10  # A node whose rights are changed is out until it has fetched its new ticket.
 _SEARCH_EVERY = 0.6  # Seconds between searches for leaves, which nobody announces. A node reuses one for 0.5 s.
 _RULES = ("expose", "allow", "proxy_protocol", "forward")
 _SEND_OPTIONS_SIZE = ctypes.sizeof(native.SendOptions)
@@ -60,11 +62,11 @@ def _fits(member: Member, name: str) -> bool:
     return is_named and (not service or service in member.services)
 
 
-def _seconds(timeout: object, most: float) -> float:
+def _seconds(timeout: object, most: float, argument: str = "timeout") -> float:
     if not isinstance(timeout, (int, float)):
-        raise TypeError(f"timeout: must be a number of seconds, not {type(timeout).__name__}")
+        raise TypeError(f"{argument}: must be a number of seconds, not {type(timeout).__name__}")
     if not 0 < timeout <= most:
-        raise InvalidError(f"timeout: must be above 0 and at most {most} s, not {timeout}", code="invalid")
+        raise InvalidError(f"{argument}: must be above 0 and at most {most} s, not {timeout}", code="invalid")
     return timeout
 
 
@@ -255,10 +257,31 @@ class Node:
     async def wait_closed(self) -> None:
         """Waits until the node is closed. A program that only serves ends with this, and with Ctrl-C.
 
-        A node that is removed from its mesh stays open. It logs an error, and `watch_health` yields "expelled".
+        Raises DeniedError when the node has been out of its mesh for 10 s, because it was removed.
         """
+        await self._unless_expelled(self._wait_stopped())
+
+    async def _wait_stopped(self) -> None:
         if not self._started().stopped.is_set():
             await self._on_loop().stopped.wait()
+
+    async def _unless_expelled(self, work: Awaitable[None]) -> None:
+        tasks = asyncio.ensure_future(work), asyncio.ensure_future(self._raise_when_expelled())
+        try:
+            await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            await (tasks[0] if tasks[0].done() or not tasks[1].exception() else tasks[1])
+        finally:
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+
+    async def _raise_when_expelled(self) -> None:
+        with contextlib.suppress(ClosedError), self.watch_health() as changes:
+            while True:
+                issue = next((issue for issue in self.health() if issue.code == "expelled"), None)
+                if issue and issue.age >= _EXPELLED_FOR:
+                    raise DeniedError(issue.text, code="denied")
+                await (asyncio.sleep(_EXPELLED_FOR - issue.age) if issue else changes._skip())
 
     async def __aenter__(self) -> "Node":
         await self.start()
@@ -567,3 +590,38 @@ class Node:
         Raises DeniedError without a grant. A node has at most 256 subscriptions.
         """
         return Subscription(self._on_loop(), pattern, start, cursor)
+
+    async def consume(
+        self,
+        pattern: str,
+        group: str,
+        handler: EventHandler,
+        *,
+        start: Start = "start",
+        concurrency: int = 1,
+        ack_wait: float = 30,
+        attempts: int = 5,
+    ) -> None:
+        """Works as a member of a consumer group, until it is cancelled or the node is closed.
+
+        The members share the events, and `await handler(event)` is called at least once for each. Its return
+        acknowledges the event. After an exception the event is tried again, and later ones of its publisher and topic
+        wait. A keeper remembers how far the group is.
+
+        start: where the group begins if it is new.
+        concurrency: how many handlers run at once, up to 1,024; never two for one publisher and topic.
+        ack_wait: seconds after which a handler is cancelled, and its event has failed.
+        attempts: the failures after which an event goes to the topic TENANT/dead-letters/GROUP.
+
+        Raises DeniedError without a grant or after a removal, InvalidError if the group has another pattern or is deleted, and Error with
+        the code "not_found" if there is no keeper.
+        """
+        options = native.GroupOptions(
+            ctypes.sizeof(native.GroupOptions),
+            {0: -1, 1: 0}.get(since := from_ms(start), since),
+            native.number("concurrency", concurrency, 1, 1024),
+            native.number("attempts", attempts, 1, 1000),
+            math.ceil(1000 * _seconds(ack_wait, 86400, "ack_wait")),
+        )
+        with Consumer(self._on_loop(), pattern, group, handler, options) as consumer:
+            await self._unless_expelled(consumer.run())

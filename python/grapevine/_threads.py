@@ -50,7 +50,7 @@ class Runner:
         try:
             self._loop = asyncio.get_running_loop()
             started.put(None)
-            await node.wait_closed()
+            await node._wait_stopped()
         finally:
             await node._leave()
         if others := asyncio.all_tasks() - {asyncio.current_task()}:  # They have their results or errors by now.

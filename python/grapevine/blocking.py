@@ -125,7 +125,7 @@ class Node:
         self._runner.close(self._node._leave)
 
     def wait_closed(self) -> None:
-        """Waits until another thread, or a signal handler, has closed the node."""
+        """Waits until another thread, or a signal handler, has closed the node. Raises DeniedError after a removal."""
         self._runner.close(self._node.wait_closed)
 
     def __enter__(self) -> "Node":
@@ -192,12 +192,16 @@ class Node:
 
         A handler that has begun cannot be cancelled.
         """
-        if not callable(handler) or inspect.iscoroutinefunction(handler):
-            raise TypeError("handler: must be a plain function; coroutine functions are for grapevine.Node")
-        threads = OnThreads(handler, native.number("concurrency", concurrency, 1, 1024))
+        threads = self._on_threads(handler, concurrency)
         return self._open(
             lambda: self._node.serve(threads, name, allow=allow, concurrency=concurrency, backlog=backlog)
         )
+
+    @staticmethod
+    def _on_threads(handler: Callable[[Any], Any], concurrency: int) -> OnThreads:
+        if not callable(handler) or inspect.iscoroutinefunction(handler):
+            raise TypeError("handler: must be a plain function; coroutine functions are for grapevine.Node")
+        return OnThreads(handler, native.number("concurrency", concurrency, 1, 1024))
 
     def _open(self, make: Callable[[], grapevine.Resource]) -> Resource:
         return Resource(self._runner, self._runner.call(make))
@@ -236,6 +240,25 @@ class Node:
         """Appends one event for each payload, and waits until all are stored."""
         return self._runner.wait(
             lambda: self._node.publish_many(topic, payloads, headers=headers, copies=copies, timeout=timeout)
+        )
+
+    def consume(
+        self,
+        pattern: str,
+        group: str,
+        handler: Callable[[grapevine.Event], object],
+        *,
+        start: Start = "start",
+        concurrency: int = 1,
+        ack_wait: float = 30,
+        attempts: int = 5,
+    ) -> None:
+        """Works as a member of a consumer group, until the node is closed. `handler(event)` runs on other threads."""
+        threads = self._on_threads(handler, concurrency)
+        self._runner.wait(
+            lambda: self._node.consume(
+                pattern, group, threads, start=start, concurrency=concurrency, ack_wait=ack_wait, attempts=attempts
+            )
         )
 
     def subscribe(self, pattern: str, *, start: Start = "now", cursor: str | None = None) -> Subscription:

@@ -130,6 +130,15 @@ def test_a_program_follows_the_tickets_of_its_hosts_node(own_host):
         until(lambda: {issue.code for issue in node.health()} & {"expelled", "not_admitted"}, "it is out")
 
 
+def test_a_worker_that_is_removed_stops_waiting(issuer, monkeypatch):
+    monkeypatch.setattr(grapevine._node, "_EXPELLED_FOR", 0.1)
+    with grapevine.blocking.Node(token=issuer.ask("invite", "--ephemeral")["token"], bind="127.0.0.1:0") as node:
+        node.request("home.hub", b"", timeout=10)
+        issuer.ask("remove", node.id)
+        with pytest.raises(grapevine.DeniedError, match="expelled"):
+            node.wait_closed()
+
+
 def test_the_event_loop_runs_while_the_issuer_is_slow(issuer):
     token = issuer.ask("invite", "--ephemeral")["token"]
 

@@ -64,6 +64,7 @@ Command pub_command();
 Command sub_command();
 Command sync_command();
 Command topics_command();
+Command groups_command();
 Command purge_command();
 Command expose_command();
 Command forward_command();

@@ -30,8 +30,8 @@ std::vector<cli::HelpSection> help_sections() {
         {"Find out what is wrong", {"status", "health", "why", "logs", "console"}},
         {"Groups of commands", {"mesh", "debug", "telemetry", "lab", "chaos", "test", "iroh", "key"}, true},
         {"Less often",
-         {"dial", "set", "backup", "restore", "call", "config", "invites", "peer", "peers", "purge", "relay", "send",
-          "serve", "sync", "top", "completion"},
+         {"dial", "set", "backup", "restore", "call", "config", "groups", "invites", "peer", "peers", "purge", "relay",
+          "send", "serve", "sync", "top", "completion"},
          true},
     };
 }
@@ -122,6 +122,7 @@ std::vector<Command> other_commands() {
         sub_command(),
         sync_command(),
         topics_command(),
+        groups_command(),
         purge_command(),
         expose_command(),
         forward_command(),

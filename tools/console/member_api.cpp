@@ -19,6 +19,7 @@ std::vector<httpd::HttpRoute> MemberApi::routes() {
     using Request = const httpd::HttpRequest&;
     return {{"GET", "/api/members", [this](Request request) { return list(request, {{"op", "members"}}); }},
             {"GET", "/api/leaves", [this](Request request) { return list(request, {{"op", "leaves"}}); }},
+            {"GET", "/api/groups", [this](Request request) { return ask(request, {{"op", "groups"}}, {}); }},
             {"POST", "/api/members", [this](Request request) { return change(request); }}};
 }
 

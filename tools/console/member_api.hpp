@@ -2,7 +2,7 @@
 
 // The members of a closed mesh, through one of its nodes: GET /api/members lists them, and POST /api/members
 // invites, withdraws or removes. The node decides what is allowed. Each change is in the audit log, without the token.
-// GET /api/leaves lists the attached leaves of any mesh.
+// GET /api/leaves lists the attached leaves of any mesh, and GET /api/groups its consumer groups.
 
 #include <functional>
 #include <vector>

@@ -140,10 +140,11 @@ void Workload::calm() {
     }
     report_.healed = now() - began;
     judge_.on_well(now());
-    for (const auto check : {&Workload::check_siege, &Workload::check_rest, &Workload::check_health,
-                             &Workload::check_service, &Workload::check_removed, &Workload::check_names,
-                             &Workload::check_events, &Workload::check_watch, &Workload::check_forwarding,
-                             &Workload::check_lost_acknowledgements, &Workload::end_all, &Workload::check_keepers})
+    for (const auto check :
+         {&Workload::check_siege, &Workload::check_rest, &Workload::check_health, &Workload::check_service,
+          &Workload::check_removed, &Workload::check_names, &Workload::check_events, &Workload::check_groups,
+          &Workload::check_watch, &Workload::check_forwarding, &Workload::check_lost_acknowledgements,
+          &Workload::end_all, &Workload::check_keepers})
         if (judge_.findings().empty()) (this->*check)();
 }
 

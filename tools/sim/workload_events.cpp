@@ -52,6 +52,7 @@ void Workload::resume_reading(std::size_t node) {
 
 void Workload::hear(std::size_t node, const stack::EventReport& report) {
     if (std::holds_alternative<topics::Readable>(report) && app(node).subscription) take_events(node);
+    if (std::holds_alternative<topics::Readable>(report)) consume(node);
     const auto* acknowledged = std::get_if<topics::Acknowledged>(&report);
     if (acknowledged == nullptr) return;
     for (const std::uint64_t token : acknowledged->tokens) {
@@ -82,6 +83,7 @@ void Workload::take_event(std::size_t node, const topics::Event& event) {
     EventReader& reader = *members_[node].reader;
     const base::EndpointId& publisher = event.log->publisher;
     const std::string who = to_text(life(node)) + ": event " + std::to_string(event.position.offset);
+    if (note_dead_letter(event)) return void(reader.last[publisher] = event.position);
     const auto known = published_.find({publisher, event.position});
     if (known == published_.end()) return judge_.find(who + " was published by nobody");
     // An event may arrive out of order only if no copy was available, which requires data loss at its publisher or a
@@ -279,7 +281,9 @@ std::string operation::purge(Workload& w, std::size_t node, base::Rng& rng) {
 std::string operation::subscribe(Workload& w, std::size_t node, base::Rng& rng) {
     const bool from_now = rng.chance(0.5);
     w.begin_reading(node, from_now ? wire::ReadStart::ago(0) : wire::ReadStart());
-    return from_now ? "from now" : "from the start";
+    const bool toggles = w.has(Feature::keepers) && rng.chance(0.7);
+    if (toggles) w.toggle_consumer(node);
+    return std::string(from_now ? "from now" : "from the start") + (toggles ? ", and joins or leaves the group" : "");
 }
 
 }  // namespace grapevine::sim

@@ -49,7 +49,8 @@ struct App {
     std::map<quic::ConnectionRef, base::EndpointId> connections;
     std::map<base::SwarmId, std::set<std::uint64_t>> swarms;  // The messages received on each swarm.
     std::optional<services::topics::SubscriptionId> subscription;
-    std::map<std::uint64_t, EventId> unacknowledged;  // By token.
+    std::optional<services::topics::SubscriptionId> consumer;  // Of its mesh's group.
+    std::map<std::uint64_t, EventId> unacknowledged;           // By token.
     std::vector<delivery::MessageSequence> messages;
     std::set<std::string> services;
     std::unique_ptr<ForwardedPrograms> programs;  // Made on first use.
@@ -183,6 +184,8 @@ public:
     base::Result<wire::Position> publish(std::size_t node, std::size_t size, std::uint32_t copies);
     // Subscribes to all of the workload's topics, replacing any previous reader.
     void begin_reading(std::size_t node, const wire::ReadStart& from);
+    // workload_groups.cpp. Joins the consumer group of the node's mesh, or leaves it.
+    void toggle_consumer(std::size_t node);
     void open_pipe(std::size_t node, const stack::ByteStreamRef& stream, std::uint64_t number, bool ours);
     void say(std::size_t node, const stack::ByteStreamRef& stream);
     void say(std::size_t node, quic::ConnectionRef connection, quic::StreamRef stream);
@@ -225,6 +228,12 @@ private:
     void check_handed_over(std::size_t node);
     [[nodiscard]] bool has_other_keeper(std::size_t node) const;
     void check_keepers();
+
+    // workload_groups.cpp
+    void consume(std::size_t node);
+    // Returns false if the event is no dead letter.
+    bool note_dead_letter(const services::topics::Event& event);
+    void check_groups();
 
     // workload_health.cpp
     void watch_health();
@@ -290,6 +299,7 @@ private:
     std::uint64_t serials_ = 0;
     std::uint64_t contents_ = 0;
     std::map<EventId, PublishedEvent> published_;
+    std::map<std::string, std::set<EventId>> settled_;  // By group.
     std::vector<Decision> decisions_;
     std::set<std::string> peered_;  // Token meshes that have peered with the other one.
     std::chrono::days days_passed_{};

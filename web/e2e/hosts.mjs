@@ -43,7 +43,7 @@ export async function every_page_is_filled(tools) {
     node: [`/nodes/${nodes.db.id}`, [nodes.db.name, nodes.cloud.name, 'random port']],
     paths: ['/paths', [...names, 'relay']],
     cache: ['/cache', [nodes.nas.name]],
-    topics: ['/topics', ['sensors/cellar', `keeper ${nodes.vps.name}`]],
+    topics: ['/topics', ['sensors/cellar', `keeper ${nodes.vps.name}`, /archive\s+sensors\/\*\*\s+0/]],
     'their-topics': [`/topics?node=${nodes.db.name}`, ['orders/new', `keeper ${nodes.db.name}`]],
     members: ['/members', ['nas', 'laptop']],
     timeline: ['/timeline', ['the console started']],

@@ -286,8 +286,27 @@ grapevine_error* grapevine_subscribe(grapevine_node node, const char* pattern,
                                      const grapevine_subscribe_options* options, grapevine_handle* subscription) {
     return returning("subscription", subscription, [&] {
         return find_node(node)->call([topics = text_of("pattern", pattern), how = options_of(options)](Worker& worker) {
-            return worker.subscribe(topics, how);
+            return worker.add(std::make_unique<EventReader>(worker.node(), worker.reporter(), topics, how));
         });
+    });
+}
+
+grapevine_error* grapevine_consume(grapevine_node node, const char* pattern, const char* group,
+                                   const grapevine_group_options* options, grapevine_handle* subscription) {
+    return returning("subscription", subscription, [&] {
+        return find_node(node)->call([topics = text_of("pattern", pattern), name = text_of("group", group),
+                                      how = options_of(options)](Worker& worker) {
+            return worker.add(std::make_unique<EventReader>(worker.node(), worker.reporter(), topics, name, how));
+        });
+    });
+}
+
+grapevine_error* grapevine_settle(grapevine_node node, grapevine_handle subscription, uint64_t number,
+                                  const char* failure) {
+    return guarded([&] {
+        const auto why = failure != nullptr ? std::optional(text_of("failure", failure)) : std::nullopt;
+        find_node(node)->mailbox().submit([=](Worker& worker) { worker.reader(subscription).settle(number, why); }, {},
+                                          {"subscription", subscription, kSubscription});
     });
 }
 

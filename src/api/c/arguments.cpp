@@ -28,6 +28,12 @@ Options copy_of(const Options* given) {
     return options;
 }
 
+std::chrono::sys_time<std::chrono::nanoseconds> time_of(std::int64_t from_ms) {
+    if (from_ms < 0 || from_ms > std::chrono::nanoseconds::max() / std::chrono::milliseconds(1))
+        refuse("options.from_ms", "is not a Unix time in milliseconds");
+    return std::chrono::sys_time<std::chrono::nanoseconds>(std::chrono::milliseconds(from_ms));
+}
+
 }  // namespace
 
 void refuse(std::string_view argument, std::string_view why) {
@@ -97,13 +103,23 @@ PublishOptions options_of(const grapevine_publish_options* given) {
 ReadOptions options_of(const grapevine_subscribe_options* given) {
     const auto [size, from_ms, cursor, flags] = copy_of(given);
     if ((flags & ~std::uint64_t{GRAPEVINE_PACKED}) != 0) refuse("options.flags", "has an unknown flag");
-    if (from_ms < 0 || from_ms > std::chrono::nanoseconds::max() / std::chrono::milliseconds(1))
-        refuse("options.from_ms", "is not a Unix time in milliseconds");
     ReadOptions options;
     options.is_packed = flags != 0;
     if (from_ms > 0) options.from = from_ms == 1 ? SubscribeOptions::From::start : SubscribeOptions::From::time;
-    options.time = decltype(options.time)(std::chrono::milliseconds(from_ms));
+    options.time = time_of(from_ms);
     if (cursor != nullptr) options.cursor = text_of("options.cursor", cursor, wire::kCursorTextMax);
+    return options;
+}
+
+GroupOptions options_of(const grapevine_group_options* given) {
+    const auto [size, from_ms, concurrency, attempts, ack_wait_ms] = copy_of(given);
+    GroupOptions options;
+    if (from_ms != 0) options.from = from_ms == -1 ? SubscribeOptions::From::now : SubscribeOptions::From::time;
+    if (from_ms != -1) options.time = time_of(from_ms);
+    if (concurrency != 0) options.concurrency = concurrency;
+    if (attempts != 0) options.attempts = attempts;
+    if (ack_wait_ms != 0)
+        options.ack_wait = std::chrono::milliseconds(std::min<std::uint64_t>(ack_wait_ms, 1ULL << 40U));
     return options;
 }
 

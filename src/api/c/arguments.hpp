@@ -21,5 +21,6 @@ void require(std::string_view argument, const void* pointer);
 [[nodiscard]] ServiceOptions options_of(const grapevine_serve_options* given);
 [[nodiscard]] PublishOptions options_of(const grapevine_publish_options* given);
 [[nodiscard]] ReadOptions options_of(const grapevine_subscribe_options* given);
+[[nodiscard]] GroupOptions options_of(const grapevine_group_options* given);
 
 }  // namespace grapevine::capi

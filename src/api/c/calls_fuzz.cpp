@@ -182,7 +182,10 @@ private:
             case 3: succeeds(grapevine_finish(node_, stream)); break;
             case 4: succeeds(grapevine_reset(node_, stream, byte())); break;
             case 5: succeeds(grapevine_cursor(node_, stream, byte() % 8U, &cursor)); break;
-            case 6: succeeds(grapevine_waiting_for(node_, stream, &batch)); break;
+            case 6:
+                succeeds(grapevine_waiting_for(node_, stream, &batch));
+                succeeds(grapevine_settle(node_, stream, 1, nullptr));
+                break;
             default: succeeds(grapevine_answer(node_, message, byte() % 2U * GRAPEVINE_HANDLER_FAILED, "y", 1)); break;
         }
         grapevine_free(batch);

@@ -15,7 +15,8 @@ constexpr std::size_t kReadItemsMax = 500;
 constexpr std::size_t kReadBytesMax = 256U << 10U;
 
 Item item_of(const HolderNote& note) {
-    return {.kind = GRAPEVINE_NOTE, .peer = note.holder_id, .data = note.text};
+    const grapevine_code code = note.fatal ? failure_of({*note.fatal, {}}).code : GRAPEVINE_OK;
+    return {.kind = GRAPEVINE_NOTE, .code = code, .peer = note.holder_id, .data = note.text};
 }
 
 Item item_of(const CaughtUp& caught_up) {
@@ -33,6 +34,7 @@ Item item_of(const Gap& gap) {
 
 Item item_of(const Event& event) {
     return {.kind = GRAPEVINE_EVENT,
+            .code = event.attempt,
             .name = std::string(event.topic),
             .peer = std::string(event.publisher_id),
             .data = std::string(base::as_text(event.payload)),
@@ -68,6 +70,17 @@ EventReader::EventReader(Node& node, Reporter& reporter, std::string pattern, co
       is_packed_(options.is_packed),
       subscription_(value_of(node.subscribe(pattern_, options, [this](Subscription&) { complete_read(); }))),
       cursor_after_(subscription_->cursor()) {}
+
+EventReader::EventReader(Node& node, Reporter& reporter, std::string pattern, const std::string& group,
+                         const GroupOptions& options)
+    : reporter_(reporter),
+      pattern_(std::move(pattern)),
+      is_packed_(false),
+      subscription_(value_of(node.consume(pattern_, group, options, [this](Subscription&) { complete_read(); }))) {}
+
+void EventReader::settle(std::uint64_t receipt, const std::optional<std::string>& failure) {
+    failure ? subscription_->reject(receipt, *failure) : subscription_->acknowledge(receipt);
+}
 
 void EventReader::read(OperationPtr operation) {
     read_ = std::move(operation);
@@ -131,7 +144,7 @@ void EventReader::note(std::vector<Run>& runs, const Item& item) {
 }
 
 std::string EventReader::cursor(std::uint64_t count) const {
-    if (count == count_after_) return cursor_after_;
+    if (count == count_after_ || cursor_after_.empty()) return cursor_after_;
     if (count < count_before_ || count > count_after_) {
         throw Failure{GRAPEVINE_INVALID, "count " + std::to_string(count) + ": must be " +
                                              std::to_string(count_before_) + " to " + std::to_string(count_after_) +

@@ -28,9 +28,12 @@ struct ReadOptions : SubscribeOptions {
 
 class EventReader {
 public:
-    // Throws if Node::subscribe() fails.
+    // These throw if Node::subscribe() or Node::consume() fails.
     EventReader(Node& node, Reporter& reporter, std::string pattern, const ReadOptions& options);
+    EventReader(Node& node, Reporter& reporter, std::string pattern, const std::string& group,
+                const GroupOptions& options);
 
+    void settle(std::uint64_t receipt, const std::optional<std::string>& failure);
     void read(OperationPtr operation);
     void on_node_gone() { read_.reset(); }
     [[nodiscard]] std::string cursor(std::uint64_t count) const;

@@ -146,8 +146,7 @@ void Worker::publish_waiting() {
     std::erase_if(unpublished_, [](const auto& entry) { return entry.second.empty(); });
 }
 
-Handle Worker::subscribe(const std::string& pattern, const ReadOptions& options) {
-    auto reader = std::make_unique<EventReader>(node(), reporter_, pattern, options);
+Handle Worker::add(std::unique_ptr<EventReader> reader) {
     return readers_.emplace(reporter_.mailbox().open(kSubscription), std::move(reader)).first->first;
 }
 

@@ -65,7 +65,7 @@ public:
     [[nodiscard]] StreamBuffer& stream(Handle handle) { return *streams_.at(handle); }
     void read(const OperationPtr& operation, Handle source);
     void publish(Publication publication);
-    [[nodiscard]] Handle subscribe(const std::string& pattern, const ReadOptions& options);
+    [[nodiscard]] Handle add(std::unique_ptr<EventReader> reader);
     [[nodiscard]] EventReader& reader(Handle handle) { return *readers_.at(handle); }
 
 private:

@@ -1,5 +1,6 @@
 // Event streams as the application sees them.
 
+#include <algorithm>
 #include <utility>
 
 #include "api/cpp/convert.hpp"
@@ -19,14 +20,22 @@ Position to_position(const wire::Position& position) {
     return {position.epoch, position.offset};
 }
 
+wire::ReadStart start_of(const auto& options) {
+    const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(options.time.time_since_epoch()).count();
+    if (options.from == SubscribeOptions::From::now) return wire::ReadStart::ago(0);
+    const bool has_time = options.from == SubscribeOptions::From::time && ms > 0;
+    return has_time ? wire::ReadStart::at_time(static_cast<std::uint64_t>(ms)) : wire::ReadStart();
+}
+
 base::Result<wire::Cursor> cursor_for(std::string_view pattern, const SubscribeOptions& options) {
     if (!options.cursor.empty()) return wire::parse_cursor(options.cursor, pattern);
-    wire::Cursor cursor{std::string(pattern), {}, {}};
-    const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(options.time.time_since_epoch()).count();
-    if (options.from == SubscribeOptions::From::now) cursor.start = wire::ReadStart::ago(0);
-    if (options.from == SubscribeOptions::From::time && ms > 0)
-        cursor.start = wire::ReadStart::at_time(static_cast<std::uint64_t>(ms));
-    return cursor;
+    return wire::Cursor{std::string(pattern), start_of(options), {}};
+}
+
+std::function<void()> guarded(io::Runtime& runtime, Subscription& self, std::function<void(Subscription&)> readable) {
+    return [&runtime, &self, readable = std::move(readable)] {
+        if (readable) run_user_code(runtime, "the callback of a subscription", [&] { readable(self); });
+    };
 }
 
 }  // namespace
@@ -41,6 +50,7 @@ struct Subscription::Impl {
     base::EndpointId publisher;  // Of the last event.
     std::string publisher_id;
     std::string last_cursor;  // Saved when the node is destroyed.
+    bool is_in_group = false;
 
     // Returns the node's event driver, or null if the node has been destroyed.
     [[nodiscard]] host::EventDriver* desk(const std::source_location& where = std::source_location::current()) const {
@@ -73,7 +83,9 @@ std::optional<Notification> Subscription::next() {
                                           impl_->publisher_id,
                                           to_position(event.position),
                                           time,
-                                          wire::read_headers(event.content)};
+                                          wire::read_headers(event.content),
+                                          event.receipt,
+                                          static_cast<std::uint32_t>(event.attempt)};
                          },
                          [](const topics::Gap& gap) -> Notification {
                              return Gap{gap.log.publisher.hex(), gap.log.tenant, to_position(gap.span.from),
@@ -81,15 +93,25 @@ std::optional<Notification> Subscription::next() {
                          },
                          [](const topics::CaughtUp& end) -> Notification { return CaughtUp{end.unreachable}; },
                          [](const topics::Complaint& complaint) -> Notification {
-                             return HolderNote{complaint.holder.hex(), complaint.text};
+                             return HolderNote{complaint.holder == base::EndpointId() ? "" : complaint.holder.hex(),
+                                               complaint.text, complaint.fatal};
                          },
                          [](const topics::Description&) -> Notification { return HolderNote{}; }},
         *item);
 }
 
+void Subscription::acknowledge(std::uint64_t receipt) {
+    if (host::EventDriver* desk = impl_->desk()) desk->settle(impl_->id, receipt, wire::GroupOutcome::done, {});
+}
+
+void Subscription::reject(std::uint64_t receipt, std::string_view why) {
+    if (host::EventDriver* desk = impl_->desk()) desk->settle(impl_->id, receipt, wire::GroupOutcome::failed, why);
+}
+
 std::string Subscription::cursor() const {
     const host::EventDriver* desk = impl_->desk();
-    if (desk != nullptr) impl_->last_cursor = wire::cursor_text(desk->engine().cursor(impl_->id));
+    if (desk != nullptr && !impl_->is_in_group)
+        impl_->last_cursor = wire::cursor_text(desk->engine().cursor(impl_->id));
     return impl_->last_cursor;
 }
 
@@ -112,14 +134,25 @@ Result<std::unique_ptr<Subscription>> Node::subscribe(std::string_view pattern, 
     auto cursor = cursor_for(pattern, options);
     if (!cursor) return tl::unexpected(cursor.error());
     std::unique_ptr<Subscription> subscription(new Subscription);
-    const auto tell = [&runtime = impl().runtime(), &self = *subscription, readable = std::move(readable)] {
-        if (readable) run_user_code(runtime, "the callback of Node::subscribe", [&] { readable(self); });
-    };
+    const auto tell = guarded(impl().runtime(), *subscription, std::move(readable));
     const auto id = desk.subscribe(std::move(*cursor), wire::ReaderRole::subscriber, tell);
     if (!id) return tl::unexpected(id.error());
     subscription->impl_->part = mesh_of(impl()).weak();
     subscription->impl_->id = *id;
     (void)subscription->cursor();
+    return subscription;
+}
+
+Result<std::unique_ptr<Subscription>> Node::consume(std::string_view pattern, std::string_view group,
+                                                    const GroupOptions& options,
+                                                    std::function<void(Subscription&)> readable) {
+    std::unique_ptr<Subscription> subscription(new Subscription);
+    const auto ack_wait = std::clamp<std::chrono::milliseconds>(options.ack_wait, {}, std::chrono::years(1));
+    const auto id = mesh_of(impl()).events().join(
+        {std::string(group), std::string(pattern), start_of(options), options.concurrency, ack_wait, options.attempts},
+        guarded(impl().runtime(), *subscription, std::move(readable)));
+    if (!id) return tl::unexpected(id.error());
+    *subscription->impl_ = {mesh_of(impl()).weak(), *id, {}, {}, {}, true};
     return subscription;
 }
 

@@ -1,20 +1,14 @@
 // `grapevine sub`: prints the events that a running node subscribes to, and keeps their cursor in a file.
 
-#include <array>
 #include <atomic>
 
 #include <boost/json.hpp>
 
-#include "api/toolkit/json.hpp"
-#include "base/durations.hpp"
-#include "base/encoding.hpp"
-#include "base/json.hpp"
 #include "base/parsing.hpp"
-#include "base/units.hpp"
-#include "base/utf8.hpp"
 #include "cli/command.hpp"
+#include "cli/events/consumer.hpp"
+#include "cli/events/event_lines.hpp"
 #include "cli/events/frames.hpp"
-#include "cli/shared/json_rows.hpp"
 #include "cli/shared/query.hpp"
 #include "platform/files/fd.hpp"
 #include "platform/files/files.hpp"
@@ -22,7 +16,6 @@
 #include "platform/net/stream_io.hpp"
 #include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
-#include "services/admission/core/calendar.hpp"
 #include "services/topics/wire/event_cursor.hpp"
 
 namespace grapevine::apps {
@@ -37,20 +30,6 @@ void end_subscription(int signal) {
     io::finish_sending(socket_to_end.load());
 }
 
-base::Status add_start(boost::json::object& request, const std::string& from) {
-    const auto ago = base::parse_duration("--from", from, {{}, std::chrono::years(50)});
-    if (from == "now" || from == "start")
-        request["from"] = from;
-    else if (const auto date = admission::parse_utc(from))
-        request["from_unix_ms"] = *date * 1000;
-    else if (ago && from.find_first_not_of("0123456789.") != std::string::npos)
-        request["from_ago_ms"] = base::in_ms(*ago);
-    else
-        return base::invalid("--from '" + base::printable(from) +
-                             "': must be start, now, how long ago (10m, 2h), or a UTC time (2027-01-15T08:00:00Z)");
-    return {};
-}
-
 base::Result<std::string> sub_request(const cli::Parsed& parsed) {
     if (const auto valid = wire::check_pattern(parsed.positionals[0]); !valid) return tl::unexpected(valid.error());
     boost::json::object request{{"op", "sub"}, {"pattern", parsed.positionals[0]}, {"cursor", parsed.has("--cursor")}};
@@ -59,8 +38,9 @@ base::Result<std::string> sub_request(const cli::Parsed& parsed) {
         if (!count) return tl::unexpected(count.error());
         request["count"] = *count;
     }
-    if (const auto added = add_start(request, parsed.text("--from", "now")); !added)
-        return tl::unexpected(added.error());
+    auto added = add_start(request, "--from", parsed.text("--from", parsed.has("--group") ? "start" : "now"));
+    if (added) added = add_group(request, parsed);
+    if (!added) return tl::unexpected(added.error());
     return boost::json::serialize(request);
 }
 
@@ -107,21 +87,6 @@ private:
     bool is_held_ = false;
 };
 
-// Escapes control codes, so that a publisher cannot control the terminal. C1 controls take two bytes in UTF-8.
-std::string without_controls(std::string_view text, std::string_view escape) {
-    const std::string valid = base::repaired_utf8(text);
-    std::string out;
-    for (std::size_t i = 0; i < valid.size(); ++i) {
-        const bool is_c1 = valid[i] == '\xc2' && static_cast<std::uint8_t>(valid[i + 1]) < 0xa0;
-        const auto byte = static_cast<std::uint8_t>(valid[is_c1 ? ++i : i]);
-        if (is_c1 || byte == 0x7f || (byte < 0x20 && byte != '\n' && byte != '\t'))
-            out.append(escape).append(base::hex_encode({&byte, 1}));
-        else
-            out += valid[i];
-    }
-    return out;
-}
-
 // Returns an empty string if there is no cursor yet.
 base::Result<std::string> read_cursor_file(const cli::Parsed& parsed) {
     if (!parsed.has("--cursor")) return std::string();
@@ -132,113 +97,31 @@ base::Result<std::string> read_cursor_file(const cli::Parsed& parsed) {
     return text;
 }
 
-std::string gap_words(const boost::json::object& gap) {
-    const auto offset = [&](std::string_view end) {
-        const boost::json::object* position = object_in(gap, end);
-        return std::to_string(position != nullptr ? number_in(*position, "offset") : 0);
-    };
-    return "gap: events of tenant " + text_in(gap, "tenant") + " by " + text_in(gap, "publisher").substr(0, 10) +
-           " from offset " + offset("from") + " up to " + offset("to") + " are gone: " + text_in(gap, "reason");
-}
-
-class Subscribing {
+class Subscribing final : private EventLines {
 public:
     Subscribing(const cli::Parsed& parsed, int socket, std::string received)
-        : parsed_(parsed), is_json_(parsed.has("--json")), socket_(socket), in_(std::move(received)) {}
+        : EventLines(parsed, std::move(received)), socket_(socket) {}
 
     int run() {
-        std::array<char, 128U << 10U> buffer;
-        for (;;) {
-            take_all();
-            flush();
-            if (code_) return *code_;
-            const io::Transfer got = io::read_some(socket_, buffer);
-            if (got.is_end()) return cli::fail_with({base::ErrorCode::failed, "the node has gone"});
-            in_.append(buffer.data(), got.bytes);
-        }
+        while (take_all(), !code())
+            receive(socket_);
+        return *code();
     }
 
 private:
-    void flush() {
-        if (is_terminal_) out_ = without_controls(out_, is_json_ ? "\\u00" : "\\x");
-        if (print(out_) != 0) code_ = cli::closing_code(0);
-        out_.clear();
+    void on_event(boost::json::object& event, std::string_view payload) override { show(event, payload); }
+    void finish() override { end_subscription(0); }
+    [[nodiscard]] bool is_interrupted() const override { return was_interrupted; }
+
+    // All events before `cursor` are written. Pipes and terminals cannot be synced.
+    base::Status on_cursor(const std::string& cursor) override {
+        if (auto synced = io::sync_output(); !synced) return synced;
+        const auto saved = io::write_file_atomically("cursor file", cursor_path(parsed()), cursor + '\n', 0600,
+                                                     io::Durability::synced);
+        return saved ? base::Status() : base::fail(saved.error().message);
     }
 
-    void take_all() {
-        std::string_view rest = in_;
-        for (std::size_t end = rest.find('\n'); end != std::string_view::npos && !code_; end = rest.find('\n')) {
-            auto line = base::parse_json_object("node", rest.substr(0, end)).value_or(boost::json::object());
-            const bool is_message = text_in(line, "event") == "message";
-            const std::size_t bytes = is_message ? number_in(line, "bytes") + 1 : 0;
-            if (rest.size() - end - 1 < bytes) break;
-            if (is_message)
-                show_event(line, rest.substr(end + 1, bytes - 1));
-            else
-                take_other(line);
-            rest.remove_prefix(end + 1 + bytes);
-        }
-        in_.erase(0, in_.size() - rest.size());
-    }
-
-    void show_event(boost::json::object& event, std::string_view payload) {
-        if (!is_json_) return out_.append(payload).push_back('\n');
-        if (base::is_utf8(payload))
-            event["payload"] = payload;
-        else
-            event["payload_base64"] = base::base64_encode(base::as_bytes(payload));
-        out_ += cli::json_line(event);
-    }
-
-    void take_other(const boost::json::object& line) {
-        const std::string kind = text_in(line, "event");
-        if (is_json_ && (kind == "gap" || kind == "caught_up")) out_ += cli::json_line(line);
-        flush();
-        if (code_) return;
-        if (line.contains("error")) code_ = cli::fail_with(error_in(line));
-        if (kind == "end") code_ = closing_code();
-        if (kind == "cursor") save(text_in(line, "cursor"));
-        if (kind == "gap") is_incomplete_ = parsed_.has("--until-caught-up");
-        if (kind == "gap" && !is_json_) cli::complain(gap_words(line));
-        if (kind == "complaint") cli::complain(text_in(line, "holder") + ": " + text_in(line, "text"));
-        if (kind != "caught_up") return;
-        for (const boost::json::object* row :
-             is_json_ ? std::vector<const boost::json::object*>() : objects_in(line, "waiting_for"))
-            cli::complain("there may be more: " + joined_words(text_in(*row, "holder"), text_in(*row, "why")));
-        if (!parsed_.has("--until-caught-up")) return;
-        is_incomplete_ = is_incomplete_ || number_in(line, "unreachable") > 0;
-        has_caught_up_ = true;
-        end_subscription(0);
-    }
-
-    [[nodiscard]] int closing_code() const {
-        const bool is_cut_short = parsed_.has("--until-caught-up") && !has_caught_up_ && was_interrupted;
-        if (is_cut_short) cli::complain("interrupted before it had caught up");
-        return is_incomplete_ || is_cut_short ? cli::exit_code(cli::Exit::not_ready) : 0;
-    }
-
-    static std::string joined_words(const std::string& holder, const std::string& why) {
-        return holder.empty() ? why : holder + ": " + why;
-    }
-
-    // Call after writing all events before `cursor`. Pipes and terminals cannot be synced.
-    void save(const std::string& cursor) {
-        if (const auto synced = io::sync_output(); !synced) {
-            code_ = cli::fail_with(synced.error());
-            return;
-        }
-        const auto saved =
-            io::write_file_atomically("cursor file", cursor_path(parsed_), cursor + '\n', 0600, io::Durability::synced);
-        if (!saved) code_ = cli::fail_with({base::ErrorCode::failed, saved.error().message});
-    }
-
-    const cli::Parsed& parsed_;
-    bool is_json_;
-    bool is_terminal_ = io::is_terminal(io::kStdout);
     int socket_;
-    std::string in_, out_;
-    bool is_incomplete_ = false, has_caught_up_ = false;
-    std::optional<int> code_;
 };
 
 int run_sub(const cli::Parsed& parsed) {
@@ -249,11 +132,12 @@ int run_sub(const cli::Parsed& parsed) {
         return cli::fail_with(held.error());
     const auto cursor = read_cursor_file(parsed);
     if (!cursor) return cli::fail_with(cursor.error());
-    auto node = connect_any_mesh(parsed);
+    auto node = parsed.has("--group") ? connect_any(parsed) : connect_any_mesh(parsed);
     const auto begun = node ? node->ask(*request) : tl::unexpected(node.error());
     if (!begun) return fail_query(begun.error());
     const int socket = node->socket.fd();
     io::make_blocking(socket);
+    if (parsed.has("--group")) return run_consumer(parsed, socket, node->socket.rest());
     std::string frame;
     if (parsed.has("--cursor")) append_client_frame(frame, *cursor);
     (void)io::write_fully(socket, frame);  // If the node is gone, the next read reports it.
@@ -273,14 +157,25 @@ Command sub_command() {
             "In a pattern, * stands for one part and a last ** for the rest: 'acme/**'. Each event is printed as a "
             "line, once, and in its publisher's order. Missing events are reported on stderr. With --cursor the "
             "command resumes where it stopped; only after kill -9 or a power cut may the last events come again. On a "
-            "terminal, control codes are escaped.",
+            "terminal, control codes are escaped. The members of a --group share the events, at least once, and a "
+            "keeper "
+            "remembers how far they are. A command of --exec gets the payload on stdin, and $GRAPEVINE_TOPIC, "
+            "$GRAPEVINE_KEY, $GRAPEVINE_ATTEMPT and $GRAPEVINE_HEADERS; its exit code 0 acknowledges.",
         .codes =
             "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was interrupted, "
-            "or a keeper is away or a holder does not answer, 4 no such node runs, 5 not granted",
+            "or a keeper is away or a holder does not answer, 4 no such node runs, or no keeper for a group, 5 not "
+            "granted",
         .flags = joined_flags(
-            {{"--from", cli::Arity::one, "WHEN", "start, now, how long ago (10m), or a UTC time (2027-01-15T08:00:00Z)",
-              "now"},
+            {{"--from", cli::Arity::one, "WHEN",
+              "start, now, how long ago (10m), or a UTC time (2027-01-15T08:00:00Z) (default: now, and start for a new "
+              "group)"},
              {"--cursor", cli::Arity::one, "FILE", "resume from this file if it exists, and keep it up to date"},
+             {"--group", cli::Arity::one, "NAME", "share the events with the other members of this consumer group"},
+             {"--exec", cli::Arity::one, "COMMAND", "in a group: run it for each event"},
+             {"--jobs", cli::Arity::one, "N", "how many commands run at once", "1"},
+             {"--ack-wait", cli::Arity::one, "TIME", "in a group: an event that takes longer has failed", "30s"},
+             {"--attempts", cli::Arity::one, "N",
+              "in a group: after this many failures an event goes to TENANT/dead-letters/NAME", "5"},
              {"--count", cli::Arity::one, "N", "end after N events"},
              {"--until-caught-up", cli::Arity::none, "", "end when there is nothing more at present"},
              {"--json", cli::Arity::none, "", "one JSON object a line; its `event` is message, gap or caught_up"}},

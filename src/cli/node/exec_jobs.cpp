@@ -9,6 +9,7 @@
 #include "platform/loop/task.hpp"
 #include "platform/net/stream_io.hpp"
 #include "platform/process/spawn_process.hpp"
+#include "platform/process/standard_streams.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -107,6 +108,7 @@ private:
     }
 
     void keep_complaint(std::string_view text) {
+        if (options_.shows_errors) (void)io::write_fully(io::kStderr, text);
         complaints_ += text;
         if (complaints_.size() > kComplaintsMax) complaints_.erase(0, complaints_.size() - kComplaintsMax);
     }

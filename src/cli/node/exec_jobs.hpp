@@ -31,6 +31,7 @@ struct ExecOptions {
     base::Duration time_max = std::chrono::seconds(10);
     std::size_t output_max = std::size_t{60} << 10U;  // Bytes: the largest reply.
     std::size_t jobs_max = 4;                         // Concurrent jobs. Further messages are refused.
+    bool shows_errors = false;                        // The command's stderr also goes to ours.
 };
 
 class ExecJobs {

@@ -11,6 +11,7 @@
 #include "platform/files/list_folder.hpp"
 #include "platform/files/log_files.hpp"
 #include "platform/process/process.hpp"
+#include "services/topics/groups/group_table.hpp"
 #include "services/topics/state_file.hpp"
 
 namespace grapevine::host {
@@ -50,7 +51,8 @@ base::Status list_log_files(const fs::path& place, const std::string& folder, in
 }
 
 base::Status list_event_files(const fs::path& root, DiskResult& result) {
-    for (const std::string_view name : {services::topics::kStateFile, services::topics::kJournalFile}) {
+    for (const std::string_view name :
+         {services::topics::kStateFile, services::topics::kJournalFile, services::topics::kGroupsFile}) {
         std::error_code error;
         if (const auto size = fs::file_size(root.parent_path() / name, error); !error) result.files.emplace(name, size);
     }

@@ -4,6 +4,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/parsing.hpp"
 #include "host/host.hpp"
 #include "platform/net/stream_io.hpp"
 #include "services/common/operation.hpp"
@@ -65,7 +66,8 @@ void EventClients::on_readable(Id id, Client& client) {
     const std::span<std::uint8_t> buffer = host_.runtime().scratch(kBufferBytes).first(kBufferBytes);
     const io::Transfer got = io::receive_some(client.socket.get(), buffer);
     if (got.would_block) return;
-    if (!client.subscription) client.in.append(buffer.first(got.bytes));
+    if (!client.subscription || std::get<services::SubRequest>(client.request).membership)
+        client.in.append(buffer.first(got.bytes));
     client.has_ended = client.has_ended || got.is_end();
     serve(id, client);
 }
@@ -79,6 +81,7 @@ void EventClients::serve(Id id, Client& client) {
     const auto* sub = std::get_if<services::SubRequest>(&client.request);
     if (!client.is_over && sub == nullptr) publish(id, client, std::get<services::PubRequest>(client.request));
     if (!client.is_over && sub != nullptr && !client.subscription) subscribe(id, client, *sub);
+    if (!client.is_over && client.subscription) settle(client);
     if (!client.is_over && client.subscription) deliver(id, client, *sub);
     if (client.has_ended || client.awaits_room || client.is_over)
         client.watch.pause_reading();
@@ -140,8 +143,10 @@ void EventClients::subscribe(Id id, Client& client, const services::SubRequest& 
         client.in.clear();
     }
     if (!cursor) return fail(cursor.error());
-    const auto begun =
-        host_.events().subscribe(std::move(*cursor), wire::ReaderRole::subscriber, with(id, [](Client&) {}));
+    const auto readable = with(id, [](Client&) {});
+    const auto begun = request.membership
+                           ? host_.events().join(*request.membership, readable)
+                           : host_.events().subscribe(std::move(*cursor), wire::ReaderRole::subscriber, readable);
     if (!begun) return fail(begun.error());
     client.subscription = *begun;
     if (request.has_cursor) send_cursor(client);
@@ -154,21 +159,50 @@ void EventClients::send_cursor(Client& client) {
     say(client, R"({"event":"cursor","cursor":")" + client.cursor + "\"}");
 }
 
+// A frame is a receipt, followed by a blank and the reason if the event has failed. An empty one asks for the end.
+void EventClients::settle(Client& client) {
+    auto frame = peek_client_frame(client.in.view());
+    for (; frame && *frame; frame = peek_client_frame(client.in.view())) {
+        const std::string_view text = base::as_text(**frame), number = text.substr(0, text.find(' '));
+        const std::uint64_t receipt = base::parse_number("receipt", number, 1, services::kExactInJsonMax).value_or(0);
+        const bool is_done = number.size() == text.size();
+        if (client.unsettled.erase(receipt) > 0)
+            host_.events().settle(*client.subscription, receipt,
+                                  is_done ? wire::GroupOutcome::done : wire::GroupOutcome::failed,
+                                  is_done ? "" : text.substr(number.size() + 1));
+        else if (text.empty())
+            client.wants_more = false;
+        else
+            frame = base::invalid("receipt '" + base::printable(number) + "': is not that of an unsettled event");
+        if (!frame) break;
+        client.in.consume(kClientFrameHeadBytes + text.size());
+    }
+    if (frame) return;
+    say(client, services::encode_control_error(frame.error()));
+    client.is_over = true;
+}
+
 void EventClients::deliver(Id id, Client& client, const services::SubRequest& request) {
     const std::size_t before = client.out.size();
-    while (!client.has_ended && client.out.size() < kBufferBytes) {
+    while (!client.has_ended && client.wants_more && client.out.size() < kBufferBytes) {
         const auto item = host_.events().next(*client.subscription);
         if (!item) break;
+        if (const auto* complaint = std::get_if<topics::Complaint>(&*item); complaint != nullptr && complaint->fatal) {
+            client.is_over = true;
+            return say(client, services::encode_control_error({*complaint->fatal, complaint->text}));
+        }
         boost::json::object line = services::json_of(host_.view(), *item);
         if (const auto* end = std::get_if<topics::CaughtUp>(&*item); end != nullptr && end->unreachable > 0)
             line["waiting_for"] =
                 services::json_of(host_.view(), host_.events().engine().status(*client.subscription).awaited);
         say(client, boost::json::serialize(line));
         const auto* event = std::get_if<topics::Event>(&*item);
-        if (event != nullptr) say(client, base::as_text(event->content.payload));
-        if (event != nullptr && ++client.delivered == request.count) client.has_ended = true;
+        if (event == nullptr) continue;
+        say(client, base::as_text(event->content.payload));
+        if (event->receipt != 0) client.unsettled.insert(event->receipt);
+        client.wants_more = ++client.delivered != request.count;
     }
-    client.is_over = client.has_ended;
+    client.is_over = client.has_ended || (!client.wants_more && client.unsettled.empty());
     if (client.is_over && request.has_cursor) send_cursor(client);
     if (client.is_over) return say(client, R"({"event":"end"})");
     if (!request.has_cursor || client.cursor_timer.is_pending() || client.out.size() == before) return;

@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 
@@ -64,6 +65,8 @@ private:
 
         std::optional<topics::SubscriptionId> subscription{};
         std::uint64_t delivered = 0;
+        std::set<std::uint64_t> unsettled{};  // Receipts, in a group.
+        bool wants_more = true;
         std::string cursor{};  // As last sent.
     };
 
@@ -75,6 +78,7 @@ private:
     void serve(Id id, Client& client);
     void publish(Id id, Client& client, const services::PubRequest& request);
     void subscribe(Id id, Client& client, const services::SubRequest& request);
+    void settle(Client& client);
     void deliver(Id id, Client& client, const services::SubRequest& request);
     void send_cursor(Client& client);
     static void say(Client& client, std::string_view line);

@@ -87,6 +87,19 @@ base::Result<topics::SubscriptionId> EventDriver::subscribe(wire::Cursor cursor,
     return id;
 }
 
+base::Result<topics::SubscriptionId> EventDriver::join(topics::Membership membership, std::function<void()> readable) {
+    auto id = service().join(std::move(membership), host_.now());
+    if (id) readable_[*id] = std::move(readable);
+    host_.touch();
+    return id;
+}
+
+void EventDriver::settle(topics::SubscriptionId id, std::uint64_t receipt, wire::GroupOutcome outcome,
+                         std::string_view why) {
+    service().settle(id, receipt, outcome, why, host_.now());
+    host_.touch();
+}
+
 void EventDriver::unsubscribe(topics::SubscriptionId id) {
     readable_.erase(id);
     service().unsubscribe(id, host_.now());

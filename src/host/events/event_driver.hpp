@@ -48,6 +48,8 @@ public:
     void await_room(std::function<void()> room) { awaiting_room_.push_back(std::move(room)); }
     base::Result<topics::SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role,
                                                    std::function<void()> readable);
+    base::Result<topics::SubscriptionId> join(topics::Membership membership, std::function<void()> readable);
+    void settle(topics::SubscriptionId id, std::uint64_t receipt, wire::GroupOutcome outcome, std::string_view why);
     void unsubscribe(topics::SubscriptionId id);
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
     [[nodiscard]] const topics::Engine& engine() const;

@@ -123,8 +123,8 @@ public:
     // Sends CONNECTION_CLOSE with an application code; the reason is cut to 256 bytes. All data received so far is
     // acknowledged first. Our unacknowledged stream data may be lost, so wait for StreamClosed before closing.
     void close(ConnectionRef connection, std::uint64_t code, std::string_view reason, base::TimePoint now);
-    // Refuses new connections, and closes the others. Returns false if there were too many for one burst of packets; call
-    // it again after flush().
+    // Refuses new connections, and closes the others. Returns false if there were too many for one burst of packets;
+    // call it again after flush().
     bool shutdown(std::uint64_t code, std::string_view reason, base::TimePoint now);
 
     // Also sends one packet to these addresses, for an outgoing connection whose peer is quiet. An address that answers

@@ -5,6 +5,7 @@
 
 #include "base/units.hpp"
 #include "kernel/wire/digest.hpp"
+#include "services/topics/groups/groups.hpp"
 
 namespace grapevine::services::topics {
 
@@ -44,9 +45,19 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
           [this](DiskOp op) { return submit(std::move(op)); }, *this),
       keeper_({port, store_, publisher_, holder_, peer_gaps_, counters_}, self_),
       watch_({config_, port, store_, state_, publisher_, holdings_}, [this] { return away_keepers(config_.keep); }),
-      hand_over_({config_, port, state_, publisher_, holder_, counters_}) {
+      hand_over_({config_, port, state_, publisher_, holder_, counters_}),
+      groups_(std::make_unique<Groups>(
+          Coordinator::Parts{config_, parts(), store_, publisher_, searching_since_}, holders_,
+          [this](DiskOp op) { return submit(std::move(op)); },
+          [this](Subscription& subscription) { introduce_holders(subscription); })) {
     for (const std::string& pattern : config_.keep)
         holdings_.keeps.add(wire::tenant_of(pattern));
+}
+
+Engine::~Engine() = default;
+
+bool Engine::is_busy() const {
+    return !ops_.empty() || has_work() || (is_draining_ && groups_->is_busy());
 }
 
 std::uint64_t Engine::submit(DiskOp op) {
@@ -73,6 +84,9 @@ void Engine::run_memory_ops() {
 
 void Engine::on_disk(DiskResult result) {
     ops_.erase(result.number);
+    if (const auto file = result.files.find(std::string(kGroupsFile)); file != result.files.end())
+        groups_file_bytes_ = file->second;
+    if (groups_->coordinator().table().on_disk(result)) return groups_->coordinator().reconsider();
     if (!store_.on_disk(result) && !state_.on_disk(result) && !publisher_.on_disk(result)) holder_.on_disk(result);
     if (store_.loaded() && !std::exchange(is_loaded_, true)) on_loaded();
 }
@@ -84,6 +98,7 @@ bool Engine::is_healed(const wire::LogId& log) const {
 
 void Engine::on_loaded() {
     publisher_.load();
+    groups_->coordinator().table().load(groups_file_bytes_);
     for (const auto& [id, log] : store_.logs()) {
         if (id.publisher == self_) holdings_.publishes.add(id.tenant);
         if (is_healed(id)) watch_.on_copy_changed(log);
@@ -266,7 +281,7 @@ void Engine::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& kee
     else
         publisher_.each_log([&](const Log& log, const Copies&) { holder_.on_changed(log.id, Holder::Urgency::now); });
     if (!holdings_.all().empty()) watch_.look_soon();
-    each(*this, [](Subscription& subscription) { subscription.on_awaited_changed(); });
+    each([](Subscription& subscription) { subscription.on_awaited_changed(); });
 }
 
 bool Engine::forget_keeper(const base::EndpointId& id) {
@@ -293,6 +308,7 @@ std::vector<base::EndpointId> Engine::away_keepers(const wire::Patterns& pattern
 
 void Engine::drain() {
     if (std::exchange(is_draining_, true)) return;
+    groups_->drain();
     publisher_.run();
     hand_over_.begin();
     if (!store_.logs().empty() || !state_.peer_gaps().empty()) state_.save();
@@ -315,59 +331,6 @@ base::Result<wire::Position> Engine::publish(std::string_view topic, const wire:
     return publisher_.publish(topic, headers, payload, ack);
 }
 
-base::Result<SubscriptionId> Engine::subscribe(wire::Cursor cursor, wire::ReaderRole role) {
-    if (const auto valid = wire::check_pattern(cursor.pattern); !valid) return tl::unexpected(valid.error());
-    if (!cursor.start.is_by_age() && cursor.start.published_before_ms > port_.unix_ms() && cursor.logs.empty())
-        return base::invalid("start: that time is in the future");
-    if (!store_.loaded() && store_.loaded().error().code != base::ErrorCode::busy)
-        return tl::unexpected(store_.loaded().error());
-    if (subscribers_.size() >= kSubscriptionsMax)
-        return base::fail(base::ErrorCode::exhausted, "this node has 256 subscriptions already");
-    const SubscriptionId id{++last_subscription_};
-    Subscription& subscription =
-        subscribers_.try_emplace(id, parts(), id, role, std::move(cursor)).first->second.subscription;
-    introduce_holders(subscription);
-    return id;
-}
-
-void Engine::unsubscribe(SubscriptionId id) {
-    if (const auto ended = subscribers_.extract(id)) ended.mapped().subscription.sources().close_all();
-}
-
-void Engine::introduce_holders(Subscription& subscription) {
-    subscription.set_searching(searching_since_);
-    for (const auto& [id, holder] : holders_)
-        subscription.sources().set(holder);
-}
-
-wire::Cursor Engine::cursor(SubscriptionId id) const {
-    const Subscriber& subscriber = subscribers_.at(id);
-    wire::Cursor cursor = subscriber.subscription.cursor();
-    subscriber.inbox.rewind(cursor);
-    return cursor;
-}
-
-SubscriptionStatus Engine::status(SubscriptionId id) const {
-    const Subscription& subscription = id.value == 0 ? *keeping_ : subscribers_.at(id).subscription;
-    const std::uint64_t untaken = id.value == 0 ? 0 : subscribers_.at(id).inbox.events();
-    return {id, subscription.patterns(), subscription.lag() + untaken, subscription.awaited()};
-}
-
-std::vector<SubscriptionStatus> Engine::statuses() const {
-    std::vector<SubscriptionStatus> all;
-    if (keeping_) all.push_back(status({}));
-    for (const auto& [id, subscriber] : subscribers_)
-        all.push_back(status(id));
-    return all;
-}
-
-wire::Patterns Engine::wanted() const {
-    wire::Patterns all = config_.keep;
-    for (const auto& [id, subscriber] : subscribers_)
-        all.push_back(subscriber.subscription.patterns().front());
-    return all;
-}
-
 void Engine::set_holder(const HolderInfo& holder) {
     if (holder.id != self_) hand_over_.on_member();
     peer_gaps_.on_holdings(holder.id, holder.holdings);
@@ -381,7 +344,8 @@ void Engine::set_holder(const HolderInfo& holder) {
         holder_.refer_to(holder, Holder::Audience::own_leaves);
     if (holder.holdings.all().empty() && !holder.is_seed) return remove_holder(holder.id);
     if (std::exchange(holders_[holder.id], holder) == holder) return;
-    each(*this, [&](Subscription& subscription) { subscription.sources().set(holder); });
+    each([&](Subscription& subscription) { subscription.sources().set(holder); });
+    groups_->on_holder_changed(holder.id);
 }
 
 // Only the keeper reads from it directly. This node's subscribers are referred to it, as those of other nodes are.
@@ -398,7 +362,9 @@ void Engine::remove_holder(const base::EndpointId& id) {
     if (!leaves_.contains(id)) holder_.refer_to({id, {}}, Holder::Audience::own_leaves);
     if (keeping_ && state_.keepers().contains(id)) watch_.look_soon();
     peer_gaps_.on_holdings(id, {});
-    if (holders_.erase(id) > 0) each(*this, [&](Subscription& subscription) { subscription.sources().remove(id); });
+    if (holders_.erase(id) == 0) return;
+    each([&](Subscription& subscription) { subscription.sources().remove(id); });
+    groups_->on_holder_changed(id);
 }
 
 void Engine::set_searching(bool is_searching) {
@@ -406,20 +372,21 @@ void Engine::set_searching(bool is_searching) {
         hand_over_.on_joined();
         store_.review_expiry();
     }
-    each(*this, [](Subscription& subscription) { subscription.on_awaited_changed(); });
+    each([](Subscription& subscription) { subscription.on_awaited_changed(); });
+    groups_->on_searching_changed();
     if (is_searching == searching_since_.has_value()) return;
     searching_since_ = is_searching ? std::optional(port_.now()) : std::nullopt;
-    each(*this, [&](Subscription& subscription) { subscription.set_searching(searching_since_); });
+    each([&](Subscription& subscription) { subscription.set_searching(searching_since_); });
 }
 
 void Engine::on_wake(const base::EndpointId& holder) {
-    each(*this, [&](Subscription& subscription) { subscription.sources().on_wake(holder); });
+    each([&](Subscription& subscription) { subscription.sources().on_wake(holder); });
 }
 
 bool Engine::has_work() const {
     bool any = publisher_.has_work() || holder_.has_work() || links_.has_work() || store_.has_work() ||
-               !memory_ops_.empty() || is_sole_stale_;
-    if (!any && is_loaded_) each(*this, [&](const Subscription& one) { any = any || one.has_work(); });
+               !memory_ops_.empty() || is_sole_stale_ || groups_->has_work();
+    if (!any && is_loaded_) each_own(*this, [&](const Subscription& one) { any = any || one.has_work(); });
     return any;
 }
 
@@ -427,9 +394,10 @@ bool Engine::has_work() const {
 void Engine::run() {
     publisher_.run();
     if (is_loaded_)
-        each(*this, [](Subscription& subscription) {
+        each_own(*this, [](Subscription& subscription) {
             if (subscription.has_work()) subscription.run();
         });
+    groups_->run();
     forget_expired_logs();
     holder_.run();
     if (is_sole_stale_) find_sole_copies();
@@ -443,14 +411,17 @@ void Engine::on_deadline() {
     forget_expired_logs();
     holder_.on_deadline();
     watch_.on_deadline();
-    each(*this, [](Subscription& subscription) { subscription.on_deadline(); });
+    groups_->on_deadline();
+    each([](Subscription& subscription) { subscription.on_deadline(); });
 }
 
 std::optional<base::TimePoint> Engine::next_deadline() const {
     auto deadline = base::earliest(base::earliest(store_.next_deadline(), holder_.next_deadline()),
                                    base::earliest(watch_.next_deadline(), hand_over_.next_deadline()));
-    each(*this, [&](const Subscription& one) { deadline = base::earliest(deadline, one.next_deadline()); });
-    return deadline;
+    const auto consider = [&](const Subscription& one) { deadline = base::earliest(deadline, one.next_deadline()); };
+    each_own(*this, consider);
+    groups_->coordinator().each_subscription(consider);
+    return base::earliest(deadline, groups_->next_deadline());
 }
 
 }  // namespace grapevine::services::topics

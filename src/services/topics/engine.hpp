@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "services/topics/copy_watch.hpp"
+#include "services/topics/groups/group_types.hpp"
 #include "services/topics/hand_over.hpp"
 #include "services/topics/holder.hpp"
 #include "services/topics/inbox.hpp"
@@ -20,6 +21,8 @@
 #include "services/topics/publisher.hpp"
 
 namespace grapevine::services::topics {
+
+class Groups;
 
 inline constexpr std::size_t kSubscriptionsMax = 256;
 
@@ -43,6 +46,7 @@ class Engine final : private Store::Listener, private Holder::Listener {
 public:
     // Arguments passed by reference must outlive this object. `config` must have passed check().
     Engine(Config config, Port& port, const base::SecretKey& key, base::Rng& rng);
+    ~Engine();
     Engine(const Engine&) = delete;
     Engine& operator=(const Engine&) = delete;
 
@@ -50,7 +54,7 @@ public:
     // Stops accepting events and flushes pending writes. is_busy() is true until they finish. hand_over() waits for
     // other nodes.
     void drain();
-    [[nodiscard]] bool is_busy() const { return !ops_.empty() || has_work(); }
+    [[nodiscard]] bool is_busy() const;
     [[nodiscard]] const HandOver& hand_over() const { return hand_over_; }
     // Fails the acknowledgements that are left, and seals the logs.
     void stop();
@@ -62,10 +66,16 @@ public:
     // The cursor names the pattern. An inspector gets a Description of each log in place of events. Errors: invalid
     // (pattern, a time in the future), exhausted (kSubscriptionsMax).
     base::Result<SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role);
+    // Subscribes as a member of a consumer group. It fails as subscribe() does.
+    base::Result<SubscriptionId> join(Membership membership);
+    // Errors: invalid (pattern, a time in the future), exhausted. After an error there is no callback.
+    base::Status inquire(GroupQuery query);
+    [[nodiscard]] std::uint64_t highest_group_lag() const;
     void unsubscribe(SubscriptionId id);
-    // The next three methods require a subscription that has not ended.
-    [[nodiscard]] std::optional<Item> next(SubscriptionId id) { return subscribers_.at(id).inbox.next(); }
-    // The cursor just past the items that next() has returned.
+    // The next four methods require a subscription that has not ended.
+    [[nodiscard]] std::optional<Item> next(SubscriptionId id);
+    void settle(SubscriptionId id, std::uint64_t receipt, wire::GroupOutcome outcome, std::string_view why);
+    // The cursor just past the items that next() has returned. That of a group's member is empty.
     [[nodiscard]] wire::Cursor cursor(SubscriptionId id) const;
     [[nodiscard]] SubscriptionStatus status(SubscriptionId id) const;
     [[nodiscard]] std::vector<SubscriptionStatus> statuses() const;
@@ -75,6 +85,8 @@ public:
     // The patterns of all subscriptions, and of the keeper.
     [[nodiscard]] wire::Patterns wanted() const;
     void set_holder(const HolderInfo& holder);
+    // The peer may be reachable again, or have other rights.
+    void on_peer_changed(const base::EndpointId& peer);
     void remove_holder(const base::EndpointId& id);
     // For a leaf that is attached to this node. If it publishes nothing, it is removed.
     void set_leaf(const HolderInfo& leaf);
@@ -118,6 +130,9 @@ private:
     void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) override;
     [[nodiscard]] std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const override;
     void on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) override;
+    void on_group_link(LinkId link, const base::EndpointId& peer, wire::LogFrame first) override;
+    [[nodiscard]] base::Status check_start(const std::string& pattern, const wire::ReadStart& start) const;
+    base::Result<SubscriptionId> next_subscription_id();
     void set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper);
     void forget_expired_logs();
     void run_memory_ops();
@@ -128,8 +143,10 @@ private:
     void update_holdings();
     void introduce_holders(Subscription& subscription);
     [[nodiscard]] Subscription::Parts parts() { return {port_, links_, rng_, counters_, self_, state_}; }
-    // Calls `visit` with each Subscription, the keeper's too.
-    static void each(auto& engine, auto visit) {
+    // each_own() calls `visit` with the subscriptions of the keeper and the subscribers, each() also with those of
+    // groups.
+    void each(const std::function<void(Subscription&)>& visit);
+    static void each_own(auto& engine, auto visit) {
         if (engine.keeping_) visit(*engine.keeping_);
         for (auto& [id, subscriber] : engine.subscribers_)
             visit(subscriber.subscription);
@@ -164,6 +181,8 @@ private:
     bool is_loaded_ = false, is_draining_ = false, has_searched_ = false;
     std::optional<Subscription> keeping_;
     std::map<SubscriptionId, Subscriber> subscribers_;
+    std::unique_ptr<Groups> groups_;
+    std::uint64_t groups_file_bytes_ = 0;
 };
 
 }  // namespace grapevine::services::topics

@@ -24,6 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         world.run_for(1s);
         (void)node->engine->publish("a/x", {}, input, AckRequest{0, 1});
         (void)node->engine->subscribe({"**", {}, {}}, wire::ReaderRole::subscriber);
+        (void)node->engine->join({"g", "a/**"});
         world.settle(*node);
     }
     world.run_for(1s);

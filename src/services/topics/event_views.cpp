@@ -42,32 +42,37 @@ json::object event_object(const topics::Event& event) {
     for (const auto& [name, value] : wire::read_headers(event.content))
         headers[base::repaired_utf8(name)] = base::repaired_utf8(value);
     out.emplace("bytes", event.content.payload.size());
+    if (event.receipt == 0) return out;
+    out.emplace("receipt", event.receipt);
+    out.emplace("attempt", event.attempt);
     return out;
 }
 
 }  // namespace
 
 json::object json_of(const NodeView& view, const topics::Item& item) {
-    return std::visit(base::Overloaded{[](const topics::Event& event) { return event_object(event); },
-                                       [](const topics::Gap& gap) {
-                                           return json::object{{"event", "gap"},
-                                                               {"tenant", gap.log.tenant},
-                                                               {"publisher", gap.log.publisher.hex()},
-                                                               {"from", position_object(gap.span.from)},
-                                                               {"to", position_object(gap.span.to)},
-                                                               {"reason", topics::name(gap.reason)}};
-                                       },
-                                       [](const topics::CaughtUp& end) {
-                                           return json::object{{"event", "caught_up"},
-                                                               {"unreachable", end.unreachable}};
-                                       },
-                                       [&](const topics::Complaint& complaint) {
-                                           return json::object{{"event", "complaint"},
-                                                               {"holder", view.name_of(complaint.holder)},
-                                                               {"text", complaint.text}};
-                                       },
-                                       [](const topics::Description&) { return json::object(); }},
-                      item);
+    return std::visit(
+        base::Overloaded{[](const topics::Event& event) { return event_object(event); },
+                         [](const topics::Gap& gap) {
+                             return json::object{{"event", "gap"},
+                                                 {"tenant", gap.log.tenant},
+                                                 {"publisher", gap.log.publisher.hex()},
+                                                 {"from", position_object(gap.span.from)},
+                                                 {"to", position_object(gap.span.to)},
+                                                 {"reason", topics::name(gap.reason)}};
+                         },
+                         [](const topics::CaughtUp& end) {
+                             return json::object{{"event", "caught_up"}, {"unreachable", end.unreachable}};
+                         },
+                         [&](const topics::Complaint& complaint) {
+                             return json::object{
+                                 {"event", "complaint"},
+                                 {"holder",
+                                  complaint.holder == base::EndpointId() ? "" : view.name_of(complaint.holder)},
+                                 {"text", complaint.text}};
+                         },
+                         [](const topics::Description&) { return json::object(); }},
+        item);
 }
 
 json::array json_of(const NodeView& view, const std::vector<topics::Awaited>& awaited) {

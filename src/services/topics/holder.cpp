@@ -89,6 +89,10 @@ void Holder::serve(LinkId link, Reader& reader) {
             links_.close(link);
             return on_closed(link, {});
         }
+        if (!reader.open && !reader.survey && wire::opens_group_stream(**frame)) {
+            listener_.on_group_link(link, reader.peer, std::move(**frame));
+            return on_closed(link, {});
+        }
         if (const auto done = on_frame(link, reader, **frame); !done) refuse(link, reader, done.error());
     }
     while (reader.open && links_.has_room(link)) {

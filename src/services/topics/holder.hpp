@@ -66,6 +66,8 @@ public:
         virtual void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
         // The keeper now has all of this node's copies for `patterns`.
         virtual void on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
+        // The link has begun with a frame of consumer groups. The listener must take it over or close it.
+        virtual void on_group_link(LinkId link, const base::EndpointId& peer, wire::LogFrame first) = 0;
         [[nodiscard]] virtual std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const = 0;
 
     protected:

@@ -20,6 +20,7 @@ struct Event {
     wire::Position position;
     std::uint64_t unix_ms = 0;
     wire::BatchEvent content;
+    std::uint64_t receipt = 0, attempt = 0;  // Set only in a consumer group.
 };
 using Item = std::variant<Event, Gap, CaughtUp, Complaint, Description>;
 

@@ -54,6 +54,7 @@ public:
     LinkId dial(const base::EndpointId& peer, const wire::Patterns& wanted, wire::LogFrameReader::Batches batches,
                 LinkOwner& owner);
     void close(LinkId id);
+    void hand_to(LinkId id, LinkOwner& owner) { links_.at(id).owner = &owner; }
     // The next five methods require a link that is not closed.
     void send(LinkId id, const wire::LogFrame& frame);
     void send_batch(LinkId id, std::uint64_t read, base::ByteView batch);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "base/encoding.hpp"
+#include "base/units.hpp"
 #include "services/topics/topics.hpp"
 
 namespace grapevine::services {
@@ -92,20 +93,34 @@ CallResult begin_publishing(const Call& call) {
 }
 
 CallResult begin_subscribing(const Call& call) {
-    SubRequest request{call.text("pattern"), wire::ReadStart::ago(0), call.flag("cursor"),
-                       call.integer<std::uint64_t>("count")};
+    const wire::ReadStart start = start_of(call, call.has("group") ? wire::ReadStart() : wire::ReadStart::ago(0));
+    SubRequest request{call.text("pattern"), start, call.flag("cursor"), call.integer<std::uint64_t>("count")};
     if (const auto valid = wire::check_pattern(request.pattern); !valid) return tl::unexpected(valid.error());
-    if (call.text("from") == "start") request.start = {};
-    if (call.has("from_unix_ms")) request.start = wire::ReadStart::at_time(call.integer<std::uint64_t>("from_unix_ms"));
-    if (call.has("from_ago_ms")) request.start = wire::ReadStart::ago(call.integer<std::uint64_t>("from_ago_ms"));
+    if (call.has("group") && request.has_cursor) return base::invalid("request: a group needs no cursor");
+    if (call.has("group"))
+        request.membership = {call.text("group"),
+                              request.pattern,
+                              start,
+                              call.integer<std::uint32_t>("concurrency"),
+                              call.milliseconds("ack_wait_ms"),
+                              call.integer<std::uint32_t>("attempts")};
     return begin_session(call, std::move(request));
 }
 
 }  // namespace
 
+wire::ReadStart start_of(const Call& call, const wire::ReadStart& fallback) {
+    if (call.has("from_ago_ms")) return wire::ReadStart::ago(call.integer<std::uint64_t>("from_ago_ms"));
+    if (call.has("from_unix_ms")) return wire::ReadStart::at_time(call.integer<std::uint64_t>("from_unix_ms"));
+    return !call.has("from") ? fallback : call.text("from") == "now" ? wire::ReadStart::ago(0) : wire::ReadStart();
+}
+
 std::vector<Operation> topics_operations() {
     using enum Operation::Access;
     using P = Parameter;
+    const P from_time = P::integer("from_unix_ms", "begin at this time", {0, kExactInJsonMax});
+    const P from_age = P::integer("from_ago_ms", "begin this many milliseconds ago", {0, kExactInJsonMax});
+    const topics::Membership usual;
     return {
         {"topics",
          "ask the holders for their topics, logs and readers",
@@ -115,6 +130,21 @@ std::vector<Operation> topics_operations() {
               .local()},
          "node, topics[], logs[], subscriptions[], unanswered[], is_cut; with tail_ms: events[], has_more",
          list_topics},
+        {"groups",
+         "ask the keepers for their consumer groups",
+         reads,
+         {P::text("pattern", "only those of these topics")},
+         "node, groups[], unanswered[]",
+         list_groups},
+        {"change_group",
+         "rewind or delete a consumer group",
+         changes,
+         {P::text("group", "its name", kNameArgumentMax).required(),
+          P::choice("action", "what to do", {"rewind", "delete"}).required(),
+          P::text("pattern", "its topics, if several tenants have that name"),
+          P::choice("from", "where it is to go on; start by default", {"start", "now"}), from_time, from_age},
+         "group, pattern, keeper",
+         change_group},
         {"purge",
          "delete events from this node, or forget a keeper",
          changes,
@@ -137,11 +167,16 @@ std::vector<Operation> topics_operations() {
          "receive events on this connection",
          uses,
          {P::text("pattern", "of the topics").required(),
-          P::choice("from", "where to begin; now by default", {"start", "now"}),
-          P::integer("from_unix_ms", "begin at this time", {0, kExactInJsonMax}),
-          P::integer("from_ago_ms", "begin this many milliseconds ago", {0, kExactInJsonMax}),
-          P::integer("count", "end after this many events", {0, kExactInJsonMax}),
-          P::flag("cursor", "the client sends a cursor, and gets new ones")},
+          P::choice("from", "where to begin; now by default, and start for a new group", {"start", "now"}), from_time,
+          from_age, P::integer("count", "end after this many events", {0, kExactInJsonMax}),
+          P::flag("cursor", "the client sends a cursor, and gets new ones"),
+          P::text("group", "share the events with the other members of this consumer group", kNameArgumentMax),
+          P::integer("concurrency", "in a group: how many events may be unsettled", {1, topics::kConcurrencyMax},
+                     usual.concurrency),
+          P::integer("ack_wait_ms", "in a group: an event fails unless it is settled in this time",
+                     {base::in_ms(topics::kAckWaitMin), base::in_ms(topics::kAckWaitMax)}, base::in_ms(usual.ack_wait)),
+          P::integer("attempts", "in a group: the failures after which an event is a dead letter",
+                     {1, topics::kAttemptsMax}, usual.attempts_max)},
          "node, shut_out",
          begin_subscribing,
          "subscribe"},

@@ -2,14 +2,22 @@
 
 // The operations on event streams.
 
+#include <optional>
 #include <variant>
 #include <vector>
 #include "services/common/operation.hpp"
+#include "services/topics/groups/group_types.hpp"
 #include "services/topics/wire/event_frames.hpp"
 
 namespace grapevine::services {
 
 std::vector<Operation> topics_operations();
+
+// These are in group_operations.cpp.
+void list_groups(const Call& call, const Reply& reply);
+void change_group(const Call& call, const Reply& reply);
+// Reads the arguments `from`, `from_unix_ms` and `from_ago_ms`.
+wire::ReadStart start_of(const Call& call, const wire::ReadStart& fallback);
 
 struct PubRequest {
     std::string topic;
@@ -23,6 +31,7 @@ struct SubRequest {
     wire::ReadStart start;
     bool has_cursor = false;  // The client sends a cursor, possibly empty, and wants cursor updates.
     std::uint64_t count = 0;  // 0 means no limit.
+    std::optional<topics::Membership> membership{};
 };
 
 // Implemented by the host: takes over a connection to the control socket, which then carries events.

@@ -63,6 +63,7 @@ struct CaughtUp {
 struct Complaint {
     base::EndpointId holder;
     std::string text;
+    std::optional<base::ErrorCode> fatal{};  // Set if a consumer is no member of its group, and will not become one.
 };
 struct Description {
     base::EndpointId holder;

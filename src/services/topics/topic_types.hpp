@@ -90,11 +90,12 @@ struct Incident {
 using Report = std::variant<DiskOp, Readable, Acknowledged, PublishRoom, Warning, LogTrouble>;
 
 struct Counters {
-    GRAPEVINE_COUNTERS(published, refused, received, kept, gaps,        // All but `gaps` count events.
-                       duplicates, dropped_uncopied,                    // Events.
-                       bytes_sent, bytes_received,                      // Of batches.
-                       forged, stalls, readers_refused, wakes,          // Of other nodes.
-                       syncs, disk_errors, damaged, segments_expired);  // Of the logs here.
+    GRAPEVINE_COUNTERS(published, refused, received, kept, gaps,              // All but `gaps` count events.
+                       duplicates, dropped_uncopied,                          // Events.
+                       bytes_sent, bytes_received,                            // Of batches.
+                       forged, stalls, readers_refused, wakes,                // Of other nodes.
+                       group_acknowledged, group_failed, group_dead_letters,  // Events of the groups served here.
+                       syncs, disk_errors, damaged, segments_expired);        // Of the logs here.
 };
 
 }  // namespace grapevine::services::topics

@@ -39,6 +39,11 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
     credentials_.on_change([this] {
         finder_.refresh();
         check_own_grants();
+        std::set<base::EndpointId> visitors;
+        for (const auto& [link, carrier] : carriers_)
+            if (!carrier.is_dialled && !carrier.is_of_mesh) visitors.insert(carrier.peer);
+        for (const base::EndpointId& visitor : visitors)
+            engine_.on_peer_changed(visitor);
     });
     credentials_.on_removal([this](const base::EndpointId& node) {
         if (!credentials_.is_member(node)) engine_.forget_keeper(node);
@@ -92,6 +97,35 @@ base::Result<topics::SubscriptionId> Topics::subscribe(wire::Cursor cursor, wire
     return engine_.subscribe(std::move(cursor), role);
 }
 
+base::Status Topics::may_subscribe(const std::string& pattern) {
+    const base::Status valid = wire::check_pattern(pattern);
+    return valid ? grants_.may_anywhere(wire::TopicRight::subscribe, pattern) : valid;
+}
+
+base::Result<topics::SubscriptionId> Topics::join(topics::Membership membership, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    if (const auto may = may_subscribe(membership.pattern); !may) return tl::unexpected(may.error());
+    finder_.refresh();
+    return engine_.join(std::move(membership));
+}
+
+void Topics::settle(topics::SubscriptionId id, std::uint64_t receipt, wire::GroupOutcome outcome, std::string_view why,
+                    base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    engine_.settle(id, receipt, outcome, why);
+}
+
+base::Status Topics::inquire(topics::GroupQuery query, base::TimePoint now) {
+    const node::Kernel::Input input(context_.kernel, now);
+    if (auto may = may_subscribe(query.request.pattern); !may && query.request.pattern != "**") return may;
+    finder_.refresh();
+    query.done = [this, done = std::move(query.done)](const topics::GroupReport& report) {
+        finder_.refresh();
+        done(report);
+    };
+    return engine_.inquire(std::move(query));
+}
+
 void Topics::unsubscribe(topics::SubscriptionId id, base::TimePoint now) {
     const node::Kernel::Input input(context_.kernel, now);
     engine_.unsubscribe(id);
@@ -129,7 +163,9 @@ base::ByteView Topics::ticket_of(const base::EndpointId& node) const {
     if (node == context_.key.id()) return credentials_.own_ticket();
     if (const wire::Digest* digest = context_.kernel.digest_of(node)) return digest->ticket;
     const auto remote = remote_tickets_.find(node);
-    return remote == remote_tickets_.end() ? base::ByteView() : remote->second;
+    if (remote != remote_tickets_.end()) return remote->second;
+    const auto is_its_link = [&](const auto& entry) { return entry.second.peer == node && !entry.second.is_dialled; };
+    return std::ranges::any_of(carriers_, is_its_link) ? credentials_.ticket_of(node) : base::ByteView();
 }
 
 // This node's own right may also come from a visitor ticket, which lets it keep the logs of another mesh.
@@ -169,7 +205,7 @@ void Topics::on_member(const base::EndpointId& id) {
     finder_.on_gateway(id, is_gateway ? entry->digest().holdings.elsewhere : 0);
     if (entry == nullptr) return engine_.remove_holder(id);
     const wire::Digest& digest = entry->digest();
-    engine_.holder().on_peer_changed(id);
+    engine_.on_peer_changed(id);
     const bool is_seed =
         is_leaf() ? is_parent(id) : std::ranges::count(context_.config.seeds, id, &wire::EndpointAddr::id) > 0;
     const wire::Holdings holdings = granted_holdings(id, digest);
@@ -196,7 +232,7 @@ void Topics::on_contact_changed(const node::ContactChanged& change) {
         leaf.type = digest.type;
         leaf.version = digest.started_unix_ms ^ base::siphash({}, digest.ticket);
         leaf.is_attached = true;
-        engine_.holder().on_peer_changed(change.id);
+        engine_.on_peer_changed(change.id);
     }
     engine_.set_leaf(leaf);
 }
@@ -302,6 +338,7 @@ void Topics::add_counters(std::vector<node::NamedCounter>& counters) const {
                   {"under_copied", lack.under_copied},
                   {"uncopied", lack.uncopied},
                   {"uncopied_age_s", lack.uncopied_age_s},
+                  {"group_lag", engine_.highest_group_lag()},
                   {"links", carriers_.size()},
                   {"stored_bytes", bytes},
                   {"unwritten_bytes", engine_.store().unwritten_bytes()}});

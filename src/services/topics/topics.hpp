@@ -35,6 +35,11 @@ public:
                                          base::TimePoint now);
     void withdraw(std::uint64_t client, base::TimePoint now);
     base::Result<topics::SubscriptionId> subscribe(wire::Cursor cursor, wire::ReaderRole role, base::TimePoint now);
+    base::Result<topics::SubscriptionId> join(topics::Membership membership, base::TimePoint now);
+    void settle(topics::SubscriptionId id, std::uint64_t receipt, wire::GroupOutcome outcome, std::string_view why,
+                base::TimePoint now);
+    // Denied if no ticket of this node grants the pattern, unless that is "**".
+    base::Status inquire(topics::GroupQuery query, base::TimePoint now);
     void unsubscribe(topics::SubscriptionId id, base::TimePoint now);
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
     base::Result<std::uint64_t> purge(const topics::Purge& what, base::TimePoint now);
@@ -69,9 +74,7 @@ private:
     void write_more() override;
 
     // topics_streams.cpp
-    [[nodiscard]] bool takes_stream(std::uint8_t tag) const override {
-        return tag == wire::kOpenLogsTag || tag == wire::kWakeTag;
-    }
+    [[nodiscard]] bool takes_stream(std::uint8_t tag) const override { return wire::opens_log_stream(tag); }
     void on_session_up(const transport::SessionUp& /*session*/) override { open_streams(); }
     void on_session_down(const transport::SessionDown& session) override;
     void on_streams_available(quic::ConnectionRef /*connection*/) override { open_streams(); }
@@ -117,6 +120,7 @@ private:
                               std::string_view topic) override;
     [[nodiscard]] wire::Holdings granted_holdings(const base::EndpointId& id, const wire::Digest& digest);
     [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;
+    [[nodiscard]] base::Status may_subscribe(const std::string& pattern);
     void advance_surveys();
     void check_own_grants();
     void on_member(const base::EndpointId& id);

@@ -2,7 +2,6 @@
 // partitions and restores, before the checker. GRAPEVINE_SEEDS=FIRST..LAST runs other seeds than the usual ones.
 
 #include <cstdio>
-#include <cstdlib>
 
 #include <gtest/gtest.h>
 
@@ -279,11 +278,9 @@ private:
 };
 
 TEST(Histories, NothingIsMissedInSilence) {
-    unsigned long first = 1, last = 150;
-    // style: allow environment, because GoogleTest takes no arguments of ours.
-    if (const char* seeds = std::getenv("GRAPEVINE_SEEDS")) ASSERT_EQ(std::sscanf(seeds, "%lu..%lu", &first, &last), 2);
+    const auto [first, last] = seeds_to_run(150);
     std::uint64_t acknowledged = 0, events = 0, gaps = 0;
-    for (unsigned long seed = first; seed <= last; ++seed) {
+    for (std::uint64_t seed = first; seed <= last; ++seed) {
         const Checker checker = History(seed).run();
         EXPECT_TRUE(checker.findings.empty())
             << "GRAPEVINE_SEEDS=" << seed << ".." << seed << ": " << checker.findings.front();

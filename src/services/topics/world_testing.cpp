@@ -1,5 +1,7 @@
 #include "services/topics/world_testing.hpp"
 
+#include <cstdio>
+#include <cstdlib>
 #include <utility>
 
 #include "base/units.hpp"
@@ -20,6 +22,14 @@ base::SecretKey random_key(base::Rng& rng) {
 }
 
 }  // namespace
+
+std::pair<std::uint64_t, std::uint64_t> seeds_to_run(std::uint64_t usual) {
+    unsigned long first = 1, last = static_cast<unsigned long>(usual);
+    // style: allow environment, because GoogleTest takes no arguments of ours.
+    if (const char* seeds = std::getenv("GRAPEVINE_SEEDS"))
+        GRAPEVINE_ASSERT(std::sscanf(seeds, "%lu..%lu", &first, &last) == 2, "GRAPEVINE_SEEDS is FIRST..LAST");
+    return {first, last};
+}
 
 World::Node::Node(World& world, std::size_t number, Config settings)
     : index(number), key(random_key(world.rng)), config(std::move(settings)), world_(world), rng_(world.rng.fork()) {}
@@ -211,7 +221,7 @@ void World::tell_of(Node& observer, const Node& subject, base::Duration wait) {
             return observer.engine->remove_holder(id);
         }
         observer.members_.insert(subject.index);
-        observer.engine->holder().on_peer_changed(id);
+        observer.engine->on_peer_changed(id);
         observer.engine->set_holder(
             {id, subject.announced_, subject.incarnation, observer.is_remote || subject.is_remote});
     });

@@ -16,6 +16,9 @@
 
 namespace grapevine::services::topics {
 
+// The first and last seed of GRAPEVINE_SEEDS=FIRST..LAST, or else 1 and `usual`.
+std::pair<std::uint64_t, std::uint64_t> seeds_to_run(std::uint64_t usual);
+
 class World {
 public:
     class Node final : public Port {

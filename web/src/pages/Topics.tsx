@@ -55,6 +55,15 @@ interface TailEvent {
   bytes: number;
   payload: string;
 }
+interface Group {
+  name: string;
+  pattern: string;
+  keeper: string;
+  members: string[];
+  lag: number;
+  unacknowledged: number;
+  dead_letters: number;
+}
 type Holder = Log['holders'][number] & { log: Log };
 type Reader = Log['readers'][number] & { log: Log };
 
@@ -94,6 +103,15 @@ const READERS: Column<Reader>[] = [
   texts('holder', 'From', (row) => row.holder, true),
   numbers('lag', 'Lag', (row) => row.lag),
 ];
+const GROUPS: Column<Group>[] = [
+  texts('group', 'Group', (row) => row.name),
+  texts('pattern', 'Pattern', (row) => row.pattern),
+  numbers('lag', 'Lag', (row) => row.lag),
+  numbers('work', 'In work', (row) => row.unacknowledged),
+  numbers('dead', 'Dead letters', (row) => row.dead_letters),
+  texts('keeper', 'Keeper', (row) => row.keeper, true),
+  { ...texts<Group>('members', 'Members', (row) => row.members.join(', ') || '-', true), wrap: true },
+];
 
 function keyOf(event: TailEvent): string {
   return `${event.topic} ${event.publisher} ${event.epoch} ${event.offset}`;
@@ -124,7 +142,21 @@ export function Topics({ query }: { query: URLSearchParams }): React.JSX.Element
       {!node && store.loaded && <Empty>No node answers. On a member, type `grapevine topics`.</Empty>}
       {node && tail && <Tail key={`${node.id} ${tail}`} node={node.id} pattern={tail} />}
       {node && <Tables key={node.id} node={node.id} query={query} />}
+      {node && <Groups key={`groups ${node.id}`} node={node.id} />}
     </section>
+  );
+}
+
+function Groups({ node }: { node: string }): React.JSX.Element | null {
+  const { data, error } = useFetched<{ groups: Group[] }>(withParameters('/api/groups', { node }), EVERY_MS);
+  if (error) return <Empty>{`The consumer groups are not known: ${error}`}</Empty>;
+  if (!data || data.groups.length === 0) return null;
+  const place = (row: Group): string => `${row.pattern} ${row.name} ${row.keeper}`;
+  return (
+    <>
+      <h2>Consumer groups</h2>
+      <Table label="Consumer groups" columns={GROUPS} rows={data.groups} keyOf={place} />
+    </>
   );
 }
 

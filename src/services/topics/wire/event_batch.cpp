@@ -232,6 +232,14 @@ base::Result<std::vector<BatchEvent>> read_events(const Batch& batch, std::span<
     return events;
 }
 
+void write(Writer& out, const EventHeaders& headers) {
+    out.varint(headers.size());
+    for (const auto& [name, value] : headers) {
+        out.text(name);
+        out.text(value);
+    }
+}
+
 EventHeaders read_headers(const BatchEvent& event) {
     Reader in("headers", event.headers);
     EventHeaders headers(in.count("headers", kEventHeadersMax));
@@ -262,11 +270,7 @@ void BatchBuilder::add(std::string_view topic, const EventHeaders& headers, base
     Writer& out = found->second.bytes;
     const std::size_t before = out.size();
     out.varint(count_++);
-    out.varint(headers.size());
-    for (const auto& [name, value] : headers) {
-        out.text(name);
-        out.text(value);
-    }
+    write(out, headers);
     out.bytes(payload);
     ++found->second.count;
     bytes_ += out.size() - before;

@@ -116,6 +116,7 @@ base::Result<Batch> read_batch(const LogId& log, base::ByteView bytes);
 // The events that match, in the order in which they were published.
 base::Result<std::vector<BatchEvent>> read_events(const Batch& batch, std::span<const std::string> patterns);
 [[nodiscard]] EventHeaders read_headers(const BatchEvent& event);
+void write(Writer& out, const EventHeaders& headers);
 // The value of its kEventIdHeader; empty if it has none.
 [[nodiscard]] std::string_view id_of(const BatchEvent& event);
 

@@ -74,7 +74,7 @@ LogCursor read_log_cursor(Reader& in) {
 
 }  // namespace
 
-std::string cursor_text(const Cursor& cursor) {
+base::Bytes encode_cursor(const Cursor& cursor) {
     Writer body;
     body.u8(kCursorVersion);
     body.text(cursor.pattern);
@@ -87,7 +87,11 @@ std::string cursor_text(const Cursor& cursor) {
         body.text(std::exchange(tenant, id.tenant) == id.tenant ? std::string_view() : tenant);
         write_log_cursor(body, log);
     }
-    return std::string(kCursorPrefix) + base::base32_encode(with_checksum(body.take()));
+    return body.take();
+}
+
+std::string cursor_text(const Cursor& cursor) {
+    return std::string(kCursorPrefix) + base::base32_encode(with_checksum(encode_cursor(cursor)));
 }
 
 base::Result<Cursor> decode_cursor(base::ByteView bytes) {

@@ -47,7 +47,8 @@ struct Cursor {
 std::string cursor_text(const Cursor& cursor);
 // Ignores surrounding white space. Fails unless the cursor is for `pattern`.
 base::Result<Cursor> parse_cursor(std::string_view text, std::string_view pattern);
-// Decodes the bytes that follow the checksum.
+// These two deal with the bytes that follow the checksum.
+base::Bytes encode_cursor(const Cursor& cursor);
 base::Result<Cursor> decode_cursor(base::ByteView bytes);
 
 }  // namespace grapevine::wire

@@ -14,6 +14,11 @@ constexpr std::size_t kSmallLogFrameMax = 32U << 10U;
 constexpr std::size_t kLogsRefusedTextMax = 1024;
 constexpr std::uint8_t kReadBatchTag = kOpenLogsTag + 11;
 static_assert(std::is_same_v<std::variant_alternative_t<kReadBatchTag - kOpenLogsTag, LogFrame>, ReadBatch>);
+constexpr std::uint8_t kJoinGroupTag = kOpenLogsTag + 21, kShareGroupsTag = kJoinGroupTag + 2;
+constexpr std::uint8_t kGroupEventTag = kJoinGroupTag + 5;
+static_assert(std::is_same_v<std::variant_alternative_t<kJoinGroupTag - kOpenLogsTag, LogFrame>, JoinGroup>);
+static_assert(std::is_same_v<std::variant_alternative_t<kShareGroupsTag - kOpenLogsTag, LogFrame>, ShareGroups>);
+static_assert(std::is_same_v<std::variant_alternative_t<kGroupEventTag - kOpenLogsTag, LogFrame>, GroupEvent>);
 static_assert(std::is_same_v<std::variant_alternative_t<kWakeTag - kOpenLogsTag, LogFrame>, Wake>);
 
 // Each frame lists its fields once, in fields_of(). One of these two classes then writes or reads them.
@@ -88,6 +93,8 @@ void fields_of_part(auto& io, T& part) {
         io(part.reader), io.choice(part.role, ReaderRole::inspector), io(part.events);
     else if constexpr (kIsFrame<T, std::string>)
         io.text(part, kTopicBytesMax, check_pattern);
+    else if constexpr (kIsFrame<T, EventHeaders::value_type>)
+        io.text(part.first, kEventHeaderBytesMax, any_text), io.text(part.second, kEventHeaderBytesMax, any_text);
     else
         io(part);
 }
@@ -96,6 +103,45 @@ void fields_of_list(auto& io, auto& list, std::size_t least, std::size_t most) {
     io.size(list, least, most);
     for (auto& item : list)
         fields_of_part(io, item);
+}
+
+base::Status name_or_none(std::string_view name) {
+    const auto valid = parse_name("group", name);
+    return valid || name.empty() ? base::Status() : tl::unexpected(valid.error());
+}
+
+template <typename T>
+void fields_of_groups(auto& io, T& frame) {
+    if constexpr (requires { frame.name; })
+        io.text(frame.name, kNameMax, name_or_none), fields_of_part(io, frame.pattern);
+    if constexpr (requires { frame.start; }) fields_of_part(io, frame.start);
+    if constexpr (requires { frame.generation; }) io(frame.generation);
+    if constexpr (requires { frame.lease; }) io(frame.lease);
+    if constexpr (kIsFrame<T, JoinGroup>) {
+        io(frame.ack_wait_ms), io(frame.attempts_max), io.flag(frame.insists);
+    } else if constexpr (kIsFrame<T, GroupAnswer>) {
+        io.choice(frame.verdict, GroupVerdict::failed), io.text(frame.text, kGroupTextMax, any_text), io(frame.keeper);
+    } else if constexpr (kIsFrame<T, GroupSlots>) {
+        io(frame.count);
+    } else if constexpr (kIsFrame<T, GroupEvent>) {
+        io(frame.attempt), io(frame.unix_ms), io.text(frame.topic, kTopicBytesMax, check_topic);
+        fields_of_list(io, frame.headers, 0, kEventHeadersMax), io.rest(frame.payload);
+    } else if constexpr (kIsFrame<T, GroupAck>) {
+        io.choice(frame.outcome, GroupOutcome::failed), io.text(frame.text, kGroupTextMax, any_text);
+    } else if constexpr (kIsFrame<T, GroupRevoke>) {
+        io.flag(frame.is_late);
+    } else if constexpr (kIsFrame<T, GroupGap>) {
+        io(frame.reason);
+    } else if constexpr (kIsFrame<T, GroupCaughtUp>) {
+        io(frame.unreachable);
+    } else if constexpr (kIsFrame<T, ManageGroups>) {
+        io.choice(frame.action, GroupAction::remove);
+    } else if constexpr (kIsFrame<T, GroupDescribed>) {
+        io.flag(frame.is_deleted), io(frame.lag), io(frame.unacknowledged), io(frame.dead_letters);
+        fields_of_list(io, frame.members, 0, kGroupMembersListedMax), io.flag(frame.is_served);
+    } else if constexpr (kIsFrame<T, GroupStatePart>) {
+        io.flag(frame.is_last), io.rest(frame.bytes);
+    }
 }
 
 template <typename T>
@@ -139,6 +185,7 @@ void fields_of(auto& io, T& frame) {
     if constexpr (requires { frame.position; }) io(frame.position);
     if constexpr (requires { frame.survey; }) io(frame.survey);
     if constexpr (kIsFrame<T, ListEnd>) io.flag(frame.keeps_all), fields_of_list(io, frame.away, 0, kAwayKeepersMax);
+    fields_of_groups(io, frame);
 }
 
 template <std::size_t... Index>
@@ -154,6 +201,7 @@ std::optional<FrameRule> rule_without_batches(std::uint8_t tag) {
 }
 
 std::optional<FrameRule> rule_with_batches(std::uint8_t tag) {
+    if (tag == kGroupEventTag) return FrameRule{"event", kBatchBytesMax};
     return tag == kReadBatchTag ? FrameRule{"batch", kVarint64Max + kBatchBytesMax} : rule_without_batches(tag);
 }
 
@@ -161,6 +209,14 @@ constexpr FrameFamily kLogFramesOfHolders{"log", rule_with_batches};
 constexpr FrameFamily kLogFramesOfReaders{"log", rule_without_batches};
 
 }  // namespace
+
+bool opens_log_stream(std::uint8_t tag) {
+    return tag == kOpenLogsTag || tag == kWakeTag || (tag >= kJoinGroupTag && tag <= kShareGroupsTag);
+}
+
+bool opens_group_stream(const LogFrame& frame) {
+    return kOpenLogsTag + frame.index() >= kJoinGroupTag && kOpenLogsTag + frame.index() <= kShareGroupsTag;
+}
 
 void append_frame(base::Bytes& out, const LogFrame& frame) {
     Writer payload;

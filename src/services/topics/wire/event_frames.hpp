@@ -200,9 +200,117 @@ struct HolderListed {
     friend bool operator==(const HolderListed&, const HolderListed&) = default;
 };
 
-using LogFrame = std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd,
-                              ReadBegin, ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket,
-                              Leaving, HandedOver, HolderListed>;
+// Frames of consumer groups (docs/design/0017-groups.md). A stream that begins with JoinGroup leads from a consumer to
+// a keeper, one with ManageGroups from an operator, and one with ShareGroups from another keeper.
+inline constexpr std::size_t kGroupStatePartMax = 24U << 10U;
+inline constexpr std::size_t kGroupTextMax = 1024;
+inline constexpr std::size_t kGroupMembersListedMax = 256;
+
+struct JoinGroup {
+    std::string name, pattern;
+    ReadStart start{};  // Used only if the group is new.
+    std::uint64_t ack_wait_ms = 0, attempts_max = 0;
+    bool insists = false;  // The keeper that it was sent to cannot be reached.
+    friend bool operator==(const JoinGroup&, const JoinGroup&) = default;
+};
+enum class GroupVerdict : std::uint8_t {
+    accepted,
+    elsewhere,  // `keeper` serves the group.
+    not_kept,   // Another keeper may do it.
+    denied,
+    invalid,
+    failed
+};
+struct GroupAnswer {
+    GroupVerdict verdict = GroupVerdict::accepted;
+    std::string text{};
+    base::EndpointId keeper{};
+    friend bool operator==(const GroupAnswer&, const GroupAnswer&) = default;
+};
+// How many events the consumer's application can work on at once. Repeated as a sign of life while it has work.
+struct GroupSlots {
+    std::uint64_t count = 0;
+    friend bool operator==(const GroupSlots&, const GroupSlots&) = default;
+};
+// The events of one lease have one publisher and topic. The consumer takes each after it has settled the one before.
+struct GroupEvent {
+    std::uint64_t lease = 0, attempt = 0;
+    LogId log;
+    Position position;
+    std::uint64_t unix_ms = 0;
+    std::string topic;
+    EventHeaders headers;
+    base::Bytes payload;
+    friend bool operator==(const GroupEvent&, const GroupEvent&) = default;
+};
+enum class GroupOutcome : std::uint8_t { done, failed };
+// Settles the first event of a lease. A failure ends the lease.
+struct GroupAck {
+    std::uint64_t lease = 0;
+    GroupOutcome outcome = GroupOutcome::done;
+    std::string text{};
+    friend bool operator==(const GroupAck&, const GroupAck&) = default;
+};
+// No more events of this lease follow. After a timeout, the consumer gets none at all until it sends GroupSlots.
+struct GroupRevoke {
+    std::uint64_t lease = 0;
+    bool is_late = false;
+    friend bool operator==(const GroupRevoke&, const GroupRevoke&) = default;
+};
+struct GroupGap {
+    LogId log;
+    Span span;
+    std::uint64_t reason = 0;  // A GapReason.
+    friend bool operator==(const GroupGap&, const GroupGap&) = default;
+};
+// The group has settled every event that its keeper could get.
+struct GroupCaughtUp {
+    std::uint64_t unreachable = 0;
+    friend bool operator==(const GroupCaughtUp&, const GroupCaughtUp&) = default;
+};
+
+enum class GroupAction : std::uint8_t { list, rewind, remove };
+// Answered by GroupDescribed for each group that is listed, and then by GroupAnswer.
+struct ManageGroups {
+    GroupAction action = GroupAction::list;
+    std::string pattern;  // Lists the groups that it overlaps. Other actions need the group's own.
+    std::string name{};
+    ReadStart start{};
+    friend bool operator==(const ManageGroups&, const ManageGroups&) = default;
+};
+struct GroupDescribed {
+    std::string name, pattern;
+    std::uint64_t generation = 0;
+    bool is_deleted = false;
+    std::uint64_t lag = 0, unacknowledged = 0, dead_letters = 0;
+    std::vector<base::EndpointId> members{};
+    bool is_served = false;
+    friend bool operator==(const GroupDescribed&, const GroupDescribed&) = default;
+};
+
+struct ShareGroups {
+    friend bool operator==(const ShareGroups&, const ShareGroups&) = default;
+};
+// Asks for the whole record of the group with this name in this pattern's tenant.
+struct AskGroup {
+    std::string name, pattern;
+    friend bool operator==(const AskGroup&, const AskGroup&) = default;
+};
+// A part of a GroupUpdate (group_records.hpp).
+struct GroupStatePart {
+    bool is_last = false;
+    base::Bytes bytes;
+    friend bool operator==(const GroupStatePart&, const GroupStatePart&) = default;
+};
+
+using LogFrame =
+    std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd, ReadBegin,
+                 ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket, Leaving, HandedOver,
+                 HolderListed, JoinGroup, ManageGroups, ShareGroups, GroupAnswer, GroupSlots, GroupEvent, GroupAck,
+                 GroupRevoke, GroupGap, GroupCaughtUp, GroupDescribed, AskGroup, GroupStatePart>;
+// Whether a stream may begin with this tag.
+[[nodiscard]] bool opens_log_stream(std::uint8_t tag);
+[[nodiscard]] bool opens_group_stream(const LogFrame& frame);
 
 // The caller must respect the limits above and pass valid names.
 void append_frame(base::Bytes& out, const LogFrame& frame);

@@ -9,6 +9,7 @@
 #include "services/topics/wire/event_files.hpp"
 #include "services/topics/wire/event_frames.hpp"
 #include "services/topics/wire/event_holders.hpp"
+#include "services/topics/wire/group_records.hpp"
 
 namespace {
 
@@ -65,6 +66,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     base::Bytes journal(input.begin(), input.end());
     wire::append_record(journal, {}, wire::RecordKind::batch, 0, input);
     (void)wire::read_journal(journal);
+    (void)wire::decode_group_file(wire::with_checksum(input));
+    if (const auto update = wire::decode_group_update(input))
+        require(wire::decode_group_update(wire::encode(*update)) == *update);
     if (wire::check_pattern(text)) require(wire::covers(text, text) && wire::overlaps(text, "**"));
     if (const auto query = wire::decode_holders_query(input))
         require(wire::decode_holders_query(wire::encode(*query)) == *query);

@@ -1,0 +1,112 @@
+// The operations on consumer groups.
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "base/encoding.hpp"
+#include "services/topics/operations.hpp"
+#include "services/topics/topics.hpp"
+
+namespace grapevine::services {
+
+namespace {
+
+using KeptGroup = std::pair<base::EndpointId, wire::GroupDescribed>;
+
+// One for each group that exists: as the keeper that serves it sees it, or else the one that is furthest. A group that
+// several keepers serve is there once for each, as in a partition, or if two meshes keep its topics.
+std::vector<KeptGroup> newest_of(const topics::GroupReport& report) {
+    std::map<std::pair<std::string, std::string>, std::vector<KeptGroup>> copies;
+    for (const KeptGroup& kept : report.groups)
+        copies[{std::string(wire::tenant_of(kept.second.pattern)), kept.second.name}].push_back(kept);
+    std::vector<KeptGroup> newest;
+    for (auto& [id, all] : copies) {
+        std::ranges::stable_sort(all, std::greater(), [](const KeptGroup& kept) {
+            return std::tuple(kept.second.generation, kept.second.is_served, ~kept.second.lag);
+        });
+        for (const KeptGroup& kept : all)
+            if (!kept.second.is_deleted && (&kept == &all.front() || !kept.second.members.empty()))
+                newest.push_back(kept);
+    }
+    return newest;
+}
+
+boost::json::array unanswered(const NodeView& view, Topics& service, const topics::GroupReport& report,
+                              const std::string& pattern) {
+    std::vector<topics::Awaited> awaited;
+    for (const auto& [keeper, answer] : report.answers)
+        if (answer.verdict != wire::GroupVerdict::accepted) awaited.push_back({keeper, answer.text});
+    for (const auto& [id, keeper] : service.engine().state().keepers())
+        if (!keeper.is_remote && !report.answers.contains(id) && keeper.keeps.may_match({&pattern, 1}))
+            awaited.push_back({id, "this keeper is away"});
+    return json_of(view, awaited);
+}
+
+topics::GroupQuery listing(const Call& call) {
+    return {{wire::GroupAction::list, call.has("pattern") ? call.text("pattern") : "**"}};
+}
+
+CallResult result_of(const NodeView& view, const KeptGroup& kept, const wire::GroupAnswer& answer) {
+    const std::string keeper = view.name_of(kept.first);
+    if (answer.verdict == wire::GroupVerdict::accepted)
+        return boost::json::object{{"group", kept.second.name}, {"pattern", kept.second.pattern}, {"keeper", keeper}};
+    return base::fail(answer.verdict == wire::GroupVerdict::denied ? base::ErrorCode::denied : base::ErrorCode::failed,
+                      "keeper " + keeper + ": " + base::printable(answer.text, wire::kGroupTextMax));
+}
+
+}  // namespace
+
+void list_groups(const Call& call, const Reply& reply) {
+    topics::GroupQuery query = listing(call);
+    query.done = [reply, &view = call.use<NodeView>(), &service = call.use<Topics>(),
+                  pattern = query.request.pattern](const topics::GroupReport& report) {
+        const auto row = [&](const KeptGroup& kept) {
+            const wire::GroupDescribed& group = kept.second;
+            return boost::json::object{
+                {"name", group.name},
+                {"pattern", group.pattern},
+                {"keeper", view.name_of(kept.first)},
+                {"members",
+                 base::array_of(group.members, [&](const base::EndpointId& id) { return view.name_of(id); })},
+                {"lag", group.lag},
+                {"unacknowledged", group.unacknowledged},
+                {"dead_letters", group.dead_letters}};
+        };
+        reply(boost::json::object{{"node", view.node().own_name()},
+                                  {"groups", base::array_of(newest_of(report), row)},
+                                  {"unanswered", unanswered(view, service, report, pattern)}});
+    };
+    if (const auto begun = call.use<Topics>().inquire(std::move(query), call.now()); !begun)
+        reply(tl::unexpected(begun.error()));
+}
+
+// One keeper is told, which tells the others. Its copy must be the newest, or the change would count as outdated.
+void change_group(const Call& call, const Reply& reply) {
+    const auto action = call.text("action") == "delete" ? wire::GroupAction::remove : wire::GroupAction::rewind;
+    topics::GroupQuery query = listing(call);
+    const wire::ManageGroups request{action, query.request.pattern, call.text("group"), start_of(call, {})};
+    query.done = [reply, request, &view = call.use<NodeView>(),
+                  &service = call.use<Topics>()](const topics::GroupReport& report) {
+        const std::string subject = "group '" + base::printable(request.name) + "': ";
+        std::vector<KeptGroup> fits = newest_of(report);
+        std::erase_if(fits, [&](const KeptGroup& kept) { return kept.second.name != request.name; });
+        if (fits.empty())
+            return reply(base::fail(base::ErrorCode::not_found,
+                                    subject + "no keeper that has answered has one that this node may subscribe to"));
+        const KeptGroup kept = fits.front();
+        if (kept.second.pattern != fits.back().second.pattern)
+            return reply(
+                base::invalid(subject + "several tenants have one; give its pattern, such as " + kept.second.pattern));
+        topics::GroupQuery change{{request.action, kept.second.pattern, request.name, request.start}, kept.first};
+        change.done = [reply, kept, &view](const topics::GroupReport& done) {
+            reply(result_of(view, kept, done.answers.at(kept.first)));
+        };
+        if (const auto begun = service.inquire(std::move(change), view.now()); !begun)
+            reply(tl::unexpected(begun.error()));
+    };
+    if (const auto begun = call.use<Topics>().inquire(std::move(query), call.now()); !begun)
+        reply(tl::unexpected(begun.error()));
+}
+
+}  // namespace grapevine::services

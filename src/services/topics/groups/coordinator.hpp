@@ -1,0 +1,126 @@
+#pragma once
+
+// A keeper's side of consumer groups: it admits consumers, decides whether this keeper serves their group, records the
+// progress, and answers operators.
+//
+// Rules
+//  1. A keeper serves a group only if it keeps the whole pattern and may subscribe to it. A consumer or an operator
+//     needs the right to subscribe to it.
+//  2. Before it serves a group, a keeper asks the others for their records. If one serves the group, or is about to and
+//     has the lower rank, the consumers are sent there, unless they insist.
+//  3. If two keepers find that both serve a group, one without consumers gives way, or else the one with the higher
+//     rank. That one first sends its progress, and does not give way within kInsistedFor of a consumer that has
+//     insisted.
+//  4. A group is served for kLinger after its last consumer. So the failures of an event are still counted when it has
+//     crashed the only one.
+//  5. To a node of a peered mesh, a group NAME is the group MESH--NAME. So it can neither take the events of this
+//     mesh's groups nor move them, and its mesh has few groups of its own.
+
+#include <map>
+#include <memory>
+#include <set>
+
+#include "services/topics/groups/dispatcher.hpp"
+#include "services/topics/groups/group_peers.hpp"
+#include "services/topics/publisher.hpp"
+
+namespace grapevine::services::topics {
+
+inline constexpr std::size_t kGroupClientsMax = 16384, kGroupClientsOfPeerMax = 256;
+// These are our own choice.
+inline constexpr base::Duration kInsistedFor = std::chrono::minutes(1), kLinger = std::chrono::minutes(5);
+inline constexpr base::Duration kProgressEvery = std::chrono::milliseconds(200);
+
+class Coordinator final : private LinkOwner, private GroupPeers::Listener, private DeadLetters {
+public:
+    struct Parts {  // All of these must outlive the coordinator.
+        const Config& config;
+        Subscription::Parts reading;
+        Store& store;
+        Publisher& publisher;
+        const std::optional<base::TimePoint>& searching_since;
+    };
+    // `introduce` tells a new subscription of the holders.
+    Coordinator(const Parts& parts, SubmitOp submit, std::function<void(Subscription&)> introduce);
+
+    [[nodiscard]] GroupTable& table() { return table_; }
+    [[nodiscard]] GroupPeers& peers() { return peers_; }
+    void each_subscription(const std::function<void(Subscription&)>& visit) const;
+    // Takes over a link whose first frame was JoinGroup, ManageGroups or ShareGroups.
+    void adopt(LinkId link, const base::EndpointId& peer, wire::LogFrame first);
+    void check_rights_of(const base::EndpointId& peer);
+    void reconsider() { is_dirty_ = true; }
+    // Ends all service, and has the progress saved and shared.
+    void drain();
+    [[nodiscard]] bool is_busy() const { return peers_.is_sending(); }
+    [[nodiscard]] std::uint64_t highest_lag() const;
+
+    [[nodiscard]] bool has_work() const;
+    void run();
+    void on_deadline();
+    [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
+
+private:
+    struct Client {
+        base::EndpointId peer;
+        wire::LogFrame first;
+        std::string prefix;                           // Of the names of its groups.
+        std::optional<wire::GroupId> group{};         // The session that it waits for, or is a consumer of.
+        std::optional<std::uint64_t> awaited_save{};  // An operator is answered when its change is on disk.
+        std::optional<base::TimePoint> close_at{};
+    };
+    struct Session {
+        StoredGroup* stored = nullptr;
+        std::set<LinkId> clients{};
+        // While it asks the other keepers:
+        std::optional<base::TimePoint> ask_until{};
+        std::optional<base::EndpointId> other{};
+        // While it serves:
+        std::unique_ptr<Dispatcher> dispatcher{};
+        std::unique_ptr<Subscription> subscription{};
+        std::optional<base::TimePoint> progress_at{};
+        base::TimePoint linger_until{}, insisted_until{};
+    };
+
+    void on_ready(LinkId link) override { ready_.insert(link); }
+    void on_closed(LinkId link, const LinkEnd& end) override;
+    void on_update(const base::EndpointId& keeper, const wire::GroupUpdate& update) override;
+    void on_asked(const base::EndpointId& keeper, const wire::GroupId& group) override;
+    base::Result<wire::Position> publish(const std::string& topic, const wire::EventHeaders& headers,
+                                         base::ByteView payload) override;
+    [[nodiscard]] bool is_safe(const std::string& topic, wire::Position position, base::TimePoint published) override;
+
+    void read(LinkId link);
+    void detach(LinkId link, Dispatcher::Departure departure);
+    void finish(LinkId link, wire::GroupAnswer answer);
+    // Returns the refusal, if the client may not use a group of this pattern here.
+    [[nodiscard]] std::optional<wire::GroupAnswer> refusal(const Client& client, const std::string& pattern);
+    void join(LinkId link, Client& client, const wire::JoinGroup& request);
+    void admit(LinkId link, Session& session);
+    void decide(const wire::GroupId& id, Session& session);
+    void begin_generation(StoredGroup& group, const std::string& pattern, const wire::ReadStart& start);
+    void serve(Session& session);
+    void note_progress(Session& session);
+    void end_session(const wire::GroupId& id, const wire::GroupAnswer& answer);
+    [[nodiscard]] bool is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const;
+    bool has_come(base::TimePoint time);
+
+    // coordinator_operators.cpp
+    void manage(LinkId link, Client& client, const wire::ManageGroups& request);
+    [[nodiscard]] wire::GroupDescribed describe(const wire::GroupId& id, const StoredGroup& group) const;
+
+    Parts parts_;
+    Port& port_;
+    Links& links_;
+    std::function<void(Subscription&)> introduce_;
+    GroupTable table_;
+    GroupPeers peers_;
+    std::map<LinkId, Client> clients_;
+    std::set<LinkId> ready_, unread_;  // The latter's first frames wait for the table.
+    std::set<LinkId> ending_;          // They have `close_at`.
+    std::map<wire::GroupId, Session> sessions_;
+    std::optional<base::TimePoint> deadline_;
+    bool is_dirty_ = false, is_draining_ = false;
+};
+
+}  // namespace grapevine::services::topics

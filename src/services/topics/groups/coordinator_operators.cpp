@@ -1,0 +1,69 @@
+// Listing, rewinding and deleting groups.
+
+#include <algorithm>
+
+#include "kernel/wire/digest.hpp"
+#include "services/topics/groups/coordinator.hpp"
+
+namespace grapevine::services::topics {
+
+wire::GroupDescribed Coordinator::describe(const wire::GroupId& id, const StoredGroup& group) const {
+    const wire::GroupRecord& record = group.record;
+    wire::GroupDescribed described{record.name, record.cursor.pattern, record.generation, record.is_deleted};
+    if (const auto found = sessions_.find(id); found != sessions_.end() && found->second.dispatcher) {
+        const Session& session = found->second;
+        described.is_served = true;
+        described.lag = session.subscription->lag() + session.dispatcher->unsettled();
+        described.unacknowledged = session.dispatcher->unacknowledged();
+        described.dead_letters = session.dispatcher->dead_letters();
+        for (const LinkId link : session.clients)
+            described.members.push_back(clients_.at(link).peer);
+        return described;
+    }
+    for (const auto& [log_id, log] : parts_.store.logs()) {
+        if (record.is_deleted || !wire::covers(id.tenant, log_id.tenant)) continue;
+        const auto read = record.cursor.logs.find(log_id);
+        described.lag +=
+            (read == record.cursor.logs.end() ? wire::RunSet() : read->second.done).count_lacking(log.spans());
+    }
+    return described;
+}
+
+std::uint64_t Coordinator::highest_lag() const {
+    std::uint64_t highest = 0;
+    for (const auto& [id, group] : table_.all())
+        if (group.record.exists()) highest = std::max(highest, describe(id, group).lag);
+    return highest;
+}
+
+void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& request) {
+    if (request.action == wire::GroupAction::list) {
+        for (const auto& [id, group] : table_.all()) {
+            const std::string& pattern = group.record.cursor.pattern;
+            if (group.record.generation == 0 || !id.name.starts_with(client.prefix) ||
+                !wire::overlaps(request.pattern, pattern) ||
+                !port_.may(client.peer, wire::TopicRight::subscribe, pattern))
+                continue;
+            wire::GroupDescribed described = describe(id, group);
+            described.name.erase(0, client.prefix.size());
+            if (wire::parse_name("", described.name)) links_.send(link, described);
+        }
+        return finish(link, {});
+    }
+    if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
+    const wire::GroupId id = wire::GroupId::of(request.pattern, request.name);
+    StoredGroup* group = table_.find(id);
+    if (group == nullptr || !group->record.exists() || group->record.cursor.pattern != request.pattern)
+        return finish(link, {wire::GroupVerdict::invalid, "this keeper has no such group"});
+    const bool is_deleted = request.action == wire::GroupAction::remove;
+    end_session(id, is_deleted ? wire::GroupAnswer{wire::GroupVerdict::invalid, "it was deleted"}
+                               : wire::GroupAnswer{wire::GroupVerdict::failed, "it was rewound"});
+    begin_generation(*group, request.pattern, is_deleted ? wire::ReadStart() : request.start);
+    group->record.is_deleted = is_deleted;
+    if (!is_deleted) serve(sessions_.emplace(id, Session{group}).first->second);
+    client.awaited_save = table_.save();
+    client.close_at = port_.now() + kSilenceMax;
+    ending_.insert(link);
+}
+
+}  // namespace grapevine::services::topics

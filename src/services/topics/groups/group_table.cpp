@@ -1,0 +1,131 @@
+#include "services/topics/groups/group_table.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "services/topics/store.hpp"
+
+namespace grapevine::services::topics {
+
+namespace {
+
+constexpr std::string_view kNewGroupsFile = "events.state.groups.new";
+constexpr std::uint64_t kGroupsFileBytesMax = 1U << 30U;
+
+}  // namespace
+
+void GroupTable::load(std::uint64_t file_bytes) {
+    file_bytes_ = std::min(file_bytes, kGroupsFileBytesMax);
+    is_loaded_ = file_bytes == 0;
+    if (!is_loaded_)
+        operation_ = submit_({.kind = DiskOp::Kind::read, .path = std::string(kGroupsFile), .size = file_bytes_});
+}
+
+void GroupTable::on_read(const DiskResult& result) {
+    is_loaded_ = true;
+    auto records = wire::decode_group_file(result.data);
+    if (!records)
+        return port_.report(Warning{records.error().message + "; groups that no other keeper has will begin anew"});
+    for (wire::GroupRecord& record : *records) {
+        StoredGroup& group = groups_[record.id()];
+        group.record = std::move(record);
+        announce_whole(group);
+    }
+}
+
+StoredGroup* GroupTable::find(const wire::GroupId& id) {
+    const auto group = groups_.find(id);
+    return group == groups_.end() ? nullptr : &group->second;
+}
+
+base::Result<StoredGroup*> GroupTable::find_or_add(const std::string& name, const std::string& pattern) {
+    const wire::GroupId id = wire::GroupId::of(pattern, name);
+    if (StoredGroup* group = find(id)) return group;
+    const auto is_of_tenant = [&](const auto& entry) { return entry.first.tenant == id.tenant; };
+    const bool is_tenant_full =
+        std::cmp_greater_equal(std::ranges::count_if(groups_, is_of_tenant), kGroupsOfTenantMax);
+    if (is_tenant_full || groups_.size() >= wire::kGroupsMax) {
+        const auto unused = std::ranges::find_if(groups_, [&](const auto& entry) {
+            return !entry.second.record.exists() && entry.second.role == wire::GroupRole::none &&
+                   (!is_tenant_full || is_of_tenant(entry));
+        });
+        if (unused == groups_.end())
+            return base::fail(base::ErrorCode::exhausted,
+                              "a keeper has at most 64 groups of a tenant, and 1,024 in all");
+        groups_.erase(unused);
+    }
+    return &groups_.emplace(id, StoredGroup{{name, {pattern}}}).first->second;
+}
+
+void GroupTable::announce_whole(StoredGroup& group) {
+    announce(group);
+    group.whole_version = group.version;
+    group.log_versions.clear();
+}
+
+void GroupTable::set_progress(StoredGroup& group, wire::Cursor cursor) {
+    const wire::Cursor before = std::exchange(group.record.cursor, std::move(cursor));
+    const auto essence = [](const wire::LogCursor& log) { return std::tie(log.done, log.gap_end, log.branch_end); };
+    bool has_changed = before.is_new != group.record.cursor.is_new;
+    std::size_t kept = 0;
+    for (const auto& [id, log] : group.record.cursor.logs) {
+        const auto earlier = before.logs.find(id);
+        kept += earlier != before.logs.end() ? 1U : 0U;
+        if (earlier != before.logs.end() && essence(earlier->second) == essence(log)) continue;
+        group.log_versions[id] = version_ + 1;
+        has_changed = true;
+    }
+    if (!has_changed && kept == before.logs.size()) return;
+    kept == before.logs.size() ? announce(group) : announce_whole(group);
+    save_paced();
+}
+
+void GroupTable::save_paced() {
+    const base::Duration by_size = std::chrono::milliseconds(1000 * file_bytes_ / kGroupBytesSavedPerSecond);
+    due_at_ = base::earliest(due_at_, port_.now() + std::max(kGroupsSavedEvery, by_size));
+}
+
+std::uint64_t GroupTable::save() {
+    due_at_ = port_.now();
+    if (operation_) return saves_begun_ + 1;
+    due_at_.reset();
+    std::vector<const wire::GroupRecord*> records;
+    for (const auto& [id, group] : groups_)
+        if (group.record.generation > 0) records.push_back(&group.record);
+    DiskOp op{
+        .kind = DiskOp::Kind::write, .path = std::string(kNewGroupsFile), .data = wire::encode_group_file(records)};
+    file_bytes_ = op.data.size();
+    operation_ = submit_(std::move(op));
+    return ++saves_begun_;
+}
+
+bool GroupTable::on_disk(const DiskResult& result) {
+    if (operation_ != result.number) return false;
+    operation_.reset();
+    const bool was_renaming = std::exchange(is_renaming_, false);
+    const bool has_failed = result.error && (is_loaded_ || result.error->code != base::ErrorCode::not_found);
+    if (std::exchange(has_failed_, has_failed) != has_failed)
+        port_.report(LogTrouble{std::string(kGroupsFile), has_failed ? result.error->message : ""});
+    if (has_failed) {
+        due_at_ = port_.now() + kDiskRetry;
+    } else if (!is_loaded_) {
+        on_read(result);
+    } else if (was_renaming) {
+        saves_done_ = saves_begun_;
+        on_deadline();
+    } else {
+        is_renaming_ = true;
+        operation_ = submit_(
+            {.kind = DiskOp::Kind::rename, .path = std::string(kNewGroupsFile), .to = std::string(kGroupsFile)});
+    }
+    return true;
+}
+
+void GroupTable::on_deadline() {
+    if (operation_ || !due_at_ || *due_at_ > port_.now()) return;
+    due_at_.reset();
+    is_loaded_ ? void(save()) : load(file_bytes_);
+}
+
+}  // namespace grapevine::services::topics

@@ -1,0 +1,284 @@
+#include "services/topics/groups/groups.hpp"
+
+#include <deque>
+
+#include "services/topics/engine_testing.hpp"
+#include "services/topics/groups/groups_testing.hpp"
+
+namespace grapevine::services::topics {
+namespace {
+
+class GroupsTest : public EngineTest {
+protected:
+    Worker& worker(const Membership& membership = {"g", "acme/**"}) {
+        Worker& added = workers_.emplace_back(world_, start({}));
+        added.join(membership);
+        return added;
+    }
+    GroupReport inquire(World::Node& node, wire::ManageGroups request, const World::Node* keeper = nullptr) {
+        std::optional<GroupReport> report;
+        EXPECT_TRUE(node.engine->inquire({std::move(request),
+                                          keeper != nullptr ? std::optional(keeper->key.id()) : std::nullopt,
+                                          [&](const GroupReport& done) { report = done; }}));
+        world_.settle(node);
+        EXPECT_TRUE(world_.run_until([&] { return report.has_value(); }, 11s));
+        return report.value_or(GroupReport());
+    }
+    // The keeper that has members.
+    World::Node& serving() {
+        for (const auto& [keeper, group] : inquire(workers_.back().node(), {{}, "**"}).groups)
+            for (std::size_t i = 0; i < world_.size(); ++i)
+                if (!group.members.empty() && world_.node(i).key.id() == keeper) return world_.node(i);
+        ADD_FAILURE() << "nobody serves the group";
+        return world_.node(0);
+    }
+    static Lines numbers(int count) {
+        Lines lines;
+        for (int i = 0; i < count; ++i)
+            lines.push_back(std::to_string(i));
+        return lines;
+    }
+
+    std::deque<Worker> workers_;
+};
+
+TEST_F(GroupsTest, SlowJobsOfOnePublisherGoToWhoeverIsFreeAndEachTopicStaysInOrder) {
+    start_keeper();
+    World::Node& publisher = start();
+    std::map<std::string, Lines> by_topic;
+    for (int i = 0; i < 4; ++i) {
+        Worker& one = worker();
+        one.work = [](const Worker::Job&) { return Worker::Result{1s}; };
+        one.on_done = [&](const Worker::Job& job) { by_topic[job.topic].push_back(job.payload); };
+    }
+    for (int topic = 0; topic < 8; ++topic)
+        publish(publisher, numbers(5), "acme/" + std::to_string(topic));
+    world_.run_for(12s);
+    EXPECT_EQ(by_topic.size(), 8U);
+    for (const auto& [topic, payloads] : by_topic)
+        EXPECT_EQ(payloads, numbers(5)) << topic;
+    for (const Worker& one : workers_)
+        EXPECT_GE(one.done.size(), 9U);
+}
+
+TEST_F(GroupsTest, FastJobsDoNotWaitForRoundTripsAndANewcomerGetsAShare) {
+    world_.latency = 40ms;
+    World::Node& keeper = start_keeper();
+    for (int i = 0; i < 20'000; ++i)
+        ASSERT_TRUE(keeper.engine->publish("acme/" + std::to_string(i % 8), {}, base::as_bytes("x"), {}));
+    world_.settle(keeper);
+    Worker& first = worker();
+    first.work = [](const Worker::Job&) { return Worker::Result{500us}; };
+    Worker& second = worker();
+    second.work = first.work;
+    world_.run_for(8s);
+    EXPECT_EQ(first.done.size() + second.done.size(), 20'000U);
+    EXPECT_GT(second.done.size(), 5000U);
+}
+
+TEST_F(GroupsTest, AGroupOfOneGoesOnWhereItWasAlsoAfterItsKeeperHasRestarted) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"1", "2"});
+    Worker& first = worker();
+    world_.run_for(3s);
+    EXPECT_EQ(first.done, (Lines{"1", "2"}));
+    EXPECT_TRUE(first.has_caught_up);
+    first.leave();
+    publish(publisher, {"3"});
+    restart(keeper);
+    EXPECT_EQ(keeper.engine->highest_group_lag(), 1U);
+    Worker& second = worker();
+    world_.run_for(2s);
+    EXPECT_EQ(second.done, Lines{"3"});
+}
+
+TEST_F(GroupsTest, AnEventThatFailsHoldsUpOnlyItsTopicAndBecomesADeadLetter) {
+    start_keeper();
+    World::Node& publisher = start();
+    Worker& one = worker({"g", "acme/**", {}, 1, 30s, 3});
+    std::vector<base::TimePoint> attempts;
+    one.work = [&](const Worker::Job& job) {
+        if (job.payload == "bad") attempts.push_back(world_.now());
+        EXPECT_EQ(job.attempt, job.payload == "bad" ? attempts.size() : 1);
+        return Worker::Result{{}, job.payload != "bad"};
+    };
+    publish(publisher, {"before", "bad", "after"});
+    publish(publisher, {"other"}, "acme/b");
+    world_.run_for(10s);
+    EXPECT_EQ(one.done, (Lines{"before", "other", "after"}));
+    ASSERT_EQ(attempts.size(), 3U);
+    EXPECT_GE(attempts[2] - attempts[1], 2s);
+    EXPECT_EQ(read(publisher, subscribe(publisher, "acme/dead-letters/g")), (Lines{"bad", "caught up"}));
+}
+
+TEST_F(GroupsTest, AConsumerThatHangsLosesItsShareAndFailsNoMoreEvents) {
+    World::Node& keeper = start_keeper();
+    Worker& stuck = worker({"g", "acme/**", {}, 1, 2s, 2});
+    world_.run_for(1s);
+    stuck.hangs = true;
+    publish(keeper, numbers(3));
+    world_.run_for(1min);
+    EXPECT_EQ(keeper.engine->counters().group_failed, 1U);
+    Worker& other = worker();
+    world_.run_for(1s);
+    EXPECT_EQ(other.done, numbers(3));
+    other.leave();
+    stuck.hangs = false;
+    stuck.take();
+    publish(keeper, {"later"});
+    world_.run_for(1s);
+    EXPECT_EQ(stuck.done, Lines{"later"});
+}
+
+TEST_F(GroupsTest, ConsumersThatHadDiedUnnoticedFailNoEvent) {
+    World::Node& keeper = start_keeper();
+    const Membership once{"g", "acme/**", {}, 1, 30s, 1};
+    Worker &dead = worker(once), &alive = worker(once);
+    world_.run_for(1s);
+    world_.crash(dead.node());
+    publish(keeper, {"1"});
+    world_.run_for(6s);
+    EXPECT_EQ(alive.done, Lines{"1"});
+    EXPECT_EQ(keeper.engine->counters().group_failed, 0U);
+}
+
+TEST_F(GroupsTest, AnEventThatCrashesItsConsumerBecomesADeadLetter) {
+    World::Node& keeper = start_keeper();
+    const Membership twice{"g", "acme/**", {}, 1, 30s, 2};
+    Worker& one = worker(twice);
+    one.work = [](const Worker::Job& job) { return Worker::Result{job.payload == "bad" ? 1h : 0h}; };
+    publish(keeper, {"bad", "good"});
+    for (int crashes = 0; crashes < 2; ++crashes) {
+        world_.run_for(100ms);
+        restart(one.node());
+        world_.run_for(10s);
+        one.join(twice);
+    }
+    world_.run_for(1s);
+    EXPECT_EQ(one.done, Lines{"good"});
+}
+
+TEST_F(GroupsTest, AWipedKeeperTakesTheProgressFromTheOther) {
+    start_keeper(), start_keeper();
+    World::Node& publisher = start();
+    publish(publisher, {"old"});
+    Worker& one = worker({"g", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(2s);
+    for (int round = 0; round < 4; ++round) {
+        publish(publisher, {"before"});
+        world_.run_for(2s);
+        World::Node& keeper = serving();
+        world_.crash(keeper);
+        publish(publisher, {"meanwhile"});
+        world_.run_for(round % 2 == 0 ? 6s : 0s);
+        keeper.disk = {};
+        world_.start(keeper);
+        world_.run_for(15s);
+        EXPECT_EQ(std::exchange(one.done, {}), (Lines{"before", "meanwhile"})) << round;
+    }
+}
+
+TEST_F(GroupsTest, BothSidesOfAPartitionWorkAndAfterwardsOnlyOne) {
+    World::Node &a = start_keeper(), &b = start_keeper(), &publisher = start();
+    Worker &first = worker(), &second = worker();
+    world_.run_for(2s);
+    const auto cut = [&](bool is_cut) {
+        for (const auto& [one, other] : {std::pair(&a, &b), {&first.node(), &b}, {&second.node(), &a}})
+            world_.set_cut(one->index, other->index, is_cut);
+        world_.run_for(2min);
+    };
+    cut(true);
+    publish(publisher, {"apart"});
+    world_.run_for(5s);
+    EXPECT_EQ(first.done.size() + second.done.size(), 2U);
+    cut(false);
+    publish(publisher, {"together"});
+    world_.run_for(5s);
+    EXPECT_EQ(first.done.size() + second.done.size(), 3U);
+}
+
+TEST_F(GroupsTest, AKeeperThatWasCutOffDoesNotRepeatWhatWasDoneMeanwhile) {
+    World::Node& publisher = start();
+    start_keeper(), start_keeper();
+    Worker& one = worker();
+    one.work = [](const Worker::Job&) { return Worker::Result{200ms}; };
+    for (const base::Duration away : {8s, 30s, 8s, 30s}) {
+        publish(publisher, numbers(80));
+        World::Node& keeper = serving();
+        for (const bool is_cut : {true, false}) {
+            for (std::size_t other = 0; other < world_.size(); ++other)
+                world_.set_cut(keeper.index, other, is_cut);
+            world_.run_for(is_cut ? away : 90s);
+        }
+        EXPECT_GE(one.done.size(), 80U);
+        EXPECT_LE(std::exchange(one.done, {}).size(), 90U) << "only what it had in hand when the keeper went";
+    }
+}
+
+TEST_F(GroupsTest, AreListedRewoundAndDeletedOnAllKeepers) {
+    World::Node &a = start_keeper(), &b = start_keeper();
+    publish(a, {"1", "2"});
+    Worker& one = worker();
+    world_.run_for(2s);
+    World::Node& idle = &serving() == &a ? b : a;
+    const auto change = [&](wire::GroupAction action, wire::ReadStart from) {
+        EXPECT_EQ(inquire(a, {action, "acme/**", "g", from}, &idle).answers.at(idle.key.id()), wire::GroupAnswer());
+        world_.run_for(3s);
+    };
+    change(wire::GroupAction::rewind, {});
+    EXPECT_EQ(one.done, (Lines{"1", "2", "1", "2"}));
+    one.leave();
+    publish(a, {"skipped"});
+    world_.run_for(1s);
+    for (const auto& [keeper, group] : inquire(a, {{}, "acme/a"}).groups)
+        EXPECT_EQ(group.lag, 1U);
+    change(wire::GroupAction::rewind, wire::ReadStart::ago(0));
+    world_.run_for(1h);
+    publish(a, {"3"});
+    one.join({"g", "acme/**"});
+    world_.run_for(2s);
+    EXPECT_EQ(one.done, (Lines{"1", "2", "1", "2", "3"}));
+    change(wire::GroupAction::remove, {});
+    EXPECT_EQ(one.fatal, "group g: it was deleted");
+    EXPECT_TRUE(inquire(a, {{}, "other/**"}).groups.empty());
+}
+
+TEST_F(GroupsTest, AnotherPatternOrNoKeeperIsRefusedInWords) {
+    start_keeper("acme/a/**");
+    worker({"g", "acme/a/**"});
+    Worker &narrower = worker({"g", "acme/a/x"}), &wider = worker({"h", "acme/**"}), &other = worker({"g", "b/**"});
+    world_.run_for(2s);
+    EXPECT_NE(narrower.fatal.find("exists with the pattern acme/a/**"), std::string::npos) << narrower.fatal;
+    EXPECT_NE(wider.fatal.find("does not keep all"), std::string::npos) << wider.fatal;
+    EXPECT_NE(other.fatal.find("no keeper"), std::string::npos) << other.fatal;
+}
+
+TEST_F(GroupsTest, AnIdleOneCostsNothing) {
+    World::Node& keeper = start_keeper();
+    start_keeper();
+    worker();
+    publish(keeper, {"1"});
+    world_.run_for(10min);
+    const std::uint64_t before = world_.bytes;
+    world_.run_for(1h);
+    EXPECT_EQ(world_.bytes, before);
+}
+
+TEST(GroupRecords, TwoBeginningsMergeToWhatBothHaveSettled) {
+    const wire::LogId log{{}, "acme"};
+    const auto record = [&](std::uint64_t origin, std::uint64_t end) {
+        return wire::GroupRecord{"g", {"acme/**", {}, {{log, {wire::RunSet({{1, 0}, {1, end}})}}}, false}, 1, origin};
+    };
+    wire::GroupRecord early = record(3, 5), late = record(5, 9), same = record(3, 2);
+    EXPECT_EQ(wire::merge(same, early), wire::Merged::progress);
+    EXPECT_EQ(same, early);
+    EXPECT_EQ(wire::merge(late, early), wire::Merged::resolved);
+    EXPECT_EQ(wire::merge(early, record(5, 9)), wire::Merged::resolved);
+    EXPECT_EQ(early, late);
+    EXPECT_EQ(late.cursor, same.cursor);
+    EXPECT_EQ(wire::merge(late, same), wire::Merged::outdated);
+    EXPECT_EQ(wire::decode_group_file(wire::encode_group_file({&late})), std::vector{late});
+}
+
+}  // namespace
+}  // namespace grapevine::services::topics

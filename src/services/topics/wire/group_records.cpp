@@ -1,0 +1,126 @@
+#include "services/topics/wire/group_records.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "kernel/wire/digest.hpp"
+
+namespace grapevine::wire {
+
+namespace {
+
+constexpr std::uint8_t kGroupFileVersion = 1;
+
+void write_group_record(Writer& out, const GroupRecord& record) {
+    out.text(record.name);
+    out.varint(record.generation);
+    out.varint(record.origin);
+    out.boolean(record.is_deleted);
+    out.bytes(encode_cursor(record.cursor));
+}
+
+GroupRecord read_group_record(Reader& in) {
+    GroupRecord record{base::to_text(in.bytes("name", kNameMax)), {}};
+    if (!parse_name("group", record.name)) in.fail("name", "is not a name");
+    record.generation = in.u64("generation");
+    if (record.generation > kGenerationMax) in.fail("generation", "is too high");
+    record.origin = in.u64("origin");
+    record.is_deleted = in.boolean("is deleted");
+    if (auto cursor = decode_cursor(in.bytes("cursor", kGroupUpdateMax)))
+        record.cursor = std::move(*cursor);
+    else
+        in.fail("cursor", cursor.error().message);
+    return record;
+}
+
+// A log that only one of them knows is read from its oldest event.
+Cursor common_part(const Cursor& one, const Cursor& other) {
+    Cursor common{one.pattern, {}, {}, one.is_new || other.is_new};
+    for (const auto& [id, log] : one.logs) {
+        const auto theirs = other.logs.find(id);
+        if (theirs == other.logs.end()) continue;
+        RunSet done = log.done, only_ours = log.done;
+        for (const Run& run : theirs->second.done.runs())
+            only_ours.remove({run.from, run.to});
+        for (const Run& run : only_ours.runs())
+            done.remove({run.from, run.to});
+        common.logs[id].done = std::move(done);
+    }
+    return common;
+}
+
+}  // namespace
+
+void unite(LogCursor& log, const LogCursor& other) {
+    for (const Run& run : other.done.runs())
+        log.done.add(run);
+    log.gap_end = std::max(log.gap_end, other.gap_end);
+    log.branch_end = std::max(log.branch_end, other.branch_end);
+    log.listed = std::max(log.listed, other.listed);
+}
+
+Merged merge(GroupRecord& record, const GroupRecord& other) {
+    if (other.generation < record.generation) return Merged::outdated;
+    if (other.generation > record.generation) {
+        record = other;
+        return Merged::replaced;
+    }
+    const auto kind = [](const GroupRecord& one) { return std::tie(one.is_deleted, one.cursor.pattern); };
+    if (kind(record) == kind(other) && record.origin == other.origin) {
+        for (const auto& [id, log] : other.cursor.logs)
+            unite(record.cursor.logs[id], log);
+        if (!other.cursor.is_new) record.cursor.start = {};
+        record.cursor.is_new = record.cursor.is_new && other.cursor.is_new;
+        return Merged::progress;
+    }
+    // Both sides must come to the same result. A group outlasts its deletion, and the first pattern the second.
+    const std::uint64_t origin = record.origin ^ other.origin;
+    if (kind(record) == kind(other))
+        record.cursor = common_part(record.cursor, other.cursor);
+    else if (kind(other) < kind(record))
+        record = other;
+    record.origin = origin;
+    record.generation = std::min(record.generation + 1, kGenerationMax);
+    return Merged::resolved;
+}
+
+base::Bytes encode(const GroupUpdate& update) {
+    Writer out;
+    write_group_record(out, update.record);
+    out.u8(static_cast<std::uint8_t>(update.role));
+    out.boolean(update.is_whole);
+    out.boolean(update.is_answer);
+    return out.take();
+}
+
+base::Result<GroupUpdate> decode_group_update(base::ByteView bytes) {
+    Reader in("group update", bytes);
+    GroupUpdate update{read_group_record(in)};
+    update.role = static_cast<GroupRole>(in.discriminant("role", 3));
+    update.is_whole = in.boolean("is whole");
+    update.is_answer = in.boolean("is answer");
+    return in.finish(std::move(update));
+}
+
+base::Bytes encode_group_file(const std::vector<const GroupRecord*>& records) {
+    Writer out;
+    out.u8(kGroupFileVersion);
+    out.varint(records.size());
+    for (const GroupRecord* record : records)
+        write_group_record(out, *record);
+    return with_checksum(out.take());
+}
+
+base::Result<std::vector<GroupRecord>> decode_group_file(base::ByteView bytes) {
+    const auto body = behind_checksum(bytes);
+    if (!body) return base::invalid("the file of consumer groups is damaged");
+    Reader in("the file of consumer groups", *body);
+    if (in.u8("version") != kGroupFileVersion) in.fail("version", "is of a later release");
+    std::vector<GroupRecord> records(in.count("groups", kGroupsMax));
+    for (GroupRecord& record : records)
+        record = read_group_record(in);
+    return in.finish(std::move(records));
+}
+
+}  // namespace grapevine::wire

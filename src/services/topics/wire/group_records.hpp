@@ -1,0 +1,72 @@
+#pragma once
+
+// What keepers store about a consumer group, and how two copies of it are merged.
+//
+//   record  name · generation u64 · origin u64 · is deleted · cursor (bytes, as in event_cursor.hpp)
+//   update  record · role · is whole · is answer
+//   file    checksum (8 bytes) · version u8 · list of records
+//
+// Within one generation and origin, progress only grows, so copies merge by union. A rewind or a deletion raises the
+// generation. The *origin* is 0 for a generation that began at the oldest event, and random otherwise. Two origins
+// in one generation have begun at different places without knowing of each other. Their union could skip events that
+// one of them wants, so they merge by intersection, into the next generation.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "services/topics/wire/event_cursor.hpp"
+
+namespace grapevine::wire {
+
+inline constexpr std::size_t kGroupsMax = 1024;
+inline constexpr std::size_t kGroupUpdateMax = kCursorTextMax;
+inline constexpr std::uint64_t kGenerationMax = std::uint64_t{1} << 62U;
+
+// Each tenant has its own names. Patterns that begin with a wildcard count as a tenant of that name.
+struct GroupId {
+    std::string tenant, name;
+    [[nodiscard]] static GroupId of(std::string_view pattern, const std::string& name) {
+        return {std::string(tenant_of(pattern)), name};
+    }
+    friend auto operator<=>(const GroupId&, const GroupId&) = default;
+};
+
+struct GroupRecord {
+    std::string name;
+    Cursor cursor;                 // Has the events that are acknowledged, dead-lettered, or before the start.
+    std::uint64_t generation = 0;  // 0: no such group is known.
+    std::uint64_t origin = 0;
+    bool is_deleted = false;
+
+    [[nodiscard]] GroupId id() const { return GroupId::of(cursor.pattern, name); }
+    [[nodiscard]] bool exists() const { return generation > 0 && !is_deleted; }
+    friend bool operator==(const GroupRecord&, const GroupRecord&) = default;
+};
+
+// What the sender of an update does for the group.
+enum class GroupRole : std::uint8_t { none, asking, serving };
+struct GroupUpdate {
+    GroupRecord record;
+    GroupRole role = GroupRole::none;
+    bool is_whole = true;    // Otherwise it has only the logs that have changed since the last update on this stream.
+    bool is_answer = false;  // To AskGroup.
+    friend bool operator==(const GroupUpdate&, const GroupUpdate&) = default;
+};
+
+// Adds the progress of `other` to `log`.
+void unite(LogCursor& log, const LogCursor& other);
+enum class Merged : std::uint8_t {
+    progress,  // Only the cursor may have changed, by union.
+    replaced,  // `record` is now `other`.
+    resolved,  // `record` is a new generation, which the sender of `other` lacks.
+    outdated   // `other` is of an earlier generation.
+};
+Merged merge(GroupRecord& record, const GroupRecord& other);
+
+[[nodiscard]] base::Bytes encode(const GroupUpdate& update);
+base::Result<GroupUpdate> decode_group_update(base::ByteView bytes);
+[[nodiscard]] base::Bytes encode_group_file(const std::vector<const GroupRecord*>& records);
+base::Result<std::vector<GroupRecord>> decode_group_file(base::ByteView bytes);
+
+}  // namespace grapevine::wire

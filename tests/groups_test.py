@@ -1,0 +1,131 @@
+#!/usr/bin/env python3
+"""Consumer groups with the command line. Real processes on loopback, in a closed mesh."""
+
+import collections
+import json
+import random
+import shutil
+import signal
+import sys
+import time
+
+import cli_support as cli
+from join_support import LOOPBACK, Hosts
+
+
+def groups_at(host):
+    return {row["name"]: row for row in host.ask("groups")["groups"]}
+
+
+def lines(numbers):
+    return "".join(f"{n}\n" for n in numbers).encode()
+
+
+def a_group_remembers_and_is_rewound_and_deleted(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        laptop = hosts.join(hub, "laptop")
+        drain = "sub", "acme/**", "--group", "books", "--until-caught-up"
+        hub.say("pub", "acme/orders", stdin=lines(range(5)))
+        assert laptop.say("sub", "acme/**", "--group", "books", "--count", "2").split() == ["0", "1"]
+        assert hub.say(*drain).split() == ["2", "3", "4"]
+        hub.say("pub", "acme/orders", "5")
+        hub.program.end()
+        hub.start("node")
+        cli.wait_until(lambda: groups_at(laptop).get("books", {}).get("lag") == 1, 30, "the lag is listed")
+        assert "acme/**" in laptop.say("groups") and hub.ask("status")["counters"]["events.group_lag"] == 1
+        assert laptop.say(*drain) == "5"
+        laptop.say("groups", "--rewind", "books", "--to", "start")
+        assert len(laptop.say(*drain).split()) == 6
+        assert laptop.say("sub", "acme/**", "--group", "fresh", "--from", "now", "--until-caught-up") == ""
+        with cli.Program(laptop.home, *drain[:-1]) as member:
+            cli.wait_until(lambda: groups_at(hub)["books"]["members"] == [laptop.name], 20, "the member is listed")
+            hub.say("groups", "--delete", "books")
+            assert member.proc.wait(20 * cli.SLOW) == 2 and "deleted" in member.errors(), member.errors()
+        assert list(groups_at(hub)) == ["fresh"]
+
+
+def a_command_acknowledges_by_its_exit_code(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        hub.say("pub", "acme/jobs", "--header", "unit=kg", stdin=b"good\nbad\nslow\nflaky\n")
+        script = 'read -r job; case $job$GRAPEVINE_ATTEMPT in bad*|flaky1) echo no good >&2; exit 1;; slow*) exec sleep 60;; esac; echo $job $GRAPEVINE_TOPIC "$GRAPEVINE_HEADERS"'
+        code, out, err = hub.run("sub", "acme/**", "--group", "work", "--exec", script, "--attempts", "2", "--ack-wait", f"{2 * cli.SLOW:g}s",
+                                 "--until-caught-up", seconds=60)
+        assert code == 0 and out.splitlines() == [f'{job} acme/jobs {{"unit":"kg"}}' for job in ("good", "flaky")], (code, out, err)
+        assert "attempt 2 has failed: no good" in err, err
+        dead = [json.loads(line) for line in hub.say("sub", "acme/dead-letters/work", "--from", "start", "--count", "2", "--json").splitlines()]
+        assert [letter["payload"] for letter in dead] == ["bad", "slow"] and groups_at(hub)["work"]["dead_letters"] == 2
+        assert {"dead-reason": "no good", "dead-topic": "acme/jobs", "unit": "kg"}.items() <= dead[0]["headers"].items()
+
+
+def what_a_group_cannot_do_is_refused_in_words(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--keep", "acme/**")
+        narrow = hosts.join(hub, "guest", grants=("--subscribe", "acme/news"))
+        hub.say("sub", "acme/**", "--group", "books", "--until-caught-up")
+        for host, words, code, said in (
+                (hub, ("sub", "acme/a", "--group", "books"), 2, "exists with the pattern acme/**"),
+                (hub, ("sub", "other/**", "--group", "books"), 4, "no keeper"),
+                (hub, ("sub", "acme/**", "--group", "Books"), 2, "--group"),
+                (hub, ("sub", "acme/**", "--exec", "true"), 2, "needs --group"),
+                (hub, ("groups", "--rewind", "none", "--to", "now"), 4, "no keeper that has answered"),
+                (narrow, ("sub", "acme/**", "--group", "books"), 5, "--subscribe"),
+                (narrow, ("sub", "acme/news", "--group", "books"), 2, "another pattern"),
+                (narrow, ("groups", "--rewind", "books", "--to", "now"), 4, "may subscribe to"),
+                (narrow, ("groups", "acme/**", "--delete", "books"), 5, "--subscribe")):
+            result = host.run(*words)
+            assert result[0] == code and said in result[2], (words, result)
+        assert groups_at(narrow) == {} and list(groups_at(hub)) == ["books"]
+
+
+def eight_workers_lose_nothing_while_they_and_a_keeper_are_killed(home):
+    """Each worker is a leaf of its own, and dies with it. Prints the duplicates, and the longest pause of a topic."""
+    rng, topics, done = random.Random(1), 16, home / "done"
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm", "--no-keep")
+        keepers = [hosts.join(hub, "keeper", "--keep", "**") for _ in range(2)]
+        token = hub.say("invite", "--type", "worker", "--leaf", "--uses", "100")
+
+        def add_worker():
+            node = hosts.new().start("join", token, *LOOPBACK)
+            job = f'echo "$GRAPEVINE_TOPIC $(cat) $(date +%s.%N)" >> {done}'
+            return node, hosts.enter_context(cli.Program(node.home, "sub", "jobs/**", "--group", "pool", "--exec", job))
+
+        def records():
+            return [line.split() for line in done.read_text().splitlines()] if done.exists() else []
+
+        def publish(round):
+            for topic in range(topics):
+                hub.say("pub", f"jobs/{topic}", stdin=lines(range(10 * round, 10 * round + 10)))
+        workers, pauses, rounds = [add_worker() for _ in range(8)], {}, 5
+        for round in range(rounds):
+            publish(round)
+            if round == 2:
+                cli.wait_until(lambda: groups_at(hub).get("pool", {}).get("members"), 60, "a keeper serves the group")
+                serving = groups_at(hub)["pool"]["keeper"]
+                (keeper,) = (one for one in keepers if one.name == serving)
+                keeper.program.end(signal.SIGKILL)
+                shutil.rmtree(keeper.data_dir / "events")
+                for file in keeper.data_dir.glob("events.state*"):
+                    file.unlink()
+                keeper.start("node")
+            else:
+                node, worker = workers.pop(rng.randrange(len(workers)))
+                node.program.end(signal.SIGKILL)
+                worker.proc.kill()
+                workers.append(add_worker())
+            died = time.time()
+            cli.wait_until(lambda: len({(topic, n) for topic, n, _ in records()}) == 10 * topics * (round + 1), 120, "all jobs are done", 100)
+            pauses["keeper" if round == 2 else f"worker {round}"] = max(0, max(float(at) for _, _, at in records()) - died)
+        by_topic = collections.defaultdict(list)
+        for topic, number, _ in records():
+            by_topic[topic].append(int(number))
+        assert all(list(dict.fromkeys(numbers)) == list(range(10 * rounds)) for numbers in by_topic.values()), by_topic
+        print(f"        {len(records()) - 10 * topics * rounds} duplicates of {10 * topics * rounds}; all done after the death of: "
+              + ", ".join(f"{who} {seconds:.1f} s" for who, seconds in pauses.items()))
+
+
+if __name__ == "__main__":
+    sys.exit(cli.main([a_group_remembers_and_is_rewound_and_deleted, a_command_acknowledges_by_its_exit_code,
+                       what_a_group_cannot_do_is_refused_in_words, eight_workers_lose_nothing_while_they_and_a_keeper_are_killed]))
