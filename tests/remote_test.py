@@ -47,7 +47,7 @@ class Line:
 
 
 def sample(argument):
-    return 1 if "number" in argument["rule"] else "x"
+    return 1 if "number" in argument["rule"] else "rewind" if "rewind" in argument["rule"] else "x"
 
 
 def requests(host):

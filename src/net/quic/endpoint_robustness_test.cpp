@@ -296,7 +296,8 @@ TEST(Robustness, AThousandConnectionsComeAndGo) {
     ASSERT_TRUE(world.run([&] { return server.seen<Connected>().size() == 1000; }, 10s));
     world.run_for(60s);
     EXPECT_EQ(server.endpoint->connections().size(), 1000U);
-    client.endpoint->shutdown(0, "", world.now);
+    while (!client.endpoint->shutdown(0, "", world.now))
+        world.run_for(10ms);
     world.run_for(10s);
     EXPECT_EQ(server.seen<Closed>().size(), 1000U);
     EXPECT_EQ(server.endpoint->next_deadline(), std::nullopt);

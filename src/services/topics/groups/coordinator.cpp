@@ -284,6 +284,7 @@ void Coordinator::drain() {
     }
     if (has_changes && table_.is_loaded()) table_.save();
     peers_.drain();
+    peers_.run();
 }
 
 bool Coordinator::has_come(base::TimePoint time) {
