@@ -84,7 +84,7 @@ def main():
     parser.add_argument("--events", type=int, default=128_000, help=f"a multiple of {TOPICS}")
     options = parser.parse_args()
     report = figures.Figures("groups", options)
-    os.environ.update(GRAPEVINE_BIN_DIR=str(options.bin_dir), GRAPEVINE_LIBRARY=str(options.bin_dir.resolve().parent / "lib/libgrapevine_c.so"))
+    os.environ.update(GRAPEVINE_BIN_DIR=str(options.bin_dir), GRAPEVINE_LIBRARY=str(options.bin_dir.resolve().parent / "lib/libgrapevine.so"))
     sys.path += [str(ROOT / folder) for folder in ("python", "tests", "interop")]
     import connector_servers as servers
     import engines
