@@ -201,7 +201,8 @@ struct HolderListed {
 };
 
 // Frames of consumer groups (docs/design/0017-groups.md). A stream that begins with JoinGroup leads from a consumer to
-// a keeper, one with ManageGroups from an operator, and one with ShareGroups from another keeper.
+// a keeper, one with ManageGroups from an operator, and one with ShareGroups from another keeper. For their
+// fields, the order on the wire is that of fields_of() in the source file.
 inline constexpr std::size_t kGroupStatePartMax = 24U << 10U;
 inline constexpr std::size_t kGroupTextMax = 1024;
 inline constexpr std::size_t kGroupMembersListedMax = 256;
