@@ -70,6 +70,9 @@ async function truth() {
     else if (rows.length * 2 < others.length) right.set(node.name, ['starting', 'suspected', 'dead', 'unknown']);
     else if (rows.some((row) => row.suspected_by.length > 0)) right.set(node.name, ['suspected', 'starting', ...WELL]);
     else right.set(node.name, WELL);
+    // The console sees a mesh through its gateways.
+    if (life && !running.some((other) => other.mesh === node.mesh && other.name.includes('.gateway.')))
+      right.set(node.name, [...right.get(node.name), 'unknown']);
   }
   return right;
 }
@@ -142,6 +145,7 @@ while (Date.now() - began < seconds * 1000) {
     if (action === 'crash') process.kill(processOf(node).pid, 'SIGKILL');
     else void post(`/api/nodes/${node.id}/${action}`);
     counts.acts += 1;
+    console.log(`after ${Math.round((Date.now() - began) / 1000)} s: ${action} ${node.name}`);
     acted = Date.now();
   }
   if (consolePid > 1 && Date.now() - hung > 180_000) {
