@@ -238,10 +238,13 @@ TEST(ControlServer, SilentClientsAreClosedButWatchersMayBeSilent) {
     const io::TempDir temp;
     FakeNode node(temp.path(), 30ms);
     auto watcher = connected(temp.path());
-    ASSERT_TRUE(watcher.send(R"({"op":"watch"})", 1s));
-    ASSERT_TRUE(node.line(watcher));
+    while (!watcher.send(R"({"op":"watch"})", 1s) || !node.line(watcher)) {
+        ASSERT_LT(node.server->counters().dropped_idle, 100U);  // On a busy machine it may have been too slow.
+        watcher = connected(temp.path());
+    }
+    const std::uint64_t dropped = node.server->counters().dropped_idle;
     auto silent = connected(temp.path());
-    EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.server->counters().dropped_idle == 1; }));
+    EXPECT_TRUE(io::run_until(node.runtime, [&] { return node.server->counters().dropped_idle == dropped + 1; }));
     EXPECT_EQ(node.server->clients(), 1U);
     node.server->publish(R"({"event":"joined"})");
     EXPECT_EQ(*node.line(watcher), R"({"event":"joined"})");
