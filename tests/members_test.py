@@ -77,6 +77,7 @@ def a_laptop_that_slept_is_back_unless_it_was_removed(home):
         meet(hub, frozen, off.start("node"), seconds=40)
         cli.wait_until(lambda: {*frozen.issues(), *off.issues()} <= {"loop_lag"}, 10, "no issue is left but that of SIGSTOP")
         cli.wait_until(lambda: "expelled" in stolen.issues(), 10, "it knows that it was removed")
+        assert stolen.members()[hub.id]["state"] == "unknown"
         assert "expelled" in cli.run(home, "request", hub.name, "x", "--timeout", "1s", "--data-dir", stolen.data_dir)[2]
         assert "expelled" in stolen.say("why", hub.name)
         code, _, err = stolen.run("dial", "home.hub/ssh")

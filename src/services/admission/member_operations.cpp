@@ -165,14 +165,16 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
     const auto in_use =
         wire::read_ticket(is_present(id) && !member.is_issuer ? admission_.ticket_of(id) : base::ByteView());
     const wire::AdmissionTicket ticket = (in_use ? in_use : wire::read_ticket(member.ticket))->value;
+    const bool is_unknown = (id != gatekeeper_.self() && !view_.why_shut_out().empty()) ||
+                            (!is_present(id) && call_.use<Lookups>().locator().may_miss(member.type));
     json::object row{{"name", issuing_.name_of(id)},
                      {"id", id.hex()},
                      {"host", member.host},
                      {"type", member.type},
-                     {"state", is_present(id) && (in_use || !is_removed(member))      ? "present"
-                               : is_removed(member)                                   ? "removed"
-                               : call_.use<Lookups>().locator().may_miss(member.type) ? "unknown"
-                                                                                      : "away"},
+                     {"state", is_removed(member) && !in_use ? "removed"
+                               : is_unknown                  ? "unknown"
+                               : is_present(id)              ? "present"
+                                                             : "away"},
                      {"is_issuer", member.is_issuer},
                      {"is_ephemeral", member.is_ephemeral},
                      {"is_leaf", is_leaf(id, member)},
