@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""What the exit code of an export means between two closed meshes that share one tenant."""
+"""Two closed meshes that share one tenant: what the exit code of an export means, and what ends when the peering is narrowed."""
 
 import sys
 
 import cli_support as cli
+from forward_support import Backend, carries, free_address, is_reset
 from join_support import Hosts
 
 
@@ -77,7 +78,20 @@ def a_peer_has_groups_of_its_own_and_loses_them_with_its_grant(home):
             cli.wait_until(lambda: "has no --subscribe" in reader.errors(), 30, "the reader is refused")
 
 
+def a_narrowed_peering_ends_a_forwarded_connection(home):
+    backend, port = Backend(), free_address()
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts)
+        db = hosts.join(farm, "db", "--expose", f"pg={backend.address}", "--allow", "pg=city.app")
+        app = hosts.join(city, "app", "--forward", f"{port}=farm.db/pg")
+        cli.wait_until(lambda: app.run("request", db.name, "hello")[0] == 0, 60, "the other mesh is reached")
+        client, server = backend.pair(port)
+        assert carries(client, server)
+        farm.say("peer", city.say("peers", "--card"), "--visit", "other")
+        assert is_reset(server) and is_reset(client)
+
+
 if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
                        a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back,
-                       a_peer_has_groups_of_its_own_and_loses_them_with_its_grant]))
+                       a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_narrowed_peering_ends_a_forwarded_connection]))
