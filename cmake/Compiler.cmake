@@ -71,6 +71,9 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT GRAPEVINE_SANITIZE)
     target_compile_options(grapevine_flags INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 endif()
 
+# Two builds of one commit give the same bytes, wherever their folders are.
+add_compile_options($<$<CONFIG:Release>:-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.>)
+
 if(GRAPEVINE_SANITIZE)
     add_compile_options(-fsanitize=${GRAPEVINE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
     add_link_options(-fsanitize=${GRAPEVINE_SANITIZE})

@@ -6,6 +6,8 @@ import re
 import shutil
 import sys
 import tempfile
+import time
+import zipfile
 from pathlib import Path
 
 from bundling import LINKED, ROOT, VERSION, machine_of, run, source_archive, strip, target_of, write_licences, write_linked_licences
@@ -15,11 +17,21 @@ ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 OF_DEBIAN = {"libc", "libm", "libgcc_s", "libgnutls", "libsodium", "libcares", "libz", "libsqlite3"}
 IMAGE_USER = 65532  # As in the distroless images.
 DOCS = "share/doc/grapevine"
+TIME = time.gmtime(int(os.environ.get("SOURCE_DATE_EPOCH", time.time())))  # Of all files.
+ISO_TIME = time.strftime("%Y-%m-%dT%H:%M:%SZ", TIME)
 
 
-def tar(file, folder, top):
-    run("tar", "--create", "--auto-compress", "--file", file, "--sort=name", "--owner=0", "--group=0",
+def tar(file, folder, top="."):
+    run("tar", "--create", "--auto-compress", "--file", file, "--sort=name", "--owner=0", "--group=0", f"--mtime={ISO_TIME}",
         "--directory", folder, f"--transform=s,^\\.,{top},S", ".")
+
+
+def zip_folder(file, folder, top):
+    with zipfile.ZipFile(file, "w") as archive:
+        for path in sorted(filter(Path.is_file, folder.rglob("*"))):
+            entry = zipfile.ZipInfo(f"{top}/{path.relative_to(folder)}", TIME[:6])
+            entry.external_attr = path.stat().st_mode << 16
+            archive.writestr(entry, path.read_bytes(), zipfile.ZIP_DEFLATED)
 
 
 class Packer:
@@ -56,7 +68,7 @@ class Packer:
                              (self.build / "lib/libgrapevine_c.dll.a", "lib")):
             (self.prefix / folder).mkdir(exist_ok=True)
             shutil.copy(file, self.prefix / folder)
-        shutil.make_archive(self.out / self.name, "zip", self.scratch, self.prefix.rename(self.scratch / self.name).name)
+        zip_folder(self.out / f"{self.name}.zip", self.prefix, self.name)
 
     def tarball(self):
         for program in self.programs:
@@ -80,16 +92,16 @@ class Packer:
         image = "--image", f"{layout}:{VERSION}"
         run("umoci", "init", "--layout", layout)
         run("umoci", "new", *image)
-        run("tar", "--create", "--file", self.scratch / "layer.tar", "--sort=name", "--owner=0", "--group=0", "--directory", self.root, ".")
+        tar(self.scratch / "layer.tar", self.root)
         run("umoci", "raw", "add-layer", *image, "--no-history", self.scratch / "layer.tar")
-        run("umoci", "config", *image, "--no-history", "--os=linux", f"--architecture={self.architecture}",
+        run("umoci", "config", *image, "--no-history", f"--created={ISO_TIME}", "--os=linux", f"--architecture={self.architecture}",
             f"--config.user={IMAGE_USER}:{IMAGE_USER}", "--config.entrypoint=/usr/local/bin/grapevine", "--config.cmd=node",
             "--config.env=PATH=/usr/local/bin", "--config.env=HOME=/data", "--config.env=MESH_DATA_DIR=/data/node",
             "--config.env=XDG_RUNTIME_DIR=/data", "--config.volume=/data",
             f"--config.label=org.opencontainers.image.version={VERSION}")
         run("skopeo", "--insecure-policy", "copy", f"oci:{layout}:{VERSION}",
             f"docker-archive:{self.out}/{self.name}-image.tar:grapevine:{VERSION}")
-        run("gzip", f"{self.out}/{self.name}-image.tar")
+        run("gzip", "--no-name", f"{self.out}/{self.name}-image.tar")
 
     def symbols(self, *binaries):
         """By build id, as gdb and perf look for them below /usr/lib/debug."""
