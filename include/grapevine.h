@@ -184,7 +184,8 @@ typedef struct grapevine_publish_options {
 } grapevine_publish_options;
 
 enum grapevine_subscribe_flag {
-    GRAPEVINE_PACKED = 1 /* Events without headers come as GRAPEVINE_EVENTS, which is faster for small ones. */
+    GRAPEVINE_PACKED = 1, /* Events without headers come as GRAPEVINE_EVENTS, which is faster for small ones. */
+    GRAPEVINE_LAST = 2    /* Begin with the newest event of each topic and publisher. `from_ms` must be 0. */
 };
 
 typedef struct grapevine_subscribe_options {

@@ -33,7 +33,7 @@ def a_group_remembers_and_is_rewound_and_deleted(home):
         hub.program.end()
         hub.start("node")
         cli.wait_until(lambda: groups_at(laptop).get("books", {}).get("lag") == 1, 30, "the lag is listed")
-        assert "acme/**" in laptop.say("groups") and hub.ask("status")["counters"]["events.group_lag"] == 1
+        assert "acme/**" in laptop.say("groups") and hub.ask("status")["counters"]["events.group_lag.acme/books"] == 1
         assert laptop.say(*drain) == "5"
         laptop.say("groups", "--rewind", "books", "--to", "start")
         assert len(laptop.say(*drain).split()) == 6

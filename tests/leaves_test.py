@@ -88,6 +88,7 @@ def a_leaf_that_sleeps_syncs_with_one_command(home):
         hub.start("node")
         hub.say("pub", "commands/pump", "off")
         assert leaf.say("sync", "--sub", "commands/**") == "off"
+        assert leaf.say("sync", "--sub", "commands/**", "--last") == "off"
         assert hub.say("sub", "farm/**", "--from", "start", "--until-caught-up").split() == ["1", "2", "3"]
 
 

@@ -200,6 +200,29 @@ def what_has_expired_is_a_gap_only_for_a_cursor(home):
         assert sum(path.stat().st_size for path in segments(node)) < 400_000
 
 
+def the_last_event_of_a_topic_outlasts_the_retention_and_its_keeper(home):
+    def last(node):
+        code, out, err = node.run("sub", "acme/**", "--from", "last", "--until-caught-up")
+        return out.split() if code == 0 else err
+
+    with Nodes(home) as nodes:
+        old = nodes.start("old", "--keep", "**", "--keep-last", "acme/set/**", "--retention-size", "256KiB")
+        pub(old, "acme/set/pump", "on\noff\n")
+        pub(old, "acme/other", "expires\n")
+        assert last(old) == ["off", "expires"]
+        for first in range(0, 1000, 50):
+            pub(old, "acme/x", lines(first, first + 50, 1000))
+        pub(old, "acme/x", "newest\n")
+        cli.wait_until(lambda: last(old) == ["off", "newest"], 20, "only the setting is retained")
+        new = nodes.start("new", "--keep", "**", "--seed", old.ticket)
+        pub(old, "acme/x", "copied\n", "--copies", "1")
+        cli.wait_until(lambda: any(path.suffix == ".last" for path in segments(new)), 20, "the new keeper has it")
+        old.end()
+        cli.wait_until(lambda: new.run("purge", "--keeper", old.id)[0] == 0, 30, "the old keeper is forgotten")
+        assert last(new) == ["off", "copied"]
+        assert new.run("sub", "acme/**", "--from", "last", "--group", "g")[0] == 2
+
+
 def three_keepers_heal_each_other(home):
     def wipe(files):
         for file in files:
@@ -440,7 +463,7 @@ if __name__ == "__main__":
              a_retry_with_an_id_is_taken_once_and_a_purge_deletes, a_cursor_file_has_one_reader_and_a_terminal_gets_no_codes,
              an_export_that_is_interrupted_does_not_succeed, a_quota_refuses_one_tenant, a_full_disk_refuses_until_there_is_room,
              the_largest_event_passes_and_bad_ones_do_not, tickets_grant_by_pattern, a_hangup_saves_the_cursor,
-             up_has_a_stream_and_each_event_is_a_trace]
+             the_last_event_of_a_topic_outlasts_the_retention_and_its_keeper, up_has_a_stream_and_each_event_is_a_trace]
     if os.geteuid() != 0:
         print("skipped a_full_disk_refuses_until_there_is_room: it needs the right to mount")
         cases.remove(a_full_disk_refuses_until_there_is_room)

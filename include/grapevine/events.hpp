@@ -31,6 +31,9 @@ struct EventLogOptions {
     /// Makes the node a keeper: it copies the events of other nodes that match, and serves them. At most 16 patterns.
     /// It needs a data directory.
     std::vector<std::string> keep{};
+    /// The last event of each matching topic and publisher is retained after it has expired, for
+    /// SubscribeOptions::From::last. At most 16 patterns. It needs a data directory. Other keepers copy these events.
+    std::vector<std::string> keep_last{};
     /// Retention limits per tenant. Beyond this size or age, the oldest events expire, a sixteenth at a time. Age
     /// counts only the node's running time, and the node's own events do not age while a keeper waits for them. A size
     /// of 0 means 1 GiB on disk or 64 MiB in memory.
@@ -107,7 +110,8 @@ struct SubscribeOptions {
     enum class From {
         now,    ///< Events that reach a holder from now on, and possibly those of the last round trip.
         start,  ///< From the oldest event that is kept.
-        time    ///< From the first event that was published at `time` or later, by its publisher's clock.
+        time,   ///< From the first event that was published at `time` or later, by its publisher's clock.
+        last    ///< The newest event of each topic and publisher, and then as `now`. Not for a group.
     };
     From from = From::now;
     std::chrono::sys_time<std::chrono::nanoseconds> time{};

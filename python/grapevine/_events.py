@@ -18,6 +18,7 @@ from ._queue import Queue, Resource, log
 from ._types import CaughtUp, Event, Gap, Note, Position
 
 Start = Literal["now", "start"] | datetime.datetime
+SubscriptionStart = Start | Literal["last"]
 Notification = Event | Gap | CaughtUp | Note
 
 
@@ -25,7 +26,7 @@ def from_ms(start: object) -> int:
     if isinstance(start, datetime.datetime):
         return max(1, int(start.timestamp() * 1000))
     if start not in ("now", "start"):
-        raise InvalidError(f"start: must be 'now', 'start' or a datetime, not {start!r}", code="invalid")
+        raise InvalidError(f"start: must be 'now', 'start', a datetime or, without a group, 'last', not {start!r}", code="invalid")
     return int(start == "start")
 
 
@@ -75,14 +76,14 @@ class Subscription(Resource):
     at their publishers, and cancelling a wait loses none. One that nobody refers to any more closes by itself.
     """
 
-    def __init__(self, queue: Queue, pattern: str, start: Start, cursor: str | None) -> None:
+    def __init__(self, queue: Queue, pattern: str, start: SubscriptionStart, cursor: str | None) -> None:
         super().__init__(queue)
         self._read_tag = queue.new_tag()
         options = native.SubscribeOptions(
             ctypes.sizeof(native.SubscribeOptions),
-            from_ms(start),
+            0 if start == "last" else from_ms(start),
             None if cursor is None else native.text("cursor", cursor),
-            native.PACKED,
+            native.PACKED | (native.LAST if start == "last" else 0),
         )
         self._items: collections.deque[Item] = collections.deque()
         self._ready: collections.deque[Notification] = collections.deque()  # Made of the items before those.

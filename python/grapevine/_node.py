@@ -15,7 +15,7 @@ from typing import Any
 from . import _native as native
 from . import _tracing
 from ._errors import ClosedError, DeadlineError, DeniedError, Error, InvalidError
-from ._events import Start, Subscription, from_ms
+from ._events import Start, Subscription, SubscriptionStart, from_ms
 from ._groups import Consumer, EventHandler
 from ._native import Buffer, Item
 from ._queue import Queue, Resource, log, start_in_thread
@@ -580,11 +580,12 @@ class Node:
             await queue.events.wait(begin)
         return stored
 
-    def subscribe(self, pattern: str, *, start: Start = "now", cursor: str | None = None) -> Subscription:
+    def subscribe(self, pattern: str, *, start: SubscriptionStart = "now", cursor: str | None = None) -> Subscription:
         """Subscribes to the matching topics of all publishers, also of other meshes and of those that appear later.
 
         pattern: a topic in which "*" stands for one part, and a last "**" for the rest: "acme/*/eu", "acme/**".
-        start: "now", "start" for all that is left, or a datetime by the publishers' clocks.
+        start: "now", "start" for all that is left, a datetime by the publishers' clocks, or "last" to begin with the
+            newest event of each topic and publisher.
         cursor: `Subscription.cursor` of an earlier subscription to the same pattern. Unless empty, it replaces `start`.
 
         Raises DeniedError without a grant. A node has at most 256 subscriptions.

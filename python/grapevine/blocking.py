@@ -19,7 +19,7 @@ from typing import Any, TypeVar
 import grapevine
 
 from . import _native as native
-from ._events import Notification, Start
+from ._events import Notification, Start, SubscriptionStart
 from ._native import Buffer
 from ._node import Setting, is_failure
 from ._threads import OnThreads, Runner
@@ -261,7 +261,7 @@ class Node:
             )
         )
 
-    def subscribe(self, pattern: str, *, start: Start = "now", cursor: str | None = None) -> Subscription:
+    def subscribe(self, pattern: str, *, start: SubscriptionStart = "now", cursor: str | None = None) -> Subscription:
         """Subscribes to the topics that match."""
         return Subscription(
             self._runner, self._runner.call(lambda: self._node.subscribe(pattern, start=start, cursor=cursor))

@@ -51,6 +51,19 @@ async def test_a_cursor_is_exact_after_any_event():
         assert await read(lambda: rng.randint(1, 60)) == await read(lambda: count)
 
 
+async def test_the_last_events_come_once_across_a_cursor():
+    async with mesh(1) as (node,):
+        for name in ("a", "b", "c"):
+            await node.publish_many(f"t/{name}", [b"old", name.encode()])
+        await node.publish("t/d", b"d")
+        while len(await until_caught_up(node.subscribe("t/**", start="last"))) > 4:
+            await asyncio.sleep(0.01)  # The events of the last moment count as new.
+        with node.subscribe("t/**", start="last") as first:
+            seen = [(await anext(first)).data]
+        seen += [event.data for event in await until_caught_up(node.subscribe("t/**", cursor=first.cursor))]
+        assert seen == [b"a", b"b", b"c", b"d"]
+
+
 async def test_a_gap_is_told_or_logged(caplog):
     async with mesh(1, retention_size="64KiB") as (node,):
         with node.subscribe("t/**", start="start") as early:

@@ -33,10 +33,11 @@ base::Result<wire::Position> Workload::publish(std::size_t node, std::size_t siz
     return position;
 }
 
-void Workload::begin_reading(std::size_t node, const wire::ReadStart& from) {
+void Workload::begin_reading(std::size_t node, const wire::Cursor& from) {
     services::Topics& service = owner_.services(node).topics;
     if (const auto before = std::exchange(app(node).subscription, {})) service.unsubscribe(*before, now());
-    members_[node].reader.emplace(EventReader{{"test/**", from}});
+    members_[node].reader.emplace(EventReader{from});
+    members_[node].reader->wants_last = from.wants_last;
     resume_reading(node);
 }
 
@@ -44,7 +45,7 @@ void Workload::resume_reading(std::size_t node) {
     auto& reader = members_[node].reader;
     if (!reader || app(node).subscription) return;
     const auto id = owner_.services(node).topics.subscribe(reader->cursor, wire::ReaderRole::subscriber, now());
-    if (id && reader->cursor.start != wire::ReadStart()) reader->since = now();
+    if (id && (reader->cursor.start != wire::ReadStart() || reader->cursor.wants_last)) reader->since = now();
     if (id) app(node).subscription = *id;
     if (id) store_cursor(node);
     reader->refusal = id ? "" : id.error().message;
@@ -92,7 +93,8 @@ void Workload::take_event(std::size_t node, const topics::Event& event) {
     const bool has_forked = author.has_lost_data || author.was_cloned;
     if (!reader.got.insert(known->first).second && !has_forked) judge_.find(who + " comes twice");
     const wire::Position last = std::exchange(reader.last[publisher], event.position);
-    const bool skips = last.epoch == event.position.epoch && event.position.offset != last.offset + 1;
+    const bool may_be_last = reader.wants_last && known->second.at < *reader.since + 1s;
+    const bool skips = !may_be_last && last.epoch == event.position.epoch && event.position.offset != last.offset + 1;
     // Positions cannot establish the order: a log that lost its unacknowledged tail may continue in a lower epoch,
     // while a keeper still has that tail.
     const auto before = published_.find({publisher, last});
@@ -125,12 +127,19 @@ std::string Workload::missed_by(std::size_t node, const std::set<EventId>& held)
     if (!reader.refusal.empty()) return to_text(life(node)) + " cannot go on from its cursor: " + reader.refusal;
     for (const EventId& id : held) {
         const PublishedEvent& event = published_.at(id);
-        if (reader.got.contains(id) || (reader.since && event.at < *reader.since + 1s)) continue;
+        const auto last = reader.last.find(id.first);
+        const auto next = held.upper_bound(id);
+        const bool is_owed_as_last = reader.wants_last && (next == held.end() || next->first != id.first) &&
+                                     (last == reader.last.end() || last->second < id.second) &&
+                                     !members_[event.node].has_lost_data && !members_[event.node].was_cloned;
+        if (reader.got.contains(id) || (reader.since && event.at < *reader.since + 1s && !is_owed_as_last)) continue;
         const auto gap = reader.gaps.find(id.first);
         return to_text(life(node)) + " misses event " + std::to_string(id.second.offset) + " of node " +
                std::to_string(event.node) + ", which a disk holds; it reads from " +
-               (reader.since ? "now" : "the start") + " and was told of " +
-               (gap == reader.gaps.end() ? "no gap" : "a gap: " + std::string(gap->second));
+               (reader.wants_last ? "the last"
+                : reader.since    ? "now"
+                                  : "the start") +
+               " and was told of " + (gap == reader.gaps.end() ? "no gap" : "a gap: " + std::string(gap->second));
     }
     return "";
 }
@@ -222,7 +231,7 @@ void Workload::check_events() {
     for (std::size_t node = 0; node < size(); ++node) {
         if (!is_member(node)) continue;
         readers.push_back(node);
-        members_[node].reader ? resume_reading(node) : begin_reading(node, {});
+        members_[node].reader ? resume_reading(node) : begin_reading(node, {"test/**"});
         const std::uint32_t copies = has(Feature::keepers) && !members_[node].is_fixed && !members_[node].lies ? 1 : 0;
         if (const auto position = publish(node, 2000, copies); !position)
             return judge_.find(to_text(life(node)) + " cannot publish after the faults: " + position.error().message);
@@ -244,7 +253,7 @@ void Workload::check_keepers() {
         members_[node].is_keeper&& members_[node].is_fixed ? keepers.push_back(node) : crash(node, Host::answers);
     run_to(now() + 10s);
     for (const std::size_t node : keepers) {
-        begin_reading(node, {});
+        begin_reading(node, {"test/**"});
         world_.turn(node);
     }
     await_readers(keepers, "with only keepers running");
@@ -280,10 +289,14 @@ std::string operation::purge(Workload& w, std::size_t node, base::Rng& rng) {
 
 std::string operation::subscribe(Workload& w, std::size_t node, base::Rng& rng) {
     const bool from_now = rng.chance(0.5);
-    w.begin_reading(node, from_now ? wire::ReadStart::ago(0) : wire::ReadStart());
+    const bool from_last = from_now && node % 2 == 1;
+    w.begin_reading(node, {"test/**", from_now ? wire::ReadStart::ago(0) : wire::ReadStart(), {}, true, from_last});
     const bool toggles = w.has(Feature::keepers) && rng.chance(0.7);
     if (toggles) w.toggle_consumer(node);
-    return std::string(from_now ? "from now" : "from the start") + (toggles ? ", and joins or leaves the group" : "");
+    return std::string(from_last  ? "from the last"
+                       : from_now ? "from now"
+                                  : "from the start") +
+           (toggles ? ", and joins or leaves the group" : "");
 }
 
 }  // namespace grapevine::sim

@@ -59,7 +59,7 @@ void Workload::check_groups() {
         const std::size_t keeper = first_of(mesh);
         if (!is_member(keeper) || !members_[keeper].is_keeper || std::ranges::any_of(members_, is_unsound)) continue;
         if (!app(keeper).consumer) toggle_consumer(keeper);
-        begin_reading(keeper, {});
+        begin_reading(keeper, {"test/**"});
         world_.turn(keeper);
         const std::set<EventId> held = events_held(mesh);
         const auto is_open = [&](const EventId& id) { return !settled_[mesh].contains(id); };

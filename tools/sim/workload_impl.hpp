@@ -67,6 +67,7 @@ struct EventReader {
     std::map<base::EndpointId, wire::Position> last{};    // By publisher.
     std::map<base::EndpointId, std::string_view> gaps{};  // The reason for the last gap, by publisher.
     std::string refusal{};                                // The error of the last attempt to subscribe.
+    bool wants_last = false;
 };
 
 struct PublishedEvent {
@@ -183,7 +184,7 @@ public:
     std::uint64_t new_content() { return ++contents_ << 20U; }
     base::Result<wire::Position> publish(std::size_t node, std::size_t size, std::uint32_t copies);
     // Subscribes to all of the workload's topics, replacing any previous reader.
-    void begin_reading(std::size_t node, const wire::ReadStart& from);
+    void begin_reading(std::size_t node, const wire::Cursor& from);
     // workload_groups.cpp. Joins the consumer group of the node's mesh, or leaves it.
     void toggle_consumer(std::size_t node);
     void open_pipe(std::size_t node, const stack::ByteStreamRef& stream, std::uint64_t number, bool ours);

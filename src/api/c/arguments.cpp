@@ -102,11 +102,14 @@ PublishOptions options_of(const grapevine_publish_options* given) {
 
 ReadOptions options_of(const grapevine_subscribe_options* given) {
     const auto [size, from_ms, cursor, flags] = copy_of(given);
-    if ((flags & ~std::uint64_t{GRAPEVINE_PACKED}) != 0) refuse("options.flags", "has an unknown flag");
+    if ((flags & ~std::uint64_t{GRAPEVINE_PACKED | GRAPEVINE_LAST}) != 0)
+        refuse("options.flags", "has an unknown flag");
     ReadOptions options;
-    options.is_packed = flags != 0;
+    options.is_packed = (flags & GRAPEVINE_PACKED) != 0;
     if (from_ms > 0) options.from = from_ms == 1 ? SubscribeOptions::From::start : SubscribeOptions::From::time;
     options.time = time_of(from_ms);
+    if ((flags & GRAPEVINE_LAST) != 0 && from_ms != 0) refuse("options.from_ms", "must be 0 with GRAPEVINE_LAST");
+    if ((flags & GRAPEVINE_LAST) != 0) options.from = SubscribeOptions::From::last;
     if (cursor != nullptr) options.cursor = text_of("options.cursor", cursor, wire::kCursorTextMax);
     return options;
 }

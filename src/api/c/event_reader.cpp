@@ -58,9 +58,12 @@ wire::Cursor rewind(wire::Cursor after, const wire::Cursor& before, const std::v
         const wire::LogCursor former = earlier == before.logs.end() ? wire::LogCursor() : earlier->second;
         if (position) log->second.done.remove({*position, former.done.hole_at(*position).to});
         log->second.gap_end = former.gap_end;
+        log->second.is_starting =
+            earlier != before.logs.end() ? former.is_starting : before.wants_last && before.is_new;
     }
     after.is_new = before.is_new;
     after.start = before.start;
+    after.wants_last = before.wants_last;
     return after;
 }
 

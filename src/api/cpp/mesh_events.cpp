@@ -29,6 +29,7 @@ wire::ReadStart start_of(const auto& options) {
 
 base::Result<wire::Cursor> cursor_for(std::string_view pattern, const SubscribeOptions& options) {
     if (!options.cursor.empty()) return wire::parse_cursor(options.cursor, pattern);
+    if (options.from == SubscribeOptions::From::last) return wire::Cursor::from_last(std::string(pattern));
     return wire::Cursor{std::string(pattern), start_of(options), {}};
 }
 
@@ -146,6 +147,8 @@ Result<std::unique_ptr<Subscription>> Node::subscribe(std::string_view pattern, 
 Result<std::unique_ptr<Subscription>> Node::consume(std::string_view pattern, std::string_view group,
                                                     const GroupOptions& options,
                                                     std::function<void(Subscription&)> readable) {
+    if (options.from == SubscribeOptions::From::last)
+        return base::invalid("from: a group cannot begin at the last events");
     std::unique_ptr<Subscription> subscription(new Subscription);
     const auto ack_wait = std::clamp<std::chrono::milliseconds>(options.ack_wait, {}, std::chrono::years(1));
     const auto id = mesh_of(impl()).events().join(

@@ -202,6 +202,7 @@ base::Result<NodeOptions> Settings::unnamed_options() const {
     options.stream_memory_mib = static_cast<std::uint32_t>(size("stream_memory") >> 20U);
     options.forwarding = forwarding();
     options.events.keep = at("keep").items;
+    options.events.keep_last = at("keep_last").items;
     options.events.retention_bytes = size("retention_size");
     options.events.retention_age = std::chrono::duration_cast<std::chrono::seconds>(time("retention_age"));
     for (const std::string& item : at("quota").items)

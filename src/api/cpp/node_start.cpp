@@ -91,6 +91,7 @@ base::Status set_event_logs(host::HostConfig& config, const NodeOptions& options
     if (events.retention_bytes != 0) topics.retention_bytes = events.retention_bytes;
     topics.retention_age = std::clamp<std::chrono::seconds>(events.retention_age, {}, std::chrono::years(101));
     topics.keep = events.keep;
+    topics.keep_last = events.keep_last;
     topics.quotas = {events.quotas.begin(), events.quotas.end()};
     return services::topics::check(topics);
 }

@@ -53,15 +53,16 @@ std::string said_of(const boost::json::object& row, std::string_view key) {
 
 base::Status add_start(boost::json::object& request, std::string_view flag, const std::string& from) {
     const auto ago = base::parse_duration(flag, from, {{}, std::chrono::years(50)});
-    if (from == "now" || from == "start")
+    if (from == "now" || from == "start" || (from == "last" && flag == "--from"))
         request["from"] = from;
     else if (const auto date = admission::parse_utc(from))
         request["from_unix_ms"] = *date * 1000;
     else if (ago && from.find_first_not_of("0123456789.") != std::string::npos)
         request["from_ago_ms"] = base::in_ms(*ago);
     else
-        return base::invalid(std::string(flag) + " '" + base::printable(from) +
-                             "': must be start, now, how long ago (10m, 2h), or a UTC time (2027-01-15T08:00:00Z)");
+        return base::invalid(std::string(flag) + " '" + base::printable(from) + "': must be start, now, " +
+                             (flag == "--from" ? "last, " : "") +
+                             "how long ago (10m, 2h), or a UTC time (2027-01-15T08:00:00Z)");
     return {};
 }
 

@@ -167,8 +167,8 @@ Command sub_command() {
             "granted",
         .flags = joined_flags(
             {{"--from", cli::Arity::one, "WHEN",
-              "start, now, how long ago (10m), or a UTC time (2027-01-15T08:00:00Z) (default: now, and start for a new "
-              "group)"},
+              "start, now, last (the newest event of each topic and publisher, and then as now), how long ago (10m), "
+              "or a UTC time (2027-01-15T08:00:00Z) (default: now, and start for a new group)"},
              {"--cursor", cli::Arity::one, "FILE", "resume from this file if it exists, and keep it up to date"},
              {"--group", cli::Arity::one, "NAME", "share the events with the other members of this consumer group"},
              {"--exec", cli::Arity::one, "COMMAND", "in a group: run it for each event"},

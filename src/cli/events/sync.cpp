@@ -129,6 +129,7 @@ base::Result<std::vector<std::string>> note_topic(const std::filesystem::path& d
 int run_sync(const cli::Parsed& parsed) {
     const auto timeout = query_timeout(parsed);
     if (!timeout) return cli::fail_with(timeout.error());
+    if (parsed.has("--last") && !parsed.has("--sub")) return cli::fail_usage("sync: --last needs --sub");
     const auto settings = kept_settings(parsed);
     const auto options = settings ? settings->node_options() : tl::unexpected(settings.error());
     if (!options) return cli::fail_with(options.error());
@@ -152,10 +153,13 @@ int run_sync(const cli::Parsed& parsed) {
             return unless_shut_out(code);
     int code = 0;
     if (const std::string pattern = parsed.text("--sub"); parsed.has("--sub")) {
-        decltype(cli::Parsed::values) flags{
-            {"--from", {"start"}}, {"--until-caught-up", {}}, {"--cursor", {cursor_file(options->data_dir, pattern)}}};
+        decltype(cli::Parsed::values) flags{{"--from", {parsed.has("--last") ? "last" : "start"}},
+                                            {"--until-caught-up", {}}};
+        if (!parsed.has("--last")) flags["--cursor"] = {cursor_file(options->data_dir, pattern)};
         if (parsed.has("--json")) flags["--json"];
         code = run(sub_command(), pattern, std::move(flags));
+        if (code != 0 && parsed.has("--pub"))
+            cli::complain("a keeper has the events of --pub, so do not publish them again");
     }
     const std::string uncopied = node.settle(*topics, *timeout);
     if (!uncopied.empty())
@@ -173,12 +177,13 @@ Command sync_command() {
                 "For devices that sleep. Starts the node that 'grapevine join' has made, which must not be running. "
                 "Hands over all its events to a keeper, also those of earlier times that failed, renews its ticket if "
                 "that is due, and ends. With --pub, each line of stdin is published first. With --sub, the events "
-                "that have come since the last time are printed.",
+                "that have come since the last time with that pattern are printed.",
             .codes =
                 "0 a keeper has everything, 1 failed, 2 usage, 3 --sub may have missed events, 4 there is no node, "
                 "5 not granted or not admitted, 124 no keeper has confirmed all events, which stay on this disk",
             .flags = {{"--pub", cli::Arity::one, "TOPIC", "publish each line of stdin to this topic"},
                       {"--sub", cli::Arity::one, "PATTERN", "print the new events of these topics"},
+                      {"--last", cli::Arity::none, "", "print the newest event of each of these topics instead"},
                       {"--json", cli::Arity::none, "", "print events as 'grapevine sub --json' does"},
                       {"--data-dir", cli::Arity::one, "DIR", "the node's data directory"},
                       {"--timeout", cli::Arity::one, "TIME", "the longest wait without progress", "10s"},

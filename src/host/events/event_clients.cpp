@@ -133,7 +133,7 @@ void EventClients::subscribe(Id id, Client& client, const services::SubRequest& 
         say(client, services::encode_control_error(error));
         client.is_over = true;
     };
-    base::Result<wire::Cursor> cursor = wire::Cursor{request.pattern, request.start, {}};
+    base::Result<wire::Cursor> cursor = wire::Cursor{request.pattern, request.start, {}, true, request.wants_last};
     if (request.has_cursor) {
         const auto frame = peek_client_frame(client.in.view());
         if (!frame) return fail(frame.error());

@@ -10,11 +10,14 @@
 namespace grapevine::services::topics {
 
 base::Status check(const Config& config) {
-    if (config.keep.size() > wire::kPatternsMax) return base::invalid("keep: at most 16 patterns");
-    for (const std::string& pattern : config.keep)
-        if (const auto valid = wire::check_pattern(pattern); !valid)
-            return base::invalid("keep: " + valid.error().message);
+    for (const auto& [name, patterns] : {std::pair("keep: ", &config.keep), {"keep_last: ", &config.keep_last}}) {
+        if (patterns->size() > wire::kPatternsMax) return base::invalid(name + std::string("at most 16 patterns"));
+        for (const std::string& pattern : *patterns)
+            if (const auto valid = wire::check_pattern(pattern); !valid)
+                return base::invalid(name + valid.error().message);
+    }
     if (!config.keep.empty() && !config.has_disk) return base::invalid("keep: a keeper needs a data directory");
+    if (!config.keep_last.empty() && !config.has_disk) return base::invalid("keep_last: it needs a data directory");
     if (config.retention_bytes < 2 * kSegmentBytesMin) return base::invalid("retention: must be at least 8 KiB");
     if (config.retention_age < std::chrono::seconds(1) || config.retention_age > std::chrono::years(100))
         return base::invalid("retention: must be 1 s to 100 years");
@@ -86,7 +89,10 @@ void Engine::on_disk(DiskResult result) {
     ops_.erase(result.number);
     if (const auto file = result.files.find(std::string(kGroupsFile)); file != result.files.end())
         groups_file_bytes_ = file->second;
-    if (groups_->coordinator().table().on_disk(result)) return groups_->coordinator().reconsider();
+    if (GroupTable& groups = groups_->coordinator().table(); groups.on_disk(result)) {
+        if (const auto damage = groups.take_damage()) on_incident({"damaged groups", *damage});
+        return groups_->coordinator().reconsider();
+    }
     if (!store_.on_disk(result) && !state_.on_disk(result) && !publisher_.on_disk(result)) holder_.on_disk(result);
     if (store_.loaded() && !std::exchange(is_loaded_, true)) on_loaded();
 }
@@ -144,7 +150,9 @@ void Engine::find_sole_copies() {
     };
     std::set<std::string_view> tenants;
     for (const auto& [id, log] : store_.logs())
-        if (!log.inventory.events.empty() && log.inventory.oldest_ms <= state_.retired_ms()) tenants.insert(id.tenant);
+        if ((!log.inventory.events.empty() || log.retained_bytes() > 0) &&
+            log.inventory.oldest_ms <= state_.retired_ms())
+            tenants.insert(id.tenant);
     holdings_.sole = {};
     for (const std::string_view tenant : tenants)
         if (!std::ranges::all_of(wire::within_tenant(state_.retired(), tenant), has_successor))
@@ -209,8 +217,17 @@ void Engine::on_appended(const Log& log) {
     update_holdings();
 }
 
+void Engine::on_compacted(const Log& log) {
+    holder_.on_changed(log.id, Holder::Urgency::now);
+    if (!holdings_.sole.empty()) is_sole_stale_ = true;
+    if (keeping_) keeping_->tell_kept(log.id);
+}
+
 void Engine::on_changed(Log& log, Store::Change change) {
     using enum Store::Change;
+    if (change == indexed || change == cleared) holder_.on_indexed(log.id);
+    if (change == indexed) return;
+    if (change == compacted) return on_compacted(log);
     publisher_.on_changed(log, change);
     if (change == appended) return on_appended(log);
     if (change == revised) holder_.on_changed(log.id, Holder::Urgency::now);
@@ -220,6 +237,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (change == revised && is_healed(log.id)) watch_.on_copy_changed(log);
     if (change == expired && !holdings_.sole.empty()) is_sole_stale_ = true;
     if (!keeping_) return;
+    if (change == revised) keeping_->fetch_retained_again(log.id);
     if (change == revised || (change == expired && log.floor <= log.purge_until)) keeping_->review_hand_overs();
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);
@@ -266,6 +284,7 @@ base::Result<std::uint64_t> Engine::purge(const Purge& what) {
         Log& log = *store_.find(id);
         events += log.events_from({});
         log.purge_until = log.end;
+        store_.purge_retained(log);
         store_.purge(log);
     }
     return events;

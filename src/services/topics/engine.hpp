@@ -70,7 +70,8 @@ public:
     base::Result<SubscriptionId> join(Membership membership);
     // Errors: invalid (pattern, a time in the future), exhausted. After an error there is no callback.
     base::Status inquire(GroupQuery query);
-    [[nodiscard]] std::uint64_t highest_group_lag() const;
+    // The events that each group of this keeper has still to settle, by "TENANT/NAME".
+    [[nodiscard]] std::map<std::string, std::uint64_t> group_lags() const;
     void unsubscribe(SubscriptionId id);
     // The next four methods require a subscription that has not ended.
     [[nodiscard]] std::optional<Item> next(SubscriptionId id);
@@ -122,6 +123,7 @@ private:
     std::uint64_t submit(DiskOp op);
     void on_changed(Log& log, Store::Change change) override;
     void on_appended(const Log& log);
+    void on_compacted(const Log& log);
     [[nodiscard]] bool is_healed(const wire::LogId& log) const;
     void on_incident(const Incident& incident) override { watch_.on_incident(incident); }
     [[nodiscard]] wire::Position awaited_from(const Log& log) const override;

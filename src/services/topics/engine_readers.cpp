@@ -45,8 +45,8 @@ base::Status Engine::inquire(GroupQuery query) {
     return base::fail(base::ErrorCode::exhausted, "too many requests about groups are under way");
 }
 
-std::uint64_t Engine::highest_group_lag() const {
-    return groups_->coordinator().highest_lag();
+std::map<std::string, std::uint64_t> Engine::group_lags() const {
+    return groups_->coordinator().lags();
 }
 
 void Engine::unsubscribe(SubscriptionId id) {

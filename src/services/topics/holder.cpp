@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/units.hpp"
-
 namespace grapevine::services::topics {
 
 Holder::Holder(const Parts& parts, const base::EndpointId& self, SubmitOp submit, Listener& listener)
@@ -99,7 +97,7 @@ void Holder::serve(LinkId link, Reader& reader) {
         if (!reader.to_list.empty()) {
             const auto id = reader.to_list.extract(reader.to_list.begin());
             const Log* log = store_.find(id.value());
-            list(link, reader, log != nullptr ? *log : Log{id.value()});
+            log != nullptr ? list(link, reader, *log) : list(link, reader, Log{id.value()});
         } else if (!reader.to_refer.empty()) {
             send_referral(link, reader);
         } else if (reader.survey) {
@@ -132,10 +130,12 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
         listener_.on_wake(reader.peer);
         finish(link, reader, wire::Woken{});
     } else if (auto* read = std::get_if<wire::ReadLog>(&frame)) {
-        if (auto* start = std::get_if<wire::ReadStart>(&read->what))  // The age counts back from the link's opening.
-            start->older_than_ms = std::min(start->older_than_ms, wire::kStoredMsMax) +
-                                   static_cast<std::uint64_t>(base::in_ms(port_.now() - links_.opened_at(link)));
+        if (auto* start = std::get_if<wire::ReadStart>(&read->what))
+            start->older_than_ms = age_from_now(link, start->older_than_ms);
         return on_read(reader, *read);
+    } else if (auto* last = std::get_if<wire::ReadLast>(&frame)) {
+        last->older_than_ms = age_from_now(link, last->older_than_ms);
+        return on_read_last(reader, *last);
     } else if (const auto* stop = std::get_if<wire::StopRead>(&frame)) {
         end_read(reader, stop->read);
     } else if (const auto* survey = std::get_if<wire::Survey>(&frame)) {
@@ -258,6 +258,7 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     wire::LogListed listed{log.id, log.spans(), log.end, log.copy, cover == Cover::part, log.revision};
     listed.branch_end = log.branch_end(log.floor);
     listed.lost = log.lost().spans(wire::kListedSpansMax);
+    listed.retained = log.retained_summary();
     peer_gaps_.add_to(listed, log.floor);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
         listed.end = withheld->run.previous_end();  // Otherwise readers would wait for the failing disk.

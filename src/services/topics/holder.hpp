@@ -1,7 +1,7 @@
 #pragma once
 
 // Serves this node's logs to readers (services/topics/wire/event_frames.hpp). holder.cpp handles links and listings,
-// and holder_reads.cpp sends the batches.
+// holder_reads.cpp sends the batches, and holder_last.cpp the last one of each topic.
 //
 // Rules
 //  1. A reader needs the right to all of its patterns, and learns only of logs and topics that match them.
@@ -78,6 +78,8 @@ public:
     // `lazy`: the log has grown. `idle`: it has shrunk, so no reader needs waking.
     enum class Urgency : std::uint8_t { idle, lazy, now };
     void on_changed(const wire::LogId& log, Urgency urgency);
+    // Continues the reads that wait for the log's TopicIndex.
+    void on_indexed(const wire::LogId& log);
     // The peer may have a new ticket, or be reachable again.
     void on_peer_changed(const base::EndpointId& peer);
     void on_peer_left(const base::EndpointId& peer) { sleepers_.forget(peer); }
@@ -109,8 +111,10 @@ private:
         bool is_seeking = false;  // Seeking the start given by the next two fields.
         std::uint64_t published_before_ms = 0, stored_before_ms = 0;
         base::Bytes proof{};
-        std::uint64_t ticket_sum = 0;  // Checksum of the last ticket sent.
-        std::uint64_t segment = 0;     // This and the next field locate `at` on disk.
+        std::optional<wire::Position> last_after{};  // For wire::ReadLast: the end of the last batch that was sent.
+        bool has_start = false;                      // Seeking is over, and `sent` is the start.
+        std::uint64_t ticket_sum = 0;                // Checksum of the last ticket sent.
+        std::uint64_t segment = 0;                   // This and the next field locate `at` on disk.
         std::uint64_t file_at = 0;
         std::size_t bytes_needed = 0;  // Bytes needed to read the record there.
         std::optional<wire::Span> skipped{};
@@ -127,7 +131,8 @@ private:
     struct Fetch {
         std::uint64_t op = 0, read = 0;
         std::string path;
-        std::uint64_t size = 0;
+        std::uint64_t size = 0, at = 0;
+        LogFile file{};
     };
     struct Reader {
         base::EndpointId peer;
@@ -180,12 +185,14 @@ private:
 
     // holder_reads.cpp
     [[nodiscard]] bool is_before_start(const Read& read, std::uint64_t stored_ms, std::uint64_t published_ms) const;
+    [[nodiscard]] std::uint64_t age_from_now(LinkId link, std::uint64_t older_than_ms) const;
     void begin_seeking(Read& read, const wire::ReadStart& start);
     base::Status on_read(Reader& reader, const wire::ReadLog& asked);
     void end_read(Reader& reader, std::uint64_t number);
     static void enqueue(Reader& reader, std::uint64_t number);
     void send_next(LinkId link, Reader& reader);
     void fetch(LinkId link, Reader& reader, std::uint64_t number, const Segment& segment);
+    void submit_fetch(LinkId link, Reader& reader, Fetch fetch);
     void on_fetched(LinkId link, Reader& reader, const Fetch& fetched, DiskResult& result);
     // `data` comes from the segment with the read's next event. `file_left` is the number of bytes from the start of
     // `data` to the end of the file.
@@ -197,7 +204,18 @@ private:
                     std::uint64_t stored_ms);
     void send_skipped(LinkId link, std::uint64_t number, Read& read);
     void send_end(LinkId link, Reader& reader, std::uint64_t number, wire::Position end);
+    void send_begin(LinkId link, Reader& reader, std::uint64_t number);
     void on_damage(Read& read);
+
+    // holder_last.cpp
+    base::Status on_read_last(Reader& reader, const wire::ReadLast& asked);
+    [[nodiscard]] static wire::Position last_until(const Read& read, const Log& log);
+    void send_last(LinkId link, Reader& reader, std::uint64_t number);
+    void on_last_fetched(LinkId link, Reader& reader, const Fetch& fetched, const DiskResult& result);
+    void fetch_retained(LinkId link, Reader& reader, std::uint64_t number, const Log& log);
+    void send_retained(LinkId link, Reader& reader, std::uint64_t number, base::ByteView file);
+    void send_last_batch(LinkId link, Reader& reader, std::uint64_t number, const TopicIndex::Entry& entry,
+                         const wire::Batch& batch);
 
     const Config& config_;
     Port& port_;

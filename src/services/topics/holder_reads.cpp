@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hashes.hpp"
+#include "base/units.hpp"
 #include "services/topics/holder.hpp"
 
 namespace grapevine::services::topics {
@@ -16,6 +17,12 @@ constexpr std::uint64_t kUnknownTime = ~std::uint64_t{0} - 1;  // Only a wire::R
 
 bool Holder::is_before_start(const Read& read, std::uint64_t stored_ms, std::uint64_t published_ms) const {
     return state_.own_time(stored_ms) < read.stored_before_ms && published_ms < read.published_before_ms;
+}
+
+// A reader counts ages back from the link's opening.
+std::uint64_t Holder::age_from_now(LinkId link, std::uint64_t older_than_ms) const {
+    return std::min(older_than_ms, wire::kStoredMsMax) +
+           static_cast<std::uint64_t>(base::in_ms(port_.now() - links_.opened_at(link)));
 }
 
 // Skips whole segments by the times in their file names. For a copy, the last skipped batch is still read, to prove the
@@ -93,6 +100,7 @@ void Holder::send_next(LinkId link, Reader& reader) {
     if (queue->second.empty()) reader.queues.erase(queue);
     Read& read = reader.reads.at(number);
     read.is_queued = false;
+    if (read.has_start) return send_last(link, reader, number);
     Log* log = store_.find(read.log);
     if (log == nullptr) return send_end(link, reader, number, {});
     for (std::size_t bytes = 0; const Extent* extent = log->extent_after(read.at);) {
@@ -121,18 +129,24 @@ void Holder::send_next(LinkId link, Reader& reader) {
     send_end(link, reader, number, log->end);
 }
 
+void Holder::send_begin(LinkId link, Reader& reader, std::uint64_t number) {
+    const Read& read = reader.reads.at(number);
+    if (!read.proof.empty()) links_.send_batch(link, number, read.proof);
+    links_.send(link, wire::ReadBegin{number, read.sent});
+    end_read(reader, number);
+}
+
 void Holder::send_end(LinkId link, Reader& reader, std::uint64_t number, wire::Position end) {
     Read& read = reader.reads.at(number);
     if (read.is_seeking) {
-        if (!read.proof.empty()) links_.send_batch(link, number, read.proof);
         // Only the age of lost events is known, so a start given as a Unix time never skips them.
         const Log* log = store_.find(read.log);
         if (log != nullptr && is_before_start(read, log->inventory.newest_ms, kUnknownTime))
             read.sent = std::max(read.sent, log->inventory.events.end());
         if (read.published_before_ms > kUnknownTime)
             read.sent = std::max(read.sent, peer_gaps_.end_before(read.log, read.stored_before_ms));
-        links_.send(link, wire::ReadBegin{number, read.sent});
-        return end_read(reader, number);
+        read.has_start = true;
+        return read.last_after ? enqueue(reader, number) : send_begin(link, reader, number);
     }
     if (read.at > end && read.log.publisher == self_) (void)publisher_.on_read(read.log.tenant, read.at);
     if (!std::exchange(read.owes_end, false) && read.at >= std::min(end, read.until)) return;
@@ -154,8 +168,12 @@ void Holder::fetch(LinkId link, Reader& reader, std::uint64_t number, const Segm
         return (void)send_block(link, reader, number, cached, segment.written - read.file_at);
     }
     const std::uint64_t wanted = std::max(kReadBytes, std::exchange(read.bytes_needed, 0));
-    Fetch fetch{0, number, wire::segment_path(read.log, segment), std::min(wanted, segment.written - read.file_at)};
-    fetch.op = submit_({.kind = DiskOp::Kind::read, .path = fetch.path, .at = read.file_at, .size = fetch.size});
+    const std::uint64_t size = std::min(wanted, segment.written - read.file_at);
+    submit_fetch(link, reader, {0, number, wire::segment_path(read.log, segment), size, read.file_at});
+}
+
+void Holder::submit_fetch(LinkId link, Reader& reader, Fetch fetch) {
+    fetch.op = submit_({.kind = DiskOp::Kind::read, .path = fetch.path, .at = fetch.at, .size = fetch.size});
     fetches_[fetch.op] = {link, fetch.size};
     fetched_bytes_ += fetch.size;
     reader.fetch = std::move(fetch);
@@ -176,6 +194,7 @@ void Holder::on_disk(DiskResult& result) {
 void Holder::on_fetched(LinkId link, Reader& reader, const Fetch& fetched, DiskResult& result) {
     Read& read = reader.reads.at(fetched.read);
     enqueue(reader, fetched.read);
+    if (read.has_start) return on_last_fetched(link, reader, fetched, result);
     Log* log = store_.find(read.log);
     const Extent* extent = log != nullptr ? log->extent_after(read.at) : nullptr;
     if (extent == nullptr || extent->segment != read.segment) return;
@@ -239,7 +258,7 @@ void Holder::on_damage(Read& read) {
 }
 
 void Holder::send_ticket(LinkId link, std::uint64_t number, Read& read, base::ByteView ticket) {
-    if (ticket.empty() || ticket.size() > wire::kAdmissionTicketMax || read.is_seeking) return;
+    if (ticket.empty() || ticket.size() > wire::kAdmissionTicketMax || (read.is_seeking && !read.has_start)) return;
     if (const std::uint64_t sum = base::checksum(ticket); std::exchange(read.ticket_sum, sum) != sum)
         links_.send(link, wire::ReadTicket{number, {ticket.begin(), ticket.end()}});
 }

@@ -1,14 +1,27 @@
 #include "services/topics/inbox.hpp"
 
+#include <map>
 #include <ranges>
 #include <utility>
 
 namespace grapevine::services::topics {
 
+namespace {
+
+void keep_last_of_each_topic(std::vector<wire::BatchEvent>& events) {
+    std::map<std::string_view, std::uint32_t> last;
+    for (const wire::BatchEvent& event : events)
+        last[event.topic] = event.index;
+    std::erase_if(events, [&](const wire::BatchEvent& event) { return last.at(event.topic) != event.index; });
+}
+
+}  // namespace
+
 bool Inbox::take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView /*ticket*/,
                  const wire::LogCursor& before) {
     auto events = wire::read_events(batch, patterns_);
     if (!events) return false;
+    if (before.is_starting) keep_last_of_each_topic(*events);
     std::erase_if(*events, [&](const wire::BatchEvent& event) {
         return before.done.at({batch.first.epoch, batch.first.offset + event.index}) != nullptr;
     });
@@ -59,6 +72,7 @@ void Inbox::rewind(wire::Cursor& cursor) const {
         log.done = entry.before->done;
         log.gap_end = entry.before->gap_end;
         log.branch_end = entry.before->branch_end;
+        log.is_starting = entry.before->is_starting;
         if (batch == nullptr || batch->taken == 0) continue;
         const wire::Position first = batch->head.first;
         const wire::Position end{first.epoch, first.offset + batch->events[batch->taken - 1].index + 1};

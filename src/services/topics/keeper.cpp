@@ -114,9 +114,20 @@ void Keeper::retry_denied(Log& log) {
     if (log.tail.empty() && to_retry_.erase(log.id) > 0) store_.reopen_denied(log);
 }
 
-bool Keeper::has_stored(const wire::LogId& id, std::span<const wire::Span> spans) {
-    if (spans.empty()) return true;
+wire::Retained Keeper::retained(const wire::LogId& id) {
     const Log* log = store_.find(id);
+    return log != nullptr ? log->retained_summary() : wire::Retained();
+}
+
+void Keeper::retain(const wire::Batch& batch, base::ByteView ticket) {
+    if (const auto log = store_.find_or_add(batch.log))
+        store_.retain(**log, {{ticket.begin(), ticket.end()}, {batch.bytes.begin(), batch.bytes.end()}});
+}
+
+bool Keeper::has_stored(const wire::LogId& id, std::span<const wire::Span> spans) {
+    const Log* log = store_.find(id);
+    if (log != nullptr && !log->fetched.empty()) return false;
+    if (spans.empty()) return true;
     if (log == nullptr || log->suspects > 0 || to_retry_.contains(id)) return false;
     return log->floor <= spans.front().from && spans.back().to <= log->first_unwritten() &&
            log->done().count_lacking(spans) == 0;

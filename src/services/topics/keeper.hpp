@@ -63,6 +63,8 @@ private:
     void on_lost_by_publisher(const wire::LogId& log, const wire::Span& span) override { note_gap(log, span); }
     void note_gap(const wire::LogId& log, const wire::Span& span);
     void on_listing(const Source& keeper) override;
+    [[nodiscard]] wire::Retained retained(const wire::LogId& id) override;
+    void retain(const wire::Batch& batch, base::ByteView ticket) override;
     [[nodiscard]] bool has_stored(const wire::LogId& id, std::span<const wire::Span> spans) override;
 
     Port& port_;

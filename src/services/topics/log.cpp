@@ -144,6 +144,37 @@ Segment* Log::segment(std::uint64_t serial) {
     return found == segments.end() ? nullptr : &found->second;
 }
 
+std::string Log::path_of(LogFile file) const {
+    return file.is_retained() ? wire::segment_path(id, retained.at(file.serial))
+                              : wire::segment_path(id, segments.at(file.serial));
+}
+
+const RetainedFile* Log::compacted() const {
+    const RetainedFile* newest = nullptr;
+    for (const auto& [serial, file] : retained)
+        if (file.kind == Segment::Kind::last) newest = file.bytes > 0 ? &file : nullptr;
+    return newest;
+}
+
+wire::Retained Log::retained_summary() const {
+    const RetainedFile* file = compacted();
+    return file != nullptr ? wire::Retained{file->first, file->sum} : wire::Retained();
+}
+
+std::uint64_t Log::retained_bytes() const {
+    std::uint64_t sum = 0;
+    for (const auto& [serial, file] : retained)
+        sum += file.bytes;
+    return sum;
+}
+
+wire::Position Log::purged() const {
+    wire::Position until = purge_until;
+    for (const auto& [serial, file] : retained)
+        until = std::max(until, file.purged);
+    return until;
+}
+
 std::vector<wire::Span> Log::spans() const {
     wire::RunSet all;
     for (const Extent& extent : extents)

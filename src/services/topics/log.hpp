@@ -8,11 +8,13 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/time.hpp"
+#include "services/topics/topic_index.hpp"
 #include "services/topics/wire/event_files.hpp"
 #include "services/topics/wire/event_frames.hpp"
 
@@ -37,8 +39,20 @@ struct Segment : wire::SegmentName {
     std::uint64_t begun_bytes = 0;  // The tenant's `taken` count when the segment began.
     base::Bytes ticket{};           // Kept until the segment is sealed.
     std::optional<Remains> remains{};
+    std::map<std::string, wire::BatchPlace, std::less<>> topics{};  // The newest batch of each, until it is sealed.
+    std::uint64_t index_bytes = 0;                                  // The size of its index file, if it has one.
 
     [[nodiscard]] wire::Position written_end() const { return {first.epoch, written_offset}; }
+    [[nodiscard]] wire::SegmentName index_name() const { return {Kind::index, serial, end()}; }
+};
+
+// A file of retained batches, or an expired segment that will be compacted into one.
+struct RetainedFile : wire::SegmentName {
+    std::uint64_t bytes = 0;
+};
+// A retained batch that is in memory.
+struct RetainedBatch {
+    base::Bytes ticket, bytes;
 };
 
 struct Extent : wire::Run {
@@ -84,6 +98,10 @@ struct Log {
     std::optional<base::Error> error{};
     wire::CopyState copy = wire::CopyState::idle;
     std::map<std::string, TopicCount, std::less<>> topics{};
+    std::map<std::uint64_t, RetainedFile> retained{};  // By serial.
+    std::uint64_t last_retained_serial = 0;
+    std::vector<RetainedBatch> fetched{};  // Retained batches of other holders that wait to be compacted.
+    std::unique_ptr<TopicIndex> index{};   // Null until a reader asks for last events.
 
     // Inserts the extent, replacing any overlapping parts of others.
     void put(const Extent& extent);
@@ -99,6 +117,14 @@ struct Log {
     // The first extent that ends after `position`, or null.
     [[nodiscard]] const Extent* extent_after(wire::Position position) const;
     [[nodiscard]] Segment* segment(std::uint64_t serial);
+
+    [[nodiscard]] std::string path_of(LogFile file) const;
+    // The newest compacted file, or null if that is missing or empty.
+    [[nodiscard]] const RetainedFile* compacted() const;
+    [[nodiscard]] wire::Retained retained_summary() const;
+    [[nodiscard]] std::uint64_t retained_bytes() const;
+    // No batch that ends before this position, or at it, is retained.
+    [[nodiscard]] wire::Position purged() const;
 
     // The events that can be served, as at most wire::kListedSpansMax spans.
     [[nodiscard]] std::vector<wire::Span> spans() const;

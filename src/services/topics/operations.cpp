@@ -97,6 +97,8 @@ CallResult begin_subscribing(const Call& call) {
     SubRequest request{call.text("pattern"), start, call.flag("cursor"), call.integer<std::uint64_t>("count")};
     if (const auto valid = wire::check_pattern(request.pattern); !valid) return tl::unexpected(valid.error());
     if (call.has("group") && request.has_cursor) return base::invalid("request: a group needs no cursor");
+    request.wants_last = call.text("from") == "last" && start == wire::ReadStart::ago(0);
+    if (call.has("group") && request.wants_last) return base::invalid("from: a group cannot begin at the last events");
     if (call.has("group"))
         request.membership = {call.text("group"),
                               request.pattern,
@@ -112,7 +114,7 @@ CallResult begin_subscribing(const Call& call) {
 wire::ReadStart start_of(const Call& call, const wire::ReadStart& fallback) {
     if (call.has("from_ago_ms")) return wire::ReadStart::ago(call.integer<std::uint64_t>("from_ago_ms"));
     if (call.has("from_unix_ms")) return wire::ReadStart::at_time(call.integer<std::uint64_t>("from_unix_ms"));
-    return !call.has("from") ? fallback : call.text("from") == "now" ? wire::ReadStart::ago(0) : wire::ReadStart();
+    return !call.has("from") ? fallback : call.text("from") == "start" ? wire::ReadStart() : wire::ReadStart::ago(0);
 }
 
 std::vector<Operation> topics_operations() {
@@ -167,8 +169,8 @@ std::vector<Operation> topics_operations() {
          "receive events on this connection",
          uses,
          {P::text("pattern", "of the topics").required(),
-          P::choice("from", "where to begin; now by default, and start for a new group", {"start", "now"}), from_time,
-          from_age, P::integer("count", "end after this many events", {0, kExactInJsonMax}),
+          P::choice("from", "where to begin; now by default, and start for a new group", {"start", "now", "last"}),
+          from_time, from_age, P::integer("count", "end after this many events", {0, kExactInJsonMax}),
           P::flag("cursor", "the client sends a cursor, and gets new ones"),
           P::text("group", "share the events with the other members of this consumer group", kNameArgumentMax),
           P::integer("concurrency", "in a group: how many events may be unsettled", {1, topics::kConcurrencyMax},

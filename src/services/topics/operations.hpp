@@ -32,6 +32,7 @@ struct SubRequest {
     bool has_cursor = false;  // The client sends a cursor, possibly empty, and wants cursor updates.
     std::uint64_t count = 0;  // 0 means no limit.
     std::optional<topics::Membership> membership{};
+    bool wants_last = false;  // As in wire::Cursor.
 };
 
 // Implemented by the host: takes over a connection to the control socket, which then carries events.

@@ -57,6 +57,8 @@ struct Holding {
     wire::Position sent{};            // The end of the last batch that came from it.
     wire::Position confirmed{};       // What this keeper has confirmed to the publisher.
     std::uint64_t link = 0;           // The link on which the log was last listed.
+    wire::Retained retained{};
+    wire::Position retained_taken{};  // Up to here, this keeper has fetched those batches.
 
     [[nodiscard]] wire::Position end_with_gaps() const;
     void lack(const wire::Span& span);

@@ -52,7 +52,8 @@ void Store::forget_if_empty(const wire::LogId& id) {
     if (found == logs_.end() || id.publisher == self_) return;
     Log& log = found->second;
     if (!log.segments.empty() || log.tombstone || !log.inventory.events.empty()) return;
-    if (log.suspects > 0 || log.copy != wire::CopyState::idle) return;
+    if (log.suspects > 0 || log.copy != wire::CopyState::idle || !log.retained.empty() || !log.fetched.empty()) return;
+    drop_index(log);
     if (log.error) port_.report(LogTrouble{text_of(id), ""});
     topics_counted_ -= log.topics.size();
     if (--tenants_.at(id.tenant).logs == 0) tenants_.erase(id.tenant);
@@ -125,7 +126,7 @@ Segment& Store::segment_for(Log& log, const wire::Batch& batch, base::ByteView t
     if (Segment* last = log.segment(log.last_serial); last != nullptr && last->is_growing) {
         const std::uint64_t share = std::max(config_.retention_bytes / kRetentionParts, kSegmentBytesMin);
         if (last->end() == batch.first && std::ranges::equal(last->ticket, ticket) &&
-            last->bytes + batch.bytes.size() <= kSegmentBytesMax &&
+            last->bytes + batch.bytes.size() <= kSegmentBytesMax && last->topics.size() < wire::kSegmentTopicsMax &&
             tenant.taken - last->begun_bytes + batch.bytes.size() <= share &&
             state_.age_ms(last->begun_ms) < retention_ms() / kRetentionParts)
             return *last;
@@ -158,6 +159,7 @@ void Store::place(Log& log, const wire::Batch& batch, base::Bytes bytes, const E
         segment.filter = filter_of(log);
     segment.last_batch_at = segment.bytes + tickets;
     segment.bytes += size;
+    index_batch(log, segment, batch);
     Tenant& tenant = tenants_.at(log.id.tenant);
     for (std::uint64_t* sum : {&log.bytes, &log.unwritten_bytes, &unwritten_bytes_, &tenant.bytes, &tenant.taken})
         *sum += size;
@@ -185,6 +187,10 @@ void Store::append(Log& log, const wire::Batch& batch, base::Bytes bytes, const 
 void Store::run() {
     for (const wire::LogId& id : std::exchange(to_write_, {}))
         if (Log* log = find(id); log != nullptr && log->writing == 0 && !log->tail.empty()) write(*log);
+    while (can_index())
+        load_next_index();
+    while (can_compact())
+        compact_next();
 }
 
 void Store::write(Log& log) {
@@ -248,6 +254,8 @@ void Store::write_elsewhere(Log& log) {
     segment.bytes = segment.written;
     segment.end_offset = segment.written_offset;
     segment.last_batch_at = 0;
+    segment.topics.clear();  // It will be scanned if need be.
+    drop_index(log);
     unwritten_bytes_ -= std::exchange(log.unwritten_bytes, 0);
     seal_if_full(log, segment);
     suspect(log, serial);
@@ -263,10 +271,12 @@ void Store::write_elsewhere(Log& log) {
 
 void Store::seal_if_full(Log& log, Segment& segment) {
     if (segment.is_growing || segment.kind != Segment::Kind::open || segment.written < segment.bytes) return;
-    base::release(segment.ticket);
+    const wire::SegmentIndex index{segment.written, std::exchange(segment.ticket, {}),
+                                   std::exchange(segment.topics, {})};
     wire::SegmentName sealed = segment;
     sealed.kind = Segment::Kind::sealed;
     rename(log, segment, sealed);
+    write_index(log, segment, index);
 }
 
 // The disk keeps the order of operations, so the new name can be used at once.
@@ -291,9 +301,13 @@ bool Store::on_disk(DiskResult& result) {
     if (op.purpose == Purpose::list) on_listed(result);
     if (op.purpose == Purpose::state) state_files_[op.path] = std::move(result.data);
     if (op.purpose == Purpose::check) is_checking_ = false;
+    if (op.purpose == Purpose::index) is_indexing_ = false;
+    if (op.purpose == Purpose::compact) on_compaction_result(result);
     if (Log* log = find(op.segment.first)) {
         if (op.purpose == Purpose::write) {
             on_written(*log, result);
+        } else if (op.purpose == Purpose::index) {
+            on_index_read(*log, op, result);
         } else if (op.purpose >= Purpose::scan && op.purpose <= Purpose::look) {
             on_read(*log, op, result);  // It may forget the log.
         } else if (op.purpose == Purpose::tombstone && result.error && log->tombstone) {
@@ -316,6 +330,8 @@ void Store::on_deadline() {
         return time && *time <= port_.now() && std::exchange(time, std::nullopt);
     };
     if (has_passed(expire_at_)) expire_old();
+    (void)has_passed(reindex_at_);
+    (void)has_passed(recompact_at_);
     if (has_passed(scrub_at_)) scrub_next();
     if (has_passed(reread_at_))
         for (const auto& [id, serial] : unreadable_)
@@ -330,7 +346,7 @@ void Store::on_deadline() {
 
 std::optional<base::TimePoint> Store::next_deadline() const {
     std::optional<base::TimePoint> next = state_.next_deadline();
-    for (const auto& time : {retry_at_, expire_at_, scrub_at_, reread_at_})
+    for (const auto& time : {retry_at_, expire_at_, scrub_at_, reread_at_, reindex_at_, recompact_at_})
         next = base::earliest(next, time);
     return next;
 }

@@ -1,7 +1,7 @@
 #pragma once
 
 // The logs that a node holds: its own, and the copies that it keeps. services/topics/wire/event_files.hpp describes
-// their files. The layout follows Kafka's log, without the index files: segments are small enough to be scanned.
+// their files. The layout follows Kafka's log, without its index of offsets: segments are small enough to be scanned.
 //
 // Writing (store.cpp)
 //  1. A batch can be read as soon as it is appended, from memory until it is written.
@@ -23,7 +23,15 @@
 //  8. A damaged file is never deleted: when it is no longer used, it moves to the folder kSetAsideFolder. One that
 //     cannot be read, or has an unknown name, stays where it is.
 //
-// Memory grows by about 350 bytes for each segment, and not with the events.
+// The last event of each topic (store_index.cpp, store_retained.cpp)
+//  9. A large segment gets an index of its topics when it is sealed. When a reader first asks for last events, these
+//     are merged into the log's TopicIndex, which then follows the log. A segment without a valid index is scanned.
+// 10. If a log has retained batches, or its tenant has a pattern of `keep_last`, a segment that expires is renamed
+//     instead of removed. It is then compacted with the retained batches into a new file. The old files are removed
+//     only when that is on disk. A topic that is retained stays so until it is purged.
+//
+// Memory grows by about 400 bytes for each segment, 100 for each topic of an open segment, and 250 for each topic of a
+// TopicIndex. It does not grow with the events.
 
 #include <chrono>
 #include <cstdint>
@@ -35,6 +43,7 @@
 #include <string>
 #include <vector>
 
+#include "services/topics/compaction.hpp"
 #include "services/topics/log.hpp"
 #include "services/topics/port.hpp"
 #include "services/topics/state_file.hpp"
@@ -46,6 +55,10 @@ inline constexpr std::size_t kTenantsMax = 256;
 inline constexpr std::size_t kTopicsCountedMax = 16384;  // Further topics work, but have no statistics.
 inline constexpr std::uint64_t kSegmentBytesMin = 4U << 10U;
 inline constexpr std::uint64_t kSegmentBytesMax = 16U << 20U;  // Scanned in some milliseconds.
+inline constexpr std::uint64_t kFileBytesMax = 2 * (kSegmentBytesMax + wire::kBatchBytesMax);  // No more is read.
+inline constexpr std::size_t kLastTopicsMax = 65536;                      // Of one log: indexed, and retained.
+inline constexpr std::size_t kIndexedTopicsMax = 4 * kLastTopicsMax;      // Of all logs: 64 MiB.
+inline constexpr std::uint64_t kRetainedBytesMax = 2 * kSegmentBytesMax;  // Of one log. The largest event fits.
 inline constexpr base::Duration kDiskRetry = std::chrono::seconds(1);
 inline constexpr std::string_view kSetAsideFolder = "_damaged";  // No tenant has such a name.
 // The read rate of background checks. Our own choice: a small store is checked each minute, 1 GiB twice a day, and 100
@@ -64,6 +77,8 @@ public:
         revised,  // A check found fewer or more events than expected.
         cleared,  // The last suspect segment was checked, and nothing changed.
         forgotten,
+        indexed,    // The log's TopicIndex is complete.
+        compacted,  // The retained batches have changed, or those that were fetched are on disk.
     };
     class Listener {
     public:
@@ -116,6 +131,8 @@ public:
 
     // Expires the events before `log.purge_until` once they have been written.
     void purge(Log& log);
+    // Deletes the retained batches, and retains none before `log.purge_until` later.
+    void purge_retained(Log& log);
     // Re-evaluates expiry. Call when keepers need fewer events than before.
     void review_expiry();
     // The number of copied logs of which only a tombstone is left.
@@ -135,9 +152,18 @@ public:
     // Schedules a check of a segment that may be damaged.
     void suspect(Log& log, std::uint64_t serial);
 
+    // Returns the log's index if it is complete. Otherwise it is loaded, and the listener is told.
+    [[nodiscard]] const TopicIndex* index_of(Log& log);
+    // Call if the file does not have the batch that the index says.
+    void distrust_index(Log& log, LogFile file);
+    // Adds a batch that another holder has retained.
+    void retain(Log& log, RetainedBatch batch);
+    // Schedules a compaction, which finds damaged retained batches.
+    void check_retained(const Log& log) { to_compact_.insert(log.id); }
+
     // Returns false if the operation is not the store's.
     bool on_disk(DiskResult& result);
-    [[nodiscard]] bool has_work() const { return !to_write_.empty(); }
+    [[nodiscard]] bool has_work() const { return !to_write_.empty() || can_index() || can_compact(); }
     void run();
     void on_deadline();
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
@@ -145,19 +171,45 @@ public:
 private:
     struct Tenant {
         std::uint64_t bytes = 0;
-        std::uint64_t taken = 0;    // Bytes appended since startup.
-        std::uint64_t dropped = 0;  // Events dropped since startup that a keeper still needed.
+        std::uint64_t taken = 0;           // Bytes appended since startup.
+        std::uint64_t dropped = 0;         // Events dropped since startup that a keeper still needed.
+        std::uint64_t retained_bytes = 0;  // Of compacted files. They are not part of `bytes`.
         std::size_t logs = 0;
         std::set<std::pair<std::uint64_t, base::EndpointId>> by_age{};  // Log::oldest_ms, and the publisher.
     };
     using SegmentId = std::pair<wire::LogId, std::uint64_t>;
-    enum class Purpose : std::uint8_t { list, state, write, seal, scan, check, scrub, look, tombstone, other };
+    enum class Purpose : std::uint8_t {
+        list,
+        state,
+        write,
+        seal,
+        scan,
+        check,
+        scrub,
+        look,
+        tombstone,
+        index,
+        compact,
+        other
+    };
     struct Pending {
         Purpose purpose = Purpose::other;
         SegmentId segment{};
         std::string path{};
         wire::SegmentName name{};  // Before it was sealed.
         std::uint64_t size = 0;
+    };
+
+    struct Compacting {
+        Compaction merged;
+        wire::LogId log;
+        std::vector<std::uint64_t> files{};  // Serials, in the order in which they are read.
+        std::size_t read = 0, fetched = 0;   // How many of those files are merged, and of Log::fetched will be.
+        std::set<std::uint64_t> damaged{};
+        std::vector<std::uint64_t> useless{};  // Expired segments that have no last event.
+        std::optional<RetainedFile> output{};  // Being written, or renamed.
+        bool is_written = false;
+        bool is_cancelled = false;
     };
 
     void submit(Purpose purpose, DiskOp op, const Log& log, const wire::SegmentName& name);
@@ -176,6 +228,7 @@ private:
     void account(Log& log);
     void index(Log& log);
     void retire_unused(Log& log);
+    void discard(const Log& log, const wire::SegmentName& file, bool is_damaged);
     [[nodiscard]] static bool can_expire(const Log& log);
     [[nodiscard]] std::uint64_t last_published_ms(const Log& log, wire::Position floor) const;
     void expire_to(Log& log, wire::Position floor);
@@ -183,6 +236,40 @@ private:
     void expire_old();
     [[nodiscard]] std::uint64_t retention_ms() const;
     [[nodiscard]] bool has_only_tombstone(const Log& log) const;
+
+    // store_index.cpp
+    [[nodiscard]] bool can_index() const { return !is_indexing_ && !reindex_at_ && !to_index_.empty(); }
+    void index_batch(Log& log, Segment& segment, const wire::Batch& batch);
+    void write_index(const Log& log, Segment& segment, const wire::SegmentIndex& index);
+    void remove_index_file(const Log& log, Segment& segment);
+    void adopt_index_files();
+    [[nodiscard]] static std::optional<LogFile> next_unindexed(const Log& log);
+    void load_next_index();
+    void on_index_read(Log& log, const Pending& read, const DiskResult& result);
+    void scan_for_index(Log& log, LogFile file, base::ByteView data);
+    void add_to_index(Log& log, std::string_view topic, LogFile file, const wire::BatchPlace& place,
+                      base::ByteView ticket);
+    void remove_from_index(Log& log, LogFile file);
+    void drop_index(Log& log);
+
+    // store_retained.cpp
+    [[nodiscard]] bool can_compact() const {
+        return loaded_ && !compacting_ && !recompact_at_ && !is_stopped_ && !to_compact_.empty();
+    }
+    [[nodiscard]] bool retains(const Log& log) const;
+    [[nodiscard]] bool will_compact(const Log& log, const Segment& segment) const;
+    void add_retained(Log& log, const RetainedFile& file);
+    void remove_retained(Log& log, std::uint64_t serial, bool is_damaged);
+    void queue_for_compaction(Log& log, const Segment& segment);
+    void compact_next();
+    void continue_compaction(Log& log);
+    void merge_fetched(const Log& log);
+    void on_compaction_result(const DiskResult& result);
+    void on_compaction_failed(Log& log, const base::Error& error);
+    void merge(Log& log, const RetainedFile& file, const DiskResult& result);
+    void limit_compaction(const Log& log);
+    void finish_compaction(Log& log);
+    void drop_fetched(Log& log, std::size_t count);
 
     // store_load.cpp
     void on_listed(const DiskResult& result);
@@ -232,6 +319,14 @@ private:
     bool holds_back_ = false;  // Events due to expire are being retained for a keeper.
     std::uint64_t unwritten_bytes_ = 0;
     std::size_t topics_counted_ = 0, expired_logs_ = 0;
+    std::map<std::string, std::uint64_t> index_files_;  // Paths and sizes, until the store is loaded.
+    std::set<wire::LogId> to_index_;
+    std::set<wire::LogId> to_compact_;
+    wire::LogId last_compacted_{};  // Logs take turns.
+    bool is_indexing_ = false;
+    std::size_t indexed_topics_ = 0;
+    std::optional<Compacting> compacting_;
+    std::optional<base::TimePoint> reindex_at_, recompact_at_;  // After an error.
     std::optional<base::TimePoint> retry_at_, expire_at_, scrub_at_, reread_at_;
 };
 

@@ -9,7 +9,6 @@ namespace grapevine::services::topics {
 
 namespace {
 
-constexpr std::uint64_t kFileBytesMax = 2 * (kSegmentBytesMax + wire::kBatchBytesMax);
 constexpr std::uint64_t kUnknownFilter = 2;
 constexpr int kPausePerPass = 10;  // The pause after a pass, as a multiple of the pass's duration.
 constexpr base::Duration kRereadEvery = std::chrono::seconds(10);
@@ -166,6 +165,7 @@ void Store::on_read(Log& log, const Pending& read, const DiskResult& result) {
     }
     if (!loaded_) return;
     if (log.revision != revision) {
+        drop_index(log);
         log.rebuild_extents();
         retire_unused(log);
         listener_.on_changed(log, Change::revised);
@@ -198,6 +198,7 @@ void Store::on_lost(Log& log, Segment& segment) {
     set_unreadable(log, segment, std::nullopt);
     if (segment.written == 0) submit(Purpose::other, {DiskOp::Kind::remove}, log, segment);
     if (events > 0) note_damage(log, "a file with " + std::to_string(events) + " events has gone");
+    remove_index_file(log, segment);
     log.segments.erase(std::uint64_t{segment.serial});
     ++log.revision;
     if (!loaded_) return;

@@ -40,6 +40,12 @@ void Store::index(Log& log) {
     expire_at_ = base::earliest(expire_at_, port_.now() + std::chrono::milliseconds(left_ms));
 }
 
+void Store::discard(const Log& log, const wire::SegmentName& file, bool is_damaged) {
+    const std::string aside = std::string(kSetAsideFolder) + '/' + wire::segment_path(log.id, file);
+    submit(Purpose::other,
+           is_damaged ? DiskOp{.kind = DiskOp::Kind::rename, .to = aside} : DiskOp{DiskOp::Kind::remove}, log, file);
+}
+
 // A superseded segment is removed only once its replacements are on disk. It is kept if they omit topics that it may
 // contain.
 void Store::retire_unused(Log& log) {
@@ -48,7 +54,7 @@ void Store::retire_unused(Log& log) {
         used.insert(extent.segment);
     const bool had_only_tombstone = has_only_tombstone(log);
     std::erase_if(log.segments, [&](const auto& entry) {
-        const Segment& segment = entry.second;
+        Segment& segment = log.segments.at(entry.first);
         const bool has_expired = segment.end() <= log.floor;
         if (used.contains(segment.serial) || segment.written < segment.bytes) return false;
         if (!has_expired && (segment.is_unreadable || !log.tail.empty())) return false;
@@ -56,12 +62,12 @@ void Store::retire_unused(Log& log) {
             return other.from < segment.end() && segment.first < other.to && log.segments.at(other.segment).filter != 0;
         };
         if (!has_expired && !segment.is_damaged && std::ranges::any_of(log.extents, omits_topics)) return false;
-        const std::string path = wire::segment_path(log.id, segment);
-        if (segment.is_damaged || segment.is_unreadable)
-            submit(Purpose::other, {.kind = DiskOp::Kind::rename, .to = std::string(kSetAsideFolder) + '/' + path}, log,
-                   segment);
+        remove_index_file(log, segment);
+        has_expired ? remove_from_index(log, LogFile::of(segment)) : drop_index(log);
+        if (will_compact(log, segment))
+            queue_for_compaction(log, segment);
         else
-            submit(Purpose::other, {DiskOp::Kind::remove}, log, segment);
+            discard(log, segment, segment.is_damaged || segment.is_unreadable);
         if (unreadable_.erase({log.id, segment.serial}) > 0)
             port_.report(LogTrouble{trouble_subject(log, segment), ""});
         counters_.segments_expired += has_expired ? 1U : 0U;
@@ -100,12 +106,14 @@ void Store::expire_to(Log& log, wire::Position floor) {
     expired_logs_ += !log.tombstone && log.segments.empty() && log.id.publisher != self_ ? 1U : 0U;
     log.tombstone = tombstone;
     log.expire(floor);
+    if (log.index && log.index->is_crowded) drop_index(log);  // It may have room now.
     retire_unused(log);
     listener_.on_changed(log, Change::expired);
 }
 
 void Store::purge(Log& log) {
     topics_counted_ -= std::exchange(log.topics, {}).size();
+    drop_index(log);
     Segment* last = log.segment(log.last_serial);
     if (last != nullptr && last->end() <= log.purge_until) last->is_growing = false;
     // On a full disk, pending batches can be written only after the earlier files have been removed.
@@ -170,6 +178,7 @@ void Store::lower_floor(Log& log) {
     submit(Purpose::other, {DiskOp::Kind::remove}, log, *std::exchange(log.tombstone, std::nullopt));
     log.inventory.former_floor = std::max(log.inventory.former_floor, log.floor);
     log.floor = log.purge_until = {};
+    drop_index(log);
     log.inventory.skipped.clear();
     state_.save_soon();  // Otherwise expired events would appear lost after a crash.
 }
@@ -177,12 +186,17 @@ void Store::lower_floor(Log& log) {
 void Store::forget_expired(std::size_t keep, const std::function<bool(const wire::LogId&)>& may_go) {
     std::vector<std::pair<std::uint64_t, wire::LogId>> candidates;
     for (const auto& [id, log] : logs_)
-        if (has_only_tombstone(log) && log.inventory.events.empty() && log.copy == wire::CopyState::idle && may_go(id))
+        if (has_only_tombstone(log) && log.inventory.events.empty() && log.copy == wire::CopyState::idle &&
+            log.retained_bytes() == 0 && log.fetched.empty() && may_go(id))
             candidates.emplace_back(state_.own_time(log.tombstone->stored_ms), id);
     std::ranges::sort(candidates);
     candidates.resize(candidates.size() - std::min(candidates.size(), keep));
     for (const auto& [time, id] : candidates) {
-        lower_floor(logs_.at(id));
+        Log& log = logs_.at(id);
+        while (!log.retained.empty())
+            remove_retained(log, log.retained.begin()->first, false);
+        if (compacting_ && compacting_->log == id) compacting_->is_cancelled = true;
+        lower_floor(log);
         forget_if_empty(id);
     }
 }

@@ -37,6 +37,7 @@ void Store::on_listed(const DiskResult& result) {
 // If two nodes' files were copied into one folder, two files may have the same serial. The second gets a new serial.
 void Store::add_file(const std::string& path, std::uint64_t bytes) {
     const auto parsed = wire::parse_segment_path(path);
+    if (parsed && parsed->second.kind == Segment::Kind::index) return void(index_files_[path] = bytes);
     const auto found =
         parsed ? find_or_add(parsed->first) : base::invalid("it is not a segment file, or cannot be read");
     if (!found)
@@ -45,6 +46,7 @@ void Store::add_file(const std::string& path, std::uint64_t bytes) {
     Log& log = **found;
     const wire::SegmentName& name = parsed->second;
     log.highest_epoch = std::max(log.highest_epoch, name.first.epoch);
+    if (name.kind >= Segment::Kind::stale) return add_retained(log, {name, bytes});
     log.last_serial = std::max(log.last_serial, name.serial);
     if (name.kind == Segment::Kind::expired) {
         if (log.tombstone)
@@ -121,7 +123,7 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
 void Store::set_aside_expired(Log& log) {
     std::size_t files = 0;
     for (auto& [serial, segment] : log.segments) {
-        if (segment.end() > log.floor) continue;
+        if (segment.end() > log.floor || will_compact(log, segment)) continue;
         segment.is_damaged = true;
         ++files;
     }
@@ -141,6 +143,7 @@ void Store::finish_loading() {
         saved ? std::optional<base::ByteView>(saved.mapped()) : std::nullopt, files[std::string(kJournalFile)], times);
     if (loaded_.error().code != base::ErrorCode::busy) port_.report(LogTrouble{});
     loaded_ = {};
+    adopt_index_files();
     for (auto& [id, log] : logs_) {
         log.end = log.floor;
         for (auto& [serial, segment] : log.segments) {

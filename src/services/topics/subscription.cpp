@@ -110,7 +110,9 @@ void Subscription::run() {
 
 bool Subscription::has_all_of(const Source& source) {
     if (role_ != wire::ReaderRole::keeper) return !has_unread(source);
-    const auto is_stored = [&](const auto& entry) { return sink_.has_stored(entry.first, entry.second.spans); };
+    const auto is_stored = [&](const auto& entry) {
+        return sink_.has_stored(entry.first, entry.second.spans) && !lacks_retained(entry.first, entry.second);
+    };
     return source.keeps() && std::ranges::all_of(source.logs, is_stored);
 }
 
@@ -251,7 +253,8 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     const Cover cover = cover_of(source, listed.log);
     if (cover == Cover::none) return;
     const bool has_gaps = !listed.lost.empty() || listed.branch_end != wire::Position();
-    if (listed.end == wire::Position() && !has_gaps && listed.state == wire::CopyState::idle && !is_own) {
+    const bool is_empty = listed.end == wire::Position() && listed.retained == wire::Retained();
+    if (is_empty && !has_gaps && listed.state == wire::CopyState::idle && !is_own) {
         if (source.logs.erase(listed.log) > 0) dirty_.insert(listed.log);
         return;
     }
@@ -267,6 +270,8 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     }
     if (listed.spans.empty() || listed.lost != holding.lost || listed.branch_end != holding.branch_end)
         note_listing(source);
+    if (listed.retained != holding.retained && listed.retained.end <= holding.retained.end) holding.retained_taken = {};
+    holding.retained = listed.retained;
     holding.spans = std::move(listed.spans);
     holding.end = listed.end;
     holding.branch_end = listed.branch_end;

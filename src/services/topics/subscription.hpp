@@ -24,6 +24,8 @@
 //     once, and again after a new source has listed more. A known keeper that is offline is reported as unreachable.
 //  7. A cursor remembers about kDormantLogsMax logs that no source lists any more, the most recently listed ones. If a
 //     forgotten log appears again, it is read from its oldest event.
+//  8. The last events of a log come from one source, the one whose copy reaches furthest back (subscription_last.cpp).
+//     Holes in that copy are reported as gaps. A keeper fetches the retained batches of every source.
 
 #include <cstdint>
 #include <map>
@@ -81,6 +83,8 @@ class Sink {
 public:
     // While this is true nothing is read. Subscription::on_room() resumes reading.
     [[nodiscard]] virtual bool is_full() const = 0;
+    // True for a consumer group. The holes of its cursor are unfinished events, which must come before later ones.
+    [[nodiscard]] virtual bool fills_holes_first() const { return false; }
     // Tells a keeper whether its copy of a log is catching up with the publisher. Returns whether to read the log now.
     // A keeper that returns false must call Subscription::on_room() when it is ready.
     [[nodiscard]] virtual bool follow(const wire::LogId& /*log*/, wire::CopyState /*state*/) { return true; }
@@ -110,7 +114,10 @@ public:
     virtual void on_listing(const Source& /*keeper*/) {}
     // For a keeper: the publisher lists these events as lost, and no holder has them.
     virtual void on_lost_by_publisher(const wire::LogId& /*log*/, const wire::Span& /*span*/) {}
-    // Keepers only. Returns whether these events are on disk.
+    // Keepers only: what this node retains of the log, and a batch that another holder retains.
+    [[nodiscard]] virtual wire::Retained retained(const wire::LogId& /*log*/) { return {}; }
+    virtual void retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/) {}
+    // Keepers only. Returns whether these events, and the batches passed to retain(), are on disk.
     [[nodiscard]] virtual bool has_stored(const wire::LogId& /*log*/, std::span<const wire::Span> /*spans*/) {
         return true;
     }
@@ -140,6 +147,7 @@ public:
     // has fewer or more events than it was given.
     void tell_kept(const wire::LogId& log);
     void set_done(const wire::LogId& log, wire::RunSet done);
+    void fetch_retained_again(const wire::LogId& log);
     // Makes a keeper check again whether it has all events of the former keepers.
     void review_hand_overs();
     void on_awaited_changed() { may_have_caught_up_ = true; }
@@ -162,15 +170,17 @@ public:
 
 private:
     struct Reading {
-        base::EndpointId source;
+        base::EndpointId source{};
         std::uint64_t number = 0;
         wire::Span span{};  // Left to read. While seeking, `from` is the proven position.
         bool is_seeking = false;
+        bool is_for_last = false;  // Batches come while it seeks. For a keeper, `span.to` is their listed end.
     };
     struct Track {  // Of one log.
         std::optional<Reading> reading{};
         wire::Position target{};             // The furthest end that a reachable source has listed.
         wire::Position needed{};             // The end of the last unread events that a batch has referred to.
+        wire::Position holes_passed{};       // For a group: no source could fill the holes up to here.
         std::vector<base::Bytes> tickets{};  // From keepers; the newest first.
         wire::CopyState copy = wire::CopyState::idle;
         bool is_behind = true;
@@ -227,6 +237,7 @@ private:
     void add_done(wire::LogCursor& cursor, const wire::Run& run) const;
     // Returns false if the batch must wait for a survey or for earlier events.
     [[nodiscard]] bool pass_to(const wire::Batch& batch, std::optional<GapReason> unusable);
+    [[nodiscard]] bool pass_holes_before(const wire::Batch& batch);
     // Returns a source that could not be read because it has only some topics of these events, or null.
     [[nodiscard]] const Source* partial_holder_of(const wire::LogId& log, const wire::Span& span);
     void report_lost(const wire::LogId& log, const wire::Span& span);
@@ -235,6 +246,16 @@ private:
     void on_skip(Source& source, const wire::LogId& log, const wire::Span& span);
     void on_end(Source& source, const wire::LogId& log, wire::Position end);
     void on_progress(const wire::LogId& log, Track& track);
+
+    // subscription_last.cpp
+    [[nodiscard]] bool is_starting(const wire::LogId& log) const;
+    void choose_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
+    void take_last(Source& source, const wire::Batch& batch, base::Bytes& bytes);
+    void end_last(Source& source, const wire::LogId& log, wire::Position proven, wire::Position start);
+    void report_holes(Source& source, const wire::LogId& log);
+    [[nodiscard]] bool lacks_retained(const wire::LogId& log, const Holding& holding);
+    // Returns true while the track is busy with that.
+    [[nodiscard]] bool fetch_retained(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
 
     // subscription_choice.cpp
     // Returns the first span of unread events that this holding may contain.
@@ -256,7 +277,11 @@ private:
                                 Sources::Thorough thorough);
     [[nodiscard]] bool is_surveyed(const wire::LogId& log, const Track& track);
     [[nodiscard]] GapReason reason_of(const wire::LogId& log, const wire::Span& span);
-    void read(const wire::LogId& log, Track& track, Source& source, std::variant<wire::Span, wire::ReadStart> what);
+    void read(const wire::LogId& log, Track& track, Source& source, const wire::Span& span);
+    // Returns the number of a new read, which the caller must request. The source's link must be open.
+    [[nodiscard]] std::uint64_t begin_read(const wire::LogId& log, Track& track, Source& source, Reading reading);
+    // The age that the subscription's beginning has for this source.
+    [[nodiscard]] std::uint64_t age_for(const Source& source) const;
     void end_read(Track& track);
     // Ends the read and chooses a source again.
     void stop(Track& track);

@@ -49,7 +49,7 @@ bool Subscription::is_whole_and_next(const Source& source, const wire::Batch& ba
            std::ranges::all_of(batch.sections, is_granted) && ticket_for(source, batch);
 }
 
-// A batch received while seeking serves only to prove a position.
+// A batch received while seeking proves a position.
 void Subscription::on_batch(Source& source, const wire::LogId& log, base::Bytes& bytes) {
     const auto batch = wire::read_batch(log, bytes);
     const bool needs_proof = source.info.id != log.publisher || role_ == wire::ReaderRole::keeper;
@@ -60,7 +60,10 @@ void Subscription::on_batch(Source& source, const wire::LogId& log, base::Bytes&
     }
     if (source.info.id != self_) counters_.bytes_received += bytes.size();
     Track& track = tracks_.at(log);
-    if (track.reading->is_seeking) return void(track.reading->span.from = batch->end());
+    if (track.reading->is_seeking) {
+        track.reading->span.from = std::max(track.reading->span.from, batch->end());
+        return track.reading->is_for_last ? take_last(source, *batch, bytes) : void();
+    }
     wire::Span& asked = track.reading->span;
     if (batch->end() <= asked.from || batch->first >= asked.to) return;
     Holding& holding = source.logs[log];
@@ -144,11 +147,30 @@ void Subscription::add_done(wire::LogCursor& cursor, const wire::Run& run) const
     if (role_ != wire::ReaderRole::keeper) cursor.done.limit(wire::kCursorRunsMax);
 }
 
+// A hole that nobody can fill is a gap, unless it was reported as one before.
+bool Subscription::pass_holes_before(const wire::Batch& batch) {
+    Track& track = tracks_.at(batch.log);
+    wire::LogCursor& cursor = cursor_.logs.at(batch.log);
+    for (const wire::Position end : cursor.done.missing_ends()) {
+        if (end <= track.holes_passed || end.offset == 0 || end > batch.first) continue;
+        track.block = Sources::Thorough::yes;
+        if (!may_pass(batch.log, track, end, track.block)) {
+            track.blocked_at = end;
+            return false;
+        }
+        track.holes_passed = end;
+        if (end > cursor.branch_end)
+            report_lost(batch.log, {cursor.done.hole_at({end.epoch, end.offset - 1}).from, end});
+    }
+    return true;
+}
+
 // A late batch that lands in a known hole passes without a new gap report, because the hole was already reported.
 bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> unusable) {
     const wire::LogId& log = batch.log;
     Track& track = tracks_.at(log);
     const wire::RunSet& done = cursor_.logs.at(log).done;
+    if (sink_.fills_holes_first() && !pass_holes_before(batch)) return false;
     if (!unusable && (done.at(batch.first) != nullptr || done.before(batch.first) != nullptr)) return true;
     const wire::Span hole = done.hole_at(batch.first);
     const auto is_later_in_hole = [&](wire::Position end) { return batch.first < end && end <= hole.to; };
@@ -188,6 +210,7 @@ void Subscription::report_lost(const wire::LogId& log, const wire::Span& span) {
         sink_.take(Complaint{partial->info.id, "it has only some topics of the gap in log " + text_of(log) +
                                                    "; a narrower pattern reads them"});
     const GapReason reason = partial != nullptr ? GapReason::missing : reason_of(log, span);
+    if (sink_.fills_holes_first()) cursor.branch_end = std::max(cursor.branch_end, span.to);
     if (cursor_.is_new && cursor.done.empty() && reason == GapReason::expired)
         cursor.gap_end = span.to;
     else
@@ -200,6 +223,7 @@ void Subscription::report_gap(const wire::LogId& log, wire::Span span, GapReason
     if (span.from < cursor.gap_end && cursor.gap_end <= span.to) span.from = cursor.gap_end;
     if (span.to <= span.from) return;
     ++counters_.gaps;
+    if (sink_.fills_holes_first()) cursor.branch_end = std::max(cursor.branch_end, span.to);
     sink_.take(Gap{log, span, reason}, cursor);
     cursor.gap_end = span.to;
 }
@@ -211,6 +235,7 @@ void Subscription::on_begin(Source& source, const wire::LogId& log, wire::Positi
         return complain(source, "it sent a start position that was not requested");
     const wire::Position proven =
         source.info.id == log.publisher ? position : std::min(position, track.reading->span.from);
+    if (track.reading->is_for_last) return end_last(source, log, proven, position);
     stop(track);
     if (make_cursor_room()) cursor_.logs.try_emplace(log, wire::LogCursor{wire::RunSet({{}, proven}), position});
 }

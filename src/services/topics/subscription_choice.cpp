@@ -31,23 +31,27 @@ std::optional<wire::Span> Subscription::next_of(const wire::LogId& log, const Ho
 }
 
 // Keeps the current read if it covers the requested span.
-void Subscription::read(const wire::LogId& log, Track& track, Source& source,
-                        std::variant<wire::Span, wire::ReadStart> what) {
-    const auto* span = std::get_if<wire::Span>(&what);
-    if (track.reading && track.reading->source == source.info.id && span != nullptr &&
-        track.reading->span.from <= span->from && track.reading->span.to == span->to)
+void Subscription::read(const wire::LogId& log, Track& track, Source& source, const wire::Span& span) {
+    if (track.reading && track.reading->source == source.info.id && track.reading->span.from <= span.from &&
+        track.reading->span.to == span.to)
         return;
-    if (source.state != Source::State::open || !track.reading || track.reading->source != source.info.id)
-        end_read(track);
-    if (source.state != Source::State::open) return;
+    if (source.state != Source::State::open) return end_read(track);
+    links_.send(source.link, wire::ReadLog{begin_read(log, track, source, {.span = span}), log, span});
+}
+
+// At the same source, the new request replaces the old one.
+std::uint64_t Subscription::begin_read(const wire::LogId& log, Track& track, Source& source, Reading reading) {
+    if (track.reading && track.reading->source != source.info.id) end_read(track);
     if (track.reading) {
         reads_.erase(track.reading->number);
         source.reads.erase(track.reading->number);
     }
-    track.reading = Reading{source.info.id, ++last_read_, span != nullptr ? *span : wire::Span(), span == nullptr};
+    reading.source = source.info.id;
+    reading.number = ++last_read_;
+    track.reading = reading;
     reads_[last_read_] = log;
     source.reads.insert(last_read_);
-    links_.send(source.link, wire::ReadLog{last_read_, log, what});
+    return last_read_;
 }
 
 void Subscription::end_read(Track& track) {
@@ -89,15 +93,18 @@ void Subscription::choose_start(const wire::LogId& log, Track& track, const std:
     track.is_behind = best != nullptr;
     if (best == nullptr || track.reading) return;
     if (best->state != Source::State::open) return sources_.need(*best);
-    // The holder counts the age back from when it accepted the link, which was before its listing arrived. So a delay
-    // of this request skips nothing. Clocks count whole milliseconds, and only the wall clock advances during suspend.
-    const base::TimePoint listed_at = links_.opened_at(best->link) + best->round_trip;
+    wire::ReadStart start = cursor_.start;
+    start.older_than_ms += age_for(*best);
+    links_.send(best->link, wire::ReadLog{begin_read(log, track, *best, {.is_seeking = true}), log, start});
+}
+
+// The holder counts the age back from when it accepted the link, which was before its listing arrived. So a delay of
+// a request skips nothing. Clocks count whole milliseconds, and only the wall clock advances during suspend.
+std::uint64_t Subscription::age_for(const Source& source) const {
+    const base::TimePoint listed_at = links_.opened_at(source.link) + source.round_trip;
     const std::uint64_t by_wall_ms = port_.unix_ms() - std::min(port_.unix_ms(), began_unix_ms_);
     const auto running_ms = static_cast<std::uint64_t>(base::in_ms(port_.now() - began_));
-    wire::ReadStart start = cursor_.start;
-    start.older_than_ms +=
-        std::max(running_ms, by_wall_ms) - static_cast<std::uint64_t>(base::in_ms(port_.now() - listed_at)) + 2;
-    read(log, track, *best, start);
+    return std::max(running_ms, by_wall_ms) - static_cast<std::uint64_t>(base::in_ms(port_.now() - listed_at)) + 2;
 }
 
 int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& offer, bool has_rival) const {
@@ -199,6 +206,7 @@ void Subscription::choose(const wire::LogId& log, Track& track) {
 }
 
 void Subscription::choose_source(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
+    if (is_starting(log)) return choose_last(log, track, sources);
     if (!cursor_.logs.contains(log)) {
         if (cursor_.start != wire::ReadStart()) return choose_start(log, track, sources);
         if (!make_cursor_room()) return;
@@ -206,6 +214,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
     if (is_restoring(log)) cursor_.logs[log].done = sink_.stored(log);
     const wire::Position top = cursor_.logs[log].done.end();
     if (role_ == wire::ReaderRole::keeper && !follow(log, track, sources)) return end_read(track);
+    if (role_ == wire::ReaderRole::keeper && fetch_retained(log, track, sources)) return;
     const std::vector<Offer> all = offers(log, track, sources);
     track.target = top;
     std::optional<wire::Position> least;
@@ -397,8 +406,9 @@ std::uint64_t Subscription::lag() const {
     std::map<wire::LogId, std::uint64_t> lags;
     for (const auto& [id, source] : sources_.all())
         for (const auto& [log, holding] : source.logs)
-            if (const auto cursor = cursor_.logs.find(log);
-                cursor != cursor_.logs.end() && !holding.is_partial && next_of(log, holding))
+            if (const auto cursor = cursor_.logs.find(log); cursor != cursor_.logs.end() &&
+                                                            !cursor->second.is_starting && !holding.is_partial &&
+                                                            next_of(log, holding))
                 lags[log] = std::max(lags[log], cursor->second.done.count_lacking(holding.spans));
     std::uint64_t events = 0;
     for (const auto& [log, lag] : lags)

@@ -28,6 +28,8 @@ struct Config {
     base::Duration retention_age = std::chrono::days(7);
     // Byte quota per tenant. Above it, new events are refused instead of expiring old ones.
     std::map<std::string, std::uint64_t, std::less<>> quotas{};
+    // Patterns of the topics whose last events are retained after they expire; at most wire::kPatternsMax.
+    std::vector<std::string> keep_last{};
 };
 
 // Operations are carried out in the order of their numbers. Paths are relative to the folder of the logs. A name

@@ -331,17 +331,18 @@ void Topics::add_counters(std::vector<node::NamedCounter>& counters) const {
     append(counters, "events.", engine_.counters());
     std::uint64_t bytes = 0;
     for (const auto& [id, log] : engine_.store().logs())
-        bytes += log.bytes;
+        bytes += log.bytes + log.retained_bytes();
     const wire::Shortfall lack = engine_.shortfall();
     node::append(counters, "events.",
                  {{"missing", lack.missing},
                   {"under_copied", lack.under_copied},
                   {"uncopied", lack.uncopied},
                   {"uncopied_age_s", lack.uncopied_age_s},
-                  {"group_lag", engine_.highest_group_lag()},
                   {"links", carriers_.size()},
                   {"stored_bytes", bytes},
                   {"unwritten_bytes", engine_.store().unwritten_bytes()}});
+    for (const auto& [group, lag] : engine_.group_lags())
+        counters.push_back({"events.group_lag." + group, lag});
 }
 
 }  // namespace grapevine::services

@@ -167,6 +167,7 @@ void World::Node::execute_next() {
     if (fails) result.error = base::Error{base::ErrorCode::exhausted, "No space left on device"};
     if (op.kind == DiskOp::Kind::read && !unreadable.empty() && op.path.find(unreadable) != std::string::npos)
         result = {op.number, base::Error{base::ErrorCode::failed, "Input/output error"}};
+    bytes_read += result.data.size();
     engine->on_disk(std::move(result));
 }
 

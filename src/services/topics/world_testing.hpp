@@ -50,6 +50,7 @@ public:
         bool is_remote = false;     // As if in another mesh than all others.
         std::int64_t clock_ms = 0;  // Ahead of the world's.
         std::uint64_t incarnation = 0;
+        std::uint64_t bytes_read = 0;  // From its disk.
         base::TimePoint changed_at{};  // When it last started, or was cut off from anybody or joined again.
         std::vector<std::string> warnings;
         std::map<std::string, std::string> troubles;

@@ -53,7 +53,7 @@ public:
     // Ends all service, and has the progress saved and shared.
     void drain();
     [[nodiscard]] bool is_busy() const { return peers_.is_sending(); }
-    [[nodiscard]] std::uint64_t highest_lag() const;
+    [[nodiscard]] std::map<std::string, std::uint64_t> lags() const;
 
     [[nodiscard]] bool has_work() const;
     void run();

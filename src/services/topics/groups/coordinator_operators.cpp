@@ -29,11 +29,11 @@ wire::GroupDescribed Coordinator::describe(const wire::GroupId& id, const Stored
     return described;
 }
 
-std::uint64_t Coordinator::highest_lag() const {
-    std::uint64_t highest = 0;
+std::map<std::string, std::uint64_t> Coordinator::lags() const {
+    std::map<std::string, std::uint64_t> lags;
     for (const auto& [id, group] : table_.all())
-        if (group.record.exists()) highest = std::max(highest, describe(id, group).lag);
-    return highest;
+        if (group.record.exists()) lags[id.tenant + '/' + id.name] = describe(id, group).lag;
+    return lags;
 }
 
 void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& request) {

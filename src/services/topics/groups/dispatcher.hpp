@@ -123,6 +123,7 @@ private:
         bool owes_caught_up = true;
     };
 
+    [[nodiscard]] bool fills_holes_first() const override { return true; }
     [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
                             const wire::LogCursor& before) override;
     void take(const Gap& gap, const wire::LogCursor& before) override;

@@ -25,8 +25,7 @@ void GroupTable::load(std::uint64_t file_bytes) {
 void GroupTable::on_read(const DiskResult& result) {
     is_loaded_ = true;
     auto records = wire::decode_group_file(result.data);
-    if (!records)
-        return port_.report(Warning{records.error().message + "; groups that no other keeper has will begin anew"});
+    if (!records) return void(damage_ = records.error().message + "; groups that no other keeper has will begin anew");
     for (wire::GroupRecord& record : *records) {
         StoredGroup& group = groups_[record.id()];
         group.record = std::move(record);

@@ -33,6 +33,8 @@ public:
     // `file_bytes` is 0 if there is no file.
     void load(std::uint64_t file_bytes);
     [[nodiscard]] bool is_loaded() const { return is_loaded_; }
+    // Says once why the file could not be used.
+    [[nodiscard]] std::optional<std::string> take_damage() { return std::exchange(damage_, std::nullopt); }
 
     [[nodiscard]] const std::map<wire::GroupId, StoredGroup>& all() const { return groups_; }
     [[nodiscard]] StoredGroup* find(const wire::GroupId& id);
@@ -58,6 +60,7 @@ private:
 
     Port& port_;
     SubmitOp submit_;
+    std::optional<std::string> damage_;
     std::map<wire::GroupId, StoredGroup> groups_;
     std::uint64_t version_ = 0, file_bytes_ = 0, saves_begun_ = 0, saves_done_ = 0;
     std::optional<std::uint64_t> operation_;

@@ -61,6 +61,35 @@ TEST_F(GroupsTest, SlowJobsOfOnePublisherGoToWhoeverIsFreeAndEachTopicStaysInOrd
         EXPECT_GE(one.done.size(), 9U);
 }
 
+TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapOnce) {
+    World::Node& keeper = start({.has_disk = true, .keep = {"**"}, .retention_age = 1h});
+    Worker& first = worker({"g", "acme/**", {}, 2, 10min});
+    first.work = [](const Worker::Job& job) { return Worker::Result{job.payload == "slow" ? 1h : 0h}; };
+    publish(keeper, {"fast"}, "acme/b");
+    publish(keeper, {"slow"}, "acme/a");
+    publish(keeper, {"fast"}, "acme/b");
+    world_.run_for(2s);
+    first.leave();
+    for (const std::size_t gaps : {1U, 0U}) {
+        world_.run_for(2h);
+        publish(keeper, {"new"});
+        Worker& next = worker();
+        world_.run_for(5s);
+        EXPECT_EQ(next.done, Lines{"new"});
+        EXPECT_EQ(next.gaps, gaps);
+        next.leave();
+    }
+}
+
+TEST_F(GroupsTest, HealthTellsOfADamagedFile) {
+    World::Node& keeper = start_keeper();
+    worker();
+    world_.run_for(2s);
+    keeper.disk.files.at(std::string(kGroupsFile)).back() ^= 1U;
+    restart(keeper);
+    EXPECT_NE(troubles_of(keeper).find("will begin anew"), std::string::npos);
+}
+
 TEST_F(GroupsTest, FastJobsDoNotWaitForRoundTripsAndANewcomerGetsAShare) {
     world_.latency = 40ms;
     World::Node& keeper = start_keeper();
@@ -86,7 +115,7 @@ TEST_F(GroupsTest, AGroupOfOneGoesOnWhereItWasAlsoAfterItsKeeperHasRestarted) {
     first.leave();
     publish(publisher, {"3"});
     restart(keeper);
-    EXPECT_EQ(keeper.engine->highest_group_lag(), 1U);
+    EXPECT_EQ(keeper.engine->group_lags().begin()->second, 1U);
     Worker& second = worker();
     world_.run_for(2s);
     EXPECT_EQ(second.done, Lines{"3"});

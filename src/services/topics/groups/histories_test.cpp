@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "services/topics/groups/groups_testing.hpp"
+#include "services/topics/wire/group_records.hpp"
 
 namespace grapevine::services::topics {
 namespace {
@@ -159,6 +160,11 @@ TEST(GroupHistories, EachEventIsSettled) {
     const auto [first, last] = seeds_to_run(100);
     for (std::uint64_t seed = first; seed <= last; ++seed)
         EXPECT_EQ(GroupHistory(seed).run(), "") << "GRAPEVINE_SEEDS=" << seed << ".." << seed;
+}
+
+// A keeper that takes over is still copying the events that were not settled, while a new one is published.
+TEST(GroupHistories, UnsettledEventsComeBeforeNewOnes) {
+    EXPECT_EQ(GroupHistory(3150).run(), "");
 }
 
 std::string first_finding(const GroupHistory::Lie& lie, std::uint64_t first_seed) {

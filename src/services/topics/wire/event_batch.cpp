@@ -203,12 +203,16 @@ bool omits(const Batch& batch, std::span<const std::string> patterns) {
 }
 
 base::Bytes filtered(const Batch& batch, std::span<const std::string> patterns) {
+    return filtered_by(batch, [&](std::string_view topic) { return covers(patterns, topic); });
+}
+
+base::Bytes filtered_by(const Batch& batch, const std::function<bool(std::string_view topic)>& is_wanted) {
     Writer out(256);
     out.raw(batch.head);
     out.raw(batch.signature);
     out.varint(batch.sections.size());
     for (const BatchSection& section : batch.sections) {
-        const bool stays = !section.body.empty() && covers(patterns, section.topic);
+        const bool stays = !section.body.empty() && is_wanted(section.topic);
         if (stays || !section.commitment.empty())
             out.bytes(section.commitment);
         else

@@ -27,6 +27,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -113,6 +114,7 @@ base::Result<Batch> read_batch(const LogId& log, base::ByteView bytes);
 [[nodiscard]] bool omits(const Batch& batch, std::span<const std::string> patterns);
 // Returns the batch without the bodies of non-matching sections.
 [[nodiscard]] base::Bytes filtered(const Batch& batch, std::span<const std::string> patterns);
+[[nodiscard]] base::Bytes filtered_by(const Batch& batch, const std::function<bool(std::string_view topic)>& is_wanted);
 // The events that match, in the order in which they were published.
 base::Result<std::vector<BatchEvent>> read_events(const Batch& batch, std::span<const std::string> patterns);
 [[nodiscard]] EventHeaders read_headers(const BatchEvent& event);

@@ -13,6 +13,8 @@ namespace {
 constexpr std::string_view kCursorPrefix = "cursor";
 constexpr std::uint8_t kCursorVersion = 1;
 
+constexpr std::uint8_t kIsNewFlag = 1, kWantsLastFlag = 2;
+
 enum class EpochForm : std::uint8_t { none, same, other };
 
 // The writer and the reader both remember the previous epoch, so that a repeated epoch takes one byte.
@@ -72,13 +74,19 @@ LogCursor read_log_cursor(Reader& in) {
     return log;
 }
 
+bool has_use_for_last(const Cursor& cursor) {
+    return (cursor.wants_last && cursor.is_new) ||
+           std::ranges::any_of(cursor.logs, [](const auto& entry) { return entry.second.is_starting; });
+}
+
 }  // namespace
 
 base::Bytes encode_cursor(const Cursor& cursor) {
+    const bool wants_last = has_use_for_last(cursor);
     Writer body;
     body.u8(kCursorVersion);
     body.text(cursor.pattern);
-    body.boolean(cursor.is_new);
+    body.u8(static_cast<std::uint8_t>((cursor.is_new ? kIsNewFlag : 0) | (wants_last ? kWantsLastFlag : 0)));
     body.varint(cursor.is_new && !cursor.start.is_by_age() ? cursor.start.published_before_ms : 0);
     body.varint(cursor.logs.size());
     std::string_view tenant;
@@ -86,6 +94,7 @@ base::Bytes encode_cursor(const Cursor& cursor) {
         body.raw(id.publisher.view());
         body.text(std::exchange(tenant, id.tenant) == id.tenant ? std::string_view() : tenant);
         write_log_cursor(body, log);
+        if (wants_last) body.boolean(log.is_starting);
     }
     return body.take();
 }
@@ -100,9 +109,12 @@ base::Result<Cursor> decode_cursor(base::ByteView bytes) {
     Cursor cursor;
     cursor.pattern = base::to_text(in.bytes("pattern", kTopicBytesMax));
     if (!check_pattern(cursor.pattern)) in.fail("pattern", "is none");
-    cursor.is_new = in.boolean("is new");
+    const std::uint32_t flags = in.discriminant("flags", 2 * kWantsLastFlag);
+    cursor.is_new = (flags & kIsNewFlag) != 0;
+    cursor.wants_last = (flags & kWantsLastFlag) != 0;
     cursor.start = ReadStart::at_time(in.u64("time"));
     if (cursor.start.is_by_age() || (!cursor.is_new && cursor.start != ReadStart())) in.fail("time", "is none");
+    if (cursor.wants_last && cursor.is_new) cursor.start = ReadStart::ago(0);
     LogId id;
     for (std::size_t logs = in.count("logs", kCursorLogsMax); logs > 0 && in.ok(); --logs) {
         id.publisher = in.id<base::EndpointId>("publisher");
@@ -110,7 +122,9 @@ base::Result<Cursor> decode_cursor(base::ByteView bytes) {
             id.tenant = base::to_text(tenant);
         if (!parse_name("tenant", id.tenant)) in.fail("tenant", "is not a name");
         cursor.logs[id] = read_log_cursor(in);
+        cursor.logs[id].is_starting = cursor.wants_last && in.boolean("is starting");
     }
+    cursor.wants_last = has_use_for_last(cursor);
     return in.finish(std::move(cursor));
 }
 

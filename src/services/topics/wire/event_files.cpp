@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kRecordMagic = "GV";
 constexpr std::size_t kChecksumAt = 3, kSizeAt = 7, kStoredAt = 11;
-constexpr std::array<std::string_view, 3> kSegmentSuffixes{".open", ".log", ".expired"};
+constexpr std::array<std::string_view, 6> kSegmentSuffixes{".open", ".log", ".expired", ".index", ".stale", ".last"};
 
 std::string hex_of(std::uint64_t number, std::size_t digits_min = 1) {
     std::array<char, 16> digits{};
@@ -139,6 +139,8 @@ std::string segment_path(const LogId& log, const SegmentName& name) {
     if (name.kind == SegmentName::Kind::sealed)
         numbers.insert(numbers.end(), {name.end_offset, name.previous_epoch, name.stored_ms, name.published_ms,
                                        name.filter, name.has_ids ? 1U : 0U});
+    if (name.kind == SegmentName::Kind::last)
+        numbers.insert(numbers.end(), {name.sum, name.purged.epoch, name.purged.offset});
     std::string path = log.tenant + '/' + log.publisher.hex() + '/' + hex_of(name.serial, 16);
     for (const std::uint64_t number : numbers)
         path += '-' + hex_of(number);
@@ -160,6 +162,10 @@ std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view
         name = {name.kind, name.serial, name.first, n[2], 0, n[3], n[4], 0, false, {n[5], n[6]}};
     if (name.kind == SegmentName::Kind::sealed)
         name = {name.kind, name.serial, name.first, n[3], n[4], n[5], n[6], n[7], n[8] != 0};
+    if (name.kind == SegmentName::Kind::last) {
+        name.sum = n[3];
+        name.purged = {n[4], n[5]};
+    }
     const LogId log{*publisher, *tenant};
     const bool is_sound = name.first.epoch != 0 && name.first < kBeyondAll && name.end_offset >= name.first.offset &&
                           name.previous_epoch <= name.first.epoch &&
@@ -195,6 +201,57 @@ ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t f
     return {kind == RecordKind::batch ? ScannedRecord::Kind::batch : ScannedRecord::Kind::ticket, bytes,
             base::big_endian(data.subspan(kStoredAt, kRecordHeadBytes - kStoredAt)),
             data.subspan(kRecordHeadBytes, size)};
+}
+
+// After damage, what looks like a record may be part of a payload. From there on only signed batches count.
+bool each_batch(const LogId& log, base::ByteView file, const std::function<void(const StoredBatch&)>& visit) {
+    bool is_intact = true;
+    base::ByteView ticket;
+    for (base::ByteView rest = file; !rest.empty();) {
+        const std::uint64_t at = file.size() - rest.size();
+        const ScannedRecord record = scan_record(log, rest, rest.size());
+        rest = rest.subspan(record.bytes);
+        if (record.kind == ScannedRecord::Kind::ticket) {
+            ticket = record.content;
+            continue;
+        }
+        const auto batch = read_batch(log, record.content);
+        is_intact = is_intact && batch;
+        if (batch && (is_intact || is_authentic(*batch))) visit({*batch, {batch->end(), at, record.bytes}, ticket});
+    }
+    return is_intact;
+}
+
+base::Bytes encode(const SegmentIndex& index) {
+    Writer body;
+    body.varint(index.segment_bytes);
+    body.bytes(index.ticket);
+    body.varint(index.topics.size());
+    for (const auto& [topic, place] : index.topics) {
+        body.text(topic);
+        write(body, place.end);
+        body.varint(place.at);
+        body.varint(place.bytes);
+    }
+    return with_checksum(body.take());
+}
+
+base::Result<SegmentIndex> decode_segment_index(base::ByteView bytes) {
+    const auto body = behind_checksum(bytes);
+    if (!body) return base::invalid("segment index: is damaged");
+    Reader in("segment index", *body);
+    SegmentIndex index{in.u64("size")};
+    const base::ByteView ticket = in.bytes("ticket", kBatchBytesMax);
+    index.ticket.assign(ticket.begin(), ticket.end());
+    for (std::size_t left = in.count("topics", kSegmentTopicsMax + kBatchEventsMax); left > 0 && in.ok(); --left) {
+        std::string topic = base::to_text(in.bytes("topic", kTopicBytesMax));
+        const BatchPlace place{read_position(in), in.u64("at"), in.u64("bytes")};
+        if (!check_topic(topic)) in.fail("topic", "is not valid");
+        if (place.at > index.segment_bytes || place.bytes > index.segment_bytes - place.at || place.bytes == 0)
+            in.fail("place", "is outside the segment");
+        index.topics.emplace_hint(index.topics.end(), std::move(topic), place);
+    }
+    return in.finish(std::move(index));
 }
 
 base::Bytes encode(const EventState& state) {

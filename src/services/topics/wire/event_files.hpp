@@ -7,11 +7,16 @@
 //   "GV" · 'E' for a batch or 'T' for a ticket · checksum of the rest and of the log's id (4 bytes) · size (4 bytes) ·
 //   when it was stored (6 bytes) · content
 //
-// The names of the files are all the index that there is. Their numbers are in hex, with 16 digits for the serial:
+// The names of the files are the only index of positions. Their numbers are in hex, with 16 digits for the serial:
 //
 //   SERIAL-EPOCH-FIRST.open                                   a segment that grows
 //   SERIAL-EPOCH-FIRST-END-PREVIOUS-STORED-TIME-FILTER-IDS.log   one that is complete and synced: see SegmentName
 //   SERIAL-EPOCH-END-STORED-TIME-BRANCH-END.expired           an empty file: all before this position has expired
+//   SERIAL-EPOCH-END.index                                    a SegmentIndex, which can be made again from its segment
+//   SERIAL-EPOCH-END.stale                                    an expired segment that waits to be compacted
+//   SERIAL-EPOCH-END-SUM-EPOCH-PURGED.last                    the retained batches, with a ticket wherever it changes
+//
+// The last two have serials of their own.
 //
 // "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
 // "events.state" has that clock, the keepers that the node knows, how much it had of each log, and what it kept:
@@ -25,6 +30,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -38,6 +44,7 @@ namespace grapevine::wire {
 
 inline constexpr std::size_t kRecordHeadBytes = 17;
 inline constexpr std::uint64_t kStoredMsMax = (std::uint64_t{1} << 48U) - 1;
+inline constexpr std::size_t kSegmentTopicsMax = 16384;  // A segment that has so many ends.
 inline constexpr std::size_t kKnownKeepersMax = 64;
 inline constexpr std::size_t kGapKeepersMax = 4;
 inline constexpr std::size_t kGapLogsMax = 2048;  // Of one keeper.
@@ -45,17 +52,19 @@ inline constexpr std::size_t kSavedLogsMax = 1U << 17U;
 inline constexpr std::size_t kSavedRunsMax = 1U << 22U;  // Runs per log. Each run needs at least one file.
 
 struct SegmentName {
-    enum class Kind : std::uint8_t { open, sealed, expired };
+    enum class Kind : std::uint8_t { open, sealed, expired, index, stale, last };
     Kind kind = Kind::open;
     std::uint64_t serial = 0;  // Ascends within a log. Where two segments have an event, the later one counts.
     Position first{};
-    // The name of an open segment has none of the following.
+    // Only the names of sealed segments, tombstones and retained batches have some of the following.
     std::uint64_t end_offset = 0;
     std::uint64_t previous_epoch = 0;
     std::uint64_t stored_ms = 0, published_ms = 0;  // The latest of its batches.
     std::uint64_t filter = 0;                       // A hash of the keeper's patterns. 0: no section is omitted.
     bool has_ids = false;                           // Some event has a kEventIdHeader.
     Position branch_end{};                          // Tombstones only; see LogListed.
+    std::uint64_t sum = 0;                          // Retained batches only: see Retained.
+    Position purged{};                              // Retained batches only: none before this position is retained.
 
     [[nodiscard]] Position end() const { return {first.epoch, end_offset}; }
     [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
@@ -83,6 +92,31 @@ struct ScannedRecord {
 };
 // Scans the record at the start of `data`, which must not be empty. `file_left` counts from there to the file's end.
 [[nodiscard]] ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t file_left);
+
+struct BatchPlace {
+    Position end{};                   // Of the batch.
+    std::uint64_t at = 0, bytes = 0;  // Of its record.
+    friend bool operator==(const BatchPlace&, const BatchPlace&) = default;
+};
+struct StoredBatch {
+    const Batch& batch;
+    BatchPlace place;
+    base::ByteView ticket;  // The last one before it.
+};
+// Visits the intact batches of a whole file. Returns false if some of it is damaged.
+bool each_batch(const LogId& log, base::ByteView file, const std::function<void(const StoredBatch&)>& visit);
+
+// Where the newest batch of each topic is in one segment.
+//
+//   checksum of the rest (8 bytes) · size of the segment u64 · ticket (bytes) · list of (topic, end, at u64, bytes u64)
+struct SegmentIndex {
+    std::uint64_t segment_bytes = 0;
+    base::Bytes ticket{};
+    std::map<std::string, BatchPlace, std::less<>> topics{};  // At most kSegmentTopicsMax + kBatchEventsMax.
+    friend bool operator==(const SegmentIndex&, const SegmentIndex&) = default;
+};
+[[nodiscard]] base::Bytes encode(const SegmentIndex& index);
+base::Result<SegmentIndex> decode_segment_index(base::ByteView bytes);
 
 struct KnownKeeper {
     TenantSet keeps;

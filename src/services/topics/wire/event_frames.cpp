@@ -35,6 +35,7 @@ public:
     void rest(const base::Bytes& bytes) { out_.raw(bytes); }
     void size(const auto& list, std::size_t /*least*/, std::size_t /*most*/) { out_.varint(list.size()); }
     void either(const auto& variant) { out_.varint(variant.index()); }
+    static bool goes_on(bool has_more) { return has_more; }
 
 private:
     Writer& out_;
@@ -67,6 +68,7 @@ public:
     void either(auto& variant) {
         if (in_.discriminant("kind", 2) == 1) variant.template emplace<1>();
     }
+    bool goes_on(bool /*has_more*/) { return in_.remaining() > 0; }
 
 private:
     Reader& in_;
@@ -159,6 +161,9 @@ void fields_of(auto& io, T& frame) {
         fields_of_list(io, frame.spans, 0, kListedSpansMax);
         io(frame.end), io.choice(frame.state, CopyState::current), io.flag(frame.is_partial), io(frame.revision);
         io(frame.branch_end), fields_of_list(io, frame.lost, 0, kListedSpansMax);
+        if (io.goes_on(frame.retained != Retained())) io(frame.retained.end), io(frame.retained.sum);
+    } else if constexpr (kIsFrame<T, ReadLast>) {
+        io(frame.after), io(frame.older_than_ms);
     } else if constexpr (kIsFrame<T, ReadBatch>) {
         io.rest(frame.batch);
     } else if constexpr (kIsFrame<T, ReadTicket>) {

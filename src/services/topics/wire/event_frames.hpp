@@ -55,6 +55,15 @@ struct ReadLog {
     std::variant<Span, ReadStart> what;
     friend bool operator==(const ReadLog&, const ReadLog&) = default;
 };
+// Like a ReadLog with a start. But the holder first sends, in order, the newest batch of each topic that lies between
+// `after` and that start, with only those topics. A keeper gets those that have outlived the retention instead.
+struct ReadLast {
+    std::uint64_t read = 0;
+    LogId log;
+    Position after;
+    std::uint64_t older_than_ms = 0;  // As in ReadStart::ago().
+    friend bool operator==(const ReadLast&, const ReadLast&) = default;
+};
 struct StopRead {
     std::uint64_t read = 0;
     friend bool operator==(const StopRead&, const StopRead&) = default;
@@ -93,6 +102,12 @@ enum class CopyState : std::uint8_t {
     catching_up,  // A keeper that reads from the publisher.
     current,      // Like catching_up, but it has reached the end.
 };
+// Describes the batches that a holder retains after they have expired, because they are the last of their topics.
+struct Retained {
+    Position end{};         // Of the newest one. Unset if there is none.
+    std::uint64_t sum = 0;  // A hash of their topics and positions.
+    friend bool operator==(const Retained&, const Retained&) = default;
+};
 struct LogListed {
     LogId log;
     std::vector<Span> spans;  // Events held, ascending. The first span may have holes if there are kListedSpansMax.
@@ -104,6 +119,7 @@ struct LogListed {
     // an absent keeper had them.
     Position branch_end{};
     std::vector<Span> lost{};  // Events lost before expiry by the holder or an absent keeper. Bounded like `spans`.
+    Retained retained{};       // Left out on the wire if there is none.
     friend bool operator==(const LogListed&, const LogListed&) = default;
 };
 struct ListEnd {
@@ -308,7 +324,7 @@ using LogFrame =
     std::variant<OpenLogs, Wake, ReadLog, StopRead, Survey, LogKept, Park, Woken, LogListed, ListEnd, ReadBegin,
                  ReadBatch, ReadSkip, ReadEnd, Parked, LogsRefused, LogDescribed, ReadTicket, Leaving, HandedOver,
                  HolderListed, JoinGroup, ManageGroups, ShareGroups, GroupAnswer, GroupSlots, GroupEvent, GroupAck,
-                 GroupRevoke, GroupGap, GroupCaughtUp, GroupDescribed, AskGroup, GroupStatePart>;
+                 GroupRevoke, GroupGap, GroupCaughtUp, GroupDescribed, AskGroup, GroupStatePart, ReadLast>;
 // Whether a stream may begin with this tag.
 [[nodiscard]] bool opens_log_stream(std::uint8_t tag);
 [[nodiscard]] bool opens_group_stream(const LogFrame& frame);

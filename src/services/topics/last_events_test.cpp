@@ -1,0 +1,331 @@
+// The last event of each topic: the index, retained batches, and how readers and keepers get them.
+
+#include "services/topics/engine_testing.hpp"
+
+namespace grapevine::services::topics {
+namespace {
+
+class LastEvents : public EngineTest {
+protected:
+    static Config keeper(wire::Patterns keep_last = {"acme/set/**"}) {
+        return {.has_disk = true, .keep = {"**"}, .retention_age = 1h, .keep_last = std::move(keep_last)};
+    }
+    SubscriptionId from_last(World::Node& node, std::string pattern = "acme/**") {
+        return resume(node, wire::Cursor::from_last(std::move(pattern)));
+    }
+    Lines last_events(std::string pattern = "acme/**") {
+        World::Node& reader = start();
+        return read(reader, from_last(reader, std::move(pattern)));
+    }
+    // Publishes "a2" and "b1" as settings, and "x1" as another event. Then the publisher goes for good.
+    void publish_settings() {
+        World::Node& publisher = start();
+        publish(publisher, {"a1", "a2"}, "acme/set/a");
+        publish(publisher, {"b1"}, "acme/set/b");
+        publish(publisher, {"x1"}, "acme/x");
+        retire(publisher);
+    }
+    static std::size_t files_of(const World::Node& node, std::string_view suffix) {
+        const auto fits = [&](const auto& file) {
+            return file.first.ends_with(suffix) && file.first.starts_with("acme");
+        };
+        return static_cast<std::size_t>(std::ranges::count_if(node.disk.files, fits));
+    }
+    static base::Bytes& file_of(World::Node& node, std::string_view suffix) {
+        return std::ranges::find_if(node.disk.files, [&](const auto& file) { return file.first.ends_with(suffix); })
+            ->second;
+    }
+    // Fills some large segments, with "old" at the very beginning.
+    void fill(World::Node& publisher) {
+        publish(publisher, {"old"}, "acme/rare");
+        for (int i = 0; i < 40; ++i)
+            publish(publisher, {std::string(100'000, '.')}, "acme/bulk");
+        publish(publisher, {"new"}, "acme/bulk");
+    }
+};
+
+TEST_F(LastEvents, ComeInOrderAndThenAllNewOnes) {
+    World::Node &one = start(), &reader = start();
+    for (const std::string payload : {"a1", "b1", "a2", "c1", "b2"})  // One batch.
+        ASSERT_TRUE(one.engine->publish("acme/" + payload.substr(0, 1), {}, base::as_bytes(payload), {}));
+    world_.settle(one);
+    publish(one, {"c2"}, "acme/c");
+    world_.run_for(2s);
+    const SubscriptionId id = from_last(reader);
+    EXPECT_EQ(read(reader, id), (Lines{"a2", "b2", "c2", "caught up"}));
+    publish(one, {"a3", "a4"});
+    EXPECT_EQ(read(reader, id), (Lines{"a3", "a4"}));
+    publish(start(), {"new1", "new2"});
+    EXPECT_EQ(read(reader, id), (Lines{"new1", "new2", "caught up"}));
+    EXPECT_EQ(last_events("acme/b"), (Lines{"b2", "caught up"}));
+}
+
+TEST_F(LastEvents, NeedNoScanAfterARestart) {
+    World::Node& publisher = start({.has_disk = true, .retention_bytes = 16U << 20U});
+    fill(publisher);
+    publisher.engine->stop();
+    world_.run_for(1s);
+    restart(publisher);
+    publisher.bytes_read = 0;
+    EXPECT_EQ(last_events(), (Lines{"old", "new", "caught up"}));
+    EXPECT_LT(publisher.bytes_read, 10'000U);
+}
+
+TEST_F(LastEvents, AreFoundWithADamagedOrWrongIndex) {
+    World::Node& publisher = start({.has_disk = true, .retention_bytes = 16U << 20U});
+    fill(publisher);
+    wire::SegmentIndex wrong = *wire::decode_segment_index(file_of(publisher, ".index"));
+    ++wrong.topics.at("acme/rare").at;
+    for (const base::Bytes& bytes : {wire::encode(wrong), base::Bytes(5)}) {
+        file_of(publisher, ".index") = bytes;
+        restart(publisher);
+        EXPECT_EQ(last_events(), (Lines{"old", "new", "caught up"}));
+        EXPECT_EQ(troubles_of(publisher), "");
+    }
+}
+
+TEST_F(LastEvents, ComeWithAGapIfANewerOneMayBeLost) {
+    World::Node& publisher = start();
+    publish(publisher, {"first", "second"});
+    publish(publisher, {"other"}, "acme/b");
+    damage(publisher, "second");
+    EXPECT_EQ(last_events(), (Lines{"missing 1..2", "first", "other", "caught up"}));
+}
+
+TEST_F(LastEvents, GoOnAtACursorThatWasTakenAmongThem) {
+    World::Node &publisher = start(), &reader = start();
+    for (const std::string payload : {"a1", "a2", "b1", "b2"})
+        ASSERT_TRUE(publisher.engine->publish("acme/" + payload.substr(0, 1), {}, base::as_bytes(payload), {}));
+    world_.settle(publisher);
+    publish(publisher, {"c1", "c2"}, "acme/c");
+    wire::Cursor cursor = wire::Cursor::from_last("acme/**");
+    for (const std::string_view expected : {"a2", "b2", "c2"}) {
+        world_.run_for(2s);
+        const SubscriptionId id = resume(reader, cursor);
+        world_.run_for(2s);
+        EXPECT_EQ(base::as_text(std::get<Event>(*reader.engine->next(id)).content.payload), expected);
+        cursor = reader.engine->cursor(id);
+        reader.engine->unsubscribe(id);
+    }
+    publish(publisher, {"c3", "c4"}, "acme/c");
+    EXPECT_EQ(read(reader, resume(reader, cursor)), (Lines{"c3", "c4", "caught up"}));
+}
+
+TEST_F(LastEvents, OfTooManyTopicsAreAllEvents) {
+    World::Node& publisher = start();
+    publish(publisher, {"first", "second"});
+    for (std::size_t i = 0; i < kLastTopicsMax; ++i) {
+        ASSERT_TRUE(publisher.engine->publish("acme/n/" + std::to_string(i), {}, {}, {}));
+        if (i % 1000 == 0) world_.settle(publisher), world_.run_for(10ms);
+    }
+    world_.settle(publisher);
+    EXPECT_EQ(last_events("acme/a"), (Lines{"first", "second", "caught up"}));
+    EXPECT_NE(publisher.warnings.back().find("too many topics"), std::string::npos);
+}
+
+TEST_F(LastEvents, OutliveTheRetentionIfTheirTopicsAreNamed) {
+    World::Node& hub = start(keeper());
+    publish_settings();
+    EXPECT_EQ(last_events(), (Lines{"a2", "b1", "x1", "caught up"}));
+    world_.run_for(2h);
+    EXPECT_EQ(last_events(), (Lines{"a2", "b1", "caught up"}));
+    EXPECT_EQ(read_all(), Lines{"caught up"});
+    hub.config.keep_last.clear();
+    restart(hub);
+    EXPECT_EQ(last_events("acme/set/b"), (Lines{"b1", "caught up"}));
+    EXPECT_EQ(files_of(hub, ""), 2U);  // The tombstone, and these.
+}
+
+TEST_F(LastEvents, AreTakenOverByANewKeeper) {
+    World::Node& old = start(keeper());
+    publish_settings();
+    world_.run_for(2h);
+    old.config.keep.clear();
+    restart(old);
+    EXPECT_FALSE(old.engine->holdings().sole.empty());
+    start(keeper({}));
+    world_.run_for(10s);
+    EXPECT_TRUE(old.engine->holdings().sole.empty());
+    retire(old);
+    EXPECT_EQ(last_events(), (Lines{"a2", "b1", "caught up"}));
+}
+
+TEST_F(LastEvents, AreFetchedAgainAfterDamage) {
+    World::Node& hub = start(keeper());
+    World::Node& other = start(keeper());
+    publish_settings();
+    world_.run_for(2h);
+    damage(hub, "acme/set/b");
+    (void)read(hub, from_last(hub));
+    EXPECT_NE(troubles_of(hub).find("retained last events are damaged"), std::string::npos);
+    world_.run_for(10s);
+    retire(other);
+    EXPECT_EQ(last_events(), (Lines{"a2", "b1", "incomplete"}));
+}
+
+TEST_F(LastEvents, StayPurgedWhileAnotherKeeperHasThem) {
+    World::Node &hub = start(keeper()), &other = start(keeper());
+    publish_settings();
+    world_.run_for(2h);
+    for (World::Node* node : {&hub, &other}) {
+        ASSERT_TRUE(node->engine->purge({"acme"}));
+        world_.settle(*node);
+        world_.run_for(2s);
+        restart(*node);
+    }
+    EXPECT_EQ(last_events(), Lines{"caught up"});
+}
+
+TEST_F(LastEvents, SurviveAFullDiskWhichStillGetsRoom) {
+    World::Node &hub = start(keeper()), &publisher = start();
+    for (int i = 0; i < 6; ++i) {
+        publish(publisher, {"a" + std::to_string(i)}, "acme/set/a");
+        world_.run_for(5min);
+    }
+    retire(publisher);
+    hub.is_disk_full = true;
+    world_.run_for(2h);
+    EXPECT_EQ(files_of(hub, ".stale") + files_of(hub, ".log"), 1U);
+    EXPECT_NE(troubles_of(hub).find("cannot be compacted"), std::string::npos);
+    hub.is_disk_full = false;
+    restart(hub);
+    EXPECT_EQ(last_events(), (Lines{"a5", "caught up"}));
+}
+
+TEST_F(LastEvents, AreDroppedOldestFirstForRoomAndThatIsSaid) {
+    Config config = keeper();
+    config.retention_bytes = 8U << 10U;
+    World::Node &hub = start(config), &publisher = start();
+    for (const std::string name : {"a", "b", "c", "d", "e", "f"})
+        publish(publisher, {std::string(3000, name[0])}, "acme/set/" + name, 1), world_.run_for(1s);
+    retire(publisher);
+    EXPECT_NE(troubles_of(hub).find("dropped for room"), std::string::npos);
+    world_.run_for(2h);
+    EXPECT_EQ(last_events(), (Lines{std::string(16, 'e'), std::string(16, 'f'), "caught up"}));
+}
+
+TEST_F(LastEvents, CannotBeForgedByAKeeper) {
+    World::Node& hub = start(keeper());
+    publish_settings();
+    hub.tamper = [](base::Bytes& batch) {
+        if (const std::size_t at = base::as_text(batch).rfind("acme/set/a"); at != std::string_view::npos)
+            batch[at + 9] = 'z';
+        return true;
+    };
+    EXPECT_EQ(last_events(), (Lines{"complaint", "incomplete"}));
+}
+
+// Keepers with little room crash, are cut off, run out of disk and are wiped, while a reader stops and resumes. In the
+// end that reader and a new one have the newest event of each topic. GRAPEVINE_SEEDS=FIRST..LAST runs other seeds.
+class LastHistory {
+public:
+    explicit LastHistory(std::uint64_t seed) : world_(seed), rng_(world_.rng), keepers_(1 + rng_.index(3)) {
+        world_.disk_time = rng_.chance(0.3) ? 200ms : 3ms;
+        world_.window = rng_.chance(0.3) ? 2048 : 65536;
+        for (std::size_t i = 0; i < keepers_; ++i)
+            world_.add({true, {"a/**"}, 1U << 20U, rng_.between(5min, 20min), {}, {"a/*"}});
+        for (std::size_t i = 0; i < 3; ++i)
+            world_.add({true});
+        for (std::size_t i = 0; i < world_.size(); ++i)
+            world_.start(world_.node(i));
+        world_.run_for(2s);
+    }
+
+    void run() {
+        for (int step = 0; step < 100; ++step) {
+            act();
+            world_.run_for(rng_.between({}, rng_.chance(0.1) ? 10min : rng_.chance(0.5) ? 2s : 20ms));
+        }
+        for (std::size_t a = 0; a < world_.size(); ++a) {
+            world_.node(a).is_disk_full = false;
+            if (!world_.node(a).engine) world_.start(world_.node(a));
+            for (std::size_t b = 0; b < a; ++b)
+                world_.set_cut(a, b, false);
+        }
+        world_.run_for(3min);
+        read(follower_, SIZE_MAX, 1min);
+        EXPECT_TRUE(follower_.has_gap || follower_.values == newest_);
+        world_.crash(publisher(0)), world_.crash(publisher(1));
+        world_.run_for(rng_.between(10s, 30min));
+        Reader fresh;
+        read(fresh, SIZE_MAX, 1min);
+        EXPECT_EQ(fresh.values, newest_);
+        EXPECT_FALSE(fresh.has_gap);
+        EXPECT_EQ(fresh.events, newest_.size());
+    }
+
+private:
+    using Values = std::map<std::pair<base::EndpointId, std::string>, std::uint64_t>;
+    struct Reader {
+        std::string cursor = wire::cursor_text(wire::Cursor::from_last("a/*"));
+        Values values{};
+        std::size_t events = 0;
+        bool has_gap = false;
+    };
+
+    World::Node& publisher(std::size_t index) { return world_.node(keepers_ + index); }
+
+    void act() {
+        World::Node& keeper = world_.node(rng_.index(keepers_));
+        const std::uint64_t roll = rng_.below(100);
+        if (roll < 55) return publish(publisher(rng_.index(2)));
+        if (!keeper.engine) return world_.start(keeper);
+        if (roll < 70) return read(follower_, rng_.index(4), 2s);
+        if (roll < 80) return world_.crash(keeper);
+        if (roll < 85) return void(world_.leave(keeper));
+        if (roll < 90) return void(keeper.is_disk_full = !keeper.is_disk_full);
+        const std::size_t other = rng_.index(keepers_ + 2);
+        if (roll < 98) return world_.set_cut(keeper.index, other, !world_.is_cut(keeper.index, other));
+        world_.crash(keeper);
+        keeper.disk.files.clear();
+    }
+
+    void publish(World::Node& node) {
+        for (std::size_t left = 1 + rng_.index(6); left > 0; --left) {
+            const std::string topic = "a/" + std::to_string(rng_.index(1 + rng_.index(30)));
+            const std::string payload = std::to_string(++count_) + std::string(rng_.chance(0.05) ? 20'000 : 1, ' ');
+            ASSERT_TRUE(node.engine->publish(topic, {}, base::as_bytes(payload), {}));
+            newest_[{node.key.id(), topic}] = count_;
+            if (rng_.chance(0.3)) world_.settle(node);
+        }
+        world_.settle(node);
+    }
+
+    void read(Reader& reader, std::size_t events_max, base::Duration time) {
+        World::Node& node = publisher(2);
+        const SubscriptionId id =
+            *node.engine->subscribe(*wire::parse_cursor(reader.cursor, "a/*"), wire::ReaderRole::subscriber);
+        for (const auto end = world_.now() + time; world_.now() < end; world_.settle(node), world_.run_for(200ms)) {
+            for (std::optional<Item> item; events_max > 0 && (item = node.engine->next(id));) {
+                const auto* event = std::get_if<Event>(&*item);
+                reader.has_gap = reader.has_gap || std::holds_alternative<Gap>(*item);
+                if (event == nullptr) continue;
+                std::uint64_t& value = reader.values[{event->log->publisher, std::string(event->content.topic)}];
+                const std::uint64_t number = std::stoull(base::to_text(event->content.payload));
+                EXPECT_NE(number, value) << "came twice";
+                value = std::max(value, number);
+                ++reader.events, --events_max;
+            }
+        }
+        reader.cursor = wire::cursor_text(node.engine->cursor(id));
+        node.engine->unsubscribe(id);
+    }
+
+    World world_;
+    base::Rng& rng_;
+    std::size_t keepers_;
+    std::uint64_t count_ = 0;
+    Values newest_;
+    Reader follower_;
+};
+
+TEST(LastHistories, EndWithTheNewestEventOfEachTopic) {
+    const auto [first, last] = seeds_to_run(25);
+    for (std::uint64_t seed = first; seed <= last; ++seed) {
+        SCOPED_TRACE("GRAPEVINE_SEEDS=" + std::to_string(seed) + ".." + std::to_string(seed));
+        LastHistory(seed).run();
+    }
+}
+
+}  // namespace
+}  // namespace grapevine::services::topics
