@@ -83,7 +83,7 @@ function(grapevine_test name sources)
     if(NOT ARG_TIMEOUT)
         set(ARG_TIMEOUT 300)
     endif()
-    if(GRAPEVINE_SANITIZE)
+    if(GRAPEVINE_SANITIZE OR WIN32) # Under Wine, a hundred pipes take a minute.
         math(EXPR ARG_TIMEOUT "4 * ${ARG_TIMEOUT}")
     endif()
     if(NOT ARG_SHARDS)

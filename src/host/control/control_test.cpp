@@ -236,7 +236,7 @@ TEST(ControlServer, ManyWhoWaitDoNotKeepOutWhoOnlyLooks) {
 
 TEST(ControlServer, SilentClientsAreClosedButWatchersMayBeSilent) {
     const io::TempDir temp;
-    FakeNode node(temp.path(), 30ms);
+    FakeNode node(temp.path(), 200ms);
     auto watcher = connected(temp.path());
     while (!watcher.send(R"({"op":"watch"})", 1s) || !node.line(watcher)) {
         ASSERT_LT(node.server->counters().dropped_idle, 100U);  // On a busy machine it may have been too slow.
