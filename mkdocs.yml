@@ -29,6 +29,7 @@ nav:
       - guides/relayed.md
       - guides/stolen.md
       - guides/peering.md
+      - guides/pipeline.md
       - guides/remote.md
       - guides/clusters.md
       - guides/containers.md

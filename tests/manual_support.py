@@ -34,7 +34,7 @@ class Reader(contextlib.ExitStack):
         super().__init__()
         self.are_prepared, self.results, self.off = are_prepared, [], {}
         self.host_named, self.hosts, self.files = host_named, {}, {}
-        self.running, self.printed, self.replaced = [], "", {}
+        self.running, self.printed, self.replaced, self.last_output = [], "", {}, None
 
     def follow(self, page, leave_out=(), part=lambda text: text):
         steps = STEP.findall(part((ROOT / page).read_text()))
@@ -84,6 +84,7 @@ class Reader(contextlib.ExitStack):
         if "# keeps running" in line:
             process, output = self.start(host, line)
             self.running.append((host, line, process))
+            self.last_output = output
             wanted = '"ready"' if re.match(r"grapevine (init|join|node|serve) ", line) else "\n"
             cli.wait_until(lambda: wanted in output.read_text() or process.poll() is not None, SECONDS, f"output of: {line}")
             assert process.poll() is None, f"{line}\nhas ended: {output.read_text()}"
@@ -101,6 +102,10 @@ class Reader(contextlib.ExitStack):
 
     def do_type(self, host, line):
         self.type(host, line)
+
+    def do_await(self, _host, text):
+        """Waits until the program that was started last has printed the text."""
+        cli.wait_until(lambda: text in self.last_output.read_text(), SECONDS, f"the output '{text}'")
 
     def do_given(self, host, line):
         if not self.are_prepared:

@@ -18,7 +18,8 @@ HERE = ["README.md", "docs/tutorials/demo.md", "docs/tutorials/tutorial.md", "do
         *(f"docs/guides/{name}.md" for name in ("web", "sensor", "workers", "relayed", "stolen", "peering", "remote"))]
 # These need a release or other servers. `scripts/interop` with this scenario runs them.
 ELSEWHERE = {"docs/tutorials/install.md": "packaged", **{f"docs/guides/{name}.md": "packaged" for name in ("service", "ssh", "backup", "containers")},
-             "docs/guides/database.md": "manual", "docs/guides/monitoring.md": "manual", "docs/guides/clusters.md": "engine"}
+             "docs/guides/database.md": "manual", "docs/guides/monitoring.md": "manual", "docs/guides/clusters.md": "engine",
+             "docs/guides/pipeline.md": "pipeline"}
 BY_CI = {"In the sources"}  # scripts/up and scripts/test
 ROUTERS = {"server": None, "spare": None, "cloud": None, "office": "no-udp"}  # Each other host is in a home of its own.
 LIB = cli.BIN.parent.resolve() / "lib"
@@ -36,7 +37,8 @@ def environment(home):
 class Host:
     def __init__(self, lab, name, env):
         kind = ROUTERS.get(name, "port-restricted")
-        self.host = (lab.site(f"net-{name}", kind, delay=0.005) if kind else lab).host(name)
+        self.site = lab.site(f"net-{name}", kind, delay=0.005) if kind else None
+        self.host = (self.site or lab).host(name)
         self.home, self.unplug, self.plug, self.env = self.host.home, self.host.unplug, self.host.plug, env
 
     def popen(self, command, **options):
