@@ -183,7 +183,7 @@ Command sync_command() {
                 "5 not granted or not admitted, 124 no keeper has confirmed all events, which stay on this disk",
             .flags = {{"--pub", cli::Arity::one, "TOPIC", "publish each line of stdin to this topic"},
                       {"--sub", cli::Arity::one, "PATTERN", "print the new events of these topics"},
-                      {"--last", cli::Arity::none, "", "print the newest event of each of these topics instead"},
+                      {"--last", cli::Arity::none, "", "print the newest event of each topic and publisher instead"},
                       {"--json", cli::Arity::none, "", "print events as 'grapevine sub --json' does"},
                       {"--data-dir", cli::Arity::one, "DIR", "the node's data directory"},
                       {"--timeout", cli::Arity::one, "TIME", "the longest wait without progress", "10s"},

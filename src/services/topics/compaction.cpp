@@ -61,14 +61,16 @@ bool Compaction::uses(std::uint64_t source) const {
     return std::ranges::any_of(parts_, [&](const auto& entry) { return entry.second.sources.contains(source); });
 }
 
-std::size_t Compaction::limit(std::uint64_t bytes_max, std::size_t topics_max) {
+std::optional<wire::Position> Compaction::limit(std::uint64_t bytes_max, std::size_t topics_max) {
     if (bytes_ > bytes_max)
         for (auto& [end, part] : parts_)
             store(part, *wire::read_batch(log_, part.bytes));
-    std::size_t dropped = 0;
-    for (; bytes_ > bytes_max || topics_.size() - dropped > topics_max; remove(parts_.begin()))
-        dropped += parts_.begin()->second.topics;
-    if (dropped > 0) std::erase_if(topics_, [&](const auto& entry) { return !parts_.contains(entry.second); });
+    std::optional<wire::Position> dropped;
+    for (std::size_t topics = topics_.size(); bytes_ > bytes_max || topics > topics_max; remove(parts_.begin())) {
+        topics -= parts_.begin()->second.topics;
+        dropped = parts_.begin()->first;
+    }
+    if (dropped) std::erase_if(topics_, [&](const auto& entry) { return entry.second <= *dropped; });
     return dropped;
 }
 

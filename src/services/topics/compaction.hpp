@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -21,9 +22,10 @@ public:
     void expect(const wire::Batch& batch);
     // Takes the topics that it has already or expects, and those that match `patterns`. `source` is for uses().
     void add(wire::Batch batch, base::ByteView ticket, std::span<const std::string> patterns, std::uint64_t source);
-    // Drops the oldest batches until the rest is within both limits. Returns how many topics that has cost.
-    std::size_t limit(std::uint64_t bytes_max, std::size_t topics_max);
+    // Drops the oldest batches until the rest is within both limits. Returns the end of the last one, if any.
+    std::optional<wire::Position> limit(std::uint64_t bytes_max, std::size_t topics_max);
 
+    [[nodiscard]] std::size_t topics() const { return topics_.size(); }
     [[nodiscard]] bool uses(std::uint64_t source) const;
     [[nodiscard]] wire::Retained summary() const;
     [[nodiscard]] base::Bytes file() const;

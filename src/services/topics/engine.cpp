@@ -284,7 +284,7 @@ base::Result<std::uint64_t> Engine::purge(const Purge& what) {
         Log& log = *store_.find(id);
         events += log.events_from({});
         log.purge_until = log.end;
-        store_.purge_retained(log);
+        events += store_.purge_retained(log);
         store_.purge(log);
     }
     return events;

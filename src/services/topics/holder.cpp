@@ -258,7 +258,7 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     wire::LogListed listed{log.id, log.spans(), log.end, log.copy, cover == Cover::part, log.revision};
     listed.branch_end = log.branch_end(log.floor);
     listed.lost = log.lost().spans(wire::kListedSpansMax);
-    listed.retained = log.retained_summary();
+    listed.retained = store_.list_retained(log);
     peer_gaps_.add_to(listed, log.floor);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
         listed.end = withheld->run.previous_end();  // Otherwise readers would wait for the failing disk.
@@ -272,10 +272,11 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
 void Holder::describe(LinkId link, const Reader& inspector, const Log& log) {
     const Copies* copies = publisher_.copies(log.id);
     const wire::Shortfall lack = copies != nullptr ? copies->shortfall() : wire::Shortfall{log.missing()};
-    wire::LogDescribed page{log.id, log.bytes, {}, {}, lack};
+    const std::uint64_t bytes = log.bytes + log.retained_bytes();
+    wire::LogDescribed page{log.id, bytes, {}, {}, lack};
     const auto turn_page = [&] {
         if (std::max(page.topics.size(), page.readers.size()) == wire::kDescribedMax)
-            links_.send(link, std::exchange(page, {log.id, log.bytes, {}, {}, lack}));
+            links_.send(link, std::exchange(page, {log.id, bytes, {}, {}, lack}));
     };
     const wire::Patterns& visible = inspector.open->patterns;
     for (const auto& [topic, count] : log.topics) {

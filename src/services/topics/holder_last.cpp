@@ -106,14 +106,15 @@ void Holder::fetch_retained(LinkId link, Reader& reader, std::uint64_t number, c
 void Holder::send_retained(LinkId link, Reader& reader, std::uint64_t number, base::ByteView file) {
     Read& read = reader.reads.at(number);
     Log& log = *store_.find(read.log);
-    const bool is_intact = wire::each_batch(log.id, file, [&](const wire::StoredBatch& stored) {
-        if (stored.place.end <= *read.last_after) return;
-        const base::Bytes bytes = wire::filtered(stored.batch, reader.open->patterns);
-        send_ticket(link, number, read, stored.ticket);
-        links_.send_batch(link, number, bytes);
-        counters_.bytes_sent += bytes.size();
-    });
-    if (!is_intact || file.empty()) store_.check_retained(log);
+    const bool is_intact =
+        wire::each_batch(log.id, file, log.retained_summary().end, [&](const wire::StoredBatch& stored) {
+            if (stored.place.end <= *read.last_after) return;
+            const base::Bytes bytes = wire::filtered(stored.batch, reader.open->patterns);
+            send_ticket(link, number, read, stored.ticket);
+            links_.send_batch(link, number, bytes);
+            counters_.bytes_sent += bytes.size();
+        });
+    if (!is_intact) store_.check_retained(log);
     send_begin(link, reader, number);
 }
 

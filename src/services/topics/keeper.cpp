@@ -116,7 +116,9 @@ void Keeper::retry_denied(Log& log) {
 
 wire::Retained Keeper::retained(const wire::LogId& id) {
     const Log* log = store_.find(id);
-    return log != nullptr ? log->retained_summary() : wire::Retained();
+    wire::Retained own = log != nullptr ? log->retained_summary() : wire::Retained();
+    if (log != nullptr && own.sum == log->inventory.retained.healed_sum) own = {};  // That file is damaged.
+    return own;
 }
 
 void Keeper::retain(const wire::Batch& batch, base::ByteView ticket) {

@@ -156,11 +156,88 @@ TEST_F(LastEvents, AreFetchedAgainAfterDamage) {
     publish_settings();
     world_.run_for(2h);
     damage(hub, "acme/set/b");
-    (void)read(hub, from_last(hub));
-    EXPECT_NE(troubles_of(hub).find("retained last events are damaged"), std::string::npos);
+    EXPECT_EQ(read(hub, from_last(hub)), (Lines{"a2", "b1", "caught up"}));
+    EXPECT_NE(troubles_of(hub).find("is damaged"), std::string::npos);
     world_.run_for(10s);
     retire(other);
     EXPECT_EQ(last_events(), (Lines{"a2", "b1", "incomplete"}));
+}
+
+TEST_F(LastEvents, AreMissedIfTheirFileIsGoneOlderOrEmpty) {
+    World::Node &hub = start(keeper()), &publisher = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    const auto backup = hub.disk.files;
+    publish(publisher, {"new"}, "acme/set/a");
+    retire(publisher);
+    world_.run_for(2h);
+    const auto whole = hub.disk.files;
+    const auto is_of_log = [](const auto& file) { return file.first.starts_with("acme/"); };
+    for (const std::string_view fault : {"gone", "older", "empty"}) {
+        world_.crash(hub);
+        hub.disk.files = whole;
+        fault == "empty" ? file_of(hub, ".last").clear() : (void)std::erase_if(hub.disk.files, is_of_log);
+        for (const auto& file : backup)
+            if (fault == "older" && is_of_log(file)) hub.disk.files.insert(file);
+        world_.start(hub);
+        world_.run_for(2s);
+        EXPECT_NE(troubles_of(hub).find("may lack their last event"), std::string::npos) << fault;
+        EXPECT_EQ(last_events().front(), "missing 0..2") << fault;
+    }
+    world_.run_for(kRetainedLossToldFor);
+    EXPECT_EQ(last_events(), Lines{"caught up"});
+}
+
+TEST_F(LastEvents, ComeWithAGapIfTheKeeperHasMissedNewerEvents) {
+    World::Node &hub = start(keeper()), &publisher = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    world_.crash(hub);
+    publish(publisher, {"missed"}, "acme/set/a");
+    ASSERT_TRUE(publisher.engine->purge({"acme"}));
+    publish(publisher, {"other"}, "acme/set/b");
+    world_.start(hub);
+    world_.run_for(20s);
+    retire(publisher);
+    for (int round = 0; round < 2; ++round, world_.run_for(2h))
+        EXPECT_EQ(last_events(), (Lines{"missing 1..2", "old", "other", "caught up"}));
+}
+
+TEST_F(LastEvents, ComeWithAGapIfANewerOneWasDamagedBeforeItExpired) {
+    World::Node& hub = start(keeper());
+    publish_settings();
+    world_.run_for(59min + 50s);
+    damage(hub, "acme/set/b");
+    world_.run_for(1h);
+    const Lines lines = last_events();
+    EXPECT_TRUE(lines.front().starts_with("missing")) << lines.front();
+}
+
+TEST_F(LastEvents, ComeFromThePublisherIfItHasMoreAndFromANarrowKeeperBeforeThat) {
+    Config narrow = keeper();
+    narrow.keep = {"acme/set/**"};
+    World::Node& publisher = start({.has_disk = true, .retention_age = 5h});
+    start(narrow);
+    start(keeper({}));
+    publish(publisher, {"a1"}, "acme/set/a");
+    world_.run_for(4h);
+    publish(publisher, {"x1", "x2"}, "acme/x");
+    world_.run_for(2h);
+    EXPECT_EQ(last_events(), (Lines{"a1", "x2", "caught up"}));
+}
+
+TEST_F(LastEvents, DoNotComeFromAFormerKeeperThatIsBehind) {
+    World::Node &old = start(keeper()), &publisher = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    start(keeper());
+    old.config.keep.clear();
+    restart(old);
+    publish(publisher, {"new"}, "acme/set/a");
+    retire(publisher);
+    world_.run_for(2h);
+    for (int reader = 0; reader < 6; ++reader)
+        EXPECT_EQ(last_events(), (Lines{"new", "caught up"}));
 }
 
 TEST_F(LastEvents, StayPurgedWhileAnotherKeeperHasThem) {
@@ -168,7 +245,7 @@ TEST_F(LastEvents, StayPurgedWhileAnotherKeeperHasThem) {
     publish_settings();
     world_.run_for(2h);
     for (World::Node* node : {&hub, &other}) {
-        ASSERT_TRUE(node->engine->purge({"acme"}));
+        EXPECT_EQ(node->engine->purge({"acme"}).value_or(0), 2U);
         world_.settle(*node);
         world_.run_for(2s);
         restart(*node);
@@ -201,7 +278,7 @@ TEST_F(LastEvents, AreDroppedOldestFirstForRoomAndThatIsSaid) {
     retire(publisher);
     EXPECT_NE(troubles_of(hub).find("dropped for room"), std::string::npos);
     world_.run_for(2h);
-    EXPECT_EQ(last_events(), (Lines{std::string(16, 'e'), std::string(16, 'f'), "caught up"}));
+    EXPECT_EQ(last_events(), (Lines{"missing 0..4", std::string(16, 'e'), std::string(16, 'f'), "caught up"}));
 }
 
 TEST_F(LastEvents, CannotBeForgedByAKeeper) {

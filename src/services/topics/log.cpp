@@ -168,11 +168,18 @@ std::uint64_t Log::retained_bytes() const {
     return sum;
 }
 
-wire::Position Log::purged() const {
-    wire::Position until = purge_until;
-    for (const auto& [serial, file] : retained)
-        until = std::max(until, file.purged);
-    return until;
+// Events from before the first one that this node has ever stored do not count.
+wire::Span Log::unseen(wire::Position until) const {
+    wire::Position reached = floor;
+    if (floor == wire::Position()) reached = inventory.events.empty() ? until : inventory.events.runs().front().from;
+    wire::Span all;
+    const auto add_until = [&](wire::Position to) {
+        if (reached < to) all = {all == wire::Span() ? reached : all.from, to};
+    };
+    for (auto extent = extents.begin(); extent != extents.end() && extent->from < until; reached = (extent++)->to)
+        add_until(extent->previous_end());
+    add_until(until);
+    return all;
 }
 
 std::vector<wire::Span> Log::spans() const {

@@ -5,6 +5,7 @@
 // Segments overlap where a keeper has fetched again what one of them lacks. The *extents* do not: they say for each
 // event from which segment it is served.
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -121,10 +122,12 @@ struct Log {
     [[nodiscard]] std::string path_of(LogFile file) const;
     // The newest compacted file, or null if that is missing or empty.
     [[nodiscard]] const RetainedFile* compacted() const;
-    [[nodiscard]] wire::Retained retained_summary() const;
+    [[nodiscard]] wire::Retained retained_summary() const;  // Without its losses.
     [[nodiscard]] std::uint64_t retained_bytes() const;
+    // The smallest span with all events between the floor and `until` that this node does not have. It may be empty.
+    [[nodiscard]] wire::Span unseen(wire::Position until) const;
     // No batch that ends before this position, or at it, is retained.
-    [[nodiscard]] wire::Position purged() const;
+    [[nodiscard]] wire::Position purged() const { return std::max(purge_until, inventory.retained.purged); }
 
     // The events that can be served, as at most wire::kListedSpansMax spans.
     [[nodiscard]] std::vector<wire::Span> spans() const;

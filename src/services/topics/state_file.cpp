@@ -126,7 +126,8 @@ void StateFile::journal(const wire::LogId& log, const wire::LogInventory& invent
                                     inventory.denied,
                                     inventory.copied,
                                     inventory.skipped,
-                                    inventory.former_floor};
+                                    inventory.former_floor,
+                                    inventory.retained};
     base::Bytes record = wire::encode(wire::JournalEntry{now_ms(), log, change});
     if (write_) journal_tail_.insert(journal_tail_.end(), record.begin(), record.end());
     const bool is_full = journal_bytes_ >= std::max<std::uint64_t>(kJournalBytesMax, written_bytes_);

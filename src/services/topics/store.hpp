@@ -29,6 +29,8 @@
 // 10. If a log has retained batches, or its tenant has a pattern of `keep_last`, a segment that expires is renamed
 //     instead of removed. It is then compacted with the retained batches into a new file. The old files are removed
 //     only when that is on disk. A topic that is retained stays so until it is purged.
+// 11. If events expire that the node lacks, or retained ones are lost, a retained event may not be the last any more.
+//     That is an incident, and readers of last events are told of it for kRetainedLossToldFor.
 //
 // Memory grows by about 400 bytes for each segment, 100 for each topic of an open segment, and 250 for each topic of a
 // TopicIndex. It does not grow with the events.
@@ -59,6 +61,8 @@ inline constexpr std::uint64_t kFileBytesMax = 2 * (kSegmentBytesMax + wire::kBa
 inline constexpr std::size_t kLastTopicsMax = 65536;                      // Of one log: indexed, and retained.
 inline constexpr std::size_t kIndexedTopicsMax = 4 * kLastTopicsMax;      // Of all logs: 64 MiB.
 inline constexpr std::uint64_t kRetainedBytesMax = 2 * kSegmentBytesMax;  // Of one log. The largest event fits.
+inline constexpr base::Duration kRetainedLossToldFor =
+    std::chrono::days(7);  // The usual retention, as for other losses.
 inline constexpr base::Duration kDiskRetry = std::chrono::seconds(1);
 inline constexpr std::string_view kSetAsideFolder = "_damaged";  // No tenant has such a name.
 // The read rate of background checks. Our own choice: a small store is checked each minute, 1 GiB twice a day, and 100
@@ -131,8 +135,8 @@ public:
 
     // Expires the events before `log.purge_until` once they have been written.
     void purge(Log& log);
-    // Deletes the retained batches, and retains none before `log.purge_until` later.
-    void purge_retained(Log& log);
+    // Deletes the retained batches, and retains none before `log.purge_until` later. Returns how many topics they had.
+    std::uint64_t purge_retained(Log& log);
     // Re-evaluates expiry. Call when keepers need fewer events than before.
     void review_expiry();
     // The number of copied logs of which only a tombstone is left.
@@ -156,6 +160,7 @@ public:
     [[nodiscard]] const TopicIndex* index_of(Log& log);
     // Call if the file does not have the batch that the index says.
     void distrust_index(Log& log, LogFile file);
+    [[nodiscard]] wire::Retained list_retained(const Log& log) const;
     // Adds a batch that another holder has retained.
     void retain(Log& log, RetainedBatch batch);
     // Schedules a compaction, which finds damaged retained batches.
@@ -263,11 +268,15 @@ private:
     void queue_for_compaction(Log& log, const Segment& segment);
     void compact_next();
     void continue_compaction(Log& log);
-    void merge_fetched(const Log& log);
+    void merge_fetched(Log& log);
     void on_compaction_result(const DiskResult& result);
     void on_compaction_failed(Log& log, const base::Error& error);
     void merge(Log& log, const RetainedFile& file, const DiskResult& result);
-    void limit_compaction(const Log& log);
+    void limit_compaction(Log& log);
+    void note_retained_loss(Log& log, const wire::Span& span, std::uint64_t healed_sum, const std::string& text);
+    void look_for_lost_retained(Log& log);
+    void on_damaged_retained(Log& log, const RetainedFile& file);
+    void retire_merged(Log& log, const Compacting& job, std::uint64_t serial);
     void finish_compaction(Log& log);
     void drop_fetched(Log& log, std::size_t count);
 

@@ -94,6 +94,8 @@ std::uint64_t Store::last_published_ms(const Log& log, wire::Position floor) con
 
 // Writes the tombstone first, so that a crash cannot lose the log's end position.
 void Store::expire_to(Log& log, wire::Position floor) {
+    if (const wire::Span unseen = log.unseen(floor); unseen.to > log.purged() && retains(log))
+        note_retained_loss(log, unseen, 0, "events have expired that this node lacked");
     if (log.id.publisher != self_ && log.note_skipped(floor)) journal(log);
     wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
     tombstone.published_ms = last_published_ms(log, floor);
@@ -187,14 +189,12 @@ void Store::forget_expired(std::size_t keep, const std::function<bool(const wire
     std::vector<std::pair<std::uint64_t, wire::LogId>> candidates;
     for (const auto& [id, log] : logs_)
         if (has_only_tombstone(log) && log.inventory.events.empty() && log.copy == wire::CopyState::idle &&
-            log.retained_bytes() == 0 && log.fetched.empty() && may_go(id))
+            log.retained.empty() && log.fetched.empty() && may_go(id))
             candidates.emplace_back(state_.own_time(log.tombstone->stored_ms), id);
     std::ranges::sort(candidates);
     candidates.resize(candidates.size() - std::min(candidates.size(), keep));
     for (const auto& [time, id] : candidates) {
         Log& log = logs_.at(id);
-        while (!log.retained.empty())
-            remove_retained(log, log.retained.begin()->first, false);
         if (compacting_ && compacting_->log == id) compacting_->is_cancelled = true;
         lower_floor(log);
         forget_if_empty(id);

@@ -118,7 +118,8 @@ void Store::scan_for_index(Log& log, LogFile file, base::ByteView data) {
     const wire::Position purged = log.purged();
     wire::SegmentIndex index{data.size()};
     log.index->files.insert(file);
-    const bool is_intact = wire::each_batch(log.id, data, [&](const wire::StoredBatch& stored) {
+    const wire::Position end = segment != nullptr ? segment->end() : log.retained.at(file.serial).first;
+    const bool is_intact = wire::each_batch(log.id, data, end, [&](const wire::StoredBatch& stored) {
         if (segment != nullptr && (stored.batch.first < segment->first || stored.place.end > segment->end())) return;
         if (segment != nullptr && index.topics.empty()) index.ticket.assign(stored.ticket.begin(), stored.ticket.end());
         for (const wire::BatchSection& section : stored.batch.sections) {
@@ -127,12 +128,12 @@ void Store::scan_for_index(Log& log, LogFile file, base::ByteView data) {
             add_to_index(log, section.topic, file, stored.place, stored.ticket);
         }
     });
-    const std::uint64_t bytes = segment != nullptr ? segment->written : log.retained.at(file.serial).bytes;
-    if (is_intact && data.size() == bytes) {
+    if (is_intact) {
         if (segment != nullptr && segment->kind == Segment::Kind::sealed) write_index(log, *segment, index);
     } else if (segment == nullptr) {
+        on_damaged_retained(log, log.retained.at(file.serial));
         check_retained(log);
-    } else if (!segment->remains) {
+    } else if (!segment->remains && segment->first < end) {
         suspect(log, file.serial);
     }
 }

@@ -37,6 +37,8 @@ void Store::on_listed(const DiskResult& result) {
 // If two nodes' files were copied into one folder, two files may have the same serial. The second gets a new serial.
 void Store::add_file(const std::string& path, std::uint64_t bytes) {
     const auto parsed = wire::parse_segment_path(path);
+    if (parsed && parsed->second.kind == Segment::Kind::draft)
+        return discard(Log{parsed->first}, parsed->second, false);
     if (parsed && parsed->second.kind == Segment::Kind::index) return void(index_files_[path] = bytes);
     const auto found =
         parsed ? find_or_add(parsed->first) : base::invalid("it is not a segment file, or cannot be read");
@@ -89,7 +91,8 @@ void Store::load_next() {
 StateFile::Inventory Store::inventory() const {
     StateFile::Inventory all;
     for (const auto& [id, log] : logs_)
-        if ((!log.inventory.events.empty() || log.tombstone) && all.size() < wire::kSavedLogsMax)
+        if ((!log.inventory.events.empty() || log.tombstone || !log.retained.empty()) &&
+            all.size() < wire::kSavedLogsMax)
             all.emplace_hint(all.end(), id, log.inventory)->second.floor = log.floor;
     return all;
 }
@@ -100,6 +103,7 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
     const auto found = find_or_add(id);
     if (!found) return;
     Log& log = **found;
+    log.inventory.retained = had.retained;
     if (log.segments.empty() && log.floor < had.floor) expire_to(log, had.floor);
     const wire::RunSet present = log.inventory.events;
     for (const wire::Run& run : had.events.runs())
@@ -113,6 +117,7 @@ void Store::look_for_lost_files(const wire::LogId& id, const wire::LogInventory&
     std::erase_if(log.inventory.skipped, [&](const wire::Span& span) { return span.to > log.floor; });
     log.end = std::max({log.end, log.floor, had.events.end()});
     log.highest_epoch = std::max(log.highest_epoch, log.end.epoch);
+    look_for_lost_retained(log);
     if (log.inventory.events == present) return;
     index(log);
     const auto is_unreadable = [](const auto& entry) { return entry.second.is_unreadable; };  // Already reported.
@@ -144,6 +149,8 @@ void Store::finish_loading() {
     if (loaded_.error().code != base::ErrorCode::busy) port_.report(LogTrouble{});
     loaded_ = {};
     adopt_index_files();
+    for (const auto& [id, had] : before)
+        if (Log* log = find(id)) log->inventory.retained = had.retained;
     for (auto& [id, log] : logs_) {
         log.end = log.floor;
         for (auto& [serial, segment] : log.segments) {

@@ -1,6 +1,7 @@
 // Retains the last event of each topic after it has expired (store.hpp, rule 10).
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "services/topics/store.hpp"
@@ -12,9 +13,8 @@ namespace {
 constexpr base::Duration kCompactionRetry = std::chrono::seconds(10);  // It reads all its files again.
 const wire::Patterns kAllTopics{"**"};
 
-// The name under which a file is written. If a crash tears it, it is merged like an expired segment.
 wire::SegmentName draft_of(const wire::SegmentName& file) {
-    return {Segment::Kind::stale, file.serial, file.first};
+    return {Segment::Kind::draft, file.serial, file.first};
 }
 
 std::string compaction_subject(const wire::LogId& log) {
@@ -29,7 +29,8 @@ bool Store::retains(const Log& log) const {
 }
 
 bool Store::will_compact(const Log& log, const Segment& segment) const {
-    return segment.end() <= log.floor && segment.end() > log.purged() && !segment.is_unreadable && retains(log);
+    return segment.end() <= log.floor && segment.end() > std::max(segment.first, log.purged()) &&
+           !segment.is_unreadable && retains(log);
 }
 
 void Store::add_retained(Log& log, const RetainedFile& file) {
@@ -54,33 +55,78 @@ void Store::queue_for_compaction(Log& log, const Segment& segment) {
     add_retained(log, file);
 }
 
-void Store::retain(Log& log, RetainedBatch batch) {
-    unwritten_bytes_ += batch.bytes.size();
-    log.fetched.push_back(std::move(batch));
-    to_compact_.insert(log.id);
-}
-
 void Store::drop_fetched(Log& log, std::size_t count) {
     for (std::size_t i = 0; i < count; ++i)
         unwritten_bytes_ -= log.fetched[i].bytes.size();
     log.fetched.erase(log.fetched.begin(), log.fetched.begin() + static_cast<std::ptrdiff_t>(count));
 }
 
-// Leaves an empty file, so that the events are not fetched again from another keeper.
-void Store::purge_retained(Log& log) {
+void Store::retain(Log& log, RetainedBatch batch) {
+    unwritten_bytes_ += batch.bytes.size();
+    log.fetched.push_back(std::move(batch));
+    to_compact_.insert(log.id);
+    if (wire::within_tenant(config_.keep_last, log.id.tenant).empty() && log.id.publisher != self_)
+        listener_.on_incident({"no keep-last " + log.id.tenant,
+                               "tenant " + log.id.tenant +
+                                   ": this keeper copies retained events, but has no --keep-last; "
+                                   "without the node that has, it retains nothing of new topics and publishers"});
+}
+
+std::uint64_t Store::purge_retained(Log& log) {
+    if (!retains(log) && log.inventory.retained == wire::RetainedInventory()) return 0;
     wire::Position until = log.purged();
     for (const auto& [serial, file] : log.retained)
         until = std::max(until, file.first);
-    if (!retains(log) || until == wire::Position()) return;
+    if (log.id.publisher != self_) log.purge_until = log.end = std::max(log.end, until);  // So it gets a tombstone.
     if (compacting_ && compacting_->log == log.id) compacting_->is_cancelled = true;
     drop_fetched(log, log.fetched.size());
+    const std::uint64_t topics = std::exchange(log.inventory.retained, {.purged = until}).topics;
+    journal(log);
+    state_.save_soon();
     while (!log.retained.empty())
         remove_retained(log, log.retained.begin()->first, false);
-    const RetainedFile marker{
-        {.kind = Segment::Kind::last, .serial = log.last_retained_serial + 1, .first = until, .purged = until}};
-    submit(Purpose::other, {DiskOp::Kind::write}, log, marker);
-    add_retained(log, marker);
     listener_.on_changed(log, Change::compacted);
+    return topics;
+}
+
+void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t healed_sum, const std::string& text) {
+    wire::RetainedInventory& retained = log.inventory.retained;
+    const bool is_first = retained.lost == wire::Span() || list_retained(log).lost == wire::Span();
+    retained.lost =
+        is_first ? span : wire::Span{std::min(retained.lost.from, span.from), std::max(retained.lost.to, span.to)};
+    retained.lost_ms = state_.now_ms();
+    retained.healed_sum = is_first ? healed_sum : 0;
+    journal(log);
+    state_.save_soon();
+    listener_.on_incident({compaction_subject(log.id),
+                           "log " + text_of(log.id) + ": " + text + ", so some topics may lack their last event"});
+}
+
+// A hole just above the floor is not a loss yet, because it may be filled.
+wire::Retained Store::list_retained(const Log& log) const {
+    wire::Retained listed = log.retained_summary();
+    const wire::RetainedInventory& retained = log.inventory.retained;
+    if (std::chrono::milliseconds(state_.age_ms(retained.lost_ms)) < kRetainedLossToldFor) listed.lost = retained.lost;
+    if (log.retained_bytes() > 0 && log.floor != wire::Position() && !log.extents.empty() &&
+        log.floor < log.extents.front().previous_end())
+        listed.lost = {listed.lost == wire::Span() ? log.floor : listed.lost.from, log.extents.front().previous_end()};
+    return listed;
+}
+
+// The inventory is never ahead of the files, unless they were deleted, cut short, or restored from a backup.
+void Store::look_for_lost_retained(Log& log) {
+    wire::RetainedInventory& had = log.inventory.retained;
+    log.last_retained_serial = std::max(log.last_retained_serial, had.serial);
+    const RetainedFile* file = log.compacted();
+    if (had.serial != 0 &&
+        (file == nullptr || file->serial < had.serial || (file->serial == had.serial && file->bytes != had.bytes))) {
+        const std::uint64_t sum = std::exchange(had.sum, 0);
+        had.serial = had.topics = 0;
+        note_retained_loss(log, {{}, std::max(log.end, log.retained_summary().end)}, sum,
+                           "its file of retained events is missing, older or cut short");
+        to_compact_.insert(log.id);
+    }
+    if (file != nullptr && had.purged != wire::Position() && file->serial != had.serial) to_compact_.insert(log.id);
 }
 
 // Compacted files come first, because they say which topics are retained already.
@@ -100,7 +146,7 @@ void Store::compact_next() {
 }
 
 // These are only in memory, so they make no file useless.
-void Store::merge_fetched(const Log& log) {
+void Store::merge_fetched(Log& log) {
     Compacting& job = *compacting_;
     for (const std::uint64_t serial : job.files)
         if (log.retained.at(serial).kind == Segment::Kind::stale && !job.merged.uses(serial))
@@ -122,19 +168,13 @@ void Store::continue_compaction(Log& log) {
     const wire::Retained summary = job.merged.summary();
     const auto is_same = [&](std::uint64_t serial) {
         const RetainedFile& file = log.retained.at(serial);
-        return file.kind == Segment::Kind::last && file.sum == summary.sum && !job.damaged.contains(serial);
+        return serial == log.inventory.retained.serial && file.sum == summary.sum && !job.damaged.contains(serial);
     };
-    const auto same = std::ranges::find_if(job.files, is_same);
-    const bool needs_file = same == job.files.end() && std::max(summary.end, log.purged()) != wire::Position();
-    if (same != job.files.end()) job.files.erase(same);
-    if (!needs_file) return finish_compaction(log);
+    if (std::erase_if(job.files, is_same) > 0 || summary.end == wire::Position()) return finish_compaction(log);
     DiskOp op{.kind = DiskOp::Kind::write, .data = job.merged.file()};
-    job.output = {{.kind = Segment::Kind::last,
-                   .serial = ++log.last_retained_serial,
-                   .first = std::max(summary.end, log.purged()),
-                   .sum = summary.sum,
-                   .purged = log.purged()},
-                  op.data.size()};
+    job.output = {
+        {.kind = Segment::Kind::last, .serial = ++log.last_retained_serial, .first = summary.end, .sum = summary.sum},
+        op.data.size()};
     submit(Purpose::compact, std::move(op), log, draft_of(*job.output));
 }
 
@@ -158,11 +198,25 @@ void Store::on_compaction_result(const DiskResult& result) {
     }
 }
 
+// The new revision makes readers begin again, and makes a keeper fetch what the others retain.
+void Store::on_damaged_retained(Log& log, const RetainedFile& file) {
+    if (file.sum != 0 && file.sum == log.inventory.retained.healed_sum) return;  // It is known already.
+    ++counters_.damaged;
+    note_retained_loss(log, {{}, file.first}, file.sum, "a file with expired events is damaged");
+    ++log.revision;
+    listener_.on_changed(log, Change::revised);
+}
+
+void Store::retire_merged(Log& log, const Compacting& job, std::uint64_t serial) {
+    if (job.damaged.contains(serial)) on_damaged_retained(log, log.retained.at(serial));
+    remove_retained(log, serial, job.damaged.contains(serial));
+}
+
 // Useless files are removed all the same, because the disk may be full.
 void Store::on_compaction_failed(Log& log, const base::Error& error) {
     const Compacting& job = *compacting_;
     for (const std::uint64_t serial : job.useless)
-        remove_retained(log, serial, job.damaged.contains(serial));
+        retire_merged(log, job, serial);
     listener_.on_incident({compaction_subject(log.id),
                            "log " + text_of(log.id) + ": its last events cannot be compacted: " + error.message});
     to_compact_.insert(log.id);
@@ -173,38 +227,39 @@ void Store::merge(Log& log, const RetainedFile& file, const DiskResult& result) 
     Compacting& job = *compacting_;
     const wire::Patterns& patterns = file.kind == Segment::Kind::last ? kAllTopics : config_.keep_last;
     const wire::Position purged = log.purged();
-    const bool is_intact = wire::each_batch(log.id, result.data, [&](const wire::StoredBatch& stored) {
+    const bool is_intact = wire::each_batch(log.id, result.data, file.first, [&](const wire::StoredBatch& stored) {
         if (stored.place.end > purged) job.merged.add(stored.batch, stored.ticket, patterns, file.serial);
     });
-    if (!is_intact || result.data.size() < file.bytes) job.damaged.insert(file.serial);
+    if (!is_intact) job.damaged.insert(file.serial);
     limit_compaction(log);
 }
 
-void Store::limit_compaction(const Log& log) {
+void Store::limit_compaction(Log& log) {
     std::uint64_t of_others = tenants_.at(log.id.tenant).retained_bytes;
     for (const auto& [serial, file] : log.retained)
         of_others -= file.kind == Segment::Kind::last ? file.bytes : 0;
     const std::uint64_t room = config_.retention_bytes - std::min(config_.retention_bytes, of_others);
-    if (const std::size_t topics = compacting_->merged.limit(std::min(room, kRetainedBytesMax), kLastTopicsMax))
-        listener_.on_incident({compaction_subject(log.id),
-                               "log " + text_of(log.id) + ": the last events of " + std::to_string(topics) +
-                                   " topics were dropped for room; narrow --keep-last, or raise --retention-size"});
+    if (const auto dropped = compacting_->merged.limit(std::min(room, kRetainedBytesMax), kLastTopicsMax))
+        note_retained_loss(log, {{}, *dropped}, 0, "retained events were dropped for room (see --retention-size)");
 }
 
 void Store::finish_compaction(Log& log) {
     const Compacting job = *std::exchange(compacting_, std::nullopt);
-    const bool has_lost = std::ranges::any_of(
-        job.damaged, [&](std::uint64_t serial) { return log.retained.at(serial).kind == Segment::Kind::last; });
+    wire::RetainedInventory& saved = log.inventory.retained;
+    const wire::RetainedInventory before = saved;
+    if (job.output || std::ranges::count(job.files, saved.serial) > 0) {
+        const RetainedFile file = job.output.value_or(RetainedFile());
+        std::tie(saved.serial, saved.bytes, saved.sum) = std::tuple(file.serial, file.bytes, file.sum);
+        saved.topics = job.merged.topics();
+    }
     for (const std::uint64_t serial : job.files)
-        remove_retained(log, serial, job.damaged.contains(serial));
+        retire_merged(log, job, serial);
+    if (saved.healed_sum != 0 && saved.healed_sum == saved.sum)
+        std::tie(saved.lost, saved.healed_sum) = std::tuple(wire::Span(), 0);
+    if (saved != before) journal(log);
     if (job.output) add_retained(log, *job.output);
     drop_fetched(log, job.fetched);
-    if (has_lost) {
-        note_damage(log, "some of its retained last events are damaged");
-        ++log.revision;
-        listener_.on_changed(log, Change::revised);
-    }
-    if (job.output || job.fetched > 0 || has_lost) listener_.on_changed(log, Change::compacted);
+    if (saved != before || job.fetched > 0) listener_.on_changed(log, Change::compacted);
     forget_if_empty(job.log);
 }
 

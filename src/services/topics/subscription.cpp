@@ -270,7 +270,8 @@ void Subscription::on_listed(Source& source, wire::LogListed& listed) {
     }
     if (listed.spans.empty() || listed.lost != holding.lost || listed.branch_end != holding.branch_end)
         note_listing(source);
-    if (listed.retained != holding.retained && listed.retained.end <= holding.retained.end) holding.retained_taken = {};
+    if (listed.retained.sum != holding.retained.sum && listed.retained.end <= holding.retained.end)
+        holding.retained_taken = {};
     holding.retained = listed.retained;
     holding.spans = std::move(listed.spans);
     holding.end = listed.end;

@@ -24,8 +24,9 @@
 //     once, and again after a new source has listed more. A known keeper that is offline is reported as unreachable.
 //  7. A cursor remembers about kDormantLogsMax logs that no source lists any more, the most recently listed ones. If a
 //     forgotten log appears again, it is read from its oldest event.
-//  8. The last events of a log come from one source, the one whose copy reaches furthest back (subscription_last.cpp).
-//     Holes in that copy are reported as gaps. A keeper fetches the retained batches of every source.
+//  8. The last events of a log come from the current copy that reaches furthest back. If another source has older
+//     events, or retains some, it is read first, up to where that copy begins (subscription_last.cpp). Their holes are
+//     reported as gaps. A keeper fetches the retained batches of every source.
 
 #include <cstdint>
 #include <map>
@@ -174,7 +175,7 @@ private:
         std::uint64_t number = 0;
         wire::Span span{};  // Left to read. While seeking, `from` is the proven position.
         bool is_seeking = false;
-        bool is_for_last = false;  // Batches come while it seeks. For a keeper, `span.to` is their listed end.
+        bool is_for_last = false;  // Batches come while it seeks. It takes those up to `span.to`.
     };
     struct Track {  // Of one log.
         std::optional<Reading> reading{};
@@ -184,6 +185,7 @@ private:
         std::vector<base::Bytes> tickets{};  // From keepers; the newest first.
         wire::CopyState copy = wire::CopyState::idle;
         bool is_behind = true;
+        bool has_older_last = false;  // The first of the two sources of last events has been read.
         std::uint64_t survey = 0;
         Sources::Thorough thorough = Sources::Thorough::no;
         base::TimePoint survey_ends{};                    // Deadline of a survey that is not thorough.
@@ -250,9 +252,10 @@ private:
     // subscription_last.cpp
     [[nodiscard]] bool is_starting(const wire::LogId& log) const;
     void choose_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
+    void read_last(const wire::LogId& log, Track& track, Source& source, wire::Position until);
     void take_last(Source& source, const wire::Batch& batch, base::Bytes& bytes);
     void end_last(Source& source, const wire::LogId& log, wire::Position proven, wire::Position start);
-    void report_holes(Source& source, const wire::LogId& log);
+    void report_holes(const wire::LogId& log, const Holding& holding, wire::Position until);
     [[nodiscard]] bool lacks_retained(const wire::LogId& log, const Holding& holding);
     // Returns true while the track is busy with that.
     [[nodiscard]] bool fetch_retained(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);

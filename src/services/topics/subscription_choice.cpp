@@ -378,8 +378,9 @@ std::vector<Awaited> Subscription::awaited() const {
     for (const auto& [id, source] : sources_.all()) {
         const auto is_only_part = [&](const auto& entry) {
             const auto track = entry.second.is_partial ? tracks_.find(entry.first) : tracks_.end();
-            const bool has_untold_loss = !entry.second.lost.empty() && !cursor_.logs.contains(entry.first);
-            return track != tracks_.end() && (!entry.second.spans.empty() || has_untold_loss) &&
+            const bool has_untold = (!entry.second.lost.empty() && !cursor_.logs.contains(entry.first)) ||
+                                    (entry.second.retained != wire::Retained() && is_starting(entry.first));
+            return track != tracks_.end() && (!entry.second.spans.empty() || has_untold) &&
                    track->second.target < entry.second.end && sources_.is_absent(entry.first.publisher);
         };
         const auto is_stuck = [&](const wire::LogId& log) {

@@ -17,14 +17,64 @@ wire::RunSet holes_of(const Holding& holding) {
             holes.add({holding.spans[i - 1].to, holding.spans[i].from});
     for (const wire::Span& span : holding.lost)
         holes.add({span.from, span.to});
+    holes.add({holding.retained.lost.from, holding.retained.lost.to});
     return holes;
 }
 
-// The lowest has the last events of the most topics.
-auto reach_of(const Holding& holding, bool is_publisher) {
-    return std::tuple(holding.retained == wire::Retained(),
-                      holding.spans.empty() ? wire::kBeyondAll : holding.spans.front().from, !holes_of(holding).empty(),
-                      holding.state == wire::CopyState::catching_up, is_publisher);
+wire::Position end_of(const Holding& holding) {
+    return std::max(holding.end, holding.retained.end);
+}
+
+// From here on, the holder has all events but those of its holes.
+wire::Position reach_of(const Holding& holding) {
+    if (!holding.spans.empty()) return holding.spans.front().from;
+    return end_of(holding) != wire::Position() ? end_of(holding) : wire::kBeyondAll;
+}
+
+bool retains(const Holding& holding) {
+    return holding.retained.end != wire::Position();
+}
+
+// Returns the listed source with the lowest rank, or null. `rank` returns nullopt for one that is unfit.
+Source* best_of(const wire::LogId& log, const std::vector<Source*>& sources, const auto& rank) {
+    Source* best = nullptr;
+    for (Source* source : sources) {
+        const auto own = source->is_listed && source->logs.contains(log) ? rank(*source) : std::nullopt;
+        if (own && (best == nullptr || own < rank(*best))) best = source;
+    }
+    return best;
+}
+
+// A copy that is behind and does not grow is the last choice. An empty one cannot prove where the log ends.
+Source* current_source(const wire::LogId& log, const std::vector<Source*>& sources, const base::EndpointId& self,
+                       std::uint64_t salt) {
+    wire::Position end;
+    for (const Source* source : sources)
+        if (source->is_listed && source->logs.contains(log)) end = std::max(end, end_of(source->logs.at(log)));
+    return best_of(log, sources, [&](const Source& source) {
+        const Holding& holding = source.logs.at(log);
+        const bool is_own = source.info.id == log.publisher;
+        const std::tuple rank(!is_own && holding.state == wire::CopyState::idle && end_of(holding) < end,
+                              reach_of(holding), !is_own && holding.spans.empty(), !holes_of(holding).empty(),
+                              holding.state == wire::CopyState::catching_up, source.info.id != self, is_own,
+                              base::first_word(source.info.id.bytes) ^ salt);
+        return holding.is_partial ? std::nullopt : std::optional(rank);
+    });
+}
+
+// A source that knows of last events before those of `current`, and has followed the log up to there; or null.
+Source* older_source(const wire::LogId& log, const std::vector<Source*>& sources, const Source& current) {
+    const wire::Position reach = reach_of(current.logs.at(log));
+    if (reach.offset == 0) return nullptr;
+    Source* best = best_of(log, sources, [&](const Source& source) {
+        const Holding& holding = source.logs.at(log);
+        const bool is_fit =
+            end_of(holding) >= reach && (holding.retained != wire::Retained() || reach_of(holding) < reach);
+        const std::tuple rank(!retains(holding), holding.is_partial, holding.retained.lost != wire::Span(),
+                              &source != &current, reach_of(holding));
+        return is_fit ? std::optional(rank) : std::nullopt;
+    });
+    return best != &current ? best : nullptr;
 }
 
 }  // namespace
@@ -34,33 +84,34 @@ bool Subscription::is_starting(const wire::LogId& log) const {
     return cursor != cursor_.logs.end() ? cursor->second.is_starting : cursor_.wants_last && cursor_.start.is_by_age();
 }
 
-// Waits for the keepers, because one of them may retain what the others have let expire.
+// Waits for the keepers, because one may retain what the others have let expire. The publisher is asked only if their
+// copies are not whole.
 void Subscription::choose_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     const auto is_awaited = [&](const Source* source) { return source->keeps() && sources_.is_awaited(*source); };
     track.is_behind = true;
     if (track.reading || search_until_ || std::ranges::any_of(sources, is_awaited)) return;
-    const auto reach = [&](const Source& source) {
-        return std::tuple_cat(reach_of(source.logs.at(log), source.info.id == log.publisher),
-                              std::tuple(source.info.id != self_, base::first_word(source.info.id.bytes) ^ salt_));
-    };
-    Source* best = nullptr;
-    for (Source* source : sources) {
-        const auto holding = source->is_listed ? source->logs.find(log) : source->logs.end();
-        if (holding == source->logs.end() || holding->second.is_partial) continue;
-        if (best == nullptr || reach(*source) < reach(*best)) best = source;
-    }
-    track.is_behind = best != nullptr;
-    if (best == nullptr) return;
-    Source& first = *sources.front();
-    const bool is_publisher_unasked =
-        first.info.id == log.publisher && !first.is_listed && !first.is_given_up && !first.is_gone;
-    if (is_publisher_unasked && !holes_of(best->logs.at(log)).empty()) return sources_.need(first);
-    if (best->state != Source::State::open) return sources_.need(*best);
-    report_holes(*best, log);
+    Source* current = current_source(log, sources, self_, salt_);
+    const Holding* holding = current != nullptr ? &current->logs.at(log) : nullptr;
+    const bool is_whole = holding != nullptr && reach_of(*holding).offset == 0 && holes_of(*holding).empty();
+    if (Source& first = *sources.front();
+        !is_whole && first.info.id == log.publisher && !first.is_listed && !first.is_given_up && !first.is_gone)
+        return sources_.need(first);
+    track.is_behind = current != nullptr;
+    if (current == nullptr) return;
+    if (Source* older = track.has_older_last ? nullptr : older_source(log, sources, *current))
+        return read_last(log, track, *older, reach_of(*holding));
+    read_last(log, track, *current, wire::kBeyondAll);
+}
+
+void Subscription::read_last(const wire::LogId& log, Track& track, Source& source, wire::Position until) {
+    if (source.state != Source::State::open) return sources_.need(source);
+    Holding holding = source.logs.at(log);
+    if (track.has_older_last) holding.retained = {};
+    report_holes(log, holding, until);
     const auto cursor = cursor_.logs.find(log);
     const wire::Position after = cursor != cursor_.logs.end() ? cursor->second.done.end() : wire::Position();
-    const std::uint64_t number = begin_read(log, track, *best, {.is_seeking = true, .is_for_last = true});
-    links_.send(best->link, wire::ReadLast{number, log, after, age_for(*best)});
+    const Reading reading{.span = {{}, until}, .is_seeking = true, .is_for_last = true};
+    links_.send(source.link, wire::ReadLast{begin_read(log, track, source, reading), log, after, age_for(source)});
 }
 
 // A batch without bodies only proves the start.
@@ -75,6 +126,7 @@ void Subscription::take_last(Source& source, const wire::Batch& batch, base::Byt
         if (ticket) return sink_.retain(*wire::read_batch(batch.log, wire::filtered(batch, patterns_)), *ticket);
         return sink_.take(Gap{batch.log, {batch.first, batch.end()}, GapReason::denied}, {});
     }
+    if (batch.end() > tracks_.at(batch.log).reading->span.to) return end_last(source, batch.log, {}, {});
     if (!make_cursor_room()) return;
     wire::LogCursor& cursor = cursor_.logs.try_emplace(batch.log, wire::LogCursor{.is_starting = true}).first->second;
     if (batch.end() <= cursor.done.end()) return;
@@ -85,35 +137,27 @@ void Subscription::take_last(Source& source, const wire::Batch& batch, base::Byt
 
 void Subscription::end_last(Source& source, const wire::LogId& log, wire::Position proven, wire::Position start) {
     Track& track = tracks_.at(log);
-    const wire::Position listed_end = track.reading->span.to;
+    const wire::Position until = track.reading->span.to;
     track.stall_at.reset();
     stop(track);
     if (role_ == wire::ReaderRole::keeper) {
-        if (source.logs.contains(log)) source.logs.at(log).retained_taken = listed_end;
+        if (source.logs.contains(log)) source.logs.at(log).retained_taken = until;
         return;
     }
-    if (!make_cursor_room()) return;
+    track.has_older_last = until != wire::kBeyondAll;
+    if (track.has_older_last || !make_cursor_room()) return;
     wire::LogCursor& cursor = cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true}).first->second;
     cursor = {wire::RunSet({{}, std::max(proven, cursor.done.end())}), start, cursor.listed};
 }
 
-// A topic may have had a newer event in a hole, or only at a keeper of some of the topics. That is told first, so
-// that no cursor passes a hole in silence.
-void Subscription::report_holes(Source& source, const wire::LogId& log) {
-    const Holding& holding = source.logs.at(log);
+// A topic may have had a newer event in a hole. That is told first, so that no cursor passes a hole in silence.
+void Subscription::report_holes(const wire::LogId& log, const Holding& holding, wire::Position until) {
     for (const wire::RunSet holes = holes_of(holding); const wire::Run& hole : holes.runs()) {
-        if (!make_cursor_room()) return;
+        if (hole.from >= until || !make_cursor_room()) return;
         const wire::LogCursor& cursor =
             cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true}).first->second;
         if (hole.to > std::max(cursor.done.end(), cursor.gap_end))
             report_gap(log, {hole.from, hole.to}, GapReason::missing);
-    }
-    for (const Source* other : sources_.of(log.publisher)) {
-        const auto part = other->logs.find(log);
-        if (part != other->logs.end() && part->second.is_partial && part->second.retained != wire::Retained() &&
-            holding.retained == wire::Retained())
-            sink_.take(Complaint{other->info.id, "it retains last events of only some of these topics in log " +
-                                                     text_of(log) + "; a narrower pattern reads them"});
     }
 }
 

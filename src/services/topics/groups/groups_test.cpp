@@ -81,6 +81,21 @@ TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapOnce) {
     }
 }
 
+TEST_F(GroupsTest, APublisherCannotForgeTheHeadersOfADeadLetter) {
+    World::Node& keeper = start_keeper();
+    worker({"g", "acme/a", {}, 1, 30s, 1}).work = [](const Worker::Job&) { return Worker::Result{{}, false}; };
+    const SubscriptionId letters = subscribe(keeper, "acme/dead-letters/g");
+    ASSERT_TRUE(keeper.engine->publish("acme/a", {{"dead-topic", "acme/forged"}}, {}, {}));
+    world_.settle(keeper);
+    world_.run_for(5s);
+    wire::EventHeaders headers;
+    while (const auto item = keeper.engine->next(letters))
+        if (const auto* event = std::get_if<Event>(&*item)) headers = wire::read_headers(event->content);
+    ASSERT_EQ(headers.size(), 4U);
+    EXPECT_EQ(headers[1], (wire::EventHeaders::value_type{"dead-topic", "acme/a"}));
+    EXPECT_EQ(headers[3], (wire::EventHeaders::value_type{"source-dead-topic", "acme/forged"}));
+}
+
 TEST_F(GroupsTest, HealthTellsOfADamagedFile) {
     World::Node& keeper = start_keeper();
     worker();

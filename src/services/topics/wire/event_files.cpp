@@ -15,7 +15,8 @@ namespace {
 
 constexpr std::string_view kRecordMagic = "GV";
 constexpr std::size_t kChecksumAt = 3, kSizeAt = 7, kStoredAt = 11;
-constexpr std::array<std::string_view, 6> kSegmentSuffixes{".open", ".log", ".expired", ".index", ".stale", ".last"};
+constexpr std::array<std::string_view, 7> kSegmentSuffixes{".open", ".log",   ".expired", ".index",
+                                                           ".new",  ".stale", ".last"};
 
 std::string hex_of(std::uint64_t number, std::size_t digits_min = 1) {
     std::array<char, 16> digits{};
@@ -109,6 +110,23 @@ LogInventory read_inventory(Reader& in) {
             read_position(in)};
 }
 
+void write_retained(Writer& out, const RetainedInventory& retained) {
+    for (const std::uint64_t number : {retained.serial, retained.bytes, retained.sum, retained.topics})
+        out.varint(number);
+    for (const Position& position : {retained.purged, retained.lost.from, retained.lost.to})
+        write(out, position);
+    out.varint(retained.lost_ms);
+    out.varint(retained.healed_sum);
+}
+
+RetainedInventory read_retained(Reader& in) {
+    const RetainedInventory retained{in.u64("serial"),  in.u64("bytes"),     in.u64("sum"),
+                                     in.u64("topics"),  read_position(in),   {read_position(in), read_position(in)},
+                                     in.u64("lost at"), in.u64("healed sum")};
+    if (retained.serial > kStoredMsMax || retained.purged >= kBeyondAll) in.fail("retained", "is out of range");
+    return retained;
+}
+
 void write_keeper_gaps(Writer& out, const KeeperGaps& keeper) {
     out.varint(keeper.seen_ms);
     out.varint(keeper.logs.size());
@@ -139,8 +157,7 @@ std::string segment_path(const LogId& log, const SegmentName& name) {
     if (name.kind == SegmentName::Kind::sealed)
         numbers.insert(numbers.end(), {name.end_offset, name.previous_epoch, name.stored_ms, name.published_ms,
                                        name.filter, name.has_ids ? 1U : 0U});
-    if (name.kind == SegmentName::Kind::last)
-        numbers.insert(numbers.end(), {name.sum, name.purged.epoch, name.purged.offset});
+    if (name.kind == SegmentName::Kind::last) numbers.push_back(name.sum);
     std::string path = log.tenant + '/' + log.publisher.hex() + '/' + hex_of(name.serial, 16);
     for (const std::uint64_t number : numbers)
         path += '-' + hex_of(number);
@@ -162,10 +179,7 @@ std::optional<std::pair<LogId, SegmentName>> parse_segment_path(std::string_view
         name = {name.kind, name.serial, name.first, n[2], 0, n[3], n[4], 0, false, {n[5], n[6]}};
     if (name.kind == SegmentName::Kind::sealed)
         name = {name.kind, name.serial, name.first, n[3], n[4], n[5], n[6], n[7], n[8] != 0};
-    if (name.kind == SegmentName::Kind::last) {
-        name.sum = n[3];
-        name.purged = {n[4], n[5]};
-    }
+    if (name.kind == SegmentName::Kind::last) name.sum = n[3];
     const LogId log{*publisher, *tenant};
     const bool is_sound = name.first.epoch != 0 && name.first < kBeyondAll && name.end_offset >= name.first.offset &&
                           name.previous_epoch <= name.first.epoch &&
@@ -204,8 +218,9 @@ ScannedRecord scan_record(const LogId& log, base::ByteView data, std::uint64_t f
 }
 
 // After damage, what looks like a record may be part of a payload. From there on only signed batches count.
-bool each_batch(const LogId& log, base::ByteView file, const std::function<void(const StoredBatch&)>& visit) {
-    bool is_intact = true;
+bool each_batch(const LogId& log, base::ByteView file, Position end,
+                const std::function<void(const StoredBatch&)>& visit) {
+    bool is_intact = true, is_whole = false;
     base::ByteView ticket;
     for (base::ByteView rest = file; !rest.empty();) {
         const std::uint64_t at = file.size() - rest.size();
@@ -217,9 +232,10 @@ bool each_batch(const LogId& log, base::ByteView file, const std::function<void(
         }
         const auto batch = read_batch(log, record.content);
         is_intact = is_intact && batch;
+        is_whole = is_whole || (is_intact && batch->end() == end);
         if (batch && (is_intact || is_authentic(*batch))) visit({*batch, {batch->end(), at, record.bytes}, ticket});
     }
-    return is_intact;
+    return is_whole;
 }
 
 base::Bytes encode(const SegmentIndex& index) {
@@ -279,6 +295,14 @@ base::Bytes encode(const EventState& state) {
         body.raw(id.view());
         write_keeper_gaps(body, gaps);
     }
+    const auto retains = [](const auto& entry) { return entry.second.retained != RetainedInventory(); };
+    if (const auto count = std::ranges::count_if(state.logs, retains); count > 0)
+        body.varint(static_cast<std::uint64_t>(count));
+    for (const auto& entry : state.logs) {
+        if (!retains(entry)) continue;
+        write(body, entry.first);
+        write_retained(body, entry.second.retained);
+    }
     return with_checksum(body.take());
 }
 
@@ -304,6 +328,11 @@ base::Result<EventState> decode_event_state(base::ByteView bytes) {
         const auto id = in.id<base::EndpointId>("keeper");
         state.peer_gaps[id] = read_keeper_gaps(in);
     }
+    for (std::size_t left = in.remaining() > 0 ? in.count("retaining logs", kSavedLogsMax) : 0; left > 0 && in.ok();
+         --left) {
+        const LogId log = read_log_id(in);
+        state.logs[log].retained = read_retained(in);
+    }
     return in.finish(std::move(state));
 }
 
@@ -311,6 +340,7 @@ base::Bytes encode(const JournalEntry& entry) {
     Writer content;
     write(content, entry.log);
     write_inventory(content, entry.change);
+    if (entry.change.retained != RetainedInventory()) write_retained(content, entry.change.retained);
     base::Bytes record;
     append_record(record, {}, RecordKind::batch, entry.time_ms, content.take());
     return record;
@@ -323,6 +353,7 @@ std::vector<JournalEntry> read_journal(base::ByteView file) {
         file = file.subspan(record.bytes);
         Reader in("event journal", record.content);
         JournalEntry entry{record.stored_ms, read_log_id(in), read_inventory(in)};
+        if (in.remaining() > 0) entry.change.retained = read_retained(in);
         if (in.ok()) entries.push_back(std::move(entry));
     }
     return entries;

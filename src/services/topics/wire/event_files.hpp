@@ -14,16 +14,17 @@
 //   SERIAL-EPOCH-END-STORED-TIME-BRANCH-END.expired           an empty file: all before this position has expired
 //   SERIAL-EPOCH-END.index                                    a SegmentIndex, which can be made again from its segment
 //   SERIAL-EPOCH-END.stale                                    an expired segment that waits to be compacted
-//   SERIAL-EPOCH-END-SUM-EPOCH-PURGED.last                    the retained batches, with a ticket wherever it changes
+//   SERIAL-EPOCH-END-SUM.last                                 the retained batches, with a ticket wherever it changes
+//   SERIAL-EPOCH-END.new                                      the same, until it is synced
 //
-// The last two have serials of their own.
+// The last three have serials of their own.
 //
 // "Stored" is a time in milliseconds by the node's *running clock*, which counts only while the node runs. The file
 // "events.state" has that clock, the keepers that the node knows, how much it had of each log, and what it kept:
 //
 //   checksum of the rest (8 bytes) · first time u64 · present time u64 · list of (id, KnownKeeper) ·
 //   list of (log, LogInventory) · list of patterns · list of retired patterns · retired at u64 ·
-//   list of publish grants · list of (id, KeeperGaps)
+//   list of publish grants · list of (id, KeeperGaps) · list of (log, RetainedInventory), if there is one
 //
 // The file "events.state.journal" has what the logs have gained since. Each record has a log and a LogInventory,
 // and the checksum of the empty log id.
@@ -52,7 +53,7 @@ inline constexpr std::size_t kSavedLogsMax = 1U << 17U;
 inline constexpr std::size_t kSavedRunsMax = 1U << 22U;  // Runs per log. Each run needs at least one file.
 
 struct SegmentName {
-    enum class Kind : std::uint8_t { open, sealed, expired, index, stale, last };
+    enum class Kind : std::uint8_t { open, sealed, expired, index, draft, stale, last };
     Kind kind = Kind::open;
     std::uint64_t serial = 0;  // Ascends within a log. Where two segments have an event, the later one counts.
     Position first{};
@@ -64,7 +65,6 @@ struct SegmentName {
     bool has_ids = false;                           // Some event has a kEventIdHeader.
     Position branch_end{};                          // Tombstones only; see LogListed.
     std::uint64_t sum = 0;                          // Retained batches only: see Retained.
-    Position purged{};                              // Retained batches only: none before this position is retained.
 
     [[nodiscard]] Position end() const { return {first.epoch, end_offset}; }
     [[nodiscard]] Run run() const { return {first, end(), previous_epoch}; }
@@ -103,8 +103,10 @@ struct StoredBatch {
     BatchPlace place;
     base::ByteView ticket;  // The last one before it.
 };
-// Visits the intact batches of a whole file. Returns false if some of it is damaged.
-bool each_batch(const LogId& log, base::ByteView file, const std::function<void(const StoredBatch&)>& visit);
+// Visits the intact batches of a whole file. Returns false unless it is intact up to a batch that ends at `end`. A
+// torn tail may follow.
+bool each_batch(const LogId& log, base::ByteView file, Position end,
+                const std::function<void(const StoredBatch&)>& visit);
 
 // Where the newest batch of each topic is in one segment.
 //
@@ -126,6 +128,15 @@ struct KnownKeeper {
     [[nodiscard]] TenantSet awaited() const { return {keeps.bits | sole.bits}; }
     friend bool operator==(const KnownKeeper&, const KnownKeeper&) = default;
 };
+// The retained batches that a node has stored of one log, and those that it lacks.
+struct RetainedInventory {
+    std::uint64_t serial = 0, bytes = 0, sum = 0, topics = 0;  // Of the last compacted file.
+    Position purged{};                                         // No batch up to here is retained.
+    Span lost{};                                               // As in Retained.
+    std::uint64_t lost_ms = 0;
+    std::uint64_t healed_sum = 0;  // If not 0, that loss is made good once the file has this sum again.
+    friend bool operator==(const RetainedInventory&, const RetainedInventory&) = default;
+};
 // The events of one log that a node has stored on disk.
 struct LogInventory {
     RunSet events{};                             // Excludes expired events. No run is coarse.
@@ -136,6 +147,7 @@ struct LogInventory {
     // Ranges below the floor of which nothing was ever stored, ascending; at most kSkippedSpansMax.
     std::vector<Span> skipped{};
     Position former_floor{};  // The highest floor that a restore marker has lowered.
+    RetainedInventory retained{};
     friend bool operator==(const LogInventory&, const LogInventory&) = default;
 };
 // Events that another keeper has listed as gone.

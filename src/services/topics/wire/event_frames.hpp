@@ -106,6 +106,7 @@ enum class CopyState : std::uint8_t {
 struct Retained {
     Position end{};         // Of the newest one. Unset if there is none.
     std::uint64_t sum = 0;  // A hash of their topics and positions.
+    Span lost{};            // These events expired unseen, or what was retained of them is gone.
     friend bool operator==(const Retained&, const Retained&) = default;
 };
 struct LogListed {

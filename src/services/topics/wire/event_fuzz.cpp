@@ -65,8 +65,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     (void)wire::decode_event_state(wire::with_checksum(input));
     if (const auto index = wire::decode_segment_index(wire::with_checksum(input)))
         require(wire::decode_segment_index(wire::encode(*index)) == *index);
-    (void)wire::each_batch(
-        kLog, input, [&](const wire::StoredBatch& one) { require(one.place.at + one.place.bytes <= input.size()); });
+    (void)wire::each_batch(kLog, input, {}, [&](const wire::StoredBatch& one) {
+        require(one.place.at + one.place.bytes <= input.size());
+    });
     base::Bytes journal(input.begin(), input.end());
     wire::append_record(journal, {}, wire::RecordKind::batch, 0, input);
     (void)wire::read_journal(journal);
