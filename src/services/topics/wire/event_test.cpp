@@ -136,7 +136,8 @@ TEST(LogFrames, EachHasItsBytes) {
         GroupCaughtUp{3},
         GroupDescribed{"g", "a/**", 1, false, 2, 3, 4, {{}}, true},
         AskGroup{"g", "a/**"},
-        GroupStatePart{true, {9}}};
+        GroupStatePart{true, {9}},
+        ReadLast{2, log, {1, 2}, 7}};
     ASSERT_EQ(frames.size(), std::variant_size_v<LogFrame>);
     base::Bytes bytes;
     for (const LogFrame& frame : frames)
@@ -158,11 +159,20 @@ TEST(LogFrames, EachHasItsBytes) {
               "000000016100000000000000010202010703612f620101680176097c050201026e6f7d0202017e3500000000000000000000"
               "000000000000000000000000000000000000000000000161000000000000000102000000000000000103017f0103802e0167"
               "04612f2a2a010002030401000000000000000000000000000000000000000000000000000000000000000001810701670461"
-              "2f2a2a82020109");
+              "2f2a2a82020109"
+              "832d020000000000000000000000000000000000000000000000000000000000000000016100000000000000010207");
     LogFrameReader reader;
     reader.feed(bytes);
     for (const LogFrame& frame : frames)
         EXPECT_TRUE(**reader.next() == frame) << frame.index();
+}
+
+TEST(LogFrames, AListingEndsWithWhatIsRetained) {
+    const LogListed listed{.log = {{}, "a"}, .spans = {}, .end = {}, .retained = {{1, 3}, 9, {{}, {1, 2}}}};
+    base::Bytes bytes;
+    append_frame(bytes, listed);
+    EXPECT_TRUE(base::hex_encode(bytes).ends_with("00000000000000010309000000000000000000000000000000000102"));
+    EXPECT_TRUE(*decode_log_frame(bytes[0], base::ByteView(bytes).subspan(2)) == LogFrame(listed));
 }
 
 TEST(LogFrames, AReaderCannotSendALargeOne) {
@@ -252,6 +262,14 @@ TEST(EventFiles, TheStateHasOneForm) {
     EXPECT_EQ(*decode_event_state(bytes), state);
     bytes.back() ^= 1U;
     EXPECT_FALSE(decode_event_state(bytes));
+}
+
+TEST(EventFiles, AnIndexHasOneFormAndPointsIntoItsSegment) {
+    SegmentIndex index{100, {8}, {{"a/b", {{1, 3}, 60, 40}}}};
+    EXPECT_EQ(base::hex_encode(encode(index)).substr(16), "6401080103612f620000000000000001033c28");
+    EXPECT_TRUE(*decode_segment_index(encode(index)) == index);
+    --index.segment_bytes;
+    EXPECT_FALSE(decode_segment_index(encode(index)));
 }
 
 TEST(EventJournal, SkipsATornRecord) {
