@@ -120,6 +120,7 @@ def test_a_program_follows_the_tickets_of_its_hosts_node(own_host):
         node.publish("acme/heat", b"", copies=1, timeout=30)
         own_host.ask("set", "nas", "--publish", "acme/**", "--publish", "more/**")
         until(lambda: succeeds(node.publish, "more/x", b""), "it has the wider grant")
+        node.publish("more/x", b"", copies=1, timeout=15)
         node.publish("acme/heat", b"", copies=1, timeout=15)
         own_host.ask("set", "nas", "--publish", "other/**")
         until(lambda: succeeds(node.publish, "other/x", b""), "it has the new grant")
