@@ -37,7 +37,7 @@ class Program:
     goes to a file."""
 
     def __init__(self, home, *words, program="grapevine", env=None, stdin=subprocess.DEVNULL, under=()):
-        self.stderr = tempfile.TemporaryFile()
+        self.stderr = tempfile.TemporaryFile("a+b")  # Appends, because errors() moves the offset that it shares.
         self.proc = subprocess.Popen([*under, BIN / program, *map(str, words)], stdin=stdin, stdout=subprocess.PIPE,
                                      stderr=self.stderr, env=dict(clean_environment(home), **(env or {})))
         self.buffer = b""

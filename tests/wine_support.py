@@ -66,7 +66,7 @@ class Windows(contextlib.ExitStack):
 
     def start(self, *words, program=None):
         """A program in the background. Its `errors` is a file, which Wine's Python cannot take as a stream."""
-        errors = self.enter_context(tempfile.TemporaryFile())
+        errors = self.enter_context(tempfile.TemporaryFile("a+b"))
         process = self.host.popen(["wine", program or self.program, *words], env=self.variables, cwd=DRIVE, stdin=subprocess.PIPE,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT if program else errors, process_group=0)
         process.errors = errors
