@@ -30,7 +30,7 @@ void Compaction::expect(const wire::Batch& batch) {
         expected_.emplace(section.topic);
 }
 
-void Compaction::add(wire::Batch batch, base::ByteView ticket, std::span<const std::string> patterns,
+bool Compaction::add(wire::Batch batch, base::ByteView ticket, std::span<const std::string> patterns,
                      std::uint64_t source) {
     std::size_t topics = 0;
     for (const wire::BatchSection& section : batch.sections) {
@@ -45,7 +45,7 @@ void Compaction::add(wire::Batch batch, base::ByteView ticket, std::span<const s
         topics_.insert_or_assign(std::string(section.topic), batch.end());
         ++topics;
     }
-    if (topics == 0) return;
+    if (topics == 0) return false;
     Part& part = parts_[batch.end()];
     // Another copy of this batch may have had other topics.
     if (const auto other = wire::read_batch(log_, part.bytes); other && other->sections.size() == batch.sections.size())
@@ -55,6 +55,7 @@ void Compaction::add(wire::Batch batch, base::ByteView ticket, std::span<const s
     part.topics += topics;
     part.sources.insert(source);
     store(part, batch);
+    return true;
 }
 
 bool Compaction::uses(std::uint64_t source) const {

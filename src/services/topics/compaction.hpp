@@ -21,7 +21,8 @@ public:
     // Makes add() take the topics of this batch, whatever its patterns are.
     void expect(const wire::Batch& batch);
     // Takes the topics that it has already or expects, and those that match `patterns`. `source` is for uses().
-    void add(wire::Batch batch, base::ByteView ticket, std::span<const std::string> patterns, std::uint64_t source);
+    // Returns whether the batch is now the newest of a topic.
+    bool add(wire::Batch batch, base::ByteView ticket, std::span<const std::string> patterns, std::uint64_t source);
     // Drops the oldest batches until the rest is within both limits. Returns the end of the last one, if any.
     std::optional<wire::Position> limit(std::uint64_t bytes_max, std::size_t topics_max);
 

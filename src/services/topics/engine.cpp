@@ -18,6 +18,11 @@ base::Status check(const Config& config) {
     }
     if (!config.keep.empty() && !config.has_disk) return base::invalid("keep: a keeper needs a data directory");
     if (!config.keep_last.empty() && !config.has_disk) return base::invalid("keep_last: it needs a data directory");
+    for (const std::string& pattern : config.keep_last) {
+        const auto overlaps_it = [&](const std::string& kept) { return wire::overlaps(kept, pattern); };
+        if (!config.keep.empty() && std::ranges::none_of(config.keep, overlaps_it))
+            return base::invalid("keep_last: '" + pattern + "' matches no topic that this keeper keeps");
+    }
     if (config.retention_bytes < 2 * kSegmentBytesMin) return base::invalid("retention: must be at least 8 KiB");
     if (config.retention_age < std::chrono::seconds(1) || config.retention_age > std::chrono::years(100))
         return base::invalid("retention: must be 1 s to 100 years");

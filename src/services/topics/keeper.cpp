@@ -121,9 +121,9 @@ wire::Retained Keeper::retained(const wire::LogId& id) {
     return own;
 }
 
-void Keeper::retain(const wire::Batch& batch, base::ByteView ticket) {
+void Keeper::retain(const wire::Batch& batch, base::ByteView ticket, const wire::Span& lost) {
     if (const auto log = store_.find_or_add(batch.log))
-        store_.retain(**log, {{ticket.begin(), ticket.end()}, {batch.bytes.begin(), batch.bytes.end()}});
+        store_.retain(**log, {{ticket.begin(), ticket.end()}, {batch.bytes.begin(), batch.bytes.end()}, lost});
 }
 
 bool Keeper::has_stored(const wire::LogId& id, std::span<const wire::Span> spans) {

@@ -64,7 +64,7 @@ private:
     void note_gap(const wire::LogId& log, const wire::Span& span);
     void on_listing(const Source& keeper) override;
     [[nodiscard]] wire::Retained retained(const wire::LogId& id) override;
-    void retain(const wire::Batch& batch, base::ByteView ticket) override;
+    void retain(const wire::Batch& batch, base::ByteView ticket, const wire::Span& lost) override;
     [[nodiscard]] bool has_stored(const wire::LogId& id, std::span<const wire::Span> spans) override;
 
     Port& port_;

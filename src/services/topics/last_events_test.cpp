@@ -25,6 +25,17 @@ protected:
         publish(publisher, {"x1"}, "acme/x");
         retire(publisher);
     }
+    // The keeper retains "old" and gets "other". It never sees the successor of "old".
+    void miss_an_event(World::Node& hub, World::Node& publisher) {
+        publish(publisher, {"old"}, "acme/set/a");
+        world_.run_for(2h);
+        world_.crash(hub);
+        publish(publisher, {"missed"}, "acme/set/a");
+        ASSERT_TRUE(publisher.engine->purge({"acme"}));
+        publish(publisher, {"other"}, "acme/set/b");
+        world_.start(hub);
+        world_.run_for(20s);
+    }
     static std::size_t files_of(const World::Node& node, std::string_view suffix) {
         const auto fits = [&](const auto& file) {
             return file.first.ends_with(suffix) && file.first.starts_with("acme");
@@ -143,8 +154,9 @@ TEST_F(LastEvents, AreTakenOverByANewKeeper) {
     old.config.keep.clear();
     restart(old);
     EXPECT_FALSE(old.engine->holdings().sole.empty());
-    start(keeper({}));
+    World::Node& next = start(keeper({"acme/set/a"}));
     world_.run_for(10s);
+    EXPECT_NE(troubles_of(next).find("acme/set/b, but has no --keep-last for it"), std::string::npos);
     EXPECT_TRUE(old.engine->holdings().sole.empty());
     retire(old);
     EXPECT_EQ(last_events(), (Lines{"a2", "b1", "caught up"}));
@@ -184,23 +196,61 @@ TEST_F(LastEvents, AreMissedIfTheirFileIsGoneOlderOrEmpty) {
         EXPECT_NE(troubles_of(hub).find("may lack their last event"), std::string::npos) << fault;
         EXPECT_EQ(last_events().front(), "missing 0..2") << fault;
     }
-    world_.run_for(kRetainedLossToldFor);
+    world_.run_for(kRetainedLossRecentFor);
     EXPECT_EQ(last_events(), Lines{"caught up"});
 }
 
 TEST_F(LastEvents, ComeWithAGapIfTheKeeperHasMissedNewerEvents) {
     World::Node &hub = start(keeper()), &publisher = start();
-    publish(publisher, {"old"}, "acme/set/a");
-    world_.run_for(2h);
-    world_.crash(hub);
-    publish(publisher, {"missed"}, "acme/set/a");
-    ASSERT_TRUE(publisher.engine->purge({"acme"}));
-    publish(publisher, {"other"}, "acme/set/b");
-    world_.start(hub);
-    world_.run_for(20s);
+    miss_an_event(hub, publisher);
     retire(publisher);
     for (int round = 0; round < 2; ++round, world_.run_for(2h))
         EXPECT_EQ(last_events(), (Lines{"missing 1..2", "old", "other", "caught up"}));
+}
+
+TEST_F(LastEvents, ComeWithThatGapUntilTheyArePublishedAgain) {
+    World::Node &hub = start(keeper()), &publisher = start();
+    miss_an_event(hub, publisher);
+    world_.run_for(kRetainedLossRecentFor + 24h);
+    EXPECT_EQ(last_events(), (Lines{"missing 1..2", "old", "other", "caught up"}));
+    EXPECT_EQ(last_events("acme/set/b"), (Lines{"other", "caught up"}));
+    publish(publisher, {"new"}, "acme/set/a");
+    retire(publisher);
+    for (int round = 0; round < 2; ++round, world_.run_for(2h))
+        EXPECT_EQ(last_events(), (Lines{"other", "new", "caught up"}));
+}
+
+TEST_F(LastEvents, ComeWithThatGapFromAKeeperThatHasCopiedThem) {
+    World::Node &hub = start(keeper()), &publisher = start();
+    miss_an_event(hub, publisher);
+    retire(publisher);
+    world_.run_for(kRetainedLossRecentFor + 24h);
+    World::Node& next = start(keeper());
+    world_.run_for(10s);
+    retire(hub);
+    restart(next);
+    EXPECT_EQ(last_events(), (Lines{"missing 1..2", "old", "other", "incomplete"}));
+}
+
+TEST_F(LastEvents, ComeWithoutThatGapFromAKeeperThatHasMissedNothing) {
+    World::Node &hub = start(keeper()), &other = start(keeper()), &publisher = start();
+    publish(publisher, {"c1"}, "acme/set/c");
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    world_.crash(hub);
+    publish(publisher, {"new"}, "acme/set/a");
+    retire(publisher);
+    world_.run_for(2h);
+    world_.start(hub);
+    world_.run_for(2h);
+    retire(hub);
+    EXPECT_EQ(last_events(), (Lines{"c1", "new", "incomplete"}));  // The other keeper is away.
+    EXPECT_EQ(troubles_of(other).find("last event"), std::string::npos);
+}
+
+TEST_F(LastEvents, MustBeAmongTheKeptTopics) {
+    EXPECT_TRUE(check({.has_disk = true, .keep = {"acme/set/a"}, .keep_last = {"acme/**"}}));
+    EXPECT_FALSE(check({.has_disk = true, .keep = {"acme/**"}, .keep_last = {"acne/**"}}));
 }
 
 TEST_F(LastEvents, ComeWithAGapIfANewerOneWasDamagedBeforeItExpired) {

@@ -54,6 +54,7 @@ struct RetainedFile : wire::SegmentName {
 // A retained batch that is in memory.
 struct RetainedBatch {
     base::Bytes ticket, bytes;
+    wire::Span lost{};  // What its source has lost. A newer event of its topics may have been among that.
 };
 
 struct Extent : wire::Run {

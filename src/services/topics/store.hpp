@@ -30,7 +30,8 @@
 //     instead of removed. It is then compacted with the retained batches into a new file. The old files are removed
 //     only when that is on disk. A topic that is retained stays so until it is purged.
 // 11. If events expire that the node lacks, or retained ones are lost, a retained event may not be the last any more.
-//     That is an incident, and readers of last events are told of it for kRetainedLossToldFor.
+//     That is an incident. All readers of last events are told of it for kRetainedLossRecentFor, and those of an event
+//     from before the loss for ever. A keeper that takes such an event takes the loss with it.
 //
 // Memory grows by about 400 bytes for each segment, 100 for each topic of an open segment, and 250 for each topic of a
 // TopicIndex. It does not grow with the events.
@@ -58,11 +59,10 @@ inline constexpr std::size_t kTopicsCountedMax = 16384;  // Further topics work,
 inline constexpr std::uint64_t kSegmentBytesMin = 4U << 10U;
 inline constexpr std::uint64_t kSegmentBytesMax = 16U << 20U;  // Scanned in some milliseconds.
 inline constexpr std::uint64_t kFileBytesMax = 2 * (kSegmentBytesMax + wire::kBatchBytesMax);  // No more is read.
-inline constexpr std::size_t kLastTopicsMax = 65536;                      // Of one log: indexed, and retained.
-inline constexpr std::size_t kIndexedTopicsMax = 4 * kLastTopicsMax;      // Of all logs: 64 MiB.
-inline constexpr std::uint64_t kRetainedBytesMax = 2 * kSegmentBytesMax;  // Of one log. The largest event fits.
-inline constexpr base::Duration kRetainedLossToldFor =
-    std::chrono::days(7);  // The usual retention, as for other losses.
+inline constexpr std::size_t kLastTopicsMax = 65536;                            // Of one log: indexed, and retained.
+inline constexpr std::size_t kIndexedTopicsMax = 4 * kLastTopicsMax;            // Of all logs: 64 MiB.
+inline constexpr std::uint64_t kRetainedBytesMax = 2 * kSegmentBytesMax;        // Of one log. The largest event fits.
+inline constexpr base::Duration kRetainedLossRecentFor = std::chrono::days(7);  // The usual retention.
 inline constexpr base::Duration kDiskRetry = std::chrono::seconds(1);
 inline constexpr std::string_view kSetAsideFolder = "_damaged";  // No tenant has such a name.
 // The read rate of background checks. Our own choice: a small store is checked each minute, 1 GiB twice a day, and 100

@@ -21,6 +21,12 @@ std::string compaction_subject(const wire::LogId& log) {
     return "last events of " + log.tenant;
 }
 
+// Whether another holder's loss may hide a successor of the batch from this node too.
+bool may_outdate(const wire::Span& lost, const wire::Batch& batch, const Log& log) {
+    const wire::Span after{batch.end(), lost.to};
+    return after.from < after.to && (log.floor > after.from || log.done().count_lacking({&after, 1}) > 0);
+}
+
 }  // namespace
 
 bool Store::retains(const Log& log) const {
@@ -65,11 +71,15 @@ void Store::retain(Log& log, RetainedBatch batch) {
     unwritten_bytes_ += batch.bytes.size();
     log.fetched.push_back(std::move(batch));
     to_compact_.insert(log.id);
-    if (wire::within_tenant(config_.keep_last, log.id.tenant).empty() && log.id.publisher != self_)
-        listener_.on_incident({"no keep-last " + log.id.tenant,
-                               "tenant " + log.id.tenant +
-                                   ": this keeper copies retained events, but has no --keep-last; "
-                                   "without the node that has, it retains nothing of new topics and publishers"});
+    const wire::Batch fetched = *wire::read_batch(log.id, log.fetched.back().bytes);
+    const auto unnamed = std::ranges::find_if(fetched.sections, [&](const wire::BatchSection& section) {
+        return !section.body.empty() && !wire::covers(config_.keep_last, section.topic);
+    });
+    if (unnamed == fetched.sections.end() || log.id.publisher == self_) return;
+    listener_.on_incident({"no keep-last " + log.id.tenant,
+                           "this keeper copies the retained event of " + std::string(unnamed->topic) +
+                               ", but has no --keep-last for it; without the node that has, it retains nothing of new "
+                               "topics and publishers"});
 }
 
 std::uint64_t Store::purge_retained(Log& log) {
@@ -91,7 +101,7 @@ std::uint64_t Store::purge_retained(Log& log) {
 
 void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t healed_sum, const std::string& text) {
     wire::RetainedInventory& retained = log.inventory.retained;
-    const bool is_first = retained.lost == wire::Span() || list_retained(log).lost == wire::Span();
+    const bool is_first = retained.lost == wire::Span();
     retained.lost =
         is_first ? span : wire::Span{std::min(retained.lost.from, span.from), std::max(retained.lost.to, span.to)};
     retained.lost_ms = state_.now_ms();
@@ -106,10 +116,14 @@ void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t h
 wire::Retained Store::list_retained(const Log& log) const {
     wire::Retained listed = log.retained_summary();
     const wire::RetainedInventory& retained = log.inventory.retained;
-    if (std::chrono::milliseconds(state_.age_ms(retained.lost_ms)) < kRetainedLossToldFor) listed.lost = retained.lost;
+    listed.is_loss_recent = retained.lost != wire::Span() &&
+                            std::chrono::milliseconds(state_.age_ms(retained.lost_ms)) < kRetainedLossRecentFor;
+    if (listed.is_loss_recent || listed.end != wire::Position()) listed.lost = retained.lost;
     if (log.retained_bytes() > 0 && log.floor != wire::Position() && !log.extents.empty() &&
-        log.floor < log.extents.front().previous_end())
+        log.floor < log.extents.front().previous_end()) {
         listed.lost = {listed.lost == wire::Span() ? log.floor : listed.lost.from, log.extents.front().previous_end()};
+        listed.is_loss_recent = true;
+    }
     return listed;
 }
 
@@ -151,9 +165,14 @@ void Store::merge_fetched(Log& log) {
     for (const std::uint64_t serial : job.files)
         if (log.retained.at(serial).kind == Segment::Kind::stale && !job.merged.uses(serial))
             job.useless.push_back(serial);
-    for (const RetainedBatch& fetched : std::span(log.fetched).first(job.fetched))
-        if (const auto batch = wire::read_batch(log.id, fetched.bytes); batch->end() > log.purged())
-            job.merged.add(*batch, fetched.ticket, kAllTopics, 0);
+    wire::Span inherited;
+    for (const RetainedBatch& fetched : std::span(log.fetched).first(job.fetched)) {
+        const wire::Batch batch = *wire::read_batch(log.id, fetched.bytes);
+        if (batch.end() <= log.purged() || !job.merged.add(batch, fetched.ticket, kAllTopics, 0)) continue;
+        if (may_outdate(fetched.lost, batch, log) && fetched.lost.to > inherited.to) inherited = fetched.lost;
+    }
+    if (inherited != wire::Span())
+        note_retained_loss(log, inherited, 0, "it has copied retained events from a keeper that had lost some");
     limit_compaction(log);
 }
 

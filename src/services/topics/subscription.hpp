@@ -115,9 +115,9 @@ public:
     virtual void on_listing(const Source& /*keeper*/) {}
     // For a keeper: the publisher lists these events as lost, and no holder has them.
     virtual void on_lost_by_publisher(const wire::LogId& /*log*/, const wire::Span& /*span*/) {}
-    // Keepers only: what this node retains of the log, and a batch that another holder retains.
+    // Keepers only: what this node retains of the log, and a batch that another holder retains, despite its loss.
     [[nodiscard]] virtual wire::Retained retained(const wire::LogId& /*log*/) { return {}; }
-    virtual void retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/) {}
+    virtual void retain(const wire::Batch& /*batch*/, base::ByteView /*ticket*/, const wire::Span& /*lost*/) {}
     // Keepers only. Returns whether these events, and the batches passed to retain(), are on disk.
     [[nodiscard]] virtual bool has_stored(const wire::LogId& /*log*/, std::span<const wire::Span> /*spans*/) {
         return true;

@@ -17,7 +17,7 @@ wire::RunSet holes_of(const Holding& holding) {
             holes.add({holding.spans[i - 1].to, holding.spans[i].from});
     for (const wire::Span& span : holding.lost)
         holes.add({span.from, span.to});
-    holes.add({holding.retained.lost.from, holding.retained.lost.to});
+    if (holding.retained.is_loss_recent) holes.add({holding.retained.lost.from, holding.retained.lost.to});
     return holes;
 }
 
@@ -121,15 +121,20 @@ void Subscription::take_last(Source& source, const wire::Batch& batch, base::Byt
     };
     if (std::ranges::none_of(batch.sections, is_wanted)) return;
     const auto ticket = ticket_for(source, batch);
+    const auto holding = source.logs.find(batch.log);
+    const wire::Retained retained = holding != source.logs.end() ? holding->second.retained : wire::Retained();
     if (role_ == wire::ReaderRole::keeper) {
         tracks_.at(batch.log).stall_at = port_.now() + kShunFor;
-        if (ticket) return sink_.retain(*wire::read_batch(batch.log, wire::filtered(batch, patterns_)), *ticket);
+        if (ticket)
+            return sink_.retain(*wire::read_batch(batch.log, wire::filtered(batch, patterns_)), *ticket, retained.lost);
         return sink_.take(Gap{batch.log, {batch.first, batch.end()}, GapReason::denied}, {});
     }
     if (batch.end() > tracks_.at(batch.log).reading->span.to) return end_last(source, batch.log, {}, {});
     if (!make_cursor_room()) return;
     wire::LogCursor& cursor = cursor_.logs.try_emplace(batch.log, wire::LogCursor{.is_starting = true}).first->second;
     if (batch.end() <= cursor.done.end()) return;
+    if (batch.end() <= retained.end && std::max(batch.end(), cursor.gap_end) < retained.lost.to)
+        report_gap(batch.log, retained.lost, GapReason::missing);
     if (!ticket || !sink_.take(batch, std::move(bytes), *ticket, cursor))
         report_gap(batch.log, {batch.first, batch.end()}, ticket ? GapReason::missing : GapReason::denied);
     cursor.done = wire::RunSet({{}, batch.end()});

@@ -161,8 +161,10 @@ void fields_of(auto& io, T& frame) {
         fields_of_list(io, frame.spans, 0, kListedSpansMax);
         io(frame.end), io.choice(frame.state, CopyState::current), io.flag(frame.is_partial), io(frame.revision);
         io(frame.branch_end), fields_of_list(io, frame.lost, 0, kListedSpansMax);
-        if (io.goes_on(frame.retained != Retained()))
-            io(frame.retained.end), io(frame.retained.sum), fields_of_part(io, frame.retained.lost);
+        if (io.goes_on(frame.retained != Retained())) {
+            io(frame.retained.end), io(frame.retained.sum);
+            fields_of_part(io, frame.retained.lost), io.flag(frame.retained.is_loss_recent);
+        }
     } else if constexpr (kIsFrame<T, ReadLast>) {
         io(frame.after), io(frame.older_than_ms);
     } else if constexpr (kIsFrame<T, ReadBatch>) {

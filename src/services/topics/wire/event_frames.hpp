@@ -107,6 +107,8 @@ struct Retained {
     Position end{};         // Of the newest one. Unset if there is none.
     std::uint64_t sum = 0;  // A hash of their topics and positions.
     Span lost{};            // These events expired unseen, or what was retained of them is gone.
+    // If false, the loss matters only to readers of a retained batch that does not end after it.
+    bool is_loss_recent = false;
     friend bool operator==(const Retained&, const Retained&) = default;
 };
 struct LogListed {
