@@ -2,6 +2,7 @@
 """`grapevine init`, `invite` and `join`, on real processes: tokens good and bad, and what is kept and what is not."""
 
 import base64
+import shutil
 import signal
 import sys
 import time
@@ -78,6 +79,20 @@ def an_init_that_fails_leaves_nothing(home):
         assert host.run("init", "home", "--bind", taken)[0] == 1
         assert not host.data_dir.exists(), host.files()
         host.start("init", "home", *LOOPBACK)
+
+
+def an_init_that_was_killed_is_typed_again(home):
+    with Hosts(home) as hosts:
+        for written in (["key"], ["key", "issuer"], ["key", "issuer", "ticket"], ["key", "issuer", "ticket", "home.authority"]):
+            host = hosts.init()
+            host.program.end()
+            authority = (host.data_dir / "home.authority").read_text()
+            for path in host.data_dir.iterdir():
+                if path.name not in written:
+                    shutil.rmtree(path) if path.is_dir() else path.unlink()
+            host.start("init", "home", *LOOPBACK)
+            assert ((host.data_dir / "home.authority").read_text() == authority) == ("home.authority" in written)
+            hosts.new().start("join", host.say("invite"), *LOOPBACK)
 
 
 def forms_of_its_secret(token):
@@ -195,6 +210,6 @@ def the_data_directory_of_a_newer_release_is_refused_and_untouched(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([afterwards_grapevine_node_is_enough, each_bad_token_has_its_sentence_and_code, where_a_node_lives_nothing_changes,
-                       an_init_that_fails_leaves_nothing, a_token_comes_from_anywhere_and_shows_nowhere, no_span_has_a_secret,
+                       an_init_that_fails_leaves_nothing, an_init_that_was_killed_is_typed_again, a_token_comes_from_anywhere_and_shows_nowhere, no_span_has_a_secret,
                        an_issuer_with_a_full_disk_admits_nobody_and_loses_no_token, an_ephemeral_node_is_forgotten,
                        a_withdrawal_names_whom_the_token_has_admitted, an_open_mesh_says_once_what_that_means, the_data_directory_of_a_newer_release_is_refused_and_untouched]))

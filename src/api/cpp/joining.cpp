@@ -37,6 +37,11 @@ std::vector<fs::path> entries_of(const fs::path& directory) {
     return {fs::directory_iterator(directory, ignored), fs::directory_iterator()};
 }
 
+bool has_any(const fs::path& directory, std::initializer_list<std::string_view> names) {
+    std::error_code ignored;
+    return std::ranges::any_of(names, [&](std::string_view name) { return fs::exists(directory / name, ignored); });
+}
+
 // Other programs may write to the same directory.
 bool is_made_by_node(const fs::path& entry) {
     const std::string name = entry.filename().string();
@@ -235,9 +240,13 @@ bool can_be_leaf(const NodeOptions& options) {
 }
 
 bool is_inhabited(const fs::path& data_dir) {
-    std::error_code ignored;
-    return std::ranges::any_of(std::array{cli::kKeptSettingsFile, stack::kTicketFile, "network", "events"},
-                               [&](const char* name) { return fs::exists(data_dir / name, ignored); });
+    return has_any(data_dir, {cli::kKeptSettingsFile, stack::kTicketFile, "network", "events"});
+}
+
+std::optional<base::EndpointId> unfinished_authority(const fs::path& data_dir) {
+    if (has_any(data_dir, {cli::kKeptSettingsFile, services::kRosterStore, "network", "events"})) return std::nullopt;
+    const auto ticket = host::read_ticket_file(data_dir / stack::kTicketFile);
+    return ticket && ticket->value.is_issuers_own() ? std::optional(ticket->authority) : std::nullopt;
 }
 
 base::Error is_data_dir_in_use(const fs::path& data_dir) {

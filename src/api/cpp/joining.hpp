@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <grapevine/node.hpp>
+#include <optional>
 
 #include "base/ed25519.hpp"
 #include "base/result.hpp"
@@ -45,6 +46,8 @@ tl::expected<Joined, JoinError> join_mesh(const NodeOptions& options);
 
 // Whether a node has run in this data directory, or was made there. A key alone does not count.
 [[nodiscard]] bool is_inhabited(const std::filesystem::path& data_dir);
+// The authority of the issuer in this directory, if that has no settings and has never run, as after `init` was killed.
+[[nodiscard]] std::optional<base::EndpointId> unfinished_authority(const std::filesystem::path& data_dir);
 base::Error is_data_dir_in_use(const std::filesystem::path& data_dir);
 
 // Rolls back the creation of a data directory: unless keep() is called, removes everything that was not there before.

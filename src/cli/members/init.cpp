@@ -59,20 +59,26 @@ base::Result<fs::path> data_dir_of(const cli::Parsed& parsed) {
                             : base::Result<fs::path>(data_dir);
 }
 
-// Writes the authority file last, so its presence means that setup is complete.
-base::Status make_first_node(const fs::path& data_dir, const fs::path& authority_file, const host::Authority& authority,
-                             const std::string& type, const std::string& name, wire::IssuerCertificate limits) {
+// Returns the authority's id. Its file is written last, and is used again if an `init` was killed after that.
+base::Result<base::EndpointId> make_first_node(const fs::path& data_dir, const fs::path& authority_file,
+                                               const std::string& mesh, const std::string& type,
+                                               const std::string& name, wire::IssuerCertificate limits) {
     const auto locked = host::DataDir::open(data_dir);
     const auto key = locked ? locked->load_or_mint_key() : tl::unexpected(locked.error());
     if (!key) return tl::unexpected(key.error());
+    const auto former = host::read_authority_file(authority_file);
+    const bool resumes = former && former->mesh == mesh && former->key.id() == unfinished_authority(data_dir);
+    const host::Authority authority = resumes ? *former : host::Authority{mesh, base::SecretKey::generate()};
     limits.mesh = authority.mesh;
     limits.issuer = key->id();
     const auto certificate = wire::sign_certificate(authority.key, std::move(limits));
     if (!certificate) return tl::unexpected(certificate.error());
     host::DirectoryFiles files(data_dir);
-    if (auto done = stack::save_first_issuer(files, *key, *certificate, type, wall_now(), name); !done) return done;
-    if (auto done = io::make_folder_of("authority file", authority_file); !done) return done;
-    return host::create_authority_file(authority_file, authority);
+    base::Status done = stack::save_first_issuer(files, *key, *certificate, type, wall_now(), name);
+    if (done) done = io::make_folder_of("authority file", authority_file);
+    if (done && !resumes) done = host::create_authority_file(authority_file, authority);
+    if (!done) return tl::unexpected(done.error());
+    return authority.key.id();
 }
 
 void say_what_is_next(const fs::path& authority_file) {
@@ -83,11 +89,10 @@ void say_what_is_next(const fs::path& authority_file) {
 }
 
 int run_init(const cli::Parsed& given) {
-    const host::Authority authority{given.positionals[0], base::SecretKey::generate()};
-    if (const auto name = wire::parse_name("MESH", authority.mesh); !name) return cli::fail_with(name.error());
+    const std::string& mesh = given.positionals[0];
+    if (const auto name = wire::parse_name("MESH", mesh); !name) return cli::fail_with(name.error());
     cli::Parsed parsed = given;
-    parsed.values["--mesh"] = {authority.mesh};
-    parsed.values["--authority"] = {authority.key.id().hex()};
+    parsed.values["--mesh"] = {mesh};
     const auto settings = cli::Settings::load(parsed, variable_of, {});
     const auto limits = certificate_of(parsed, "--issuer-for");
     if (!settings || !limits) return cli::fail_with(settings ? limits.error() : settings.error());
@@ -96,23 +101,26 @@ int run_init(const cli::Parsed& given) {
     if (!chosen) return cli::fail_with(chosen.error());
     const fs::path& data_dir = *chosen;
     std::string name = parsed.text("--name", services::host_name_from(io::host_name()));
-    if (name == authority.mesh && parsed.has("--name")) return cli::fail_usage("--name: is the name of the mesh");
-    if (name == authority.mesh) name += "-hub";
-    if (is_inhabited(data_dir) || host::data_dir_holder(data_dir)) return cli::fail_with(is_data_dir_in_use(data_dir));
+    if (name == mesh && parsed.has("--name")) return cli::fail_usage("--name: is the name of the mesh");
+    if (name == mesh) name += "-hub";
+    if ((is_inhabited(data_dir) && !unfinished_authority(data_dir)) || host::data_dir_holder(data_dir))
+        return cli::fail_with(is_data_dir_in_use(data_dir));
     const std::string type = is_default("type") ? std::string(kFirstType) : settings->at("type").text();
     parsed.values["--data-dir"] = {data_dir.string()};
     parsed.values["--type"] = {type};
     if (is_default("relays") && is_default("serve_relay")) parsed.values["--serve-relay"];
     if (is_default("keep") && !parsed.has("--no-keep")) parsed.values["--keep"] = {"**"};
     const fs::path authority_file =
-        parsed.text("--authority-file", (data_dir / io::portable_name(authority.mesh + ".authority")).string());
+        parsed.text("--authority-file", (data_dir / io::portable_name(mesh + ".authority")).string());
     const auto service = HostService::find(parsed, data_dir);
     cli::act_as_service_user(data_dir);
     DataDirDraft draft(data_dir);
-    if (const auto made = make_first_node(data_dir, authority_file, authority, type, name, *limits); !made) {
+    const auto made = make_first_node(data_dir, authority_file, mesh, type, name, *limits);
+    if (!made) {
         if (made.error().code == base::ErrorCode::busy) draft.keep();  // Another process uses the directory.
         return cli::fail_with(made.error());
     }
+    parsed.values["--authority"] = {made->hex()};
     bool has_started = false;
     NodePreset preset;
     preset.on_start = [&](Node& node) {
