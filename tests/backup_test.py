@@ -7,7 +7,7 @@ import sys
 
 import cli_support as cli
 import forward_support as forward
-from join_support import Hosts, meet
+from join_support import LOOPBACK, Hosts, meet
 
 
 def destroy(host):
@@ -88,6 +88,19 @@ def members_of_a_removed_hub_can_be_changed(home):
         cli.wait_until(lambda: second.run("request", "attic", "hello")[0] == 0, 30, "it is there")
 
 
+def a_hub_that_has_only_its_key_left_is_a_member(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home", "--authority-file", home / "authority")
+        second = hosts.join(hub, "hub", grants=("--hub", "--authority", home / "authority"))
+        key = (second.data_dir / "key").read_bytes()
+        destroy(second)
+        second.data_dir.mkdir(mode=0o700)
+        (second.data_dir / "key").touch(mode=0o600)
+        (second.data_dir / "key").write_bytes(key)
+        second.start("join", hub.say("invite", "--type", "hub"), *LOOPBACK)
+        cli.wait_until(lambda: "member; was an issuer" in hub.say("members"), 30, "its role is told")
+
+
 def either_hub_may_vanish(home):
     for vanishes in (0, 1):
         (home / str(vanishes)).mkdir()
@@ -109,4 +122,4 @@ def either_hub_may_vanish(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
-                       a_backup_has_the_authority_and_replaces_only_a_backup, either_hub_may_vanish]))
+                       a_backup_has_the_authority_and_replaces_only_a_backup, a_hub_that_has_only_its_key_left_is_a_member, either_hub_may_vanish]))

@@ -11,6 +11,7 @@ namespace grapevine::apps {
 namespace {
 
 std::string role_cell(const boost::json::object& row) {
+    if (flag_in(row, "has_lost_certificate")) return "member; was an issuer";
     if (flag_in(row, "is_issuer")) return "issuer, ends " + when_cell(row, "issuer_until_unix_s");
     return (flag_in(row, "is_ephemeral") ? "ephemeral"
             : flag_in(row, "is_leaf")    ? "leaf"

@@ -187,7 +187,11 @@ json::object MemberHandler::member_row(const base::EndpointId& id, const admissi
     wire::Writer token;
     if (ticket.issuance && ticket.issuance->invitation != 0) wire::write_eight(token, ticket.issuance->invitation);
     row["token_id"] = base::hex_encode(token.take());
-    if (member.is_issuer) row["issuer_until_unix_s"] = ticket.issuance->certificate.value.expires_unix_s;
+    if (member.is_issuer) {
+        row["issuer_until_unix_s"] = ticket.issuance->certificate.value.expires_unix_s;
+        const auto shown = wire::read_ticket(is_present(id) ? admission_.ticket_of(id) : base::ByteView());
+        row["has_lost_certificate"] = shown && !shown->value.is_issuers_own();
+    }
     add_grants(ticket.rights(), row);
     return row;
 }

@@ -21,6 +21,7 @@ interface Member {
   id: string;
   state: 'present' | 'away' | 'removed' | 'unknown';
   is_issuer: boolean;
+  has_lost_certificate?: boolean;
   is_ephemeral: boolean;
   last_seen_unix_s: number;
   expires_unix_s: number;
@@ -116,7 +117,10 @@ function Tables({ node, query }: { node: string; query: URLSearchParams }): Reac
     };
     return { key: 'action', name: 'Action', cell };
   }
-  const role = (member: Member): string => (member.is_issuer ? 'issuer' : member.is_ephemeral ? 'ephemeral' : 'member');
+  const role = (member: Member): string => {
+    if (member.is_issuer) return member.has_lost_certificate ? 'member; was an issuer' : 'issuer';
+    return member.is_ephemeral ? 'ephemeral' : 'member';
+  };
   const members: Column<Member>[] = [
     { key: 'name', name: 'Name', sort: (m) => m.name, cell: (m) => m.name },
     { key: 'host', name: 'Host', sort: (m) => m.host, cell: (m) => m.host },
