@@ -135,6 +135,8 @@ def files_that_cannot_be_used(home):
             with host.start(*BROKER) as node:
                 node.line()
                 assert words in node.errors() and str(path) in node.errors(), (words, node.errors())
+                is_unreadable = "belongs to" not in words and "members of" not in words
+                assert ("network_file" in host.grapevine("health")[1]) == is_unreadable, words
                 assert node.end() == 0
             assert path.read_text().startswith("grapevine network 1\n" + own), "a good one takes its place"
 

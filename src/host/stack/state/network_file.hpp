@@ -43,6 +43,7 @@ struct NetworkState {
     std::string fabric;
     std::vector<base::SocketAddr> listened;
     KnownPeers known;
+    std::string damage{};  // Why the node has started without its file. Not saved.
     friend bool operator==(const NetworkState&, const NetworkState&) = default;
 };
 

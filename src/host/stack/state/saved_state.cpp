@@ -12,6 +12,8 @@ namespace grapevine::stack {
 
 namespace {
 
+constexpr const char* kAtStart = "start";  // The subject of the issue for a file that could not be read.
+
 // Normalizes the state for the comparison that decides whether to rewrite the file.
 NetworkState without_ages(NetworkState state) {
     for (auto* peers : {&state.known.members, &state.known.gateways}) {
@@ -26,8 +28,9 @@ NetworkState load_network(const Files& files, const base::EndpointId& self, cons
     NetworkState own{self, mesh.mesh, mesh.fabric, {}, {}};
     auto saved = read_network_file(files, {mesh.started_unix_ms});
     if (!saved) {
-        if (saved.error().code != base::ErrorCode::not_found)
-            warn(saved.error().message + "; the node starts without it");
+        if (saved.error().code == base::ErrorCode::not_found) return own;
+        own.damage = saved.error().message;
+        warn(own.damage + "; the node starts without it");
         return own;
     }
     const std::string subject = files.subject(kNetworkFile);
@@ -80,11 +83,17 @@ StateWriter::StateWriter(Parts parts, const AdmissionSettings& settings, const N
       written_(without_ages(loaded)),
       started_(now),
       written_at_(now) {
+    if (!loaded.damage.empty())
+        parts_.health.raise(telemetry::kNetworkFile, kAtStart,
+                            loaded.damage + "; this node has forgotten its port and its peers, and may need a --seed",
+                            now);
     // Save new ports immediately, because the tickets issued from now on contain them.
     if (written_.listened != parts_.sockets()) write_network(now);
 }
 
 void StateWriter::on_event(const Event& event, base::TimePoint now) {
+    if (std::holds_alternative<DirectoryChanged>(event) && parts_.stack.has_neighbor())
+        parts_.health.clear(telemetry::kNetworkFile, kAtStart);
     if (!due_ && (std::holds_alternative<DirectoryChanged>(event) || std::holds_alternative<FabricReport>(event)))
         due_ = std::max(now + kWriteAfter, written_at_ + std::min((now - started_) / 10, kPauseMax));
     if (const auto kept = admission_.keep(event)) judge_admission(*kept, now);
