@@ -121,6 +121,19 @@ TEST_F(Delivery, ANodeMayDeliverToItself) {
     EXPECT_EQ(end->ending, Ending::acknowledged);
 }
 
+TEST(DeliveryWhileAlone, WaitsForTheSeed) {
+    TestCluster cluster{5};
+    cluster.add("mesh1", "hub", {});
+    cluster.add("mesh1", "broker", {0});
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.converged({0, 1}); }, 5s));
+    ASSERT_TRUE(cluster.run_until([&] { return !cluster.stack(1).node().is_joining(); }, 5s));
+    cluster.silence(0);
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.converged({1}); }, 10min));
+    EXPECT_TRUE(cluster.stack(1).node().is_joining());
+    cluster.restart(0, {});
+    EXPECT_TRUE(cluster.run_until([&] { return !cluster.stack(1).node().is_joining(); }, 1min));
+}
+
 TEST_F(Delivery, WhatCannotBeDeliveredSaysWhy) {
     EXPECT_EQ(run_to_end(submit("mesh1.registry", "x"))->ending, Ending::no_such_node);
     EXPECT_EQ(run_to_end(submit("mesh9.broker", "x"))->ending, Ending::unknown_mesh);

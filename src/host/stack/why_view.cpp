@@ -263,7 +263,7 @@ std::string StackView::why_not_reached(const std::string& name) const {
     const Why why = stack().why(name, now());
     const std::string ending = shorter_ending_of(*this, why);
     if (std::string own = why_shut_out(); !own.empty()) return own;
-    if (!why.id && stack().node().is_joining()) return "this node has not joined its mesh: no seed has answered";
+    if (!why.id && stack().node().is_joining()) return "this node is not in its mesh: no seed answers";
     if (const auto full = node().full_name(why.asked); !full) return full.error().message;
     const std::string suggestion = why.id || !why.fits.empty() ? "" : suggestion_for(why.asked);
     if (!suggestion.empty()) return "no member has this name" + suggestion;

@@ -55,7 +55,8 @@ public:
     [[nodiscard]] virtual const std::vector<base::EndpointId>& mesh_neighbors() const = 0;
     // The digest of a node in the directory or among the contacts, or null. Valid until the end of the present step.
     [[nodiscard]] virtual const wire::Digest* digest_of(const base::EndpointId& id) const = 0;
-    // Whether the node has seeds or remembered members, but has not yet fetched the directory.
+    // Whether the node has seeds or remembered members, but has not yet fetched the directory; or has seeds, and has
+    // lost all its neighbours. Its directory may then lack members that run.
     [[nodiscard]] virtual bool is_joining() const = 0;
     // Sets the application's service names in this node's digest. They must pass wire::check_services().
     virtual void offer(std::vector<std::string> services) = 0;

@@ -369,7 +369,8 @@ const std::vector<base::EndpointId>& Node::mesh_neighbors() const {
 
 bool Node::is_joining() const {
     if (is_leaf()) return mesh_->parent.empty();
-    if (!mesh_ || mesh_->exchanges.has_exchanged()) return false;
+    if (!mesh_) return false;
+    if (mesh_->exchanges.has_exchanged()) return mesh_->seeds.size() > 0 && mesh_neighbors().empty();
     const auto is_other = [this](const wire::EndpointAddr& seed) { return seed.id != self_; };
     return !mesh_->config.known.members.empty() || std::ranges::any_of(mesh_->config.seeds, is_other);
 }
