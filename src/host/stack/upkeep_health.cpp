@@ -19,7 +19,7 @@ struct Allowance {
 
 // Returns the allowance for one window. An idle node uses about 2 handshakes and 50 kB (docs/benchmarks.md). Any member
 // may contact a seed or an issuer, and a small mesh that is watched gossips its load. Each occasion (a member joins or
-// goes, or an application connects) may cost some handshakes and a copy of the directory.
+// goes, or an application connects or tries to join a swarm) may cost some handshakes and a copy of the directory.
 Allowance upkeep_allowed(std::uint64_t members, std::uint64_t occasions) {
     const std::uint64_t handshakes = 30 + members / 2 + 8 * occasions;
     const std::uint64_t reporters = std::min<std::uint64_t>(members, directory::kSmallMeshMax);
@@ -33,9 +33,12 @@ void UpkeepHealth::check(const Stack& stack, telemetry::HealthBoard& board, base
     if (sampled_at_ && now - *sampled_at_ < kUpkeepWindow) return;
     // Members that were lost and came back earn no allowance, because such flapping is typical of a congested mesh.
     std::uint64_t changes = stack.member_changes();
-    for (const auto& [name, value] : stack.named_counters())
+    std::uint64_t swarm_joins = 0;
+    for (const auto& [name, value] : stack.named_counters()) {
         if (name == "directory.returned") changes -= std::min(changes, 2 * value);
-    judge({stack.traffic(), changes, stack.node().directory_size()}, board, now);
+        if (name == "paths.swarm_seed_attempts") swarm_joins = value;
+    }
+    judge({stack.traffic(), changes + swarm_joins, stack.node().directory_size()}, board, now);
 }
 
 void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& board, base::TimePoint now) {
@@ -43,8 +46,8 @@ void UpkeepHealth::judge(const UpkeepSample& sample, telemetry::HealthBoard& boa
     sampled_at_ = now;
     const auto spent_on = [&](quic::TrafficClass use) { return sample.traffic[use] - before.traffic[use]; };
     const quic::Usage spent = sample.traffic.upkeep() - before.traffic.upkeep();
-    const std::uint64_t changes = sample.member_changes - std::min(sample.member_changes, before.member_changes);
-    const Allowance allowed = upkeep_allowed(sample.members, changes + spent_on(quic::TrafficClass::data).handshakes);
+    const std::uint64_t occasions = sample.occasions - std::min(sample.occasions, before.occasions);
+    const Allowance allowed = upkeep_allowed(sample.members, occasions + spent_on(quic::TrafficClass::data).handshakes);
     if (spent.handshakes <= allowed.handshakes && spent.bytes() <= allowed.bytes) {
         windows_above_ = 0;
         board.clear(telemetry::kUpkeepHigh);

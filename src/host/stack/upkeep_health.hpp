@@ -25,7 +25,7 @@ inline constexpr int kUpkeepWindows = 2;
 // A node's totals at one time.
 struct UpkeepSample {
     quic::Traffic traffic;
-    std::uint64_t member_changes = 0;
+    std::uint64_t occasions = 0;  // Changes of members, and attempts of the application to join a swarm.
     std::uint64_t members = 0;
 };
 

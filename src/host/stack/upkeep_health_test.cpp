@@ -11,7 +11,7 @@ class UpkeepHealthTest : public ::testing::Test {
 protected:
     bool is_raised_after(quic::TrafficClass use, const quic::Usage& minute, std::uint64_t member_changes = 0) {
         sample_.traffic.add(use, minute);
-        sample_.member_changes += member_changes;
+        sample_.occasions += member_changes;
         health_.judge(sample_, board_, now_ += kUpkeepWindow);
         return board_.find(telemetry::kUpkeepHigh) != nullptr;
     }

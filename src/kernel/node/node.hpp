@@ -443,6 +443,7 @@ private:
     std::map<base::SwarmId, Reservation> reserved_;
     std::map<base::SwarmId, paths::SeedDialer> swarm_seeds_;    // For every swarm except the mesh's.
     std::map<base::EndpointId, base::TimePoint> silent_until_;  // When to close each silent link.
+    std::uint64_t swarm_seed_attempts_ = 0;                     // For the swarms of the application.
     bool left_ = false;
     // Cached until the directory changes, because even an idle node asks for the relays regularly.
     mutable KnownRelays known_relays_;

@@ -163,6 +163,7 @@ void Node::carry_out(SeedWork& work) {
     for (auto& effect : work.effects) {
         if (auto* join = std::get_if<paths::JoinVia>(&effect)) {
             tracer_.seed_tried(join->seed.id);
+            if (!is_own_swarm(work.swarm)) ++swarm_seed_attempts_;
             join_via(work.swarm, join->seed, paths::AddressSource::ticket);
             continue;
         }

@@ -161,6 +161,7 @@ std::vector<NamedCounter> Node::named_counters() const {
             {"addresses_displaced", book_.counters().addresses_displaced},
             {"addresses_left_out", book_.counters().addresses_left_out},
             {"clock_claims_refused", tracer_.clocks().refused()}});
+    append(counters, "paths.", {{"swarm_seed_attempts", swarm_seed_attempts_}});
     if (!mesh_) return counters;
     append(counters, "paths.",
            {{"seed_attempts", mesh_->seeds.counters().attempts},
