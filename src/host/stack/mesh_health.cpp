@@ -48,7 +48,7 @@ std::string trouble_of(const SeedRow& seed) {
         case SeedState::refused: break;
     }
     return who + " answers at " + place_of(seed) + " and does not take this node into its mesh" +
-           (seed.refusal.empty() ? "; it may belong to another mesh, or the path to it may be congested"
+           (seed.refusal.empty() ? "; the path to it is congested or drops large packets, or it is in another mesh"
                                  : ": " + seed.refusal);
 }
 

@@ -52,6 +52,21 @@ TEST(Reboot, AMeshComesBackInWhateverOrder) {
     EXPECT_TRUE(cluster.run_until([&] { return cluster.converged(all_of(cluster)); }, 20s));
 }
 
+// The seed refuses the last hellos for their rate.
+TEST(Reboot, ANodeInARestartLoopGetsTheDirectoryInTheEnd) {
+    for (std::uint64_t seed = 1; seed <= 6; ++seed) {  // Which side begins a sync depends on the ids.
+        TestCluster cluster{seed};
+        for (std::size_t i = 0; i < 2; ++i)
+            cluster.add("mesh1", "broker", i == 0 ? std::vector<std::size_t>{} : std::vector<std::size_t>{0});
+        ASSERT_TRUE(cluster.run_until([&] { return cluster.converged({0, 1}); }, 5s));
+        for (int i = 0; i < 20; ++i) {
+            cluster.restart(1, {0});
+            cluster.run_for(20ms);
+        }
+        EXPECT_TRUE(cluster.run_until([&] { return !cluster.stack(1).node().is_joining(); }, 15s)) << seed;
+    }
+}
+
 // Each pair knows each other's other half, too: islands must not be enough.
 TEST(Reboot, ANodeThatGotAnotherPortFindsTheOthers) {
     Kept kept;
