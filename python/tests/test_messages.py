@@ -148,7 +148,7 @@ async def test_a_node_without_its_seed_says_so():
         ticket = gone.ticket
     async with grapevine.Node(type="late", seeds=[ticket], **LOCAL) as node:
         issues = node.watch_health()
-        with pytest.raises(grapevine.DeliveryError, match="has not joined"):
+        with pytest.raises(grapevine.DeliveryError, match="is not in its mesh"):
             await node.request("test.node", b"", timeout=0.3)
         assert (await anext(issues)).code == node.health()[0].code
 

@@ -52,7 +52,7 @@ TEST(NodeWhyNot, ANodeThatHasNotJoinedCannotSayThatThereIsNoSuchNode) {
     (*node)->cancel(*unwanted);
     loop.run();
     EXPECT_EQ(endings, (std::vector{Delivery::Ending::cancelled, Delivery::Ending::unreachable}));
-    EXPECT_TRUE((*node)->why_not("mesh1.broker").starts_with("this node has not joined"));
+    EXPECT_TRUE((*node)->why_not("mesh1.broker").starts_with("this node is not in its mesh"));
 }
 
 }  // namespace
