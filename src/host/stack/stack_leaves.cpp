@@ -47,9 +47,11 @@ void Stack::Impl::on_woken(const node::OpenNats& caller) {
     const bool has_hub = std::ranges::any_of(node_.known_relays().relays, [&](const node::KnownRelay& relay) {
         return relay.server && std::ranges::count(relays, relay.url) > 0;
     });
-    if (has_hub || peer_paths_.active(caller.who) || endpoint_.is_dialling(caller.who)) return;
+    if (has_hub || peer_paths_.active(caller.who)) return;
     node_.learn_address({caller.who, {caller.addresses.begin(), caller.addresses.end()}},
                         paths::AddressSource::peer_data);
+    if (endpoint_.is_dialling(caller.who))  // Two leaves call each other.
+        return endpoint_.add_candidates(caller.who, node_.candidates(caller.who, now_), now_);
     node_.dial_back(caller, now_);
 }
 
