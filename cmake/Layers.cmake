@@ -84,7 +84,7 @@ if(GRAPEVINE_SANITIZE)
 endif()
 
 # grapevine_layer(<name> [DEPENDS <layer>...] [EXTERNAL <library>...] [HELPERS <layer>...] [LABELS <label>...]
-#                 [SHARDS n] [TIMEOUT seconds])
+#                 [SHARDS n] [TIMEOUT seconds] [LONG <test>...])
 # HELPERS are the layers whose *_testing.cpp its tests use too.
 # Makes from the folder's sources, by the end of their names:
 #   *_test.cpp                 the program <name>_test, which links this layer and nothing above it
@@ -95,7 +95,7 @@ endif()
 #   main.cpp                   nothing; the folder makes a program of it
 #   all others                 the static library grapevine_<name>
 function(grapevine_layer name)
-    cmake_parse_arguments(ARG "" "SHARDS;TIMEOUT" "DEPENDS;EXTERNAL;HELPERS;LABELS" ${ARGN})
+    cmake_parse_arguments(ARG "" "SHARDS;TIMEOUT" "DEPENDS;EXTERNAL;HELPERS;LABELS;LONG" ${ARGN})
     grapevine_check_edges(${name} "${ARG_DEPENDS}" "${ARG_EXTERNAL}")
     grapevine_sources("${CMAKE_CURRENT_SOURCE_DIR}")
     list(REMOVE_ITEM SOURCES "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
@@ -107,7 +107,7 @@ function(grapevine_layer name)
     grapevine_library(grapevine_${name}_testing "${TESTING}" grapevine_${name} ${ARG_HELPERS})
     set_target_properties(grapevine_${name}_testing PROPERTIES EXCLUDE_FROM_ALL ON)
     grapevine_test(${name} "${TESTS}" LABELS unit ${ARG_LABELS} SHARDS "${ARG_SHARDS}" TIMEOUT "${ARG_TIMEOUT}"
-        LINK grapevine_${name}_testing)
+        LONG ${ARG_LONG} LINK grapevine_${name}_testing)
     grapevine_fuzzers(${name} "${FUZZERS}" grapevine_${name}_testing)
     grapevine_benches(${name} "${BENCHES}" grapevine_${name}_testing)
 endfunction()

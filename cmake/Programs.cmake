@@ -67,14 +67,16 @@ endfunction()
 # grapevine_test(<name> <sources> LABELS ... LINK ... [TIMEOUT seconds] [SHARDS n]): one GoogleTest program, one ctest, or
 # several that share its tests between them, so that a long one keeps more than one processor busy. Under a sanitizer the
 # time limit is four times as long. scripts/test runs two at a time for each processor, and such a program counts as two
-# unless it mostly waits, as those labelled `process` do.
+# unless it mostly waits, as those labelled `process` do. The tests named after LONG run only as <name>_long, with the
+# label `long`.
 function(grapevine_test name sources)
-    cmake_parse_arguments(ARG "" "TIMEOUT;SHARDS" "LABELS;LINK" ${ARGN})
+    cmake_parse_arguments(ARG "" "TIMEOUT;SHARDS" "LABELS;LINK;LONG" ${ARGN})
     if(NOT sources OR NOT GRAPEVINE_TESTS OR GRAPEVINE_FUZZ)
         return()
     endif()
     grapevine_executable(${name}_test "${sources}" LINK ${ARG_LINK} grapevine_external_test)
-    grapevine_compile_in_groups(${name}_test 6)
+    math(EXPR group "(${GRAPEVINE_UNITY_GROUP} + 1) / 2") # Tests take twice as long to compile.
+    grapevine_compile_in_groups(${name}_test ${group})
     target_compile_options(${name}_test PRIVATE $<$<CONFIG:Release>:-O1 -g0>)  # The tests themselves need not be fast.
     add_dependencies(tests ${name}_test)
     if(NOT "process" IN_LIST ARG_LABELS)
@@ -89,6 +91,15 @@ function(grapevine_test name sources)
     if(NOT ARG_SHARDS)
         set(ARG_SHARDS 1)
     endif()
+    set(filter "")
+    if(ARG_LONG)
+        list(JOIN ARG_LONG ":" long)
+        set(filter "--gtest_filter=-${long}")
+        add_test(NAME ${name}_long COMMAND ${name}_test --gtest_brief=1 "--gtest_filter=${long}"
+            WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+        set_tests_properties(${name}_long PROPERTIES LABELS long TIMEOUT ${ARG_TIMEOUT} PROCESSORS 2
+            ENVIRONMENT "${GRAPEVINE_TEST_ENVIRONMENT}")
+    endif()
     foreach(shard RANGE 1 ${ARG_SHARDS})
         set(test ${name})
         set(environment "${GRAPEVINE_TEST_ENVIRONMENT}")
@@ -97,7 +108,7 @@ function(grapevine_test name sources)
             math(EXPR index "${shard} - 1")
             list(APPEND environment "GTEST_TOTAL_SHARDS=${ARG_SHARDS}" "GTEST_SHARD_INDEX=${index}")
         endif()
-        add_test(NAME ${test} COMMAND ${name}_test --gtest_brief=1 WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
+        add_test(NAME ${test} COMMAND ${name}_test --gtest_brief=1 ${filter} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
         set_tests_properties(${test} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT}
             ENVIRONMENT "${environment}")
         if(NOT "process" IN_LIST ARG_LABELS)

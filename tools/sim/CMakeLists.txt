@@ -1,4 +1,11 @@
-grapevine_layer(sim DEPENDS stack fabric relay chaos fork EXTERNAL toml LABELS sim SHARDS 10 TIMEOUT 600)
+# Each of the long tests takes half a minute or more.
+grapevine_layer(sim DEPENDS stack fabric relay chaos fork EXTERNAL toml LABELS sim SHARDS 10 TIMEOUT 600 LONG
+    BackboneLiars.MovesNoMeshThatDoesNotLie
+    IdleMesh.ComesToRestAfterAMassJoinOnAStarvedCore
+    LargeMesh.ASplitSoonAfterTheBootHeals
+    Scenarios/Shipped.Passes/nats
+    Scenarios/Shipped.Passes/partition_hour
+    Workload/KeptCase.IsMended/sessions_with_members_taken_for_dead_are_no_leak)
 
 # The build fails for a public operation of a node that no workload uses.
 find_package(Python3 COMPONENTS Interpreter)
