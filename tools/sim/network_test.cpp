@@ -18,7 +18,7 @@ NetworkConfig plain() {
     return config;
 }
 
-base::TimePoint at(base::Duration since) {
+base::TimePoint time_at(base::Duration since) {
     return base::TimePoint{} + since;
 }
 
@@ -30,7 +30,7 @@ TEST(Network, LatencyIsConstantSymmetricAndWithinItsInterval) {
         for (std::size_t b = a + 1; b < 60; ++b) {
             const auto latency = network.latency(a, b);
             EXPECT_EQ(latency, network.latency(b, a));
-            EXPECT_EQ(network.send(a, b, 100, at(0s)).arrival, latency);
+            EXPECT_EQ(network.send(a, b, 100, time_at(0s)).arrival, latency);
             least = std::min(least, latency);
             most = std::max(most, latency);
         }
@@ -49,7 +49,7 @@ TEST(Network, LosesAndCopiesAtTheGivenRates) {
     std::size_t lost = 0;
     std::size_t copies = 0;
     for (std::size_t i = 0; i < kMany; ++i) {
-        const Fate fate = network.send(0, 1, 100, at(0s));
+        const Fate fate = network.send(0, 1, 100, time_at(0s));
         lost += fate.drop == Drop::loss ? 1 : 0;
         copies += fate.copy ? 1 : 0;
     }
@@ -69,7 +69,7 @@ TEST(Network, JitterAndReorderingOnlyDelay) {
     const auto base = network.latency(0, 1);
     std::size_t held_back = 0;
     for (std::size_t i = 0; i < kMany; ++i) {
-        const auto delay = *network.send(0, 1, 100, at(0s)).arrival;
+        const auto delay = *network.send(0, 1, 100, time_at(0s)).arrival;
         EXPECT_GE(delay, base);
         EXPECT_LT(delay, base + 104ms);
         held_back += delay >= base + 100ms ? 1 : 0;
@@ -80,28 +80,28 @@ TEST(Network, JitterAndReorderingOnlyDelay) {
 TEST(Network, PartitionSeparatesGroupsUntilHealed) {
     Network network(plain(), 1);
     network.partition({{0, 1}, {2, 3}});
-    EXPECT_TRUE(network.send(0, 1, 100, at(0s)).arrival.has_value());
-    EXPECT_EQ(network.send(0, 2, 100, at(0s)).drop, Drop::partition);
-    EXPECT_EQ(network.send(3, 9, 100, at(0s)).drop, Drop::partition);
-    EXPECT_TRUE(network.send(8, 9, 100, at(0s)).arrival.has_value());
+    EXPECT_TRUE(network.send(0, 1, 100, time_at(0s)).arrival.has_value());
+    EXPECT_EQ(network.send(0, 2, 100, time_at(0s)).drop, Drop::partition);
+    EXPECT_EQ(network.send(3, 9, 100, time_at(0s)).drop, Drop::partition);
+    EXPECT_TRUE(network.send(8, 9, 100, time_at(0s)).arrival.has_value());
     network.heal();
-    EXPECT_TRUE(network.send(0, 2, 100, at(0s)).arrival.has_value());
+    EXPECT_TRUE(network.send(0, 2, 100, time_at(0s)).arrival.has_value());
     EXPECT_EQ(network.counters().lost_partition, 2U);
 }
 
 TEST(Network, BlockIsOneWay) {
     Network network(plain(), 1);
     network.block(0, 1);
-    EXPECT_EQ(network.send(0, 1, 100, at(0s)).drop, Drop::blocked);
-    EXPECT_TRUE(network.send(1, 0, 100, at(0s)).arrival.has_value());
+    EXPECT_EQ(network.send(0, 1, 100, time_at(0s)).drop, Drop::blocked);
+    EXPECT_TRUE(network.send(1, 0, 100, time_at(0s)).arrival.has_value());
     network.unblock(0, 1);
-    EXPECT_TRUE(network.send(0, 1, 100, at(0s)).arrival.has_value());
+    EXPECT_TRUE(network.send(0, 1, 100, time_at(0s)).arrival.has_value());
 }
 
 TEST(Network, DropsWhatExceedsTheMtu) {
     Network network(plain(), 1);
-    EXPECT_TRUE(network.send(0, 1, 1500, at(0s)).arrival.has_value());
-    EXPECT_EQ(network.send(0, 1, 1501, at(0s)).drop, Drop::mtu);
+    EXPECT_TRUE(network.send(0, 1, 1500, time_at(0s)).arrival.has_value());
+    EXPECT_EQ(network.send(0, 1, 1501, time_at(0s)).drop, Drop::mtu);
 }
 
 TEST(Network, SlowNodeDelaysQueuesAndThenDrops) {
@@ -109,16 +109,16 @@ TEST(Network, SlowNodeDelaysQueuesAndThenDrops) {
     const auto before = network.latency(0, 1);
     network.slow(1, 200ms, 1000);
     EXPECT_EQ(network.latency(0, 1), before + 200ms);
-    const auto first = network.send(0, 1, 1000, at(0s)).arrival;
-    const auto second = network.send(0, 1, 1000, at(0s)).arrival;
+    const auto first = network.send(0, 1, 1000, time_at(0s)).arrival;
+    const auto second = network.send(0, 1, 1000, time_at(0s)).arrival;
     ASSERT_TRUE(first && second);
     EXPECT_EQ(*first, before + 200ms + 1s);
     EXPECT_EQ(*second, before + 200ms + 2s);
-    (void)network.send(0, 1, 1000, at(0s));
-    EXPECT_EQ(network.send(0, 1, 1000, at(0s)).drop, Drop::slow_queue);
-    EXPECT_EQ(*network.send(1, 0, 1000, at(0s)).arrival, before + 200ms) << "out of a slow node nothing queues";
+    (void)network.send(0, 1, 1000, time_at(0s));
+    EXPECT_EQ(network.send(0, 1, 1000, time_at(0s)).drop, Drop::slow_queue);
+    EXPECT_EQ(*network.send(1, 0, 1000, time_at(0s)).arrival, before + 200ms) << "out of a slow node nothing queues";
     network.slow(1, {}, 0);
-    EXPECT_EQ(*network.send(0, 1, 1000, at(0s)).arrival, before);
+    EXPECT_EQ(*network.send(0, 1, 1000, time_at(0s)).arrival, before);
 }
 
 TEST(Network, ARelayTakesTheTimeOfBothLegsAndLosesNothing) {
@@ -126,14 +126,14 @@ TEST(Network, ARelayTakesTheTimeOfBothLegsAndLosesNothing) {
     config.loss = 1.0;
     Network network(config, 5);
     network.block(0, 1);
-    const Fate fate = network.send_relayed(0, 7, 1, 100, at(0s));
+    const Fate fate = network.send_relayed(0, 7, 1, 100, time_at(0s));
     ASSERT_TRUE(fate.arrival);
     EXPECT_GE(*fate.arrival, 20ms);
-    EXPECT_EQ(*fate.arrival, *network.send_relayed(1, 7, 0, 100, at(0s)).arrival);
-    EXPECT_NE(*fate.arrival, *network.send_relayed(0, 8, 1, 100, at(0s)).arrival) << "another relay is elsewhere";
+    EXPECT_EQ(*fate.arrival, *network.send_relayed(1, 7, 0, 100, time_at(0s)).arrival);
+    EXPECT_NE(*fate.arrival, *network.send_relayed(0, 8, 1, 100, time_at(0s)).arrival) << "another relay is elsewhere";
     EXPECT_EQ(network.counters().relayed, 3U);
     network.partition({{0}, {1}});
-    EXPECT_EQ(network.send_relayed(0, 7, 1, 100, at(0s)).drop, Drop::partition);
+    EXPECT_EQ(network.send_relayed(0, 7, 1, 100, time_at(0s)).drop, Drop::partition);
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ namespace {
 
 using namespace testing;
 
-base::WallTime after(std::chrono::milliseconds time) {
+base::WallTime wall_after(std::chrono::milliseconds time) {
     return {kWall.unix_ms + static_cast<std::uint64_t>(time.count())};
 }
 
@@ -122,7 +122,7 @@ TEST(Store, StaysWithinItsSizeAndLosesTheOldestFirst) {
     std::uint64_t trace = 0;
     while (trace < 200) {
         ++trace;
-        const auto added = store->add(big_trace(trace, 50), after(std::chrono::milliseconds(trace)));
+        const auto added = store->add(big_trace(trace, 50), wall_after(std::chrono::milliseconds(trace)));
         ASSERT_TRUE(added) << added.error().message;
         ASSERT_LE(store->bytes_of_file(), limits.bytes_max);
         ASSERT_LE(std::filesystem::file_size(dir.path() / "telemetry.db"), limits.bytes_max);
@@ -132,7 +132,7 @@ TEST(Store, StaysWithinItsSizeAndLosesTheOldestFirst) {
     EXPECT_GT(kept, 20U);
     EXPECT_EQ(store->counters().traces_evicted_size, 200 - kept);
     EXPECT_EQ(rows_in(*store, "SELECT min(touched_ms) FROM traces"),
-              static_cast<std::int64_t>(after(std::chrono::milliseconds(200 - kept + 1)).unix_ms));
+              static_cast<std::int64_t>(wall_after(std::chrono::milliseconds(200 - kept + 1)).unix_ms));
     EXPECT_EQ(rows_in(*store, "SELECT COUNT(*) FROM spans"), static_cast<std::int64_t>(kept * 50));
     EXPECT_EQ(store->counters().items_dropped_full, 0U);
 }
@@ -145,12 +145,12 @@ TEST(Store, LetsGoOfWhatIsTooOldAndGivesTheSpaceBack) {
     for (std::uint64_t trace = 1; trace <= 100; ++trace)
         ASSERT_TRUE(store->add(big_trace(trace, 50), kWall));
     ASSERT_TRUE(store->add(points_of({gauge("m", 1, kNow)}), kWall));
-    ASSERT_TRUE(store->add(spans_of({span_of(999, 1, 0, "young")}), after(std::chrono::minutes(30))));
+    ASSERT_TRUE(store->add(spans_of({span_of(999, 1, 0, "young")}), wall_after(std::chrono::minutes(30))));
     const std::uint64_t before = store->bytes_of_file();
-    EXPECT_FALSE(store->maintain(after(std::chrono::minutes(59))));
+    EXPECT_FALSE(store->maintain(wall_after(std::chrono::minutes(59))));
     EXPECT_EQ(rows_in(*store, "SELECT COUNT(*) FROM traces"), 101);
     int pieces = 0;
-    while (store->maintain(after(std::chrono::minutes(61))))
+    while (store->maintain(wall_after(std::chrono::minutes(61))))
         ASSERT_LT(++pieces, 1000);
     EXPECT_EQ(rows_in(*store, "SELECT COUNT(*) FROM traces"), 1);
     EXPECT_EQ(rows_in(*store, "SELECT COUNT(*) FROM spans"), 1);
@@ -186,13 +186,13 @@ TEST(Store, OutlivesAFullDisk) {
         std::uint64_t trace = 0;
         base::Result<Added> added = Added{};
         while (added && trace < 100)
-            added = store->add(big_trace(++trace, 50), after(std::chrono::milliseconds(trace)));
+            added = store->add(big_trace(++trace, 50), wall_after(std::chrono::milliseconds(trace)));
         ASSERT_FALSE(added);
         EXPECT_EQ(added.error().code, base::ErrorCode::exhausted) << added.error().message;
         EXPECT_EQ(store->counters().items_dropped_full, 50U);
         EXPECT_GE(rows_in(*store, "SELECT COUNT(*) FROM spans"), 50);
         ASSERT_EQ(::mount("none", dir.path().c_str(), "tmpfs", MS_REMOUNT, "size=64m"), 0);
-        EXPECT_TRUE(store->add(big_trace(200, 50), after(std::chrono::seconds(1))));
+        EXPECT_TRUE(store->add(big_trace(200, 50), wall_after(std::chrono::seconds(1))));
     }
     ::umount(dir.path().c_str());
 }
@@ -223,9 +223,10 @@ TEST(Store, BoundsEveryTable) {
     ASSERT_TRUE(series);
     EXPECT_EQ(series->refused, 1U);
     // What has not been in use for a while makes room.
-    EXPECT_EQ(store->add(spans_of({span_of(8, 1, 0, "f")}, resource_of("s", "four")), after(std::chrono::minutes(6)))
-                  ->refused,
-              0U);
+    EXPECT_EQ(
+        store->add(spans_of({span_of(8, 1, 0, "f")}, resource_of("s", "four")), wall_after(std::chrono::minutes(6)))
+            ->refused,
+        0U);
     EXPECT_EQ(store->counters().refused, 5U);
 }
 
@@ -312,8 +313,8 @@ TEST(Store, TheTimelineAgesAsAllElse) {
     const io::TempDir dir;
     const auto store = open_store(dir);
     ASSERT_TRUE(store->add_timeline(std::vector{event_of(1)}, kWall));
-    ASSERT_TRUE(store->add_timeline(std::vector{event_of(2)}, after(std::chrono::hours(20))));
-    while (store->maintain(after(std::chrono::hours(25)))) {
+    ASSERT_TRUE(store->add_timeline(std::vector{event_of(2)}, wall_after(std::chrono::hours(20))));
+    while (store->maintain(wall_after(std::chrono::hours(25)))) {
     }
     ASSERT_EQ(store->timeline_since(0, 10)->size(), 1U);
     EXPECT_EQ(store->timeline_since(0, 10)->front().seq, 2U);

@@ -11,8 +11,8 @@
 #include <gtest/gtest.h>
 
 #include "base/time.hpp"
+#include "services/delivery/core/boxes_testing.hpp"
 #include "services/delivery/core/inbox.hpp"
-#include "services/delivery/core/world_testing.hpp"
 
 namespace grapevine::delivery::testing {
 
@@ -20,14 +20,7 @@ using wire::MessageCopy;
 using wire::OutcomeCode;
 inline const EndpointId kS = id_of(1);
 inline const EndpointId kT = id_of(2);
-inline constexpr Incarnation kLife{10};
 
-inline base::TimePoint at(base::Duration since_start) {
-    return base::TimePoint{} + 1h + since_start;
-}
-inline MessageSequence seq(std::uint64_t value) {
-    return MessageSequence{value};
-}
 inline wire::Deliver frame(std::uint64_t sequence, const std::string& name = "echo",
                            std::uint32_t time_left_ms = 10'000) {
     wire::Deliver deliver;

@@ -12,23 +12,16 @@
 
 #include "base/rng.hpp"
 #include "base/time.hpp"
+#include "services/delivery/core/boxes_testing.hpp"
 #include "services/delivery/core/outbox.hpp"
-#include "services/delivery/core/world_testing.hpp"
 
 namespace grapevine::delivery::testing {
 
 inline const EndpointId kA = id_of(1);
 inline const EndpointId kB = id_of(2);
 inline const EndpointId kC = id_of(3);
-inline constexpr Incarnation kLife{10};
 inline constexpr wire::Window kWide{100, 1'000'000};
 
-inline base::TimePoint at(base::Duration since_start) {
-    return base::TimePoint{} + 1h + since_start;
-}
-inline MessageSequence seq(std::uint64_t value) {
-    return MessageSequence{value};
-}
 inline Submission to(const std::string& name, Options options = {}, std::size_t size = 10) {
     return {{name}, MessageKind::send, base::Bytes(size, 7), options, {}};
 }
