@@ -23,6 +23,7 @@ add_custom_target(programs)
 add_custom_target(tests)
 add_custom_target(unit_tests)
 add_custom_target(fuzzers)
+add_custom_target(wire_fuzzers) # Those of the wire formats, which need little of the tree.
 include(Benches)
 
 foreach(layer IN LISTS GRAPEVINE_LAYERS)

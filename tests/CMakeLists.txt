@@ -64,6 +64,7 @@ math(EXPR timeout "${slowdown} * 1500")
 set_tests_properties(tests_console_pages tests_topics_healing PROPERTIES TIMEOUT ${timeout})
 # These take minutes of real time, and the simulator tests the same behaviour. `scripts/test --long` runs them.
 set_tests_properties(tests_attack tests_chaos tests_nat_troubles tests_topics_healing PROPERTIES LABELS "process;long")
+set_tests_properties(tests_console_fabrics PROPERTIES LABELS "process;long") # A browser with 10,000 nodes needs minutes of CPU time.
 if(GRAPEVINE_SANITIZE)  # The sanitizers cannot start in the sandbox of the units.
     set_tests_properties(tests_systemd PROPERTIES DISABLED ON)
     set_tests_properties(tests_python tests_examples tests_manual PROPERTIES DISABLED ON)  # Nor in programs that were built without.

@@ -116,8 +116,6 @@ configure() {
     if [[ -f $ROOT/build/$1/build.ninja ]]; then return; fi
     # Only the compilers and libraries of Debian are known to give no warnings.
     if [[ -d $HOST_DEPS ]]; then set -- "$@" -DGRAPEVINE_WERROR=OFF; fi
-    # Continuous integration builds everything once, so it has no use for the small groups of sources that dev has.
-    if [[ -n ${CI:-} ]]; then set -- "$@" -DGRAPEVINE_UNITY_GROUP=48; fi
     run_logged "configuring $1" "$(log_file "configure-$1")" cmake -S "$ROOT" --preset "$@"
 }
 
