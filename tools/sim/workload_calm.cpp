@@ -67,6 +67,9 @@ std::string Workload::wrong_in_overlay() {
             if (world_.is_hostile(row.id)) continue;
             const auto other = world_.find(row.id);
             if (!other || !is_full_member(*other)) return "node " + std::to_string(node) + " has a dead neighbour";
+            const node::Contact* contact = stack(*other).node().contact(world_.id(node));
+            if (members_[node].is_leaf && (contact == nullptr || !contact->is_attached()))
+                return "node " + std::to_string(node) + " has a parent that does not hold it";
             links[node].insert(*other);
             links[*other].insert(node);
         }
