@@ -90,6 +90,20 @@ def import_survives_kills(home):
                       lambda: list(map(int, site.say("sub", "acme/**", "--from", "start", "--until-caught-up").split())))
 
 
+def a_former_filter_imports_nothing(home):
+    """The broker's session keeps the subscriptions of earlier runs."""
+    with Site(home) as site:
+        words = "--into", "acme", "--name", "in", *site.own_node("in")
+        for source, wanted in ("shop/old", b"1"), ("shop/new", b"2"):
+            with site.connector("import", source, *words) as running:
+                def has_arrived():
+                    site.engine.put([("shop/old", wanted, {}), ("shop/new", wanted, {})])
+                    return any(event["payload"] == wanted.decode() for event in site.events("acme/**"))
+                cli.wait_until(has_arrived, SECONDS, "it imports", 200)
+                assert running.end() == 0, running.errors()
+        assert {(event["topic"], event["payload"]) for event in site.events("acme/**")} == {("acme/shop/old", "1"), ("acme/shop/new", "2")}
+
+
 def nothing_circles_and_refusals_block_nothing(home):
     with Site(home) as site, site.connector("export", "shop/**", "--name", "out", *site.own_node("out")) as out, \
             site.connector("import", site.engine.source, "--into", "shop", "--name", "in") as into:
@@ -127,4 +141,5 @@ if __name__ == "__main__":
     chosen = sys.argv.index("-k") if "-k" in sys.argv else len(sys.argv)
     KIND, COMMAND = sys.argv[1], sys.argv[2:chosen]
     cases = [nothing_circles_and_refusals_block_nothing, export_survives_kills, import_survives_kills]
+    cases += [a_former_filter_imports_nothing] if KIND == "mqtt" else []
     sys.exit(cli.main([case for case in cases if "".join(sys.argv[chosen + 1:]) in case.__name__]))
