@@ -48,6 +48,7 @@ endif()
 option(GRAPEVINE_UNITY "compile sources in groups" ON)
 # Large groups parse each header, and compile each template, less often. Small ones are faster after a change.
 set(GRAPEVINE_UNITY_GROUP 48 CACHE STRING "sources of a library in one group")
+set(GRAPEVINE_UNITY_TEST_GROUP 6 CACHE STRING "sources of a test program in one group")
 if(GRAPEVINE_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(grapevine_flags INTERFACE -Wno-subobject-linkage
         --param=ggc-min-heapsize=524288) # In KiB. Collecting garbage later saves a tenth of the time.

@@ -75,8 +75,7 @@ function(grapevine_test name sources)
         return()
     endif()
     grapevine_executable(${name}_test "${sources}" LINK ${ARG_LINK} grapevine_external_test)
-    math(EXPR group "(${GRAPEVINE_UNITY_GROUP} + 1) / 2") # Tests take twice as long to compile.
-    grapevine_compile_in_groups(${name}_test ${group})
+    grapevine_compile_in_groups(${name}_test ${GRAPEVINE_UNITY_TEST_GROUP})
     target_compile_options(${name}_test PRIVATE $<$<CONFIG:Release>:-O1 -g0>)  # The tests themselves need not be fast.
     add_dependencies(tests ${name}_test)
     if(NOT "process" IN_LIST ARG_LABELS)

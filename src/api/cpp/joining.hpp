@@ -15,7 +15,6 @@
 #include <vector>
 
 #include <grapevine/node.hpp>
-#include <optional>
 
 #include "base/ed25519.hpp"
 #include "base/result.hpp"
