@@ -4,6 +4,7 @@
 
 #include <boost/json/serialize.hpp>
 
+#include "base/encoding.hpp"
 #include "base/parsing.hpp"
 #include "host/host.hpp"
 #include "platform/net/stream_io.hpp"
