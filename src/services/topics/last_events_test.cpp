@@ -232,6 +232,26 @@ TEST_F(LastEvents, ComeWithThatGapFromAKeeperThatHasCopiedThem) {
     EXPECT_EQ(last_events(), (Lines{"missing 1..2", "old", "other", "incomplete"}));
 }
 
+TEST_F(LastEvents, ComeWithoutAGapThatAnotherKeeperHasClaimedBeforeTheyWerePublished) {
+    World::Node &liar = start(keeper()), &publisher = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    ASSERT_TRUE(publisher.engine->purge({"acme"}));
+    liar.lie = [](wire::LogFrame& frame) {
+        if (auto* listed = std::get_if<wire::LogListed>(&frame))
+            listed->retained.lost = {{}, {listed->end.epoch, 1000}};
+    };
+    World::Node& next = start(keeper());
+    world_.run_for(10s);
+    ASSERT_NE(troubles_of(next).find("had lost some"), std::string::npos);
+    retire(liar);
+    publish(publisher, {"new"}, "acme/set/a");
+    world_.run_for(10s);
+    retire(publisher);
+    world_.run_for(kRetainedLossRecentFor + 24h);
+    EXPECT_EQ(last_events(), (Lines{"new", "incomplete"}));
+}
+
 TEST_F(LastEvents, ComeWithoutThatGapFromAKeeperThatHasMissedNothing) {
     World::Node &hub = start(keeper()), &other = start(keeper()), &publisher = start();
     publish(publisher, {"c1"}, "acme/set/c");

@@ -27,6 +27,11 @@ bool may_outdate(const wire::Span& lost, const wire::Batch& batch, const Log& lo
     return after.from < after.to && (log.floor > after.from || log.done().count_lacking({&after, 1}) > 0);
 }
 
+// Nobody has signed a loss. So it may cast doubt on the batches up to `signed_end`, but not on later ones.
+wire::Span cut_after(wire::Position signed_end, const wire::Span& lost) {
+    return {std::min(lost.from, signed_end), std::min(lost.to, {signed_end.epoch, signed_end.offset + 1})};
+}
+
 }  // namespace
 
 bool Store::retains(const Log& log) const {
@@ -172,7 +177,8 @@ void Store::merge_fetched(Log& log) {
         if (may_outdate(fetched.lost, batch, log) && fetched.lost.to > inherited.to) inherited = fetched.lost;
     }
     if (inherited != wire::Span())
-        note_retained_loss(log, inherited, 0, "it has copied retained events from a keeper that had lost some");
+        note_retained_loss(log, cut_after(job.merged.summary().end, inherited), 0,
+                           "it has copied retained events from a keeper that had lost some");
     limit_compaction(log);
 }
 
