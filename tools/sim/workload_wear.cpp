@@ -97,7 +97,7 @@ std::string restore(Workload& w, std::size_t node, base::Rng& rng) {
     return "takes a backup, and restores it in " + std::to_string(age / 1ms) + " ms";
 }
 
-// Starts a second machine with the node's key. The clone has no application.
+// Starts a second machine with the node's key. The clone has no application, and that of a leaf is a full member.
 std::string clone(Workload& w, std::size_t node, base::Rng& rng) {
     StackWorld& world = w.world();
     NodeSpec spec = world.spec(node);

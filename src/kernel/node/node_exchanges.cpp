@@ -49,6 +49,9 @@ Judgement Node::greet(const base::EndpointId& peer, const wire::Hello& hello, Ca
 
 void Node::on_session_began(const Peer& peer, base::TimePoint now) {
     const Input input(*this, now);
+    // A neighbour may have crashed and come back as a leaf. A link for another swarm would hide that.
+    if (peer.is_leaf && !is_leaf() && is_mesh_neighbor(peer.id))
+        gossip_.on_peer_lost(mesh_->swarm, peer.id, now_, work_.gossip);
     for (Service* service : mesh_->services)
         service->on_peer_up(peer, now_, work_);
 }
