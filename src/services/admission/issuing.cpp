@@ -360,6 +360,7 @@ void Issuing::note(const base::EndpointId& node) {
     if (!ticket || ticket->value.node != node) return;
     ticket->value.is_issuers_own() ? void(present_issuers_.insert(node)) : void(present_issuers_.erase(node));
     note(*ticket, digest.type, digest.addrs);
+    if (!ticket->value.principal) note(roster_.note_name_of_issuer(ticket->value, digest.type));
 }
 
 // Records a ticket in the roster, unless it is derived. If the node has two valid tickets and the older one grants

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kernel/wire/names.hpp"
 #include "net/wire/addr_codec.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/wire/mesh_record.hpp"
@@ -76,6 +77,17 @@ Roster::Change Roster::note(const wire::SignedTicket& ticket, std::string_view t
     return (has_changed && !entry.is_ephemeral) || words_.size() > words_before ? Change::changed : Change::refreshed;
 }
 
+Roster::Change Roster::note_name_of_issuer(const wire::AdmissionTicket& shown, std::string_view type) {
+    const auto at = members_.find(shown.node);
+    if (at == members_.end() || !at->second.is_issuer) return Change::none;
+    if (at->second.host == shown.host() && at->second.type == type) return Change::none;
+    unindex(*at);
+    at->second.host = shown.host();
+    at->second.type = type;
+    index(*at);
+    return Change::changed;
+}
+
 void Roster::index(const Members::value_type& member) {
     if (!member.second.host.empty()) by_host_.emplace(member.second.host, member.first);
     by_type_.emplace(member.second.type, member.first);
@@ -133,6 +145,7 @@ base::Bytes Roster::encode() const {
     for (const auto& [id, entry] : members_) {
         if (entry.is_ephemeral) continue;
         out.text(entry.type);
+        out.text(entry.host);
         out.bytes(entry.ticket);
         out.varint(entry.first_seen_unix_s);
         out.varint(entry.last_seen_unix_s);
@@ -151,6 +164,8 @@ base::Result<Roster> Roster::decode(base::ByteView bytes) {
     Roster roster;
     for (std::size_t left = in.count("members", kRosterMax); left > 0 && in.ok(); --left) {
         const std::string type = wire::read_checked_name(in, "type");
+        const std::string host = base::to_text(in.bytes("host", wire::kNameMax));
+        if (!host.empty() && !wire::parse_name("host", host)) in.fail("host", "is not a name");
         const auto ticket = wire::read_ticket(in.bytes("ticket", wire::kAdmissionTicketMax));
         RosterEntry entry{
             type, {}, in.u64("first seen"), in.u64("last seen"), wire::read_transport_addrs(in, wire::kDigestAddrsMax)};
@@ -159,6 +174,7 @@ base::Result<Roster> Roster::decode(base::ByteView bytes) {
             break;
         }
         set_ticket(entry, *ticket);
+        entry.host = host;
         roster.index(*roster.members_.emplace(ticket->value.node, std::move(entry)).first);
     }
     roster.began_unix_ms_ = in.u64("began");

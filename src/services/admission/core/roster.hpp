@@ -33,8 +33,8 @@ struct RosterEntry {
     std::uint64_t first_seen_unix_s = 0;
     std::uint64_t last_seen_unix_s = 0;
     std::vector<wire::TransportAddr> addrs{};  // Set only for issuers.
-    // From the ticket:
     std::string host{};
+    // From the ticket:
     std::uint64_t lapses_unix_s = 0;
     bool is_issuer = false;
     bool is_ephemeral = false;
@@ -52,6 +52,9 @@ public:
     // Records a verified ticket. One older than the stored ticket only marks the member as seen.
     Change note(const wire::SignedTicket& ticket, std::string_view type, const std::vector<wire::TransportAddr>& addrs,
                 base::WallTime wall);
+    // Takes the host name and type of the ticket that an issuer shows now. After it has lost its certificate, that is
+    // not the stored one, which stays because the certificate still holds.
+    Change note_name_of_issuer(const wire::AdmissionTicket& shown, std::string_view type);
     Change note_gone(const base::EndpointId& node, base::WallTime wall);
     Change expire(base::WallTime wall);
 
@@ -68,8 +71,8 @@ public:
     [[nodiscard]] std::uint64_t began_unix_ms() const { return began_unix_ms_; }
     [[nodiscard]] const std::map<base::EndpointId, RosterEntry>& members() const { return members_; }
 
-    // Encodes for saving. In postcard: version u8 · list of (type, ticket, first seen u64, last seen u64, addresses) ·
-    // began u64 · list of words.
+    // Encodes for saving. In postcard: version u8 · list of (type, host, ticket, first seen u64, last seen u64,
+    // addresses) · began u64 · list of words.
     [[nodiscard]] base::Bytes encode() const;
     static base::Result<Roster> decode(base::ByteView bytes);
 
