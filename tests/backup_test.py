@@ -97,8 +97,45 @@ def a_hub_that_has_only_its_key_left_is_a_member(home):
         second.data_dir.mkdir(mode=0o700)
         (second.data_dir / "key").touch(mode=0o600)
         (second.data_dir / "key").write_bytes(key)
-        second.start("join", hub.say("invite", "--type", "hub"), *LOOPBACK)
+        second.start("join", hub.say("invite", "--type", "hub", "--name", "spare"), *LOOPBACK)
         cli.wait_until(lambda: "member; was an issuer" in hub.say("members"), 30, "its role is told")
+        assert hub.run("request", "spare", "hello")[0] == 0, "it has the name of its new ticket"
+
+
+def the_authority_alone_makes_a_new_hub(home):
+    """The steps of docs/guides/backup.md for a mesh that has lost its only hub, and has no backup."""
+    with Hosts(home) as hosts:
+        authority = "--authority", home / "authority"
+        hub = hosts.init("home", "--authority-file", authority[1])
+        nas, stolen = hosts.join(hub, "nas"), hosts.join(hub, "laptop")
+        stolen.program.end()
+        hub.say("remove", "home.laptop")
+        cli.wait_until(lambda: nas.members().get(stolen.id, {}).get("state") == "removed", 10, "it knows")
+        destroy(hub)
+        nas.program.end()
+        spare = hosts.new()
+        spare.data_dir.mkdir(mode=0o700, parents=True)
+        key = spare.ask("key", "new", spare.data_dir / "key")["id"]
+        spare.say("mesh", "admit", *authority, "--id", key, "--for", "1d", "--publish", "**", "--subscribe", "**", "--keep", "**", "--out", home / "ticket")
+        node = ("node", "--mesh", "home", "--type", "hub", "--data-dir", spare.data_dir, "--serve-relay", "--keep", "**",
+                "--authority", spare.ask("mesh", "show", authority[1])["authority"], *LOOPBACK)
+        spare.start(*node, "--ticket", home / "ticket").say("mesh", "delegate", *authority)
+        spare.program.end()
+        spare.start(*node)
+        seed = "--seed", spare.ask("status")["ticket"]
+        meet(spare, nas.start("node", *seed), hosts.join(spare, "desk"))
+        nas.say("pub", "a/b", "kept", "--copies", "1")
+        stolen.start("node", *seed)
+        cli.wait_until(lambda: "expelled" in stolen.issues(), 30, "it stays out")
+
+
+def a_hub_says_that_its_file_of_peers_is_gone(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("home")
+        hub.program.end()
+        (hub.data_dir / "network").unlink()
+        hub.start("node")
+        assert "network': is missing" in hub.run("health")[1]
 
 
 def either_hub_may_vanish(home):
@@ -122,4 +159,5 @@ def either_hub_may_vanish(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
-                       a_backup_has_the_authority_and_replaces_only_a_backup, a_hub_that_has_only_its_key_left_is_a_member, either_hub_may_vanish]))
+                       a_backup_has_the_authority_and_replaces_only_a_backup, a_hub_that_has_only_its_key_left_is_a_member,
+                       the_authority_alone_makes_a_new_hub, a_hub_says_that_its_file_of_peers_is_gone, either_hub_may_vanish]))

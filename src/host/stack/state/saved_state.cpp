@@ -28,8 +28,9 @@ NetworkState load_network(const Files& files, const base::EndpointId& self, cons
     NetworkState own{self, mesh.mesh, mesh.fabric, {}, {}};
     auto saved = read_network_file(files, {mesh.started_unix_ms});
     if (!saved) {
-        if (saved.error().code == base::ErrorCode::not_found) return own;
-        own.damage = saved.error().message;
+        const bool is_missing = saved.error().code == base::ErrorCode::not_found;
+        if (is_missing && std::ranges::count(files.names(), services::kRosterStore) == 0) return own;
+        own.damage = is_missing ? files.subject(kNetworkFile) + ": is missing" : saved.error().message;
         warn(own.damage + "; the node starts without it");
         return own;
     }

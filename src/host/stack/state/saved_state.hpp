@@ -5,8 +5,8 @@
 //
 // Rules for the file `network`
 //  1. A file that is damaged, too long, of a later version or of another node is ignored, and the log says so. From a
-//     file of another mesh, only the ports are used. If the file could not be read, health says so until the node has a
-//     neighbour.
+//     file of another mesh, only the ports are used. If the file could not be read, or is missing although the node has
+//     a roster, health says so until the node has a neighbour.
 //  2. The file is written when there is a new socket, peer or address. A death, a departure or a changed age does not
 //     cause a write.
 //  3. A change is written after a second. The minimum gap between writes is a tenth of the node's uptime, capped at a
