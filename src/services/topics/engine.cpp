@@ -291,6 +291,7 @@ base::Result<std::uint64_t> Engine::purge(const Purge& what) {
         log.purge_until = log.end;
         events += store_.purge_retained(log);
         store_.purge(log);
+        groups_->coordinator().on_purged(id);
     }
     return events;
 }

@@ -1,6 +1,7 @@
 // The operations on consumer groups.
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <tuple>
 
@@ -19,7 +20,7 @@ using KeptGroup = std::pair<base::EndpointId, wire::GroupDescribed>;
 std::vector<KeptGroup> newest_of(const topics::GroupReport& report) {
     std::map<std::pair<std::string, std::string>, std::vector<KeptGroup>> copies;
     for (const KeptGroup& kept : report.groups)
-        copies[{std::string(wire::tenant_of(kept.second.pattern)), kept.second.name}].push_back(kept);
+        copies[{kept.second.pattern, kept.second.name}].push_back(kept);
     std::vector<KeptGroup> newest;
     for (auto& [id, all] : copies) {
         std::ranges::stable_sort(all, std::greater(), [](const KeptGroup& kept) {
@@ -86,18 +87,20 @@ void change_group(const Call& call, const Reply& reply) {
     const auto action = call.text("action") == "delete" ? wire::GroupAction::remove : wire::GroupAction::rewind;
     topics::GroupQuery query = listing(call);
     const wire::ManageGroups request{action, query.request.pattern, call.text("group"), start_of(call, {})};
-    query.done = [reply, request, &view = call.use<NodeView>(),
+    query.done = [reply, request, is_pattern_given = call.has("pattern"), &view = call.use<NodeView>(),
                   &service = call.use<Topics>()](const topics::GroupReport& report) {
         const std::string subject = "group '" + base::printable(request.name) + "': ";
         std::vector<KeptGroup> fits = newest_of(report);
         std::erase_if(fits, [&](const KeptGroup& kept) { return kept.second.name != request.name; });
+        const auto has_pattern = [&](const KeptGroup& kept) { return kept.second.pattern == request.pattern; };
+        if (is_pattern_given && std::ranges::any_of(fits, has_pattern)) std::erase_if(fits, std::not_fn(has_pattern));
         if (fits.empty())
             return reply(base::fail(base::ErrorCode::not_found,
                                     subject + "no keeper that has answered has one that this node may subscribe to"));
         const KeptGroup kept = fits.front();
         if (kept.second.pattern != fits.back().second.pattern)
-            return reply(
-                base::invalid(subject + "several tenants have one; give its pattern, such as " + kept.second.pattern));
+            return reply(base::invalid(subject + "several groups have this name; give its pattern, such as " +
+                                       kept.second.pattern));
         topics::GroupQuery change{{request.action, kept.second.pattern, request.name, request.start}, kept.first};
         change.done = [reply, kept, &view](const topics::GroupReport& done) {
             reply(result_of(view, kept, done.answers.at(kept.first)));

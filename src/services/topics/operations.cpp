@@ -143,7 +143,7 @@ std::vector<Operation> topics_operations() {
          changes,
          {P::text("group", "its name", kNameArgumentMax).required(),
           P::choice("action", "what to do", {"rewind", "delete"}).required(),
-          P::text("pattern", "its topics, if several tenants have that name"),
+          P::text("pattern", "its topics, if several groups have that name"),
           P::choice("from", "where it is to go on; start by default", {"start", "now"}), from_time, from_age},
          "group, pattern, keeper",
          change_group},

@@ -159,6 +159,8 @@ public:
     // The cursor covering everything delivered to the sink.
     [[nodiscard]] wire::Cursor cursor() const;
     [[nodiscard]] std::vector<Awaited> awaited() const;
+    // Whether it has read all that the holders in reach have.
+    [[nodiscard]] bool is_caught_up() const { return behind_.empty() && dirty_.empty() && is_settled(); }
     // The number of events listed by sources but not yet delivered to the sink, counting all topics of their logs.
     [[nodiscard]] std::uint64_t lag() const;
 

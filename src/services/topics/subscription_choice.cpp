@@ -115,7 +115,7 @@ int Subscription::rank(const wire::LogId& log, const Track& track, const Offer& 
     const int avoided = offer.holding != nullptr && offer.holding->avoided_until > port_.now() ? kAvoided : 0;
     if (id == log.publisher) {
         // Prefer a publisher that was restored from a backup: our read tells it to continue in a higher epoch.
-        const bool is_restored = offer.holding->end.epoch < position.epoch;
+        const bool is_restored = offer.holding != nullptr && offer.holding->end.epoch < position.epoch;
         const bool is_first = id == self_ || role_ == wire::ReaderRole::keeper || is_restored;
         return !is_fit && !is_current ? kUnfit : avoided + (is_first ? 0 : 2);
     }
@@ -426,7 +426,7 @@ bool Subscription::is_settled() const {
 void Subscription::check_caught_up() {
     const bool is_crowded = cursor_.logs.size() > tracks_.size() + kDormantLogsMax + kDormantLogsMax / 16;
     if (role_ == wire::ReaderRole::keeper || (!owes_caught_up_ && unreachable_ == 0 && !is_crowded)) return;
-    if (!behind_.empty() || !dirty_.empty() || !is_settled()) return;
+    if (!is_caught_up()) return;
     const std::size_t unreachable = awaited().size();
     if (unreachable == 0 && is_crowded) forget_dormant(kDormantLogsMax);
     if (!std::exchange(owes_caught_up_, false) && (unreachable > 0 || unreachable_ == 0)) return;

@@ -141,7 +141,8 @@ void Consumer::on_holder_changed(const base::EndpointId& id) {
 void Consumer::dial(const base::EndpointId& keeper) {
     const LinkId id = parts_.links.dial(keeper, {membership_.pattern}, wire::LogFrameReader::Batches::allowed, *this);
     link_ = {id, keeper, parts_.port.now() + 2 * kAnswerPatience};
-    parts_.links.send(id, wire::JoinGroup{membership_.group, membership_.pattern, membership_.start,
+    const wire::ReadStart start = was_member_ ? wire::ReadStart() : membership_.start;
+    parts_.links.send(id, wire::JoinGroup{membership_.group, membership_.pattern, start,
                                           static_cast<std::uint64_t>(base::in_ms(membership_.ack_wait)),
                                           membership_.attempts_max, insists_});
 }

@@ -12,6 +12,8 @@
 //     application that hangs would make one event after another fail.
 //  5. When a lease or the link ends, the events that were not taken are dropped. No slots are offered until those that
 //     were taken are settled, because the keeper would send them again.
+//  6. The start counts only until the consumer has first joined. If a keeper does not know the group after that, it has
+//     lost or missed it, and must begin at the oldest event.
 
 #include <deque>
 #include <map>

@@ -1,8 +1,9 @@
 #include "services/topics/groups/coordinator.hpp"
-#include "kernel/wire/digest.hpp"
 
 #include <algorithm>
 #include <utility>
+
+#include "kernel/wire/digest.hpp"
 
 namespace grapevine::services::topics {
 
@@ -115,17 +116,17 @@ void Coordinator::join(LinkId link, Client& client, const wire::JoinGroup& reque
 void Coordinator::admit(LinkId link, Session& session) {
     Client& client = clients_.at(link);
     const auto& request = std::get<wire::JoinGroup>(client.first);
-    const std::string& pattern = session.stored->record.cursor.pattern;
     session.dispatcher->add(link, client.peer, request);
-    if (request.pattern != pattern) {
-        const bool may_know = port_.may(client.peer, wire::TopicRight::subscribe, pattern).has_value();
-        return finish(link, {wire::GroupVerdict::invalid,
-                             "it exists with " + (may_know ? "the pattern " + pattern : "another pattern") +
-                                 "; choose another name, or delete it"});
-    }
     if (request.insists) session.insisted_until = port_.now() + kInsistedFor;
     links_.send(link, wire::GroupAnswer{});
     ready_.insert(link);
+}
+
+void Coordinator::refuse_name(LinkId link, const std::string& pattern) {
+    const bool may_know = port_.may(clients_.at(link).peer, wire::TopicRight::subscribe, pattern).has_value();
+    finish(link,
+           {wire::GroupVerdict::invalid, "it exists with " + (may_know ? "the pattern " + pattern : "another pattern") +
+                                             "; choose another name, or delete it"});
 }
 
 bool Coordinator::is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const {
@@ -147,16 +148,21 @@ void Coordinator::decide(const wire::GroupId& id, Session& session) {
     const auto insists = [&](LinkId link) { return std::get<wire::JoinGroup>(clients_.at(link).first).insists; };
     if (session.other && std::ranges::none_of(session.clients, insists))
         return end_session(id, {wire::GroupVerdict::elsewhere, {}, *session.other});
-    if (!group.record.exists()) begin_generation(group, first.pattern, first.start);
+    if (const wire::GroupId* namesake = group.record.exists() ? nullptr : table_.namesake_of(id)) {
+        for (const LinkId link : std::set(session.clients))
+            refuse_name(link, namesake->pattern);
+        return end_session(id, {});
+    }
+    if (!group.record.exists()) begin_generation(group, first.start);
     serve(session);
     for (const LinkId link : std::set(session.clients))
         admit(link, session);
 }
 
-void Coordinator::begin_generation(StoredGroup& group, const std::string& pattern, const wire::ReadStart& start) {
+void Coordinator::begin_generation(StoredGroup& group, const wire::ReadStart& start) {
     const std::uint64_t origin = start == wire::ReadStart() ? 0 : parts_.reading.rng.next() | 1U;
-    group.record = {
-        group.record.name, {pattern, start}, std::min(group.record.generation + 1, wire::kGenerationMax), origin};
+    const wire::GroupId id = group.record.id();
+    group.record = {id.name, {id.pattern, start}, std::min(group.record.generation + 1, wire::kGenerationMax), origin};
     table_.announce_whole(group);
     table_.save();
 }
@@ -203,6 +209,17 @@ void Coordinator::end_session(const wire::GroupId& id, const wire::GroupAnswer& 
     session.stored->role = wire::GroupRole::none;
     peers_.stop_asking(id);
     sessions_.erase(found);
+}
+
+// The consumers join again, and the new dispatcher finds a gap.
+void Coordinator::on_purged(const wire::LogId& log) {
+    std::vector<wire::GroupId> holding;
+    for (const auto& [id, session] : sessions_)
+        if (session.dispatcher && session.dispatcher->holds(log)) holding.push_back(id);
+    for (const wire::GroupId& id : holding) {
+        note_progress(sessions_.at(id));
+        end_session(id, {wire::GroupVerdict::failed, "some of its events were purged"});
+    }
 }
 
 void Coordinator::on_asked(const base::EndpointId& keeper, const wire::GroupId& group) {

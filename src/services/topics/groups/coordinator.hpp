@@ -15,6 +15,8 @@
 //     crashed the only one.
 //  5. To a node of a peered mesh, a group NAME is the group MESH--NAME. So it can neither take the events of this
 //     mesh's groups nor move them, and its mesh has few groups of its own.
+//  6. A keeper makes no group whose name it knows with another pattern of the tenant. If two such groups arise all the
+//     same, both stay.
 
 #include <map>
 #include <memory>
@@ -49,6 +51,8 @@ public:
     // Takes over a link whose first frame was JoinGroup, ManageGroups or ShareGroups.
     void adopt(LinkId link, const base::EndpointId& peer, wire::LogFrame first);
     void check_rights_of(const base::EndpointId& peer);
+    // Drops the events of the log that wait for consumers.
+    void on_purged(const wire::LogId& log);
     void reconsider() { is_dirty_ = true; }
     // Ends all service, and has the progress saved and shared.
     void drain();
@@ -97,8 +101,9 @@ private:
     [[nodiscard]] std::optional<wire::GroupAnswer> refusal(const Client& client, const std::string& pattern);
     void join(LinkId link, Client& client, const wire::JoinGroup& request);
     void admit(LinkId link, Session& session);
+    void refuse_name(LinkId link, const std::string& pattern);
     void decide(const wire::GroupId& id, Session& session);
-    void begin_generation(StoredGroup& group, const std::string& pattern, const wire::ReadStart& start);
+    void begin_generation(StoredGroup& group, const wire::ReadStart& start);
     void serve(Session& session);
     void note_progress(Session& session);
     void end_session(const wire::GroupId& id, const wire::GroupAnswer& answer);

@@ -21,7 +21,7 @@ wire::GroupDescribed Coordinator::describe(const wire::GroupId& id, const Stored
         return described;
     }
     for (const auto& [log_id, log] : parts_.store.logs()) {
-        if (record.is_deleted || !wire::covers(id.tenant, log_id.tenant)) continue;
+        if (record.is_deleted || !wire::covers(id.tenant(), log_id.tenant)) continue;
         const auto read = record.cursor.logs.find(log_id);
         described.lag +=
             (read == record.cursor.logs.end() ? wire::RunSet() : read->second.done).count_lacking(log.spans());
@@ -32,7 +32,7 @@ wire::GroupDescribed Coordinator::describe(const wire::GroupId& id, const Stored
 std::map<std::string, std::uint64_t> Coordinator::lags() const {
     std::map<std::string, std::uint64_t> lags;
     for (const auto& [id, group] : table_.all())
-        if (group.record.exists()) lags[id.tenant + '/' + id.name] = describe(id, group).lag;
+        if (group.record.exists()) lags[std::string(id.tenant()) + '/' + id.name] += describe(id, group).lag;
     return lags;
 }
 
@@ -51,14 +51,14 @@ void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& 
         return finish(link, {});
     }
     if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
-    const wire::GroupId id = wire::GroupId::of(request.pattern, request.name);
+    const wire::GroupId id{request.pattern, request.name};
     StoredGroup* group = table_.find(id);
-    if (group == nullptr || !group->record.exists() || group->record.cursor.pattern != request.pattern)
+    if (group == nullptr || !group->record.exists())
         return finish(link, {wire::GroupVerdict::invalid, "this keeper has no such group"});
     const bool is_deleted = request.action == wire::GroupAction::remove;
     end_session(id, is_deleted ? wire::GroupAnswer{wire::GroupVerdict::invalid, "it was deleted"}
                                : wire::GroupAnswer{wire::GroupVerdict::failed, "it was rewound"});
-    begin_generation(*group, request.pattern, is_deleted ? wire::ReadStart() : request.start);
+    begin_generation(*group, is_deleted ? wire::ReadStart() : request.start);
     group->record.is_deleted = is_deleted;
     if (!is_deleted) serve(sessions_.emplace(id, Session{group}).first->second);
     client.awaited_save = table_.save();

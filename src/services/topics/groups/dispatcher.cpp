@@ -66,8 +66,7 @@ void Dispatcher::take(const Complaint& complaint) {
         parts_.links.send(link, wire::GroupAnswer{wire::GroupVerdict::accepted, text.substr(0, wire::kGroupTextMax)});
 }
 
-void Dispatcher::take(const CaughtUp& caught_up) {
-    caught_up_ = {caught_up.unreachable};
+void Dispatcher::take(const CaughtUp& /*caught_up*/) {
     for (auto& [link, consumer] : consumers_)
         consumer.owes_caught_up = true;
 }
@@ -198,6 +197,9 @@ void Dispatcher::bury(Queue& queue) {
     }
     if (queue.dead_letter && !parts_.dead_letters.is_safe(to, *queue.dead_letter, event.sent_at))
         return rest(queue, kDeadLetterLookEvery);
+    if (!queue.dead_letter)
+        parts_.port.report(Warning{"group " + name_ + ": a dead letter has failed again, and stays in " + topic + ": " +
+                                   *queue.verdict});
     ++parts_.counters.group_dead_letters, ++dead_letters_;
     settle_first(queue);
 }
@@ -266,14 +268,14 @@ void Dispatcher::run() {
         parts_.links.send(consumers_.begin()->first, gaps_.front());
 }
 
-// The subscription may have caught up long ago, and have fallen behind since.
+// The subscription may have caught up long ago, and have fallen behind or lost a holder since.
 void Dispatcher::tell_if_caught_up(const Subscription& reading) {
     const auto is_owed = [](const auto& entry) { return entry.second.owes_caught_up; };
-    if (!caught_up_ || unsettled_ > 0 || std::ranges::none_of(consumers_, is_owed) || reading.has_work() ||
-        reading.awaited().size() > caught_up_->unreachable)
+    if (unsettled_ > 0 || std::ranges::none_of(consumers_, is_owed) || reading.has_work() || !reading.is_caught_up())
         return;
+    const wire::GroupCaughtUp caught_up{reading.awaited().size()};
     for (auto& [link, consumer] : consumers_)
-        if (std::exchange(consumer.owes_caught_up, false)) parts_.links.send(link, *caught_up_);
+        if (std::exchange(consumer.owes_caught_up, false)) parts_.links.send(link, caught_up);
 }
 
 std::vector<LinkId> Dispatcher::on_deadline() {
@@ -331,6 +333,11 @@ void Dispatcher::hold_back(wire::Cursor& cursor) const {
         for (const auto& [epoch, hole] : of_log)
             done.remove({hole.from, ++count < kHolesMax ? hole.to : wire::kBeyondAll});
     }
+}
+
+bool Dispatcher::holds(const wire::LogId& log) const {
+    const auto first = queues_.lower_bound({log, {}});
+    return first != queues_.end() && first->first.first == log;
 }
 
 std::size_t Dispatcher::unacknowledged() const {

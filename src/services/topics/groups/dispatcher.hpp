@@ -76,6 +76,7 @@ public:
     void hold_back(wire::Cursor& cursor) const;
     // Whether a restored publisher has made settled events count as unread since the last call.
     [[nodiscard]] bool take_reopened() { return std::exchange(was_reopened_, false); }
+    [[nodiscard]] bool holds(const wire::LogId& log) const;
     [[nodiscard]] std::size_t unsettled() const { return unsettled_; }
     [[nodiscard]] std::size_t unacknowledged() const;
     [[nodiscard]] std::uint64_t dead_letters() const { return dead_letters_; }
@@ -152,7 +153,6 @@ private:
     std::set<std::pair<base::TimePoint, Key>> resting_;
     std::map<LinkId, Consumer> consumers_;
     std::deque<wire::GroupGap> gaps_;  // The last few that no consumer was told of.
-    std::optional<wire::GroupCaughtUp> caught_up_;
     std::size_t unsettled_ = 0, bytes_ = 0;
     std::uint64_t last_order_ = 0, last_lease_ = 0, dead_letters_ = 0;
     std::optional<base::TimePoint> deadline_;

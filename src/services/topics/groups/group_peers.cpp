@@ -72,7 +72,7 @@ bool GroupPeers::any_may_keep(const std::string& pattern) {
 void GroupPeers::ask(const std::string& name, const std::string& pattern) {
     for (auto& [id, peer] : peers_) {
         if (!may_keep(peer, pattern)) continue;
-        peer.questions[wire::GroupId::of(pattern, name)] = {{name, pattern}};
+        peer.questions[{pattern, name}] = {{name, pattern}};
         if (!peer.link) peer.due_at = {}, peer.backoff = {};
         is_dirty_ = true;
     }
@@ -101,9 +101,9 @@ void GroupPeers::send(LinkId link, const wire::GroupUpdate& update) {
 }
 
 void GroupPeers::answer(LinkId link, const base::EndpointId& peer, const wire::AskGroup& asked) {
-    const wire::GroupId id = wire::GroupId::of(asked.pattern, asked.name);
+    const wire::GroupId id{asked.pattern, asked.name};
     const StoredGroup* group = table_.find(id);
-    const bool may_know = group != nullptr && may_keep(peers_.at(peer), group->record.cursor.pattern);
+    const bool may_know = group != nullptr && may_keep(peers_.at(peer), id.pattern);
     if (may_know) listener_.on_asked(peer, id);
     send(link, may_know ? wire::GroupUpdate{group->record, group->role, true, true}
                         : wire::GroupUpdate{{asked.name, {asked.pattern}}, wire::GroupRole::none, true, true});
@@ -115,11 +115,8 @@ bool GroupPeers::on_part(Inflow& inflow, const wire::GroupStatePart& part) {
     const auto update = wire::decode_group_update(std::exchange(inflow.update, {}));
     if (!update) return false;
     Peer& peer = peers_.at(inflow.peer);
-    const StoredGroup* known = table_.find(update->record.id());
     if (update->is_answer) peer.questions.erase(update->record.id());
-    if (may_keep(peer, update->record.cursor.pattern) &&
-        (known == nullptr || may_keep(peer, known->record.cursor.pattern)))
-        listener_.on_update(inflow.peer, *update);
+    if (may_keep(peer, update->record.cursor.pattern)) listener_.on_update(inflow.peer, *update);
     return true;
 }
 

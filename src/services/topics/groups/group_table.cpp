@@ -38,10 +38,17 @@ StoredGroup* GroupTable::find(const wire::GroupId& id) {
     return group == groups_.end() ? nullptr : &group->second;
 }
 
+const wire::GroupId* GroupTable::namesake_of(const wire::GroupId& id) const {
+    for (const auto& [other, group] : groups_)
+        if (other.name == id.name && other.tenant() == id.tenant() && other != id && group.record.exists())
+            return &other;
+    return nullptr;
+}
+
 base::Result<StoredGroup*> GroupTable::find_or_add(const std::string& name, const std::string& pattern) {
-    const wire::GroupId id = wire::GroupId::of(pattern, name);
+    const wire::GroupId id{pattern, name};
     if (StoredGroup* group = find(id)) return group;
-    const auto is_of_tenant = [&](const auto& entry) { return entry.first.tenant == id.tenant; };
+    const auto is_of_tenant = [&](const auto& entry) { return entry.first.tenant() == id.tenant(); };
     const bool is_tenant_full =
         std::cmp_greater_equal(std::ranges::count_if(groups_, is_of_tenant), kGroupsOfTenantMax);
     if (is_tenant_full || groups_.size() >= wire::kGroupsMax) {

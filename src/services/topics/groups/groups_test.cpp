@@ -297,6 +297,68 @@ TEST_F(GroupsTest, AnotherPatternOrNoKeeperIsRefusedInWords) {
     EXPECT_NE(other.fatal.find("no keeper"), std::string::npos) << other.fatal;
 }
 
+TEST_F(GroupsTest, OneOfTheSameNameAtAKeeperThatWasAwayDoesNotReplaceIt) {
+    World::Node &hub = start_keeper(), &other = start_keeper();
+    world_.crash(other);
+    publish(hub, {"1"}, "acme/jobs");
+    Worker& real = worker({"g", "acme/jobs"});
+    world_.run_for(20s);
+    real.leave();
+    world_.crash(hub);
+    world_.start(other);
+    Worker& intruder = worker({"g", "acme/free"});
+    world_.run_for(20s);
+    EXPECT_EQ(inquire(other, {wire::GroupAction::remove, "acme/free", "g"}, &other).answers.at(other.key.id()),
+              wire::GroupAnswer());
+    EXPECT_EQ(intruder.fatal, "group g: it was deleted");
+    world_.start(hub);
+    world_.run_for(20s);
+    publish(hub, {"2"}, "acme/jobs");
+    real.join({"g", "acme/jobs"});
+    world_.run_for(5s);
+    EXPECT_EQ(real.done, (Lines{"1", "2"}));
+}
+
+TEST_F(GroupsTest, AMemberFromNowSkipsNothingWhenTheOnlyKeeperIsWiped) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    Worker& one = worker({"g", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(5s);
+    world_.crash(keeper);
+    publish(publisher, {"meanwhile"});
+    world_.run_for(10s);
+    keeper.disk = {};
+    world_.start(keeper);
+    world_.run_for(30s);
+    EXPECT_EQ(one.done, Lines{"meanwhile"});
+}
+
+TEST_F(GroupsTest, AMemberCatchesUpAlsoIfAKeeperHasGoneSinceTheGroupHad) {
+    World::Node &a = start_keeper(), &b = start_keeper();
+    Worker& first = worker();
+    world_.run_for(5s);
+    world_.crash(&serving() == &a ? b : a);
+    first.leave();
+    world_.run_for(10s);
+    Worker& second = worker();
+    world_.run_for(10s);
+    EXPECT_TRUE(second.has_caught_up);
+}
+
+TEST_F(GroupsTest, PurgedEventsAreAGap) {
+    World::Node& keeper = start_keeper();
+    Worker& first = worker();
+    world_.run_for(2s);
+    first.leave();
+    publish(keeper, {"1", "2"});
+    world_.run_for(2s);
+    ASSERT_TRUE(keeper.engine->purge({"acme"}));
+    world_.settle(keeper);
+    Worker& second = worker();
+    world_.run_for(5s);
+    EXPECT_EQ(second.done, Lines{});
+    EXPECT_EQ(second.gaps, 1U);
+}
+
 TEST_F(GroupsTest, AnIdleOneCostsNothing) {
     World::Node& keeper = start_keeper();
     start_keeper();

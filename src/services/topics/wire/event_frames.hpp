@@ -311,7 +311,7 @@ struct GroupDescribed {
 struct ShareGroups {
     friend bool operator==(const ShareGroups&, const ShareGroups&) = default;
 };
-// Asks for the whole record of the group with this name in this pattern's tenant.
+// Asks for the whole record of a group.
 struct AskGroup {
     std::string name, pattern;
     friend bool operator==(const AskGroup&, const AskGroup&) = default;

@@ -1,7 +1,6 @@
 #include "services/topics/wire/group_records.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "kernel/wire/digest.hpp"
@@ -66,19 +65,18 @@ Merged merge(GroupRecord& record, const GroupRecord& other) {
         record = other;
         return Merged::replaced;
     }
-    const auto kind = [](const GroupRecord& one) { return std::tie(one.is_deleted, one.cursor.pattern); };
-    if (kind(record) == kind(other) && record.origin == other.origin) {
+    if (record.is_deleted == other.is_deleted && record.origin == other.origin) {
         for (const auto& [id, log] : other.cursor.logs)
             unite(record.cursor.logs[id], log);
         if (!other.cursor.is_new) record.cursor.start = {};
         record.cursor.is_new = record.cursor.is_new && other.cursor.is_new;
         return Merged::progress;
     }
-    // Both sides must come to the same result. A group outlasts its deletion, and the first pattern the second.
+    // Both sides must come to the same result. A group outlasts its deletion.
     const std::uint64_t origin = record.origin ^ other.origin;
-    if (kind(record) == kind(other))
+    if (record.is_deleted == other.is_deleted)
         record.cursor = common_part(record.cursor, other.cursor);
-    else if (kind(other) < kind(record))
+    else if (record.is_deleted)
         record = other;
     record.origin = origin;
     record.generation = std::min(record.generation + 1, kGenerationMax);

@@ -23,12 +23,12 @@ inline constexpr std::size_t kGroupsMax = 1024;
 inline constexpr std::size_t kGroupUpdateMax = kCursorTextMax;
 inline constexpr std::uint64_t kGenerationMax = std::uint64_t{1} << 62U;
 
-// Each tenant has its own names. Patterns that begin with a wildcard count as a tenant of that name.
+// The pattern is part of a group's identity, because grants are for patterns. So a group of the same name that somebody
+// has made in a partition, or at a keeper of few topics, cannot replace this one.
 struct GroupId {
-    std::string tenant, name;
-    [[nodiscard]] static GroupId of(std::string_view pattern, const std::string& name) {
-        return {std::string(tenant_of(pattern)), name};
-    }
+    std::string pattern, name;
+    // A pattern that begins with a wildcard counts as a tenant of that name.
+    [[nodiscard]] std::string_view tenant() const { return tenant_of(pattern); }
     friend auto operator<=>(const GroupId&, const GroupId&) = default;
 };
 
@@ -39,7 +39,7 @@ struct GroupRecord {
     std::uint64_t origin = 0;
     bool is_deleted = false;
 
-    [[nodiscard]] GroupId id() const { return GroupId::of(cursor.pattern, name); }
+    [[nodiscard]] GroupId id() const { return {cursor.pattern, name}; }
     [[nodiscard]] bool exists() const { return generation > 0 && !is_deleted; }
     friend bool operator==(const GroupRecord&, const GroupRecord&) = default;
 };
@@ -62,6 +62,7 @@ enum class Merged : std::uint8_t {
     resolved,  // `record` is a new generation, which the sender of `other` lacks.
     outdated   // `other` is of an earlier generation.
 };
+// Both must have the same id.
 Merged merge(GroupRecord& record, const GroupRecord& other);
 
 [[nodiscard]] base::Bytes encode(const GroupUpdate& update);
