@@ -57,6 +57,11 @@ def a_command_acknowledges_by_its_exit_code(home):
         dead = [json.loads(line) for line in hub.say("sub", "acme/dead-letters/work", "--from", "start", "--count", "2", "--json").splitlines()]
         assert [letter["payload"] for letter in dead] == ["bad", "slow"] and groups_at(hub)["work"]["dead_letters"] == 2
         assert {"dead-reason": "no good", "dead-topic": "acme/jobs", "unit": "kg"}.items() <= dead[0]["headers"].items()
+        with cli.Program(hub.home, "sub", "acme/**", "--group", "piped", "--exec", "echo") as piped:
+            piped.proc.stdout.close()
+            hub.say("pub", "acme/jobs", "last")
+            piped.proc.wait(30 * cli.SLOW)
+        assert "last" in hub.say("sub", "acme/**", "--group", "piped", "--until-caught-up"), "what was not printed is not acknowledged"
 
 
 def what_a_group_cannot_do_is_refused_in_words(home):

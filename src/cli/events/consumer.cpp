@@ -79,9 +79,8 @@ private:
         code() ? runtime_.stop() : answer();
     }
 
-    void answer() {
-        (void)io::write_fully(socket_, std::exchange(frames_, {}));
-    }  // If it fails, so does the next read.
+    // If it fails, so does the next read.
+    void answer() { (void)io::write_fully(socket_, std::exchange(frames_, {})); }
     void finish() override { append_client_frame(frames_, ""); }
     [[nodiscard]] bool is_interrupted() const override { return is_interrupted_; }
 
@@ -98,8 +97,9 @@ private:
                   [this, receipt, subject](const Answer& given) {
                       const std::string output(base::as_text(given.payload));
                       const bool is_done = given.verdict == Answer::Disposition::done;
-                      is_done ? void(print(output))
+                      is_done ? write(output)
                               : cli::complain(subject + " has failed: " + base::printable(output, wire::kGroupTextMax));
+                      if (code()) return runtime_.stop();
                       append_client_frame(frames_, is_done ? receipt : receipt + ' ' + output);
                       answer();
                   });

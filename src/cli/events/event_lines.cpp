@@ -81,8 +81,12 @@ void EventLines::receive(int socket) {
 
 void EventLines::flush() {
     if (is_terminal_) out_ = without_controls(out_, is_json_ ? "\\u00" : "\\x");
-    if (print(out_) != 0) code_ = cli::closing_code(0);
+    write(out_);
     out_.clear();
+}
+
+void EventLines::write(std::string_view text) {
+    if (print(text) != 0) code_ = cli::closing_code(0);
 }
 
 void EventLines::take_all() {

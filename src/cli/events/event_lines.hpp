@@ -31,6 +31,8 @@ protected:
     // Handles the lines that are complete, and prints what show() was given.
     void take_all();
     void show(boost::json::object& event, std::string_view payload);
+    // Ends the subscription if stdout does not take the text.
+    void write(std::string_view text);
     // The exit code, once the subscription is over.
     [[nodiscard]] const std::optional<int>& code() const { return code_; }
     [[nodiscard]] const cli::Parsed& parsed() const { return parsed_; }
