@@ -63,7 +63,13 @@ base::Result<Configured> configured_tickets(const AdmissionSettings& settings) {
 
 Trust trust_now(const Trust& configured, const std::string& mesh, const Files* kept, const Warn& warn) {
     const auto told = kept != nullptr ? kept_value(read_trust(*kept), warn) : std::nullopt;
-    return told && told->mesh == mesh && told->configured == configured ? told->now : configured;
+    if (told && told->mesh == mesh && told->configured == configured) return told->now;
+    if (configured.authority || kept == nullptr) return configured;
+    const auto ticket = read_saved_ticket(*kept);
+    if (!ticket || ticket->value.mesh != mesh) return configured;
+    warn("no authority is set, but this node has a ticket; mesh '" + mesh + "' stays closed under authority " +
+         ticket->authority.short_hex() + ". To open it, delete the file '" + kTicketFile + "'");
+    return {ticket->authority};
 }
 
 // Orders tickets by validity, then by when their rights were decided, and then by expiry.

@@ -40,6 +40,15 @@ TEST(SavedAdmission, AnOpenMeshNeedsNothing) {
     EXPECT_FALSE(node.config()->authority.has_value());
 }
 
+TEST(SavedAdmission, ASavedTicketKeepsTheMeshClosedWithoutTheOption) {
+    Configured node;
+    node.settings.authority.clear();
+    node.settings.tickets.clear();
+    ASSERT_TRUE(save_ticket(node.files, ticket_until(2'000'000'000)));
+    EXPECT_EQ(node.config()->authority, numbered_key(200).id());
+    EXPECT_EQ(node.config()->ticket, ticket_until(2'000'000'000).envelope);
+}
+
 TEST(SavedAdmission, OfTwoTicketsTheOneThatExpiresLaterCounts) {
     Configured node;
     EXPECT_EQ(node.config()->ticket, ticket_until(2'000'000'000).envelope);
