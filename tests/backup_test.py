@@ -113,17 +113,20 @@ def the_authority_alone_makes_a_new_hub(home):
         cli.wait_until(lambda: nas.members().get(stolen.id, {}).get("state") == "removed", 10, "it knows")
         destroy(hub)
         nas.program.end()
-        spare = hosts.new()
-        spare.data_dir.mkdir(mode=0o700, parents=True)
-        key = spare.ask("key", "new", spare.data_dir / "key")["id"]
-        spare.say("mesh", "admit", *authority, "--id", key, "--for", "1d", "--publish", "**", "--subscribe", "**", "--keep", "**", "--out", home / "ticket")
-        node = ("node", "--mesh", "home", "--type", "hub", "--data-dir", spare.data_dir, "--serve-relay", "--keep", "**",
-                "--authority", spare.ask("mesh", "show", authority[1])["authority"], *LOOPBACK)
-        spare.start(*node, "--ticket", home / "ticket").say("mesh", "delegate", *authority)
+        spare, secret = hosts.new(), (home / "authority").read_bytes()
+        assert "use --recover" in spare.run("init", "home", "--authority-file", authority[1])[2]
+        assert "of mesh 'home'" in spare.run("init", "work", "--recover", authority[1])[2]
+        assert spare.run("init", "home", "--recover", authority[1], "--bind", "192.0.2.1:1")[0] != 0
+        assert (home / "authority").read_bytes() == secret
+        spare.start("init", "home", "--recover", authority[1], *LOOPBACK)
+        assert "catching_up" in spare.issues()
         spare.program.end()
-        spare.start(*node)
+        spare.start("node")
         seed = "--seed", spare.ask("status")["ticket"]
-        meet(spare, nas.start("node", *seed), hosts.join(spare, "desk"))
+        meet(spare, nas.start("node", *seed))
+        spare.say("call", "finish_restore")
+        spare.say("remove", hub.id, *authority, "--since", "now")
+        meet(spare, nas, hosts.join(spare, "desk"))
         nas.say("pub", "a/b", "kept", "--copies", "1")
         stolen.start("node", *seed)
         cli.wait_until(lambda: "expelled" in stolen.issues(), 30, "it stays out")

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <optional>
 
 #include "api/cpp/joining.hpp"
 #include "api/cpp/node_main.hpp"
@@ -11,6 +12,7 @@
 #include "cli/mesh/mesh_options.hpp"
 #include "cli/node_types/presets.hpp"
 #include "cli/shared/query.hpp"
+#include "host/files/authority_file.hpp"
 #include "host/files/backup_file.hpp"
 #include "host/files/data_dir.hpp"
 #include "host/files/directory_files.hpp"
@@ -20,6 +22,7 @@
 #include "platform/process/process.hpp"
 #include "platform/process/standard_streams.hpp"
 #include "services/admission/host_names.hpp"
+#include "services/admission/store.hpp"
 
 namespace grapevine::apps {
 namespace {
@@ -37,7 +40,8 @@ std::vector<cli::Flag> node_flags_without(std::initializer_list<std::string_view
     std::vector<cli::Flag> flags = cli::node_flags("");
     std::erase_if(flags, [&](const cli::Flag& flag) { return std::ranges::count(names, flag.name) > 0; });
     for (cli::Flag& flag : flags) {
-        if (flag.name == "--type") flag.help = "the node's type, for example broker (default: hub)";
+        if (flag.name == "--mesh") flag.help = "the node's mesh (default: as in the backup)";
+        if (flag.name == "--type") flag.help = "the node's type (default: as in the backup, or hub for a new one)";
         if (flag.name == "--data-dir") flag.help = "identity, ticket and settings of the node (default: see above)";
     }
     flags.insert(flags.begin(), kForegroundFlag);
@@ -52,36 +56,61 @@ const char* variable_of(const char* name) {
 base::Result<fs::path> data_dir_of(const cli::Parsed& parsed) {
     const auto settings = cli::Settings::load(parsed, variable_of, {}, cli::Settings::Home::none);
     if (!settings) return tl::unexpected(settings.error());
-    const fs::path given = settings->at("data_dir").text();
+    fs::path given = settings->at("data_dir").text();
     if (settings->is_on("ephemeral")) return given;
     const fs::path data_dir = given.empty() ? cli::default_node_dir(variable_of) : given;
     return data_dir.empty() ? base::invalid("--data-dir: is required where HOME is not set")
                             : base::Result<fs::path>(data_dir);
 }
 
-// Returns the authority's id. Its file is written last, and is used again if an `init` was killed after that.
-base::Result<base::EndpointId> make_first_node(const fs::path& data_dir, const fs::path& authority_file,
-                                               const std::string& mesh, const std::string& type,
-                                               const std::string& name, wire::IssuerCertificate limits) {
+struct FirstNode {
+    std::string mesh, type, name;
+    wire::IssuerCertificate limits;
+    fs::path authority_file;
+    std::optional<host::Authority> recovered;  // Set if the mesh exists already.
+};
+
+// Returns the authority's id. A new one's file is written last, and is used again if an `init` was killed after that.
+base::Result<base::EndpointId> make_first_node(const fs::path& data_dir, FirstNode node) {
     const auto locked = host::DataDir::open(data_dir);
     const auto key = locked ? locked->load_or_mint_key() : tl::unexpected(locked.error());
     if (!key) return tl::unexpected(key.error());
-    const auto former = host::read_authority_file(authority_file);
-    const bool resumes = former && former->mesh == mesh && former->key.id() == unfinished_authority(data_dir);
-    const host::Authority authority = resumes ? *former : host::Authority{mesh, base::SecretKey::generate()};
-    limits.mesh = authority.mesh;
-    limits.issuer = key->id();
-    const auto certificate = wire::sign_certificate(authority.key, std::move(limits));
+    std::optional<host::Authority> existing = node.recovered;
+    if (const auto former = existing ? base::invalid("") : host::read_authority_file(node.authority_file)) {
+        if (former->mesh == node.mesh && former->key.id() != unfinished_authority(data_dir))
+            return base::fail(io::file_subject("authority file", node.authority_file) +
+                              ": exists, and is never overwritten; to make a new hub for its mesh, use --recover");
+        if (former->mesh == node.mesh) existing = *former;
+    }
+    const host::Authority authority = existing.value_or(host::Authority{node.mesh, base::SecretKey::generate()});
+    node.limits.mesh = authority.mesh;
+    node.limits.issuer = key->id();
+    const auto certificate = wire::sign_certificate(authority.key, std::move(node.limits));
     if (!certificate) return tl::unexpected(certificate.error());
     host::DirectoryFiles files(data_dir);
-    base::Status done = stack::save_first_issuer(files, *key, *certificate, type, wall_now(), name);
-    if (done) done = io::make_folder_of("authority file", authority_file);
-    if (done && !resumes) done = host::create_authority_file(authority_file, authority);
+    base::Status done;
+    if (node.recovered) done = stack::write_stored(files, services::kRestoredStore, base::as_bytes("yes\n"));
+    if (done) done = stack::save_first_issuer(files, *key, *certificate, node.type, wall_now(), node.name);
+    if (done && !existing) done = io::make_folder_of("authority file", node.authority_file);
+    if (done && !existing) done = host::create_authority_file(node.authority_file, authority);
     if (!done) return tl::unexpected(done.error());
     return authority.key.id();
 }
 
-void say_what_is_next(const fs::path& authority_file) {
+base::Result<std::optional<host::Authority>> authority_to_recover(const cli::Parsed& parsed, const std::string& mesh) {
+    if (!parsed.has("--recover")) return std::nullopt;
+    if (parsed.has("--authority-file")) return base::invalid("--authority-file: --recover makes no new authority");
+    auto authority = host::read_authority_file(parsed.text("--recover"));
+    if (!authority) return tl::unexpected(authority.error());
+    if (authority->mesh != mesh) return base::invalid("--recover: is the authority of mesh '" + authority->mesh + "'");
+    return *std::move(authority);
+}
+
+void say_what_is_next(const fs::path& authority_file, bool recovers) {
+    if (recovers)
+        return cli::complain(
+            "this is a new hub of an existing mesh; unless it has the old hub's key and address, start each member "
+            "once with --seed and this node's ticket");
     cli::complain(
         "this is the first node of a closed mesh, and its issuer; 'grapevine invite' prints a token for the next");
     cli::complain("put away '" + authority_file.string() +
@@ -96,6 +125,9 @@ int run_init(const cli::Parsed& given) {
     const auto settings = cli::Settings::load(parsed, variable_of, {});
     const auto limits = certificate_of(parsed, "--issuer-for");
     if (!settings || !limits) return cli::fail_with(settings ? limits.error() : settings.error());
+    const auto recovered = authority_to_recover(parsed, mesh);
+    if (!recovered) return cli::fail_with(recovered.error());
+    const bool recovers = recovered->has_value();
     const auto is_default = [&](std::string_view key) { return settings->at(key).origin == "default"; };
     const auto chosen = data_dir_of(parsed);
     if (!chosen) return cli::fail_with(chosen.error());
@@ -115,7 +147,7 @@ int run_init(const cli::Parsed& given) {
     const auto service = HostService::find(parsed, data_dir);
     cli::act_as_service_user(data_dir);
     DataDirDraft draft(data_dir);
-    const auto made = make_first_node(data_dir, authority_file, mesh, type, name, *limits);
+    const auto made = make_first_node(data_dir, {mesh, type, name, *limits, authority_file, *recovered});
     if (!made) {
         if (made.error().code == base::ErrorCode::busy) draft.keep();  // Another process uses the directory.
         return cli::fail_with(made.error());
@@ -126,14 +158,14 @@ int run_init(const cli::Parsed& given) {
     preset.on_start = [&](Node& node) {
         has_started = true;
         draft.keep();
-        say_what_is_next(authority_file);
+        say_what_is_next(authority_file, recovers);
         return serve_echo(node);
     };
     const int code = cli::run_and_keep(preset, parsed, service.get());
     if (service && service->has_started()) {
         draft.keep();
-        say_what_is_next(authority_file);
-    } else if (std::error_code ignored; !has_started) {
+        say_what_is_next(authority_file, recovers);
+    } else if (std::error_code ignored; !has_started && !recovers) {
         fs::remove(authority_file, ignored);
     }
     return code;
@@ -228,6 +260,8 @@ Command init_command() {
     flags.push_back({"--no-keep", cli::Arity::none, "", "keep no events of other nodes"});
     flags.push_back({"--authority-file", cli::Arity::one, "FILE",
                      "write the authority's secret here (default: MESH.authority in the data directory)"});
+    flags.push_back({"--recover", cli::Arity::one, "FILE",
+                     "make a new hub for the mesh of this authority, which has no hub and no backup left"});
     return {.name = "init",
             .arguments = {"MESH", 1, 1},
             .summary = "make a closed mesh, and run its first node",
@@ -283,7 +317,7 @@ Command restore_command() {
             "at a new address only if it has a DNS name (--advertise), or if they can be reached themselves." +
             std::string(kKeptDetails),
         .codes = "0 stopped on request, 1 failed or the node still runs, 2 usage or a damaged backup, 4 no such file",
-        .flags = node_flags_without({"--mesh", "--type", "--authority", "--token", "--join-timeout", "--ephemeral"}),
+        .flags = node_flags_without({"--authority", "--token", "--join-timeout", "--ephemeral"}),
         .run = run_restore};
 }
 
