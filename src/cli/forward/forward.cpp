@@ -116,7 +116,8 @@ int run_services(const cli::Parsed& parsed) {
         }
     });
     if (parsed.has("--json")) return print(boost::json::serialize(object{{"ok", true}, {"services", services}}) + '\n');
-    return print(table_or("no known node offers a service", {{"SERVICE"}, {"OFFERED BY"}}, std::move(rows)));
+    return print(table_or("no known full member offers a service; those of leaves are not listed",
+                          {{"SERVICE"}, {"OFFERED BY"}}, std::move(rows)));
 }
 
 int run_connections(const cli::Parsed& parsed) {
@@ -206,6 +207,7 @@ Command proxy_command() {
 Command services_command() {
     return {.name = "services",
             .summary = "list who in the mesh offers which service",
+            .details = "Services of leaves are not listed; `grapevine expose --node NAME` asks one.",
             .codes = kQueryCodes,
             .flags = joined_flags({kJsonFlag}, query_flags()),
             .run = run_services};
