@@ -24,7 +24,7 @@ void changes(benchmark::State& state, Told told) {
     Version last = world.version();
     std::uint64_t steps = 0;
     std::uint64_t bytes = 0;
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         at.now += std::chrono::milliseconds(20);
         at.wall.unix_ms += 20;
         fabric.step(world, at);
@@ -48,7 +48,7 @@ void whole(benchmark::State& state) {
     World world(1, at);
     fabric.begin(world, at);
     std::size_t bytes = 0;
-    for (auto _ : state)
+    for ([[maybe_unused]] auto _ : state)
         bytes = boost::json::serialize(world_json(world, {}, at)).size();
     state.counters["bytes"] = static_cast<double>(bytes);
 }

@@ -129,7 +129,8 @@ void World::tell_arrival(const DirectoryRow& row, const Id& viewer, const Moment
                                                           : " joined");
     if (viewer != row.id) out.who.push_back(viewer.hex());
     const std::string key = "joined" + out.node + std::to_string(is_back ? digest.sequence : info.life);
-    timeline_.add_once(key, "gone" + out.node, std::move(out), at);
+    const std::string contrary = "gone" + out.node;
+    timeline_.add_once(key, contrary, std::move(out), at);
 }
 
 // Adds one timeline event, however many nodes report it. The key identifies the event and its subject; the contrary key

@@ -194,6 +194,8 @@ TEST_F(WorldTest, ANodeJoinsOnceALife) {
     view(1, {row(1, now - 3'600'000), row(2, now - 3'600'000), row(3, now + 1000, 9)});
     EXPECT_EQ(joined(), (std::vector<std::string>{"m.t.3 joined", "m.t.3 is back: it was unreachable, but kept running",
                                                   "m.t.3 joined again"}));
+    world_.on_event(id_of(1), {Kind::died, id_of(3), "m.t.3", {}, ""}, at_);
+    EXPECT_EQ(std::ranges::count(world_.timeline().after(0), "died", &TimelineEvent::kind), 2);
 }
 
 TEST_F(WorldTest, RemembersWhatNodesSaidOfTheirLoad) {
@@ -335,7 +337,7 @@ TEST_F(WorldTest, ThePastIsAsItWas) {
         std::vector<DirectoryRow> rows{row_of(1, 1)};
         for (std::uint32_t node = 2; node < 12; ++node)
             if (rng.below(4) > 0)
-                rows.push_back(row_of(node, static_cast<std::uint64_t>(step + 1), {1 + rng.index(11) % 11U}));
+                rows.push_back(row_of(node, static_cast<std::uint64_t>(step) + 1, {1 + rng.index(11) % 11U}));
         world_.on_viewer(id_of(1), "m", at_);
         world_.on_directory(id_of(1), rows, at_);
         kept.push_back({at_.wall.unix_ms, *world_.at(at_.wall.unix_ms)});
