@@ -28,6 +28,6 @@ int main(int argc, char** argv) {
     std::printf("%llu courses: %zu messages, %zu handled, %zu crashes, %zu cuts\n", seeds, all.submitted, all.handled,
                 all.crashes, all.cuts);
     for (const auto& [ending, count] : all.endings)
-        std::printf("%-16s %zu\n", delivery::name(ending).data(), count);
+        std::printf("%-16s %zu\n", std::string(delivery::name(ending)).c_str(), count);
     return broken;
 }

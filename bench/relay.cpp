@@ -57,10 +57,10 @@ End plain_end(Stream& stream, std::uint64_t& received) {
             if (ends[i].revents == 0) continue;
             const ssize_t got = ::recv(ends[i].fd, buffer.data(), buffer.size(), 0);
             if (got <= 0) std::_Exit(0);
-            for (ssize_t at = 0, sent = 0; at < got; at += sent)
-                if ((sent = ::send(ends[1 - i].fd, buffer.data() + at, static_cast<std::size_t>(got - at),
-                                   MSG_NOSIGNAL)) <= 0)
-                    std::_Exit(1);
+            for (ssize_t at = 0, sent = 0; at < got; at += sent) {
+                sent = ::send(ends[1 - i].fd, buffer.data() + at, static_cast<std::size_t>(got - at), MSG_NOSIGNAL);
+                if (sent <= 0) std::_Exit(1);
+            }
         }
     std::_Exit(0);
 }

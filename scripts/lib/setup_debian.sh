@@ -10,7 +10,7 @@ readonly PRODUCT=(g++ cmake ninja-build ccache pkg-config mold git ca-certificat
     libngtcp2-dev libngtcp2-crypto-gnutls-dev libexpected-dev libcli11-dev libtomlplusplus-dev libprotozero-dev
     libc-ares-dev libsqlite3-dev zlib1g-dev python3-venv)
 readonly TEST=(libgtest-dev libgmock-dev libbenchmark-dev librapidcheck-dev python3 python3-libtorrent iproute2 nftables
-    miniupnpd-nftables strace gdb procps util-linux clang-19 clang-tidy-19 clang-format-19 libclang-rt-19-dev
+    miniupnpd-nftables strace gdb procps util-linux clang-19 clang-format-19 libclang-rt-19-dev
     libprotobuf-dev libopentelemetry-proto-dev chromium nginx tinyproxy-bin curl python3-pytest mypy abigail-tools)
 readonly CROSS=(g++-mingw-w64-x86-64-posix llvm-19 make m4 curl)
 readonly RELEASE=(g++-aarch64-linux-gnu qemu-user-static umoci skopeo wine wine64)

@@ -151,7 +151,8 @@ public:
 private:
     using Counts = std::map<SocketAddr, std::size_t>;
     static void count_down(Counts& counts, const SocketAddr& prefix, std::size_t weight) {
-        if ((counts.at(prefix) -= weight) == 0) counts.erase(prefix);
+        counts.at(prefix) -= weight;
+        if (counts.at(prefix) == 0) counts.erase(prefix);
     }
     static std::size_t count_of(const Counts& counts, const SocketAddr& prefix) {
         const auto it = counts.find(prefix);

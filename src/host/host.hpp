@@ -55,7 +55,7 @@ class ControlTunnels;
 namespace grapevine::host {
 
 class EventDriver;
-class ForwardPort;
+class ForwardPort;  // NOLINT(*-virtual-class-destructor): it is final.
 
 struct HostConfig {
     stack::Config stack;

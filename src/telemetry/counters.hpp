@@ -19,7 +19,7 @@
 
 #define GRAPEVINE_COUNTER_DECLARE(r, unused, name) std::uint64_t name = 0;
 #define GRAPEVINE_COUNTER_VISIT(r, visit, name) visit(BOOST_PP_STRINGIZE(name), name);
-#define GRAPEVINE_COUNTER_ADD(r, more, name) name += more.name;
+#define GRAPEVINE_COUNTER_ADD(r, more, name) (name) += (more).name;
 
 // Declares up to 64 counters and two methods: for_each(visit) calls visit(name, value), and add() adds another set.
 #define GRAPEVINE_COUNTERS(...)                                         \

@@ -77,7 +77,7 @@ base::Status check_frames(Ground& ground, const Place& place) {
 base::Status check_cut(Visitor& visitor, const Place& place, base::ByteView part) {
     const auto stream = visitor.open(part, node::Last::yes);
     if (!stream) return tl::unexpected(stream.error());
-    const auto over = visitor.wait([&] { return visitor.heard(*stream).is_over(); });
+    auto over = visitor.wait([&] { return visitor.heard(*stream).is_over(); });
     const bool is_answered = !visitor.heard(*stream).bytes.empty();
     visitor.forget(*stream);
     if (!over) return over;

@@ -40,7 +40,7 @@ base::Result<std::int64_t> parse_value(std::string_view text, const ParameterSpe
     if (rule.unit == Unit::percent && digits.ends_with('%')) digits.remove_suffix(1);
     std::int64_t value = 0;
     const char* const end = digits.data() + digits.size();
-    const auto read = std::from_chars(digits.data(), end, value);
+    const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), value);
     if (read.ec != std::errc{} || read.ptr != end || value < rule.least || value > rule.most)
         return base::invalid(std::string(name(rule.parameter)) + ": " + quote(text) + ": want " +
                              written(rule, rule.least) + " to " + written(rule, rule.most));

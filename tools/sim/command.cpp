@@ -105,7 +105,7 @@ base::Result<SeedRange> parse_seeds(std::string_view text) {
     };
     SeedRange range;
     const char* const end = text.data() + text.size();
-    const auto first = std::from_chars(text.data(), end, range.first);
+    const auto first = std::from_chars(text.data(), text.data() + text.size(), range.first);
     if (first.ec != std::errc{}) return broken();
     range.last = range.first;
     if (first.ptr == end) return range;

@@ -45,7 +45,7 @@ protected:
         command_.time = base::Duration(1);  // One seed for each job.
         command_.run = pretend;
     }
-    ~HuntTest() override { std::filesystem::remove_all(command_.folder); }
+    void TearDown() override { std::filesystem::remove_all(command_.folder); }
 
     int run() {
         out_.str("");

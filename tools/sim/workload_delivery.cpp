@@ -102,8 +102,7 @@ std::string stop_serving(Workload& w, std::size_t node, base::Rng& rng) {
     auto& services = w.app(node).services;
     if (services.empty()) return "";
     const auto chosen = std::next(services.begin(), static_cast<std::ptrdiff_t>(rng.index(services.size())));
-    const std::string name = *chosen;
-    services.erase(chosen);
+    const std::string name = services.extract(chosen).value();
     w.stack(node).services()->delivery.stop_serving(name, w.now());
     return "'" + name + "'";
 }

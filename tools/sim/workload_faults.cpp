@@ -1,6 +1,7 @@
 // Operations of a workload: crashes, restarts, address changes and link failures.
 
 #include <algorithm>
+#include <cmath>
 
 #include "host/stack/services.hpp"
 #include "tools/sim/workload_operations_impl.hpp"
@@ -194,7 +195,7 @@ std::string slow(Workload& w, std::size_t node, base::Rng& rng) {
 std::string lose(Workload& w, std::size_t, base::Rng& rng) {
     const double rate = 0.01 * static_cast<double>(rng.below(20));
     w.world().network().set_loss(rate);
-    return std::to_string(static_cast<int>(rate * 100 + 0.5)) + " % of all packets";
+    return std::to_string(std::lround(rate * 100)) + " % of all packets";
 }
 
 }  // namespace operation

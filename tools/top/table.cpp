@@ -107,7 +107,7 @@ TopSpan process_cell(const TopNode& node) {
 TopSpan cell_of(Cells cells, const TopNode& node, const Shape& shape, const console::Moment& at) {
     const console::Digest& digest = node.row.digest;
     const bool said = digest.sequence != 0;  // Otherwise no digest was ever received.
-    const TopSpan unsaid{"-", Look::dim};
+    TopSpan unsaid{"-", Look::dim};
     switch (cells) {
         case Cells::name:
             return {squeezed_to(digest.name.empty() ? node.id.short_hex(10) : digest.name, shape.columns[0].width),

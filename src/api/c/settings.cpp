@@ -55,7 +55,7 @@ T in_terms_of_keys(base::Result<T>&& result) {
     const std::string first = failure.message.substr(0, failure.message.find_first_of(": "));
     for (const cli::Setting& setting : cli::settings_table())
         if (setting.flag == first) failure.message.replace(0, first.size(), setting.key);
-    throw failure;
+    throw Failure(std::move(failure));
 }
 
 // As in the C++ API, only logging is configured from the environment.

@@ -79,7 +79,8 @@ void StreamBuffer::write(OperationPtr operation, std::string data) {
 void StreamBuffer::continue_write() {
     if (!write_) return;
     const auto taken = stream_.write(base::as_bytes(unwritten_).subspan(written_));
-    if (taken && (written_ += *taken) < unwritten_.size()) return;
+    written_ += taken.value_or(0);
+    if (taken && written_ < unwritten_.size()) return;
     const OperationPtr done = std::exchange(write_, nullptr);
     taken ? done->finish() : done->fail({GRAPEVINE_RESET, taken.error().message});
     std::string().swap(unwritten_);

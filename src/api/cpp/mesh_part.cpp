@@ -206,7 +206,7 @@ void MeshPart::on_leaving() {
 void MeshPart::ping(std::string_view name, PingDone done) {
     const auto peer = host_.stack().node().resolve(name);
     if (!peer) {
-        const Error error = peer.error();
+        const Error& error = peer.error();
         host_.runtime().defer([&runtime = host_.runtime(), done = std::move(done), error] {
             run_user_code(runtime, "the callback of Node::ping", [&] { done(tl::unexpected(error)); });
         });

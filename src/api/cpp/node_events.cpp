@@ -105,7 +105,7 @@ void log_admission(io::Log& log, const stack::AdmissionNews& news) {
 }
 
 void log_fabric(io::Log& log, const stack::FabricReport& report) {
-    constexpr const char* kEventSite = "fabric";
+    static constexpr const char* kEventSite = "fabric";
     std::visit(base::Overloaded{[](const fabric::Done&) {},
                                 [&](const fabric::MeshAppeared& e) {
                                     log.write(io::LogLevel::info, kEventSite, "mesh %s appeared", e.mesh.c_str());

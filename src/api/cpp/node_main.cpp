@@ -224,7 +224,7 @@ int exit_code_of(const JoinError& failure) {
 class TemporaryDataDir {
 public:
     base::Result<std::filesystem::path> make() {
-        const auto parent = host::registry_dir("ephemeral");
+        auto parent = host::registry_dir("ephemeral");
         if (!parent) return parent;
         std::error_code ignored;
         for (const auto& other : std::filesystem::directory_iterator(*parent, ignored)) {

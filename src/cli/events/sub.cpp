@@ -47,7 +47,7 @@ base::Result<std::string> sub_request(const cli::Parsed& parsed) {
 // Resolves a symbolic link, so that saving replaces its target.
 std::string cursor_path(const cli::Parsed& parsed) {
     std::error_code error;
-    const std::string path = parsed.text("--cursor");
+    std::string path = parsed.text("--cursor");
     if (!std::filesystem::is_symlink(path, error) || !std::filesystem::exists(path, error)) return path;
     const std::filesystem::path target = std::filesystem::canonical(path, error);
     return error ? path : target.string();

@@ -143,7 +143,7 @@ base::Result<std::filesystem::path> admit_data_dir(const host::Authority& author
     const auto made = admission::make_ticket(authority.key, std::move(ticket), wall);
     if (!made) return tl::unexpected(made.error());
     const bool member = use == wire::AdmissionUse::member;
-    const std::filesystem::path file = dir / (member ? "admission" : "visit-" + authority.mesh);
+    std::filesystem::path file = dir / (member ? "admission" : "visit-" + authority.mesh);
     if (const auto written = host::write_ticket_file(file, *made); !written) return tl::unexpected(written.error());
     return file;
 }

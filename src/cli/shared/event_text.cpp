@@ -64,7 +64,10 @@ std::string experiment_words(const object& event) {
     const object* news = object_in(event, "news");
     if (run == nullptr) return {};
     const std::string command = base::printable(text_in(*run, "command"), 400);
-    const std::string kind = news != nullptr ? text_in(*news, "event") : "";
+    if (news == nullptr)
+        return text_in(*run, "state") == "ended" ? command + " ended: " + base::printable(text_in(*run, "outcome"))
+                                                 : "";
+    const std::string kind = text_in(*news, "event");
     if (kind == "begun") return command + " begins";
     if (kind == "applied") {
         std::string faults;
@@ -72,9 +75,7 @@ std::string experiment_words(const object& event) {
             faults += (faults.empty() ? "" : " + ") + base::printable(fault, 400);
         return flag_in(*news, "control") ? "control run, without injecting " + faults : "fault: " + faults;
     }
-    if (kind == "reverted") return "the fault is reverted";
-    if (news != nullptr || text_in(*run, "state") != "ended") return {};
-    return command + " ended: " + base::printable(text_in(*run, "outcome"));
+    return kind == "reverted" ? "the fault is reverted" : "";
 }
 
 }  // namespace

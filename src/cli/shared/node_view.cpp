@@ -23,7 +23,7 @@ base::Result<IdSet> decode_ids(std::string_view line, std::string_view list) {
 NodeView::NodeView(io::Runtime& runtime, std::filesystem::path data_dir, std::function<void()> changed)
     : changed_(std::move(changed)),
       follower_(
-          runtime, std::move(data_dir),
+          runtime, data_dir,
           {[this] {
                follower_.ask(Query::status);
                follower_.ask(Query::directory);

@@ -20,14 +20,14 @@ std::vector<fs::path> program_folders() {
 }  // namespace
 
 base::Result<fs::path> program_dir() {
-    const auto self = io::own_program();
+    auto self = io::own_program();
     if (!self) return self;
     return self->parent_path();
 }
 
 base::Result<fs::path> find_program(std::string_view name) {
     for (const fs::path& folder : program_folders()) {
-        const fs::path path = folder / io::program_file(name);
+        fs::path path = folder / io::program_file(name);
         if (io::is_executable(path)) return path;
     }
     return base::fail(base::ErrorCode::not_found,

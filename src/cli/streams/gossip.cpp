@@ -69,7 +69,8 @@ public:
 
     void on_neighbor_down(std::string_view, std::string_view peer) override {
         emit(neighbor_line("neighbor_down", peer));
-        if (neighbors_ > 0 && --neighbors_ == 0 && input_) input_->pause();
+        if (neighbors_ == 0) return;
+        if (--neighbors_ == 0 && input_) input_->pause();
     }
 
     void on_room(std::string_view) override { send_waiting(); }

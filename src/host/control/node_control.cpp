@@ -84,9 +84,9 @@ base::Status NodeControl::on_line(ClientId client, std::string_view line) {
     auto arguments = decode_control_request(line);
     const bool is_connect = arguments ? arguments->operation().name == "connect" : asks_to_connect(line);
     const auto node = server_.node_of(client);
-    const base::Status allowed = !arguments ? tl::unexpected(arguments.error())
-                                 : node     ? check_remote({client.value, node}, *arguments)
-                                            : base::Status();
+    base::Status allowed = !arguments ? tl::unexpected(arguments.error())
+                           : node     ? check_remote({client.value, node}, *arguments)
+                                      : base::Status();
     if (!allowed && !is_connect) return allowed;
     const services::Reply reply = [this, client, is_connect](const services::CallResult& result) {
         is_connect && !result ? server_.dismiss(client, result.error())

@@ -120,8 +120,8 @@ private:
     }
     // If another process, such as a node with the same key, uses the usual file name, the process id is added to it.
     [[nodiscard]] std::filesystem::path place_of(const Record& record) const {
-        const std::filesystem::path usual = dir_ / (record.file_name() + ".json");
-        const std::filesystem::path other = dir_ / (record.file_name() + '-' + std::to_string(record.pid) + ".json");
+        std::filesystem::path usual = dir_ / (record.file_name() + ".json");
+        std::filesystem::path other = dir_ / (record.file_name() + '-' + std::to_string(record.pid) + ".json");
         const auto there = read_alive(usual);
         if (there && !is_same(*there, record)) return other;
         io::remove_file(other);  // Left over from an earlier name collision.

@@ -39,7 +39,7 @@ base::Result<ActiveFault> NodeFaults::begin(std::uint64_t holder, FaultSpec spec
         if (auto shifted = host_.shift_ports(); !shifted) return tl::unexpected(shifted.error());
     if (what.packets) host_.begin_fault(entry.fault.id, *what.packets);
     host_.runtime().skew_wall(what.clock_skew);
-    const ActiveFault begun = entry.fault;
+    ActiveFault begun = entry.fault;
     faults_.emplace(++last_id_, std::move(entry));
     apply_relay_fault();
     tell_health();

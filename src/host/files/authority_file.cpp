@@ -48,7 +48,7 @@ base::Result<Authority> decode_authority(std::string_view subject, std::string_v
                     : base::Result<base::SecretKey>(base::invalid(prefix + "its secret is not a valid key"));
     if (seed) base::wipe(*seed);
     if (!key) return tl::unexpected(key.error());
-    return Authority{*mesh, std::move(*key)};
+    return Authority{*mesh, *key};
 }
 
 base::Result<Authority> read_authority_file(const std::filesystem::path& path) {

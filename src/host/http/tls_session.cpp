@@ -19,7 +19,7 @@ namespace {
 
 // GnuTLS's default priorities, minus the versions that RFC 8996 deprecated. Shared, because they take 8 KB.
 gnutls_priority_t shared_priority() {
-    static const gnutls_priority_t shared = [] {
+    static auto* const shared = [] {
         gnutls_priority_t made = nullptr;
         GRAPEVINE_ASSERT(gnutls_priority_init(&made, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2", nullptr) == 0,
                          "the library knows TLS 1.2 and 1.3");

@@ -45,7 +45,7 @@ std::string likely_cause(const Stack& stack, const services::FailingName& failin
     }
     Why why = stack.why(failing.name, now);
     if (!why.fits.empty()) why = stack.why(why.fits.front().hex(), now);
-    const std::string obstacle = is_relayed(why.obstacle.kind) ? "" : text_of(why.obstacle);
+    std::string obstacle = is_relayed(why.obstacle.kind) ? "" : text_of(why.obstacle);
     if (!obstacle.empty()) return obstacle;
     for (const WhyConnection& connection : why.connections)
         if (failing.ending == delivery::Ending::deadline && connection.seen.up &&

@@ -279,7 +279,7 @@ void Stack::Impl::pump(base::TimePoint now) {
     take_discovered();
     links_.release();
     while (auto flow = links_.poll_flow(now))
-        emit(std::move(*flow));
+        emit(*flow);
     while (streams_ && streams_->write_more(now))
         run();
     for (const base::EndpointId& peer : endpoint_.take_relayed_users())

@@ -28,7 +28,7 @@ services::Caller caller_of(const Stack& stack, const base::EndpointId& peer) {
 }
 
 std::string StackView::name_of(const base::EndpointId& id) const {
-    const std::string known = stack_.node().name_of(id);
+    std::string known = stack_.node().name_of(id);
     if (known != id.short_hex()) return known;
     for (const fabric::CacheRow& row : stack_.services()->lookup.cache(now()))
         if (row.id == id) return row.member;

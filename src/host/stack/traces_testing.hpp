@@ -59,8 +59,7 @@ public:
         config.filter = telemetry::Filter(level_);
         config.spans_max = 100'000;
         clocks_.push_back(std::make_unique<VirtualClock>(cluster, skew));
-        recorders_.push_back(
-            std::make_unique<telemetry::Recorder>(std::move(config), base::Rng(1000 + index), *clocks_.back()));
+        recorders_.push_back(std::make_unique<telemetry::Recorder>(config, base::Rng(1000 + index), *clocks_.back()));
         return cluster.add(mesh, type, std::move(seeds), [&](Config& stack) {
             stack.recorder = recorders_.back().get();
             if (configure) configure(stack);

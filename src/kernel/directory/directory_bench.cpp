@@ -66,7 +66,7 @@ struct Ring {
 void idle_minute(benchmark::State& state) {
     Ring ring(static_cast<std::uint32_t>(state.range(0)));
     std::size_t bytes = ring.probe();
-    for (auto _ : state)
+    for ([[maybe_unused]] auto _ : state)
         bytes = ring.probe();
     state.counters["bytes"] = static_cast<double>(bytes);
     state.counters["members"] = static_cast<double>(ring.one.directory.size());

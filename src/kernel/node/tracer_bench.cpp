@@ -23,7 +23,7 @@ telemetry::RecorderConfig config(telemetry::Level level) {
 void recorder_filtered(benchmark::State& state) {
     const TickingClock clock;
     telemetry::Recorder recorder(config(telemetry::Level::info), base::Rng(1), clock);
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         telemetry::OpenSpan span = recorder.begin(telemetry::spans::kFrameSent);
         span.set("bytes", std::int64_t{1});
         benchmark::DoNotOptimize(span);
@@ -35,7 +35,7 @@ BENCHMARK(recorder_filtered);
 void tell(benchmark::State& state, telemetry::Recorder* recorder) {
     const base::EndpointId peer{};
     node::Tracer tracer(recorder, peer, [](const base::EndpointId&) { return node::Tracer::Label{}; }, {});
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         const auto step = tracer.discovered(peer, directory::Source::gossip);
         benchmark::DoNotOptimize(step);
     }

@@ -39,7 +39,7 @@ protected:
               &recorder_, self_,
               [](const base::EndpointId& id) { return Tracer::Label{"mesh1.broker." + id.short_hex(6), "broker"}; },
               [](const base::EndpointId&) { return std::optional<base::Duration>(2ms); }) {}
-    ~TracerTest() override { EXPECT_EQ(recorder_.counters().spans_abandoned, 0U); }
+    void TearDown() override { EXPECT_EQ(recorder_.counters().spans_abandoned, 0U); }
 
     std::vector<Span> take() { return recorder_.take_spans(1000); }
     static std::string text(const Span& span, std::string_view name) {

@@ -97,7 +97,7 @@ TEST(ObservedByMembers, TheWordOfOneMemberCountsBeforeThoseOfAllVisitors) {
     observed.observe(observer(2), lie);
     EXPECT_EQ(observed.to_announce(), std::vector{lie}) << "nobody else has spoken";
     observed.observe(observer(1), outside(5000));
-    for (std::uint8_t visitor = 3; visitor < 3 + 2 * kObserversMax; ++visitor)
+    for (std::uint8_t visitor = 3; visitor < std::uint8_t{3 + 2 * kObserversMax}; ++visitor)
         observed.observe(observer(visitor), lie);
     EXPECT_EQ(observed.to_announce(), std::vector{outside(5000)});
 }

@@ -25,7 +25,7 @@ void BM_Handshake(benchmark::State& state) {
     Host& client = world.add(roomy());
     Host& server = world.add(roomy());
     std::size_t count = 0;
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         const auto ref = client.dial(server);
         ++count;
         if (!world.run([&] { return server.ledger[telemetry::Kind::handshake].ended == count; }))
@@ -42,7 +42,7 @@ BENCHMARK(BM_Handshake)->Unit(benchmark::kMicrosecond);
 void BM_HeapPerIdleConnection(benchmark::State& state) {
     constexpr std::size_t kConnections = 500;
     double per_connection = 0;
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         World world;
         Host& client = world.add(roomy());
         Host& server = world.add(roomy());
@@ -62,7 +62,7 @@ BENCHMARK(BM_HeapPerIdleConnection)->Iterations(1)->Unit(benchmark::kMillisecond
 // One stream, both ends and the copies of the in-memory link included.
 void BM_OneStream(benchmark::State& state) {
     constexpr std::size_t kBytes = 50'000'000;
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         World world;
         world.link.delay = 100us;
         Host& client = world.add(roomy());
@@ -89,7 +89,7 @@ void BM_IdleMinute(benchmark::State& state) {
     for (int i = 0; i < 1000; ++i)
         client.dial(server);
     world.run_for(60s);
-    for (auto _ : state)
+    for ([[maybe_unused]] auto _ : state)
         world.run_for(60s);
     state.counters["connections"] = static_cast<double>(server.endpoint->connections().size());
 }

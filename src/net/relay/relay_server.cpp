@@ -133,8 +133,9 @@ void RelayServer::put(RelayClientRef ref, std::span<std::uint8_t> input, base::T
     }
     client->reader.put(input);
     take_messages(*client);
-    if (client->phase == Phase::proving && (client->greeting->bytes += input.size()) > wire::kHttpHeadMax)
-        fail(*client, "too many bytes came before authentication");
+    if (client->phase != Phase::proving) return;
+    client->greeting->bytes += input.size();
+    if (client->greeting->bytes > wire::kHttpHeadMax) fail(*client, "too many bytes came before authentication");
 }
 
 void RelayServer::take_messages(Client& client) {
@@ -386,7 +387,7 @@ std::optional<base::TimePoint> RelayServer::next_deadline() const {
     if (silent_.first != nullptr) next = base::earliest(next, silent_.first->since + config_.silent_for);
     if (pinged_.first != nullptr) next = base::earliest(next, pinged_.first->since + config_.pong_timeout);
     if (!unfinished_.empty()) next = base::earliest(next, unfinished_.begin()->first + config_.message_timeout);
-    if (sweep_at_) next = base::earliest(next, *sweep_at_);
+    next = base::earliest(next, sweep_at_);
     if (!paused_.empty()) next = base::earliest(next, paused_.begin()->first);
     return next;
 }

@@ -10,7 +10,7 @@ namespace grapevine::relay {
 namespace {
 
 std::string host_of(const wire::RelayUrl& relay) {
-    const std::string host = wire::relay_place(relay).host;
+    std::string host = wire::relay_place(relay).host;
     if (host.find(':') == std::string::npos) return host.substr(0, host.find_last_not_of('.') + 1);
     auto addr = base::SocketAddr::parse('[' + host + "]:1");
     if (!addr) return host;

@@ -84,7 +84,7 @@ base::Result<PathProbe> decode_path_probe(base::ByteView datagram, const ProbeKe
     if (!rest.empty() && rest[0] == kThroughRelay) return probe;
     Reader in("path probe", rest);
     probe.seen_at = read_socket_addr(in);
-    return in.finish(std::move(probe));
+    return in.finish(probe);
 }
 
 }  // namespace grapevine::wire

@@ -146,7 +146,7 @@ void Resolver::Impl::cancel() {
 void Resolver::Impl::close_channel() {
     timer_.cancel();
     deadline_.cancel();
-    if (const ares_channel channel = std::exchange(channel_, nullptr); channel != nullptr) ares_destroy(channel);
+    if (auto* const channel = std::exchange(channel_, nullptr); channel != nullptr) ares_destroy(channel);
     sockets_.clear();
 }
 

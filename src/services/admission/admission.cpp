@@ -258,7 +258,7 @@ void Admission::put_out(const admission::Holder& holder, std::string_view why) {
 void Admission::expel_expired(const admission::Holder& holder) {
     const directory::Entry* entry = holder.use == admission::Use::member ? directory_.find(holder.id) : nullptr;
     const auto ticket = wire::read_ticket(entry != nullptr ? entry->digest().ticket : base::ByteView());
-    const bool may_renew = ticket && ticket->value.issuance;
+    const bool may_renew = entry != nullptr && ticket && ticket->value.issuance;
     const wire::EndpointAddr addr{holder.id, may_renew ? entry->digest().addrs : std::vector<wire::TransportAddr>()};
     put_out(holder, "its ticket has expired");
     if (may_renew) overlay_.remember(addr);

@@ -111,7 +111,7 @@ base::Result<std::string> HostNames::meaning_of(const std::string& who, Credenti
     const auto unknown = [&](const std::string& why) {
         return base::fail(base::ErrorCode::not_found, "'" + who + "': " + why);
     };
-    const std::string full = is_mesh(who) ? who : with_mesh(who);
+    std::string full = is_mesh(who) ? who : with_mesh(who);
     const auto parts = wire::split_name(full);
     if (!parts || parts->mesh != mesh()) {
         const std::string other(parts ? parts->mesh : who);

@@ -340,8 +340,8 @@ void Issuing::on_contact_changed(const node::ContactChanged& change) {
 void Issuing::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
     if (!(peer.is_leaf || config_.is_leaf) || kernel_.digest_of(peer.id) != nullptr) return;
     const admission::HolderEntry* holder = gatekeeper().holders().find({peer.id, admission::Use::member});
-    if (const auto ticket = wire::read_ticket(holder != nullptr ? holder->ticket : base::ByteView());
-        ticket && !ticket->value.is_issuers_own())
+    if (holder == nullptr) return;
+    if (const auto ticket = wire::read_ticket(holder->ticket); ticket && !ticket->value.is_issuers_own())
         note(*ticket, holder->type, {});
 }
 

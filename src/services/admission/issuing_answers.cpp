@@ -68,7 +68,7 @@ base::Result<std::string> Issuing::host_for(const wire::Application& application
     if (const auto free = names.check_free(application.node, terms.type, terms.host); !free)
         return tl::unexpected(free.error());
     if (!terms.host.empty() || terms.lifetime == admission::Lifetime::ephemeral) return terms.host;
-    const std::string former = names.host_of(application.node);
+    std::string former = names.host_of(application.node);
     if (!former.empty() && names.check_free(application.node, terms.type, former)) return former;
     return names.free_name(application.node, terms.type, application.host, invitations_);
 }

@@ -46,8 +46,7 @@ base::Status Permissions::check(const base::EndpointId& caller, const Arguments&
         if ((parameter.is_local || parameter.is_secret) && request.has(parameter.name))
             return deny("not allowed: " + subject + "with '" + std::string(parameter.name) +
                         "' works only on the node's own host");
-    const base::Status granted =
-        check(caller, operation.access == reads ? wire::Control::observe : wire::Control::manage);
+    base::Status granted = check(caller, operation.access == reads ? wire::Control::observe : wire::Control::manage);
     if (!granted || operation.access != opens_network || policy_.takes_remote_rules) return granted;
     return deny("not allowed: its rules can be changed only on its own host, because it runs without --remote-rules");
 }

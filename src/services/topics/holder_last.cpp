@@ -8,7 +8,7 @@
 namespace grapevine::services::topics {
 
 base::Status Holder::on_read_last(Reader& reader, const wire::ReadLast& asked) {
-    const base::Status begun = on_read(reader, {asked.read, asked.log, wire::ReadStart::ago(asked.older_than_ms)});
+    base::Status begun = on_read(reader, {asked.read, asked.log, wire::ReadStart::ago(asked.older_than_ms)});
     if (!begun) return begun;
     Read& read = reader.reads.at(asked.read);
     read.last_after = asked.after;

@@ -133,7 +133,7 @@ base::Result<Publisher::OwnLog*> Publisher::admit(std::string_view topic, const 
     }
     if (bytes + kBatchOverheadMax > config_.retention_bytes && !config_.quotas.contains(wire::tenant_of(topic)))
         return base::invalid("event: " + std::to_string(bytes) + " bytes are more than this node retains of a tenant");
-    const auto found = own_log(wire::tenant_of(topic));
+    auto found = own_log(wire::tenant_of(topic));
     if (!found) return found;
     OwnLog& own = **found;
     const auto room = store_.has_room(*own.log, own.batch.bytes() + bytes + kBatchOverheadMax);

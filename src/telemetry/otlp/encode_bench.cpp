@@ -53,7 +53,7 @@ void encode(benchmark::State& state) {
     const auto spans = batch();
     const auto resource = otlp::testing::resource();
     std::string bytes;
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         bytes = otlp::encode_traces(resource, spans);
         benchmark::DoNotOptimize(bytes.data());
     }
@@ -63,7 +63,7 @@ BENCHMARK(encode);
 
 void copy(benchmark::State& state) {
     const std::string bytes = otlp::encode_traces(otlp::testing::resource(), batch());
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         std::string copied(bytes);
         benchmark::DoNotOptimize(copied.data());
     }
@@ -73,7 +73,7 @@ BENCHMARK(copy);
 
 void decode(benchmark::State& state) {
     const std::string bytes = otlp::encode_traces(otlp::testing::resource(), batch());
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         auto decoded = otlp::decode_traces(bytes);
         benchmark::DoNotOptimize(decoded);
     }
@@ -88,7 +88,7 @@ void official_serialise(benchmark::State& state) {
     Request request;
     request.ParseFromString(otlp::encode_traces(otlp::testing::resource(), batch()));
     std::string bytes;
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         bytes = request.SerializeAsString();
         benchmark::DoNotOptimize(bytes.data());
     }
@@ -100,8 +100,8 @@ void official_copy_and_serialise(benchmark::State& state) {
     Request filled;
     filled.ParseFromString(otlp::encode_traces(otlp::testing::resource(), batch()));
     std::string bytes;
-    for (auto _ : state) {
-        const Request request = filled;
+    for ([[maybe_unused]] auto _ : state) {
+        const Request request = filled;  // NOLINT(*-copy-initialization): the copy is measured.
         bytes = request.SerializeAsString();
         benchmark::DoNotOptimize(bytes.data());
     }
@@ -111,7 +111,7 @@ BENCHMARK(official_copy_and_serialise);
 
 void official_parse(benchmark::State& state) {
     const std::string bytes = otlp::encode_traces(otlp::testing::resource(), batch());
-    for (auto _ : state) {
+    for ([[maybe_unused]] auto _ : state) {
         Request request;
         request.ParseFromString(bytes);
         benchmark::DoNotOptimize(request);

@@ -187,7 +187,7 @@ OpenedTicket read_derived(base::ByteView bytes) {
     auto read = kDerivedFormat.read(bytes);
     if (!read) return refuse(AdmissionFault::malformed, read.error().message);
     auto& [signer, derivation] = *read;
-    const OpenedTicket original = read_original(kDerivedFormat.what, derivation.ticket);
+    OpenedTicket original = read_original(kDerivedFormat.what, derivation.ticket);
     if (!original) return original;
     const AdmissionTicket& from = original->value;
     const bool has_type = from.types.empty() || std::ranges::count(from.types, derivation.type) > 0;

@@ -195,7 +195,7 @@ void Lookup::carry_out(fabric::ResolverEffects& effects) {
                        [&](const fabric::DropQuery& e) { drop(e.id); },
                        [&](fabric::Answer& e) { send(e); },
                        [&](fabric::Done& e) { on_done(e); },
-                       [&](fabric::Lied& e) { report_(std::move(e)); },
+                       [&](fabric::Lied& e) { report_(e); },
                    },
                    effect);
 }

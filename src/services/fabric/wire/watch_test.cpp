@@ -9,7 +9,6 @@ namespace grapevine::wire {
 namespace {
 
 using base::EndpointId;
-using testing::concat;
 using testing::filled;
 using testing::hex;
 
