@@ -72,10 +72,16 @@ void Directory::survey(base::Now now, Effects& out) {
     probes_.on_survey(found, suspicions_, wait, now, out);
     std::erase_if(missed_,
                   [&](const auto& one) { return table_.find(one.first) == nullptr || now >= one.second + kMissedFor; });
-    const bool owes_sync = found.mismatches > 0 || (!missed_.empty() && !neighbors.empty());
+    // A neighbour with a tombstone may have restarted with a slow clock. Its digest will count, but is not sent again.
+    const auto buried = std::ranges::find_if(neighbors, [&](const base::EndpointId& id) {
+        const Tombstone* tombstone = table_.find(id) == nullptr ? table_.tombstone(id) : nullptr;
+        return tombstone != nullptr && tombstone->until > now;
+    });
+    const bool owes_sync =
+        found.mismatches > 0 || buried != neighbors.end() || (!missed_.empty() && !neighbors.empty());
     const bool is_inconsistent = owes_sync || !lost_.empty();
     if (is_inconsistent && now >= sync_after_ && !neighbors.empty()) {
-        out.emplace_back(CompareWith{neighbors[rng_.index(neighbors.size())]});
+        out.emplace_back(CompareWith{buried != neighbors.end() ? *buried : neighbors[rng_.index(neighbors.size())]});
         sync_after_ = now + now.stretch(config_.sync_period);
     }
     survey_at_.reset();

@@ -192,7 +192,10 @@ base::Status SyncSession::take_list(const std::vector<wire::KnownEntry>& items, 
 }
 
 void SyncSession::take_item(const wire::KnownEntry& item, base::TimePoint now) {
-    if (!directory_.wants(item.id, item.sequence, now)) return contest(item.id, item.sequence, now);
+    // Only the digest tells whether the peer has restarted since its tombstone.
+    const bool is_unlisted_peer = item.id == peer_ && directory_.find(peer_) == nullptr;
+    if (!is_unlisted_peer && !directory_.wants(item.id, item.sequence, now))
+        return contest(item.id, item.sequence, now);
     if (wanted_.size() < directory_.config().entries_max) wanted_.push_back(item.id);
 }
 
