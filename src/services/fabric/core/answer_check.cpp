@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "kernel/wire/peek.hpp"
+
 namespace grapevine::fabric {
 
 namespace {
@@ -24,6 +26,9 @@ tl::expected<std::vector<Candidate>, Lie> AnswerCheck::check(const wire::Resolve
     if (found && resolved.digests.empty()) return lie(Lie::nothing_found);
     for (const auto& aged : resolved.digests) {
         auto one = candidate(aged, name, authorities);
+        // A gateway that has lost its own ticket still lists itself.
+        const auto header = one ? std::nullopt : wire::peek_header(aged.envelope);
+        if (header && header->signer == via && one.error() == Lie::not_admitted) continue;
         if (!one) return lie(one.error());
         if (!*one) continue;
         Candidate& found_one = **one;
