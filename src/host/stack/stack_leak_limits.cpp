@@ -60,9 +60,10 @@ telemetry::Allowances Stack::Impl::allowances() const {
     streams += kStreamsEnding * alive(ledger_, Kind::connection);
     for (const auto& [ref, ledger_entry] : app_)
         if (const auto stats = endpoint_.stats(ref)) streams += stats->streams_open;
-    // Allow for exchanges that are finished here, but whose answers the peer has not acknowledged.
+    // Allow for exchanges that are over here, but whose answers or resets the peer has not acknowledged.
     for (const quic::ConnectionRef ref : endpoint_.connections())
-        if (endpoint_.unacknowledged_answers(ref) > 0) streams += endpoint_.stats(ref)->streams_open;
+        if (endpoint_.unacknowledged_answers(ref) > 0 || endpoint_.last_received(ref).value_or(now_) + kLate < now_)
+            streams += endpoint_.stats(ref)->streams_open;
 
     telemetry::Allowances out;
     out.set(Kind::connection, owned + alive(ledger_, Kind::handshake));
