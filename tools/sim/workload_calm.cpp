@@ -140,6 +140,9 @@ void Workload::calm() {
             if (is_member(node)) said += health_of(node);
         judge_.find("after " + std::to_string(limit / 1s) + " s of calm, " + wrong);
         judge_.find(said.empty() ? "all members say that they are healthy" : "health says:" + said);
+        judge_.find(run_until([&] { return is_healed(nullptr); }, 15min)
+                        ? "it heals after " + std::to_string((now() - began) / 1s) + " s"
+                        : "it does not heal within 15 minutes more");
     }
     report_.healed = now() - began;
     judge_.on_well(now());

@@ -107,12 +107,19 @@ void Workload::take_event(std::size_t node, const topics::Event& event) {
 }
 
 // Returns the acknowledged events of this mesh that are intact on the disk of one of its running members. Lying nodes
-// are shunned, so neither their events nor their disks count.
+// are shunned, so neither their events nor their disks count, nor those of the leaves that only they refer to.
 std::set<EventId> Workload::events_held(const std::string& mesh) {
+    const auto is_shunned = [&](std::size_t node) {
+        const auto lies = [&](const auto& row) {
+            const auto parent = world_.find(row.id);
+            return parent && *parent < size() && members_[*parent].lies;
+        };
+        return members_[node].lies ||
+               (members_[node].is_leaf && std::ranges::any_of(stack(node).neighbors(now()), lies));
+    };
     std::set<EventId> held;
     for (std::size_t node = 0; node < size(); ++node)
-        if (is_member(node) && members_[node].mesh == mesh && !members_[node].lies)
-            held.merge(owner_.disk(node).events());
+        if (is_member(node) && members_[node].mesh == mesh && !is_shunned(node)) held.merge(owner_.disk(node).events());
     std::erase_if(held, [&](const EventId& id) {
         const auto event = published_.find(id);
         return event == published_.end() || !event->second.is_acknowledged ||
@@ -149,8 +156,13 @@ void Workload::await_readers(const std::vector<std::size_t>& nodes, const std::s
         if (!judge_.findings().empty()) return;
         if (members_[node].lies) continue;
         const std::set<EventId> held = events_held(members_[node].mesh);
-        if (!run_until([&] { return missed_by(node, held).empty(); }, kEventMax))
-            judge_.find(when + ", " + missed_by(node, held));
+        if (run_until([&] { return missed_by(node, held).empty(); }, kEventMax)) continue;
+        judge_.find(when + ", " + missed_by(node, held));
+        if (!app(node).subscription) continue;
+        for (const topics::Awaited& one : owner_.services(node).topics.engine().status(*app(node).subscription).awaited)
+            judge_.find("it waits for " +
+                        (one.holder ? "node " + std::to_string(world_.find(*one.holder).value_or(size())) : "others") +
+                        ": " + one.why);
     }
 }
 

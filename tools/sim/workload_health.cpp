@@ -76,7 +76,8 @@ void Workload::check_rest() {
 bool Workload::is_true(std::size_t node, const telemetry::HealthIssue& issue) {
     const telemetry::HealthCode code = issue.code;
     if (code == telemetry::kSeedSilent) return !is_member(*world_.find(*base::EndpointId::parse(issue.subject)));
-    if (code == telemetry::kNoNeighbor || code == telemetry::kMeshLost)
+    if (code == telemetry::kNoNeighbor || code == telemetry::kMeshLost ||
+        (code == telemetry::kNetworkFile && !issue.subject.empty()))
         return world_.process(node).stack.node().directory_size() == 1;
     if (code == telemetry::kNotReachable) return !members_[node].is_fixed && world_.process(node).reached_at.empty();
     if (code != services::kEventsAtRisk) return false;
