@@ -84,10 +84,16 @@ bool Subscription::is_starting(const wire::LogId& log) const {
     return cursor != cursor_.logs.end() ? cursor->second.is_starting : cursor_.wants_last && cursor_.start.is_by_age();
 }
 
-// Waits for the keepers, because one may retain what the others have let expire. The publisher is asked only if their
-// copies are not whole.
+// Waits for the keepers, because one may retain what the others have let expire. Keepers may come and go for ever,
+// so after a while only one that is answering counts. The publisher is asked only if their copies are not whole.
 void Subscription::choose_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
-    const auto is_awaited = [&](const Source* source) { return source->keeps() && sources_.is_awaited(*source); };
+    const bool has_waited = std::ranges::any_of(sources, [&](const Source* source) {
+        return source->logs.contains(log) && source->opened_at + 2 * kAnswerPatience <= port_.now();
+    });
+    const auto is_awaited = [&](const Source* source) {
+        const bool is_answering = source->state == Source::State::listing && source->heard_at > source->opened_at;
+        return source->keeps() && sources_.is_awaited(*source) && (!has_waited || is_answering);
+    };
     track.is_behind = true;
     if (track.reading || search_until_ || std::ranges::any_of(sources, is_awaited)) return;
     Source* current = current_source(log, sources, self_, salt_);
