@@ -214,7 +214,8 @@ void Store::on_written(Log& log, const DiskResult& result) {
         to_write_.insert(log.id);  // Needed even if this write was a retry.
         return write_elsewhere(log);
     }
-    if (log.error.has_value() != result.error.has_value())
+    const bool had_failed = log.error.has_value();
+    if (had_failed != result.error.has_value())
         port_.report(LogTrouble{text_of(log.id), result.error ? result.error->message : ""});
     log.error = result.error;
     if (log.error) {
@@ -240,6 +241,7 @@ void Store::on_written(Log& log, const DiskResult& result) {
     if (log.has_overlap) retire_unused(log);
     if (log.purge_until > log.floor) purge(log);
     make_room(log.id.tenant);  // First, so that a keeper does not confirm what it has no room for.
+    if (had_failed) listener_.on_changed(log, Change::revised);  // A keeper has stopped reading it meanwhile.
     listener_.on_changed(log, Change::written);
 }
 
