@@ -164,7 +164,10 @@ base::ByteView Topics::ticket_of(const base::EndpointId& node) const {
     if (const wire::Digest* digest = context_.kernel.digest_of(node)) return digest->ticket;
     const auto remote = remote_tickets_.find(node);
     if (remote != remote_tickets_.end()) return remote->second;
-    const auto is_its_link = [&](const auto& entry) { return entry.second.peer == node && !entry.second.is_dialled; };
+    // A leaf may be reading from a member whose digest its parent has just withdrawn.
+    const auto is_its_link = [&](const auto& entry) {
+        return entry.second.peer == node && (!entry.second.is_dialled || context_.config.is_leaf);
+    };
     return std::ranges::any_of(carriers_, is_its_link) ? credentials_.ticket_of(node) : base::ByteView();
 }
 
