@@ -171,8 +171,10 @@ std::string amend(Workload& w, std::size_t node, base::Rng& rng) {
 std::string delegate(Workload& w, std::size_t node, base::Rng&) {
     if (!w.member(node).has_token_mesh || !w.is_full_member(node) || w.owner().saved_ticket(node).empty()) return "";
     w.member(node).is_issuer = true;
-    return outcome_of(w.owner().try_delegate(node, w.owner().usual_limits(kWorkloadTicketLife, kWorkloadGrace)),
-                      "as an issuer");
+    const auto refused_before = w.owner().disk(node).writes_refused;
+    const base::Status done = w.owner().try_delegate(node, w.owner().usual_limits(kWorkloadTicketLife, kWorkloadGrace));
+    if (!done) w.owner().disk(node).writes_refused = refused_before;  // The command has said so, and changed nothing.
+    return outcome_of(done, "as an issuer");
 }
 
 std::string peer(Workload& w, std::size_t node, base::Rng& rng) {
