@@ -93,8 +93,9 @@ StateWriter::StateWriter(Parts parts, const AdmissionSettings& settings, const N
 }
 
 void StateWriter::on_event(const Event& event, base::TimePoint now) {
-    if (std::holds_alternative<DirectoryChanged>(event) && parts_.stack.has_neighbor())
-        parts_.health.clear(telemetry::kNetworkFile, kAtStart);
+    const bool may_have_joined =
+        std::holds_alternative<DirectoryChanged>(event) || std::holds_alternative<node::MeshNeighborChanged>(event);
+    if (may_have_joined && parts_.stack.has_neighbor()) parts_.health.clear(telemetry::kNetworkFile, kAtStart);
     if (!due_ && (std::holds_alternative<DirectoryChanged>(event) || std::holds_alternative<FabricReport>(event)))
         due_ = std::max(now + kWriteAfter, written_at_ + std::min((now - started_) / 10, kPauseMax));
     if (const auto kept = admission_.keep(event)) judge_admission(*kept, now);
