@@ -106,8 +106,16 @@ void Workload::take_event(std::size_t node, const topics::Event& event) {
         judge_.find(who + " is not what was published");
 }
 
+// Runs are too short for any event to expire.
+bool Workload::has_purged(std::size_t keeper, const EventId& event) {
+    const auto& logs = owner_.services(keeper).topics.engine().store().logs();
+    const auto log = logs.find({event.first, "test"});
+    return log != logs.end() && event.second < log->second.floor;
+}
+
 // Returns the acknowledged events of this mesh that are intact on the disk of one of its running members. Lying nodes
-// are shunned, so neither their events nor their disks count, nor those of the leaves that only they refer to.
+// are shunned, so neither their events nor their disks count, nor those of the leaves that only they refer to. A leaf
+// is not asked for what its keeper has purged.
 std::set<EventId> Workload::events_held(const std::string& mesh) {
     const auto is_shunned = [&](std::size_t node) {
         const auto lies = [&](const auto& row) {
@@ -118,8 +126,14 @@ std::set<EventId> Workload::events_held(const std::string& mesh) {
                (members_[node].is_leaf && std::ranges::any_of(stack(node).neighbors(now()), lies));
     };
     std::set<EventId> held;
-    for (std::size_t node = 0; node < size(); ++node)
-        if (is_member(node) && members_[node].mesh == mesh && !is_shunned(node)) held.merge(owner_.disk(node).events());
+    for (std::size_t node = 0; node < size(); ++node) {
+        if (!is_member(node) || members_[node].mesh != mesh || is_shunned(node)) continue;
+        std::set<EventId> events = owner_.disk(node).events();
+        for (std::size_t keeper = 0; keeper < size() && members_[node].is_leaf; ++keeper)
+            if (is_member(keeper) && members_[keeper].is_keeper)
+                std::erase_if(events, [&](const EventId& event) { return has_purged(keeper, event); });
+        held.merge(events);
+    }
     std::erase_if(held, [&](const EventId& id) {
         const auto event = published_.find(id);
         return event == published_.end() || !event->second.is_acknowledged ||
@@ -192,10 +206,8 @@ bool Workload::can_hand_over(std::size_t node) {
             members_[keeper].mesh != members_[node].mesh)
             continue;
         const std::set<EventId> held = owner_.disk(keeper).events();
-        const auto& logs = owner_.services(keeper).topics.engine().store().logs();
         const auto is_never_fetched = [&](const EventId& event) {
-            const auto log = logs.find({event.first, "test"});
-            return !held.contains(event) && log != logs.end() && event.second < log->second.floor;
+            return !held.contains(event) && has_purged(keeper, event);
         };
         if (std::ranges::none_of(owner_.disk(node).events(), is_never_fetched)) return true;
     }

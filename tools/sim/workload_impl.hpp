@@ -240,6 +240,7 @@ private:
     void watch_health();
     [[nodiscard]] std::string health_of(std::size_t node) const;
     [[nodiscard]] bool is_true(std::size_t node, const telemetry::HealthIssue& issue);
+    [[nodiscard]] bool has_purged(std::size_t keeper, const EventId& event);
     [[nodiscard]] bool can_hand_over(std::size_t node);
     void check_rest();
     void check_health();

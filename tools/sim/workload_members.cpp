@@ -48,10 +48,19 @@ base::Status Workload::admit(std::size_t node, std::size_t issuer) {
     return {};
 }
 
-// Gives a new token to each node whose `join` has not succeeded.
+// Gives a new token to each node whose `join` has not succeeded, or that knows only an address which its issuer has
+// given up (docs/limits.md).
 void Workload::finish_joins() {
+    const auto has_moved = [&](const wire::EndpointAddr& seed) {
+        const auto issuer = world_.find(seed.id);
+        return issuer && !members_[*issuer].is_fixed && world_.addr(*issuer) != seed;
+    };
     for (std::size_t node = 0; node < size(); ++node) {
-        if (!is_member(node) || world_.installed(node).application.empty()) continue;
+        if (!is_member(node) || !members_[node].has_token_mesh) continue;
+        const Installation& installed = world_.installed(node);
+        const bool is_stranded = installed.seeds.size() == 1 && has_moved(installed.seeds.front()) &&
+                                 stack(node).known_peers(now()).members.empty();
+        if (installed.application.empty() && !is_stranded) continue;
         if (const auto admitted = admit(node, first_of(members_[node].mesh)); !admitted)
             judge_.find("after the faults, no token can be made: " + admitted.error().message);
     }
