@@ -78,7 +78,7 @@ public:
         written,
         failed,
         expired,
-        revised,  // A check found fewer or more events than expected.
+        revised,  // A check found fewer or more events than expected, or the disk works again.
         cleared,  // The last suspect segment was checked, and nothing changed.
         forgotten,
         indexed,    // The log's TopicIndex is complete.
