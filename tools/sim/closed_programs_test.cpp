@@ -50,6 +50,18 @@ TEST_F(Programs, AreAllowedWhatTheirHostsNodeIs) {
         EXPECT_FALSE(caller.is_among({who})) << who;
 }
 
+TEST_F(Programs, DoNotConfirmTheClockOfTheirHost) {
+    w.crash(hub);
+    const std::size_t program = program_of(laptop);
+    for (const std::size_t node : {laptop, program}) {
+        world.set_clock(node, std::chrono::days(400));
+        restart(node);
+    }
+    w.run_for(1min);
+    const services::MeshAdmission& state = w.services(laptop).admission.state();
+    EXPECT_FALSE(state.clock().is_trusted(state.reading(world.now())));
+}
+
 TEST_F(Programs, GoWithTheirHostsNode) {
     const std::size_t program = program_of(laptop);
     ASSERT_TRUE(attaches(program));

@@ -150,6 +150,19 @@ TEST_F(MemberRights, TheTicketOfALeafMakesNoFullMember) {
     EXPECT_FALSE(w.run_until([&] { return w.knows(hub, sensor) || world.stack(hub).has_neighbor(); }, 1min));
 }
 
+TEST_F(MemberRights, AHubOfLeavesThatWasOffSignsTicketsThatAreValid) {
+    const std::size_t sensor = w.join(w.invite(hub, {.type = "sensor", .is_leaf = true}));
+    ASSERT_EQ(verdict(sensor), wire::Verdict::granted);
+    restart(sensor);
+    ASSERT_TRUE(w.run_until([&] { return world.stack(sensor).has_neighbor(); }, kSoon));
+    w.crash(hub);
+    w.crash(sensor);
+    world.skip(std::chrono::days(3));
+    world.start(hub);
+    world.start(sensor);
+    EXPECT_TRUE(w.run_until([&] { return ticket(sensor).expires_unix_s > world.wall().unix_ms / 1000; }, 1min));
+}
+
 TEST_F(MemberRights, OneMemberCannotDirectPlainHttpToAnAddressOfItsChoice) {
     const std::size_t camera = member(hub);
     for (const std::string text : {"http://169.254.169.254/", "http://db.example/", "https://10.9.9.9/"}) {

@@ -95,8 +95,9 @@ void Timekeeping::on_frame(const node::Peer& from, node::ExchangeId exchange, wi
     if (!message) return work.tell(node::EndExchange{exchange, node::EndCause::violated, message.error().message});
     if (!exchange.is_ours())
         work.tell(node::SendFrame{exchange, wire::admission_frame(wire::TellTime{reading().system.unix_ms})});
-    if (!admission_.authority() || from.is_leaf) return;  // A token may admit thousands of leaves.
-    clock().hear(from.id, {std::get<wire::TellTime>(*message).unix_ms}, now);
+    if (!admission_.authority() || admission_.principal_of(from.id)) return;  // A program may share this host's clock.
+    const base::WallTime theirs{std::get<wire::TellTime>(*message).unix_ms};
+    from.is_leaf ? clock().hear_leaf(theirs, reading()) : clock().hear(from.id, theirs, now);
     follow_clock();
 }
 

@@ -46,6 +46,12 @@ void MeshClock::hear(const base::EndpointId& witness, base::WallTime theirs, bas
     witnesses_[witness] = offset_of({theirs, now});
 }
 
+void MeshClock::hear_leaf(base::WallTime theirs, const Reading& now) {
+    const std::int64_t own = offset_of(now);
+    if (witnesses_.empty() && offset_ms_ < own && clocks_agree(own, offset_of({theirs, now.monotonic})))
+        offset_ms_ = own;
+}
+
 std::size_t MeshClock::agreeing(const Reading& now) const {
     return static_cast<std::size_t>(std::ranges::count_if(
         witnesses_, [own = offset_of(now)](const auto& one) { return clocks_agree(own, one.second); }));

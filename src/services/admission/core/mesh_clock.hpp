@@ -12,6 +12,8 @@
 //     nearer of the two. So other members cannot set the time beyond what this host's own clock says.
 //  4. Expiry is judged by the earlier of the two. A node whose running time is wrong therefore still admits the members
 //     that can correct it.
+//  5. Leaves are no witnesses: a token may admit thousands, and many boot in 1970. But a node without any witness lets
+//     a leaf confirm a system clock that is ahead of the running time. Otherwise a hub of leaves would lag for ever.
 
 #include <map>
 #include <optional>
@@ -41,6 +43,7 @@ public:
 
     // Records what another member's system clock says.
     void hear(const base::EndpointId& witness, base::WallTime theirs, base::TimePoint now);
+    void hear_leaf(base::WallTime theirs, const Reading& now);
     void forget(const base::EndpointId& witness) { witnesses_.erase(witness); }
     [[nodiscard]] bool has_heard(const base::EndpointId& witness) const { return witnesses_.contains(witness); }
     [[nodiscard]] std::size_t witnesses() const { return witnesses_.size(); }

@@ -45,6 +45,18 @@ TEST_F(MeshClockTest, AfterALongSleepItMovesAsFarAsItsClockAndMostMembersSay) {
     EXPECT_EQ(clock.estimate(says(2000h)).unix_ms, testing::wall(1998h).unix_ms);
 }
 
+TEST_F(MeshClockTest, ALeafConfirmsOnlyALaterTimeAndOnlyWithoutWitnesses) {
+    const auto is_confirmed = [&](base::Duration own, base::Duration theirs) {
+        clock.hear_leaf(testing::wall(theirs), says(own));
+        return clock.is_trusted(says(own));
+    };
+    EXPECT_FALSE(is_confirmed(0h, 0h));
+    EXPECT_FALSE(is_confirmed(2000h, 3000h));
+    EXPECT_TRUE(is_confirmed(2000h, 2000h));
+    hear(1, 2000h);
+    EXPECT_FALSE(is_confirmed(9000h, 9000h));
+}
+
 TEST_F(MeshClockTest, MembersCannotSetTheTime) {
     for (std::uint8_t liar = 1; liar < 100; ++liar)
         clock.hear(testing::id(liar), {UINT64_MAX}, testing::at(1h));
