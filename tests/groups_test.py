@@ -76,12 +76,14 @@ def what_a_group_cannot_do_is_refused_in_words(home):
                 (hub, ("sub", "acme/**", "--exec", "true"), 2, "needs --group"),
                 (hub, ("groups", "--rewind", "none", "--to", "now"), 4, "no keeper that has answered"),
                 (narrow, ("sub", "acme/**", "--group", "books"), 5, "--subscribe"),
-                (narrow, ("sub", "acme/news", "--group", "books"), 2, "another pattern"),
                 (narrow, ("groups", "--rewind", "books", "--to", "now"), 4, "may subscribe to"),
                 (narrow, ("groups", "acme/**", "--delete", "books"), 5, "--subscribe")):
             result = host.run(*words)
             assert result[0] == code and said in result[2], (words, result)
         assert groups_at(narrow) == {} and list(groups_at(hub)) == ["books"]
+        hub.say("pub", "acme/news", "today")
+        assert "today" in narrow.say("sub", "acme/news", "--group", "books", "--until-caught-up"), "a group that it cannot see is no obstacle"
+        assert "today" in hub.say("sub", "acme/**", "--group", "books", "--until-caught-up"), "and that one has not moved"
 
 
 def eight_workers_lose_nothing_while_they_and_a_keeper_are_killed(home):

@@ -95,7 +95,9 @@ void change_group(const Call& call, const Reply& reply) {
         const auto has_pattern = [&](const KeptGroup& kept) { return kept.second.pattern == request.pattern; };
         if (is_pattern_given && std::ranges::any_of(fits, has_pattern)) std::erase_if(fits, std::not_fn(has_pattern));
         if (fits.empty())
-            return reply(base::fail(base::ErrorCode::not_found,
+            return reply(base::fail(unanswered(view, service, report, request.pattern).empty()
+                                        ? base::ErrorCode::not_found
+                                        : base::ErrorCode::failed,
                                     subject + "no keeper that has answered has one that this node may subscribe to"));
         const KeptGroup kept = fits.front();
         if (kept.second.pattern != fits.back().second.pattern)

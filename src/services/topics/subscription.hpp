@@ -241,7 +241,7 @@ private:
     void add_done(wire::LogCursor& cursor, const wire::Run& run) const;
     // Returns false if the batch must wait for a survey or for earlier events.
     [[nodiscard]] bool pass_to(const wire::Batch& batch, std::optional<GapReason> unusable);
-    [[nodiscard]] bool pass_holes_before(const wire::Batch& batch);
+    [[nodiscard]] bool pass_holes_before(const wire::LogId& log, wire::Position next);
     // Returns a source that could not be read because it has only some topics of these events, or null.
     [[nodiscard]] const Source* partial_holder_of(const wire::LogId& log, const wire::Span& span);
     void report_lost(const wire::LogId& log, const wire::Span& span);

@@ -148,19 +148,19 @@ void Subscription::add_done(wire::LogCursor& cursor, const wire::Run& run) const
 }
 
 // A hole that nobody can fill is a gap, unless it was reported as one before.
-bool Subscription::pass_holes_before(const wire::Batch& batch) {
-    Track& track = tracks_.at(batch.log);
-    wire::LogCursor& cursor = cursor_.logs.at(batch.log);
+bool Subscription::pass_holes_before(const wire::LogId& log, wire::Position next) {
+    Track& track = tracks_.at(log);
+    wire::LogCursor& cursor = cursor_.logs.at(log);
     for (const wire::Position end : cursor.done.missing_ends()) {
-        if (end <= track.holes_passed || end.offset == 0 || end > batch.first) continue;
+        if (end <= track.holes_passed || end.offset == 0 || end > next) continue;
+        if (next == wire::kBeyondAll && end <= cursor.branch_end) continue;  // No event waits for this survey.
         track.block = Sources::Thorough::yes;
-        if (!may_pass(batch.log, track, end, track.block)) {
+        if (!may_pass(log, track, end, track.block)) {
             track.blocked_at = end;
             return false;
         }
         track.holes_passed = end;
-        if (end > cursor.branch_end)
-            report_lost(batch.log, {cursor.done.hole_at({end.epoch, end.offset - 1}).from, end});
+        if (end > cursor.branch_end) report_lost(log, {cursor.done.hole_at({end.epoch, end.offset - 1}).from, end});
     }
     return true;
 }
@@ -170,7 +170,7 @@ bool Subscription::pass_to(const wire::Batch& batch, std::optional<GapReason> un
     const wire::LogId& log = batch.log;
     Track& track = tracks_.at(log);
     const wire::RunSet& done = cursor_.logs.at(log).done;
-    if (sink_.fills_holes_first() && !pass_holes_before(batch)) return false;
+    if (sink_.fills_holes_first() && !pass_holes_before(log, batch.first)) return false;
     if (!unusable && (done.at(batch.first) != nullptr || done.before(batch.first) != nullptr)) return true;
     const wire::Span hole = done.hole_at(batch.first);
     const auto is_later_in_hole = [&](wire::Position end) { return batch.first < end && end <= hole.to; };

@@ -227,6 +227,7 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
         ((least && *least < *track.blocked_at) || may_pass(log, track, *track.blocked_at, track.block)))
         track.blocked_at.reset();
     track.is_behind = least || track.blocked_at;
+    if (!track.is_behind && sink_.fills_holes_first()) track.is_behind = !pass_holes_before(log, wire::kBeyondAll);
     if (!track.is_behind) report_lost_end(log, track, sources);
     if (!track.is_behind && role_ == wire::ReaderRole::subscriber) report_lost_branches(log, track, sources);
     if (all.empty() || all.front().rank == kUnfit || track.blocked_at || (!least && is_restoring(log))) {

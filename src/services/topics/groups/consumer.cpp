@@ -31,7 +31,7 @@ base::Status check(const Membership& membership) {
 }
 
 Consumer::Consumer(const Parts& parts, SubscriptionId id, Membership membership)
-    : parts_(parts), id_(id), membership_(std::move(membership)) {}
+    : parts_(parts), id_(id), membership_(std::move(membership)), began_(parts.port.now()) {}
 
 std::optional<Item> Consumer::next() {
     if (!notices_.empty()) {
@@ -141,7 +141,7 @@ void Consumer::on_holder_changed(const base::EndpointId& id) {
 void Consumer::dial(const base::EndpointId& keeper) {
     const LinkId id = parts_.links.dial(keeper, {membership_.pattern}, wire::LogFrameReader::Batches::allowed, *this);
     link_ = {id, keeper, parts_.port.now() + 2 * kAnswerPatience};
-    const wire::ReadStart start = was_member_ ? wire::ReadStart() : membership_.start;
+    const wire::ReadStart start = was_member_ ? wire::ReadStart() : aged(membership_.start, parts_.port.now() - began_);
     parts_.links.send(id, wire::JoinGroup{membership_.group, membership_.pattern, start,
                                           static_cast<std::uint64_t>(base::in_ms(membership_.ack_wait)),
                                           membership_.attempts_max, insists_});
@@ -180,7 +180,9 @@ void Consumer::choose_keeper() {
         why += "; " + (one.holder ? one.holder->short_hex() + ": " : "") + one.why;
     if (!is_awaiting && !was_member_ && parts_.port.unreached(pattern).empty())
         return end(base::ErrorCode::not_found, {}, why + "; a group needs one, such as a node with --keep");
-    if (!std::exchange(has_told_of_wait_, true)) tell(Complaint{{}, "group " + membership_.group + " waits: " + why});
+    if (std::exchange(has_told_of_wait_, true)) return;
+    tell(Complaint{{}, "group " + membership_.group + " waits: " + why});
+    tell(CaughtUp{std::max<std::size_t>(1, awaited().size())});
 }
 
 std::vector<Awaited> Consumer::awaited() const {

@@ -95,6 +95,7 @@ private:
     Parts parts_;
     SubscriptionId id_;
     Membership membership_;
+    base::TimePoint began_;
     std::optional<Link> link_;
     std::map<base::EndpointId, Rejection> rejections_;
     std::optional<base::TimePoint> look_at_, leave_by_;

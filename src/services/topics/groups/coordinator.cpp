@@ -104,7 +104,7 @@ void Coordinator::join(LinkId link, Client& client, const wire::JoinGroup& reque
     const auto stored = table_.find_or_add(request.name, request.pattern);
     if (!stored) return finish(link, {wire::GroupVerdict::invalid, stored.error().message});
     const wire::GroupId id = (*stored)->record.id();
-    Session& session = sessions_.try_emplace(id, Session{*stored}).first->second;
+    Session& session = sessions_.try_emplace(id, Session{*stored, port_.now()}).first->second;
     if (session.clients.size() >= wire::kGroupMembersListedMax)
         return finish(link, {wire::GroupVerdict::invalid, "it has 256 members already"});
     if (!session.dispatcher) session.stored->role = wire::GroupRole::asking;
@@ -122,11 +122,12 @@ void Coordinator::admit(LinkId link, Session& session) {
     ready_.insert(link);
 }
 
-void Coordinator::refuse_name(LinkId link, const std::string& pattern) {
-    const bool may_know = port_.may(clients_.at(link).peer, wire::TopicRight::subscribe, pattern).has_value();
-    finish(link,
-           {wire::GroupVerdict::invalid, "it exists with " + (may_know ? "the pattern " + pattern : "another pattern") +
-                                             "; choose another name, or delete it"});
+const wire::GroupId* Coordinator::namesake_of(const wire::GroupId& id, const base::EndpointId& peer) const {
+    for (const auto& [other, group] : table_.all())
+        if (other.name == id.name && other.tenant() == id.tenant() && other != id && group.record.exists() &&
+            port_.may(peer, wire::TopicRight::subscribe, other.pattern))
+            return &other;
+    return nullptr;
 }
 
 bool Coordinator::is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const {
@@ -148,12 +149,12 @@ void Coordinator::decide(const wire::GroupId& id, Session& session) {
     const auto insists = [&](LinkId link) { return std::get<wire::JoinGroup>(clients_.at(link).first).insists; };
     if (session.other && std::ranges::none_of(session.clients, insists))
         return end_session(id, {wire::GroupVerdict::elsewhere, {}, *session.other});
-    if (const wire::GroupId* namesake = group.record.exists() ? nullptr : table_.namesake_of(id)) {
-        for (const LinkId link : std::set(session.clients))
-            refuse_name(link, namesake->pattern);
-        return end_session(id, {});
-    }
-    if (!group.record.exists()) begin_generation(group, first.start);
+    for (const LinkId link : std::set(session.clients))
+        if (const wire::GroupId* namesake = group.record.exists() ? nullptr : namesake_of(id, clients_.at(link).peer))
+            finish(link, {wire::GroupVerdict::invalid,
+                          "it exists with the pattern " + namesake->pattern + "; choose another name, or delete it"});
+    if (session.clients.empty()) return end_session(id, {});
+    if (!group.record.exists()) begin_generation(group, aged(first.start, port_.now() - session.began));
     serve(session);
     for (const LinkId link : std::set(session.clients))
         admit(link, session);
@@ -175,6 +176,7 @@ void Coordinator::serve(Session& session) {
     session.subscription = std::make_unique<Subscription>(
         parts_.reading, *session.dispatcher, wire::ReaderRole::subscriber, wire::Patterns{cursor.pattern}, cursor);
     introduce_(*session.subscription);
+    if (!cursor.start.is_by_age()) session.start_save = 0;
     if (cursor.start.is_by_age()) cursor.start = {};  // An age means something else to a later subscription.
     session.linger_until = port_.now() + kLinger;
     group.role = wire::GroupRole::serving;
@@ -197,6 +199,14 @@ void Coordinator::note_progress(Session& session) {
     if (!was_reopened) return;
     group.record.generation = std::min(group.record.generation + 1, wire::kGenerationMax);  // A union would undo it.
     table_.announce_whole(group);
+}
+
+bool Coordinator::has_saved_start(Session& session) {
+    if (!session.start_save && !session.subscription->has_work() && session.subscription->is_caught_up()) {
+        note_progress(session);
+        session.start_save = table_.save();
+    }
+    return session.start_save && *session.start_save <= table_.saves();
 }
 
 void Coordinator::end_session(const wire::GroupId& id, const wire::GroupAnswer& answer) {
@@ -339,7 +349,7 @@ void Coordinator::run() {
             if (!session.progress_at) session.progress_at = port_.now() + kProgressEvery;
         }
         session.dispatcher->run();
-        session.dispatcher->tell_if_caught_up(*session.subscription);
+        if (has_saved_start(session)) session.dispatcher->tell_if_caught_up(*session.subscription);
         const auto logs = static_cast<std::int64_t>(session.stored->record.cursor.logs.size());
         if (session.progress_at && has_come(*session.progress_at + logs * kProgressPerLog)) note_progress(session);
         if (session.clients.empty() && has_come(session.linger_until))

@@ -15,8 +15,10 @@
 //     crashed the only one.
 //  5. To a node of a peered mesh, a group NAME is the group MESH--NAME. So it can neither take the events of this
 //     mesh's groups nor move them, and its mesh has few groups of its own.
-//  6. A keeper makes no group whose name it knows with another pattern of the tenant. If two such groups arise all the
-//     same, both stay.
+//  6. A keeper makes no group whose name it knows with another pattern of the tenant, if the consumer may subscribe to
+//     that. If two such groups arise all the same, both stay.
+//  7. A start by age means something only to the group's first subscription. The positions that this finds are saved
+//     before a consumer is told that it has caught up.
 
 #include <map>
 #include <memory>
@@ -75,6 +77,7 @@ private:
     };
     struct Session {
         StoredGroup* stored = nullptr;
+        base::TimePoint began;
         std::set<LinkId> clients{};
         // While it asks the other keepers:
         std::optional<base::TimePoint> ask_until{};
@@ -84,6 +87,7 @@ private:
         std::unique_ptr<Subscription> subscription{};
         std::optional<base::TimePoint> progress_at{};
         base::TimePoint linger_until{}, insisted_until{};
+        std::optional<std::uint64_t> start_save{};  // The save that has the group's start. Absent until that is found.
     };
 
     void on_ready(LinkId link) override { ready_.insert(link); }
@@ -101,11 +105,12 @@ private:
     [[nodiscard]] std::optional<wire::GroupAnswer> refusal(const Client& client, const std::string& pattern);
     void join(LinkId link, Client& client, const wire::JoinGroup& request);
     void admit(LinkId link, Session& session);
-    void refuse_name(LinkId link, const std::string& pattern);
+    [[nodiscard]] const wire::GroupId* namesake_of(const wire::GroupId& id, const base::EndpointId& peer) const;
     void decide(const wire::GroupId& id, Session& session);
     void begin_generation(StoredGroup& group, const wire::ReadStart& start);
     void serve(Session& session);
     void note_progress(Session& session);
+    [[nodiscard]] bool has_saved_start(Session& session);
     void end_session(const wire::GroupId& id, const wire::GroupAnswer& answer);
     [[nodiscard]] bool is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const;
     bool has_come(base::TimePoint time);

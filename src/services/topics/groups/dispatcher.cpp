@@ -205,10 +205,10 @@ void Dispatcher::bury(Queue& queue) {
 }
 
 Dispatcher::Queue* Dispatcher::next_for(LinkId link, Consumer& consumer, std::size_t leases_min) {
-    if (consumer.slots == 0 || consumer.sent >= consumer.slots + consumer.prefetch || !parts_.links.has_room(link))
-        return nullptr;
+    const bool has_room = consumer.has_free_slot() || consumer.sent < consumer.slots + consumer.prefetch;
+    if (consumer.slots == 0 || !has_room || !parts_.links.has_room(link)) return nullptr;
     Queue* fresh = unleased_.empty() ? nullptr : unleased_.begin()->second;
-    if (fresh != nullptr && fresh->needs_slot && consumer.sent >= consumer.slots) return nullptr;
+    if (fresh != nullptr && fresh->needs_slot && !consumer.has_free_slot()) return nullptr;
     const bool may_extend = !consumer.ready.empty() && consumer.leases.size() < leases_min + 2 &&
                             consumer.sent - consumer.leases.size() < consumer.prefetch;
     if (!may_extend || is_skipped(*consumer.ready.begin()->second) ||
@@ -222,8 +222,7 @@ void Dispatcher::send(LinkId link, Consumer& consumer, Queue& queue) {
     Pending& event = queue.events[queue.sent];
     (queue.sent > 0 ? consumer.ready : unleased_).erase(event.order);
     event.sent_at = now;
-    event.frames_before =
-        queue.sent == 0 && consumer.sent < consumer.slots ? std::optional(consumer.frames) : std::nullopt;
+    event.frames_before = queue.sent == 0 && consumer.has_free_slot() ? std::optional(consumer.frames) : std::nullopt;
     if (consumer.sent++ == 0) consumer.heard_at = now;
     if (queue.sent++ == 0) {
         consumer.leases.emplace(queue.lease = ++last_lease_, &queue);

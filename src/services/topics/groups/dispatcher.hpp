@@ -6,7 +6,7 @@
 // Rules
 //  1. The events of one publisher and topic form a *queue*. A queue is leased to one consumer for as long as that has
 //     some of its events. Of the queues that a consumer may get, the one with the oldest event comes first.
-//  2. A consumer gets as many events as it has slots. While it settles them within kBacklog, it gets more in advance,
+//  2. A consumer gets as many leases as it has slots. While it settles events within kBacklog, it gets more in advance,
 //     up to kPrefetchMax. So slow jobs go to whoever is free, and fast ones do not wait for round trips.
 //  3. A consumer with two leases more than another gets no more events on them, so that they end and move.
 //  4. After a failure the queue rests, for kBackoffMin and then twice as long each time. Its later events wait.
@@ -122,6 +122,8 @@ private:
         base::TimePoint heard_at{};
         std::uint64_t frames = 0;  // That it has sent.
         bool owes_caught_up = true;
+
+        [[nodiscard]] bool has_free_slot() const { return leases.size() < slots; }
     };
 
     [[nodiscard]] bool fills_holes_first() const override { return true; }

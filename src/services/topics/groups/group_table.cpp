@@ -38,13 +38,6 @@ StoredGroup* GroupTable::find(const wire::GroupId& id) {
     return group == groups_.end() ? nullptr : &group->second;
 }
 
-const wire::GroupId* GroupTable::namesake_of(const wire::GroupId& id) const {
-    for (const auto& [other, group] : groups_)
-        if (other.name == id.name && other.tenant() == id.tenant() && other != id && group.record.exists())
-            return &other;
-    return nullptr;
-}
-
 base::Result<StoredGroup*> GroupTable::find_or_add(const std::string& name, const std::string& pattern) {
     const wire::GroupId id{pattern, name};
     if (StoredGroup* group = find(id)) return group;

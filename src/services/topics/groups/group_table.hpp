@@ -38,8 +38,6 @@ public:
 
     [[nodiscard]] const std::map<wire::GroupId, StoredGroup>& all() const { return groups_; }
     [[nodiscard]] StoredGroup* find(const wire::GroupId& id);
-    // Returns another group of the tenant that has this name and exists, or null.
-    [[nodiscard]] const wire::GroupId* namesake_of(const wire::GroupId& id) const;
     // A new group has generation 0. When the table is full, a deleted group makes room.
     base::Result<StoredGroup*> find_or_add(const std::string& name, const std::string& pattern);
     // announce() has the other keepers told of the group's role, and announce_whole() of all its record.

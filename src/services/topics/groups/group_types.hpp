@@ -2,6 +2,7 @@
 
 // The settings and limits of consumer groups (docs/concepts/groups.md).
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -9,7 +10,9 @@
 #include <vector>
 
 #include "base/hashes.hpp"
+#include "base/units.hpp"
 #include "services/topics/port.hpp"
+#include "services/topics/wire/event_files.hpp"
 #include "services/topics/wire/event_frames.hpp"
 
 namespace grapevine::services::topics {
@@ -30,6 +33,14 @@ struct Membership {
 };
 // Errors name the setting and the rule.
 base::Status check(const Membership& membership);
+
+// A start by age that means the same moment after `waited`.
+inline wire::ReadStart aged(wire::ReadStart start, base::Duration waited) {
+    if (start.is_by_age())
+        start.older_than_ms =
+            std::min(start.older_than_ms, wire::kStoredMsMax) + static_cast<std::uint64_t>(base::in_ms(waited));
+    return start;
+}
 
 // What the keepers have answered to ManageGroups.
 struct GroupReport {

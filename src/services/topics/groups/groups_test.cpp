@@ -81,6 +81,68 @@ TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapOnce) {
     }
 }
 
+TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapAlsoIfNoEventFollows) {
+    World::Node& keeper = start({.has_disk = true, .keep = {"**"}, .retention_age = 1h});
+    Worker& first = worker({"g", "acme/a", {}, 1, 10min});
+    first.work = [](const Worker::Job&) { return Worker::Result{1h}; };
+    publish(keeper, {"slow"}, "acme/a");
+    publish(keeper, {"other"}, "acme/b");
+    world_.run_for(2s);
+    first.leave();
+    for (const std::size_t gaps : {1U, 0U}) {
+        world_.run_for(2h);
+        Worker& next = worker({"g", "acme/a"});
+        world_.run_for(5s);
+        EXPECT_EQ(next.gaps, gaps);
+        EXPECT_TRUE(next.has_caught_up);
+        next.leave();
+    }
+}
+
+TEST_F(GroupsTest, EventsThatWaitBehindASlowJobLeaveTheOtherSlotFree) {
+    World::Node& keeper = start_keeper();
+    publish(keeper, {"slow", "slow", "slow"}, "acme/a");
+    publish(keeper, numbers(200), "acme/b");
+    Worker& one = worker({"g", "acme/**", {}, 2, 10min});
+    one.work = [](const Worker::Job& job) { return Worker::Result{job.payload == "slow" ? 60'000ms : 30ms}; };
+    world_.run_for(30s);
+    EXPECT_EQ(one.done, numbers(200));
+}
+
+TEST_F(GroupsTest, OneFromNowKeepsItsStartIfItsKeeperCrashesOnceItHasCaughtUp) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"old"});
+    world_.run_for(2s);
+    const Membership from_now{"g", "acme/**", wire::ReadStart::ago(0)};
+    Worker& one = worker(from_now);
+    ASSERT_TRUE(world_.run_until([&] { return one.has_caught_up; }, 5s));
+    world_.crash(keeper);
+    one.leave();
+    publish(publisher, {"new"});
+    world_.start(keeper);
+    world_.run_for(5s);
+    one.join(from_now);
+    world_.run_for(5s);
+    EXPECT_EQ(one.done, Lines{"new"});
+}
+
+TEST_F(GroupsTest, AMemberWithoutAKeeperInReachSaysSoAndCountsFromWhenItBegan) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    Worker& one = worker();
+    world_.run_for(5s);
+    world_.crash(keeper);
+    world_.run_for(1min);
+    one.has_caught_up = false;
+    one.join({"h", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(20s);
+    EXPECT_TRUE(one.has_caught_up);
+    publish(publisher, {"meanwhile"});
+    world_.run_for(20s);
+    world_.start(keeper);
+    world_.run_for(30s);
+    EXPECT_EQ(one.done, Lines{"meanwhile"});
+}
+
 TEST_F(GroupsTest, APublisherCannotForgeTheHeadersOfADeadLetter) {
     World::Node& keeper = start_keeper();
     worker({"g", "acme/a", {}, 1, 30s, 1}).work = [](const Worker::Job&) { return Worker::Result{{}, false}; };
