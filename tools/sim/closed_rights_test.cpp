@@ -90,7 +90,8 @@ TEST_F(MemberRights, ARenamingByAnIssuerThatHasMissedANewTokenKeepsItsRights) {
 class RestoredHub : public MemberRights {
 protected:
     // Removes `stolen` after the backup, and leaves all members switched off.
-    void lose_and_restore(const std::vector<std::size_t>& stolen, const std::vector<std::size_t>& honest) {
+    void lose_and_restore(const std::vector<std::size_t>& stolen, const std::vector<std::size_t>& honest,
+                          std::string_view mark = "yes\n") {
         w.run_for(2 * kSoon);
         const Disk backup = w.disk(hub);
         for (const std::size_t node : stolen)
@@ -102,7 +103,7 @@ protected:
             w.crash(node);
         w.crash(hub);
         w.disk(hub) = backup;
-        ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes("yes\n")));
+        ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes(mark)));
         world.start(hub);
     }
     bool is_catching_up() { return w.services(hub).admission.is_catching_up(); }
@@ -119,6 +120,19 @@ TEST_F(RestoredHub, WaitsForAsLongAsOnlyRemovedMembersCome) {
     world.start(desk);
     EXPECT_TRUE(w.run_until([&] { return !is_catching_up(); }, 1min));
     EXPECT_FALSE(w.knows(hub, laptop));
+}
+
+TEST_F(RestoredHub, WithoutABackupItWaitsForItsOperatorAndServesNoEvents) {
+    const std::size_t laptop = member(hub);
+    lose_and_restore({laptop}, {}, services::kWithoutBackup);
+    world.start(laptop);
+    ASSERT_TRUE(w.on(hub, [](auto& all, auto now) { return all.topics.publish("a/b", {}, {}, std::nullopt, now); }));
+    ASSERT_TRUE(w.on(
+        laptop, [](auto& all, auto now) { return all.topics.subscribe({"a/b"}, wire::ReaderRole::subscriber, now); }));
+    const auto has_read = [&] { return w.services(laptop).topics.engine().counters().bytes_received > 0; };
+    EXPECT_FALSE(w.run_until([&] { return !is_catching_up() || has_read(); }, 30min));
+    w.services(hub).records.finish_restore(world.now());
+    EXPECT_TRUE(w.run_until(has_read, 1min));
 }
 
 TEST_F(RestoredHub, GoesOnWhenItsOperatorSaysSo) {

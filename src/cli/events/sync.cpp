@@ -165,7 +165,7 @@ int run_sync(const cli::Parsed& parsed) {
     if (!uncopied.empty())
         code = fail_query({base::ErrorCode::busy,
                            "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});
-    return code == 0 ? 0 : unless_shut_out(code);
+    return unless_shut_out(code);
 }
 
 }  // namespace

@@ -89,7 +89,8 @@ base::Result<base::EndpointId> make_first_node(const fs::path& data_dir, FirstNo
     if (!certificate) return tl::unexpected(certificate.error());
     host::DirectoryFiles files(data_dir);
     base::Status done;
-    if (node.recovered) done = stack::write_stored(files, services::kRestoredStore, base::as_bytes("yes\n"));
+    if (node.recovered)
+        done = stack::write_stored(files, services::kRestoredStore, base::as_bytes(services::kWithoutBackup));
     if (done) done = stack::save_first_issuer(files, *key, *certificate, node.type, wall_now(), node.name);
     if (done && !existing) done = io::make_folder_of("authority file", node.authority_file);
     if (done && !existing) done = host::create_authority_file(node.authority_file, authority);
@@ -106,11 +107,12 @@ base::Result<std::optional<host::Authority>> authority_to_recover(const cli::Par
     return *std::move(authority);
 }
 
-void say_what_is_next(const fs::path& authority_file, bool recovers) {
+void say_what_is_next(const base::EndpointId& authority, const fs::path& authority_file, bool recovers) {
     if (recovers)
-        return cli::complain(
-            "this is a new hub of an existing mesh; unless it has the old hub's key and address, start each member "
-            "once with --seed and this node's ticket");
+        return cli::complain("this is a new hub of the mesh of authority " + authority.short_hex() +
+                             "; unless it has the old hub's key and address, start each member "
+                             "with --seed and this node's ticket. When 'grapevine ls' lists one that you trust, type "
+                             "'grapevine call finish_restore'");
     cli::complain(
         "this is the first node of a closed mesh, and its issuer; 'grapevine invite' prints a token for the next");
     cli::complain("put away '" + authority_file.string() +
@@ -158,13 +160,13 @@ int run_init(const cli::Parsed& given) {
     preset.on_start = [&](Node& node) {
         has_started = true;
         draft.keep();
-        say_what_is_next(authority_file, recovers);
+        say_what_is_next(*made, authority_file, recovers);
         return serve_echo(node);
     };
     const int code = cli::run_and_keep(preset, parsed, service.get());
     if (service && service->has_started()) {
         draft.keep();
-        say_what_is_next(authority_file, recovers);
+        say_what_is_next(*made, authority_file, recovers);
     } else if (std::error_code ignored; !has_started && !recovers) {
         fs::remove(authority_file, ignored);
     }

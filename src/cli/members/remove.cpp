@@ -207,6 +207,10 @@ int remove_by_authority(const cli::Parsed& parsed) {
     }
     for (const std::string& note : plan->notes)
         cli::complain(note);
+    if (member->ticket.mesh.empty())
+        cli::complain(
+            "this node has never seen that id, so check it. If it is an issuer's, the members that 'grapevine members' "
+            "does not list here lose their tickets");
     if (parsed.has("--json"))
         return print(cli::json_line({{"removed", cli::json_texts(plan->names)}, {"dry_run", is_dry}}));
     return print((is_dry ? "would remove " : "removed ") + joined(plan->names) + '\n');

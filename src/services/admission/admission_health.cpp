@@ -58,6 +58,8 @@ void AdmissionHealth::on_news(const AdmissionNews& news) {
 std::string AdmissionHealth::how_to_return() const {
     const auto ticket = wire::read_ticket(admission_.own_ticket());
     if (ticket && ticket->value.principal) return "it returns as soon as this host's node has a valid one";
+    if (ticket && ticket->value.is_issuers_own())
+        return "a removed issuer can join again only with a new token and an empty data directory";
     return ticket && ticket->value.issuance
                ? "if that is a mistake, give it a new token (grapevine invite, grapevine join)"
                : "if that is a mistake, have it admitted again (grapevine mesh admit)";

@@ -48,10 +48,13 @@ void RecordExchange::on_start() {
     for (const auto& [learned, envelope] : stored_.load(decode_stored_records, kernel_.now()).value_or(StoredRecords{}))
         (void)admission_.take_record(envelope, learned);
     offer_to_meshes_now();
-    if (admission_.is_catching_up()) catch_up_ = {kernel_.now() + kCatchUpWait, kernel_.now() + kCatchUpSync};
+    if (!admission_.is_catching_up()) return;
+    catch_up_ = {kernel_.now() + kCatchUpWait, kernel_.now() + kCatchUpSync,
+                 base::as_text(config_.admission.kept.find(kRestoredStore)->second) == kWithoutBackup};
 }
 
 void RecordExchange::catch_up(base::TimePoint now) {
+    if (catch_up_->needs_operator) return catch_up_->count_at.reset();
     std::size_t met = 0;
     catch_up_->missing.clear();
     for (const auto& [id, member] : admission_.roster().members()) {
@@ -78,8 +81,11 @@ void RecordExchange::finish_restore(base::TimePoint now) {
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
     if (!catch_up_) return void(board.clear(kCatchingUp));
     std::string text =
-        "this node was restored from a backup; until members have told it who was removed since, it signs no tickets, "
-        "and refuses forwarded connections and callers";
+        std::string(catch_up_->needs_operator ? "this hub was made anew" : "this node was restored from a backup") +
+        "; until members have told it who was removed, it signs no tickets, and refuses events, forwarded connections "
+        "and callers";
+    if (catch_up_->needs_operator)
+        text += ". When 'grapevine ls' lists a member that you trust, type 'grapevine call finish_restore'";
     if (const std::vector<base::EndpointId>& missing = catch_up_->missing; !missing.empty()) {
         const std::string host = admission_.host_of(missing.front());
         text += ". It waits for " + (host.empty() ? missing.front().short_hex() : host) +

@@ -10,10 +10,12 @@
 //  3. Gateways offer what their mesh has decided about its own members to a gateway of each peered mesh: at each
 //     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
 //  4. A node without records sends nothing.
-//  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, or applies access rules.
-//     The first to call may be members that were removed, and they would not say so. So it waits for most of the
-//     members that it knows, and for at least two. After kCatchUpWait, one is enough if it knows no other, and so are
-//     kCatchUpMembers in a large mesh. Time alone never ends the wait, but the operator can (finish_restore()).
+//  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, applies access rules or
+//     exchanges events. The first to call may be members that were removed, and they would not say so. So it waits for
+//     most of the members that it knows, and for at least two. After kCatchUpWait, one is enough if it knows no other,
+//     and so are kCatchUpMembers in a large mesh. The operator can end the wait (finish_restore()).
+//  6. A hub that was made anew knows no members, and they come only as the operator starts them. It always waits for
+//     the operator.
 
 #include <map>
 #include <set>
@@ -92,6 +94,7 @@ private:
     struct CatchUp {
         base::TimePoint has_waited_at;
         std::optional<base::TimePoint> count_at;
+        bool needs_operator = false;
         std::set<base::EndpointId> met{};
         std::vector<base::EndpointId> missing{};  // As of the last count.
     };

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "services/common/access_rules.hpp"
 #include "services/topics/topics.hpp"
 
 namespace grapevine::services {
 
 void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) {
     carriers_.emplace(link, Carrier{peer});
+    if (credentials_.is_catching_up()) return fail(link, {std::string(kCatchingUpRefusal)});
     if (const wire::Digest* digest = context_.kernel.digest_of(peer)) return connect(link, *digest, wanted);
     const auto remote = finder_.remote(peer);
     if (!remote && !may_find(peer)) return fail(link, {"it is not in the directory"});
@@ -79,7 +81,7 @@ void Topics::on_session_down(const transport::SessionDown& session) {
 }
 
 bool Topics::on_incoming(StreamId id, const transport::Sender& from, std::uint8_t /*tag*/) {
-    const auto link = engine_.links().accept(from.peer);
+    const auto link = credentials_.is_catching_up() ? std::nullopt : engine_.links().accept(from.peer);
     if (!link) return false;
     streams_.isolate(id);
     carriers_.emplace(*link, Carrier{from.peer, false, id, 0, from.standing == node::PeerRole::member});
