@@ -115,7 +115,8 @@ def boot_one(home, receiver, number, seeds):
     data, log = home / f"n{number}", home / f"{number}.strace"
     words = [shutil.which("strace"), "-D", "-f", "--seccomp-bpf", "-ttt", "-s", "256"]
     words += ["-e", "trace=execve,openat,bind,write,epoll_ctl", "-o", str(log)]
-    node = cli.Program(home, *arguments(data, number, seeds), env=environment(receiver), under=words)
+    without_leak_check = {"LSAN_OPTIONS": "detect_leaks=0"}  # It needs ptrace, which strace is using.
+    node = cli.Program(home, *arguments(data, number, seeds), env=environment(receiver) | without_leak_check, under=words)
     return node, json.loads(node.line()), log
 
 

@@ -4,6 +4,7 @@ system of its own, which the console cannot see. They are set up with `init`, `j
 import contextlib
 import ctypes
 import json
+import os
 import socket
 import subprocess
 
@@ -128,7 +129,8 @@ class SixHosts(contextlib.ExitStack):
         """Five troubles; the sixth is that the laptop has no UDP."""
         self.app.restart(shifted_clock(self.app.host.home, 3))
         subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", self.db.host.home / "slow.so", "-"], input=SLOW_DISK, text=True, check=True)
-        self.db.restart({"LD_PRELOAD": str(self.db.host.home / "slow.so"), "ASAN_OPTIONS": "verify_asan_link_order=0"})
+        self.db.restart({"LD_PRELOAD": str(self.db.host.home / "slow.so"),
+                         "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"})
         self.cloud.say("pub", "orders/new", "2", "--copies", "1")
         (self.db.host.home / "slow").touch()
         self.cloud.say("expose", "pg", "--allow", "app", "--remove", "--node", "db")
