@@ -15,8 +15,8 @@ public:
         if (is_done_) return;
         try {
             (void)cluster_.revert();
-        } catch (
-            ...) {  // NOLINT(*-empty-catch): one is in flight already, and a dead process's faults end by themselves.
+        } catch (...) {  // NOLINT(*-empty-catch)
+            // An exception is in flight already, and a dead process's faults end by themselves.
         }
     }
     base::Status now() {

@@ -83,7 +83,7 @@ RelayLink::RelayLink(io::Runtime& runtime, const RelayLinksConfig& config, const
       certificate_(runtime, [this] { owner_.on_link_changed(*this); }),
       health_(runtime, config.health, url_.text),
       since_(runtime.now()),
-      used_(runtime.now()) {}  // NOLINT(*-NewDeleteLeaks): the members own their callbacks.
+      used_(runtime.now()) {}  // NOLINT(*.NewDeleteLeaks): the members own their callbacks.
 
 std::string RelayLink::token() const {
     for (const auto& [url, token] : config_.tokens)
