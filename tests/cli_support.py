@@ -1,5 +1,6 @@
 """For the process tests of the command: runs programs with limits, reads their lines, and waits for conditions."""
 
+import contextlib
 import json
 import os
 import select
@@ -32,12 +33,17 @@ def run(home, *words, stdin=b"", env=None, seconds=30):
     return done.returncode, done.stdout.decode(), done.stderr.decode()
 
 
+def read_shared(file):
+    """All of a file that another process writes to. They share one offset, so seek() and read() could miss the start."""
+    return os.pread(file.fileno(), os.fstat(file.fileno()).st_size, 0).decode(errors="replace")
+
+
 class Program:
     """A program in the background, `under` another (a tracer) if that is given. Its stdout is read line by line; stderr
     goes to a file."""
 
     def __init__(self, home, *words, program="grapevine", env=None, stdin=subprocess.DEVNULL, under=()):
-        self.stderr = tempfile.TemporaryFile("a+b")  # Appends, because errors() moves the offset that it shares.
+        self.stderr = tempfile.TemporaryFile("a+b")
         self.proc = subprocess.Popen([*under, BIN / program, *map(str, words)], stdin=stdin, stdout=subprocess.PIPE,
                                      stderr=self.stderr, env=dict(clean_environment(home), **(env or {})))
         self.buffer = b""
@@ -71,8 +77,13 @@ class Program:
                 return event
 
     def errors(self):
-        self.stderr.seek(0)
-        return self.stderr.read().decode(errors="replace")
+        return read_shared(self.stderr)
+
+    def says(self, *texts, seconds=10):
+        """Whether all of the texts appear on stderr in time. A log line may come later than what it is about."""
+        with contextlib.suppress(AssertionError):
+            wait_until(lambda: all(text in self.errors() for text in texts), seconds, "")
+        return all(text in self.errors() for text in texts)
 
     def end(self, sig=signal.SIGTERM, seconds=20):
         self.proc.send_signal(sig)

@@ -94,10 +94,10 @@ def each_failure_is_a_reset_with_its_reason(home):
             app.ask("forward", ports[name], f"m.db/{name}")
             assert is_reset(ports[name]), name
             failure = app.ask("debug", "connections")["failures"][-1]
-            assert failure["outcome"] == outcome and words in failure["reason"] and words in app.errors(), failure
+            assert failure["outcome"] == outcome and words in failure["reason"] and app.says(words), failure
             why = app.run("why", f"m.db/{name}")
             assert why[0] == code and words in why[2] and app.counter(f"forward.ended.{outcome}") > 0, why
-        assert "works" in app.run("why", "m.db/pg")[1] and "anybody can call itself m.app" in db.errors()
+        assert "works" in app.run("why", "m.db/pg")[1] and db.says("anybody can call itself m.app")
         code, _, err = app.run("forward", backend.address, "m.db/pg")
         assert code == 1 and "in use" in err, (code, err)
         assert app.run("expose", "circle", ports["pg"])[0] == 2
@@ -131,8 +131,8 @@ def new_settings_end_only_what_they_forbid(home):
         assert carries(*kept) and carries(*ended)
         file.write_text(exposed + f'allow = ["a=m.app", "gone=m"]\nforward = ["{ports[0]}=m.db/a"]')
         db.proc.send_signal(signal.SIGHUP)
-        assert all(map(is_reset, ended)) and carries(*kept) and "in use" in db.errors()
-        assert "gone: callers are allowed, but it is not exposed" in db.errors()
+        assert all(map(is_reset, ended)) and carries(*kept) and db.says("in use")
+        assert db.says("gone: callers are allowed, but it is not exposed")
         (row,) = db.ask("debug", "connections")["connections"]
         assert (row["peer"], row["bytes_received"], row["path"][:10]) == (app.name, 2, "127.0.0.1:"), row
         app.ask("forward", ports[0], "--remove")

@@ -134,7 +134,7 @@ def files_that_cannot_be_used(home):
             path.write_text(text)
             with host.start(*BROKER) as node:
                 node.line()
-                assert words in node.errors() and str(path) in node.errors(), (words, node.errors())
+                assert node.says(words, str(path)), (words, node.errors())
                 is_unreadable = "belongs to" not in words and "members of" not in words
                 assert ("network_file" in host.grapevine("health")[1]) == is_unreadable, words
                 assert node.end() == 0

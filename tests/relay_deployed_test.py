@@ -143,14 +143,14 @@ def an_expired_certificate_is_named_everywhere_until_it_is_renewed(scene):
     relay = scene.relay(certificate=certificate)
     node = scene.node(relay.url, "--relay-ca", certificate[0])
     node.says("the certificate of '127.0.0.1' expired on 2")
-    assert "certificate_expiring: the certificate" in relay.errors() and "expired on" in relay.errors(), relay.errors()
+    assert relay.says("certificate_expiring: the certificate") and relay.says("expired on"), relay.errors()
     assert get(relay.url + "healthz")[0] == 503
     assert "\ngrapevine_relay_certificate_expiring 1\n" in get(relay.url + "metrics")[1]
     tls_support.self_signed(folder, addresses=HERE, valid=(-DAY, 90 * DAY))
     node.wait_connected()
     assert not node.issues("relay_unreachable") and not node.issues("certificate_expiring")
     assert get(relay.url + "healthz") == (200, "ok\n")
-    assert "certificate_expiring is over" in relay.errors(), relay.errors()
+    assert relay.says("certificate_expiring is over"), relay.errors()
 
 
 def a_certificate_near_its_end_is_a_warning(scene):
@@ -160,7 +160,7 @@ def a_certificate_near_its_end_is_a_warning(scene):
     node.wait_connected()
     assert "expires on" in node.issues("certificate_expiring")[0]["text"]
     assert "its certificate expires on" in node.ask("debug", "netcheck")
-    assert "expires on" in relay.errors()
+    assert relay.says("expires on")
     assert get(relay.url + "healthz") == (200, "ok\ncertificate_expiring: the certificate expires soon\n")
 
 
@@ -172,7 +172,7 @@ def the_console_warns_of_its_certificate_and_takes_the_renewed_one(scene):
                             certificate, "--tls-key", key)
     console.line(30)
     metrics = f"https://127.0.0.1:{port}/metrics"
-    assert "certificate_expiring" in console.errors() and "certificate_expiring" in get(metrics)[1], get(metrics)
+    assert console.says("certificate_expiring") and "certificate_expiring" in get(metrics)[1], get(metrics)
     tls_support.self_signed(folder, addresses=HERE, valid=(-DAY, 90 * DAY))
     cli.wait_until(lambda: "certificate_expiring is over" in console.errors(), 30, "the renewal is noticed", 100)
     assert "certificate_expiring" not in get(metrics)[1]
@@ -230,7 +230,7 @@ def a_proxy_is_used_unless_it_is_exempt_or_malformed(scene):
     scene.node(plain.url, HTTPS_PROXY=dead, no_proxy="example.org, 127.0.0.0/8").wait_connected()
     malformed = scene.node(plain.url, HTTPS_PROXY=f"http://me:{PASSWORD}@[")
     malformed.wait_connected()
-    assert "HTTPS_PROXY is ignored" in malformed.program.errors() and PASSWORD not in malformed.program.errors()
+    assert malformed.program.says("HTTPS_PROXY is ignored") and PASSWORD not in malformed.program.errors()
 
 
 def telemetry_goes_through_a_proxy_unless_it_stays_on_this_machine(scene):

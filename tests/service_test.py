@@ -92,7 +92,7 @@ def nonsense_is_a_warning(home):
         with node(home, "a", env=env) as broker:
             broker.event("ready")
             assert broker.end() == 0
-            assert words in broker.errors(), (env, broker.errors())
+            assert broker.says(words), (env, broker.errors())
 
 
 if __name__ == "__main__":

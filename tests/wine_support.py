@@ -83,8 +83,7 @@ class Windows(contextlib.ExitStack):
 
 
 def errors_of(process):
-    process.errors.seek(0)
-    return process.errors.read().decode(errors="replace")[-2000:]
+    return cli.read_shared(process.errors)[-2000:]
 
 
 class Linux:
