@@ -209,6 +209,15 @@ bool Coordinator::has_saved_start(Session& session) {
     return session.start_save && *session.start_save <= table_.saves();
 }
 
+// The group works all the same. It has caught up with all but this keeper, which is what a member that waits is told.
+void Coordinator::warn_of_unsaved_start(const Session& session) {
+    for (const LinkId link : session.clients) {
+        if (std::exchange(clients_.at(link).was_warned, true)) continue;
+        links_.send(link, wire::GroupAnswer{.text = "its keeper cannot write to disk where the group begins"});
+        links_.send(link, wire::GroupCaughtUp{1});
+    }
+}
+
 void Coordinator::end_session(const wire::GroupId& id, const wire::GroupAnswer& answer) {
     const auto found = sessions_.find(id);
     if (found == sessions_.end()) return;
@@ -349,7 +358,10 @@ void Coordinator::run() {
             if (!session.progress_at) session.progress_at = port_.now() + kProgressEvery;
         }
         session.dispatcher->run();
-        if (has_saved_start(session)) session.dispatcher->tell_if_caught_up(*session.subscription);
+        if (has_saved_start(session))
+            session.dispatcher->tell_if_caught_up(*session.subscription);
+        else if (session.start_save && table_.has_failed())
+            warn_of_unsaved_start(session);
         const auto logs = static_cast<std::int64_t>(session.stored->record.cursor.logs.size());
         if (session.progress_at && has_come(*session.progress_at + logs * kProgressPerLog)) note_progress(session);
         if (session.clients.empty() && has_come(session.linger_until))

@@ -74,6 +74,7 @@ private:
         std::optional<wire::GroupId> group{};         // The session that it waits for, or is a consumer of.
         std::optional<std::uint64_t> awaited_save{};  // An operator is answered when its change is on disk.
         std::optional<base::TimePoint> close_at{};
+        bool was_warned = false;  // That the start of its group is not on disk.
     };
     struct Session {
         StoredGroup* stored = nullptr;
@@ -111,6 +112,7 @@ private:
     void serve(Session& session);
     void note_progress(Session& session);
     [[nodiscard]] bool has_saved_start(Session& session);
+    void warn_of_unsaved_start(const Session& session);
     void end_session(const wire::GroupId& id, const wire::GroupAnswer& answer);
     [[nodiscard]] bool is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const;
     bool has_come(base::TimePoint time);

@@ -50,6 +50,7 @@ public:
     // The records are on disk once saves() has reached the returned number.
     std::uint64_t save();
     [[nodiscard]] std::uint64_t saves() const { return saves_done_; }
+    [[nodiscard]] bool has_failed() const { return has_failed_; }  // The last read or save.
     // Returns false if the operation is not the table's.
     bool on_disk(const DiskResult& result);
     void on_deadline();

@@ -126,6 +126,17 @@ TEST_F(GroupsTest, OneFromNowKeepsItsStartIfItsKeeperCrashesOnceItHasCaughtUp) {
     EXPECT_EQ(one.done, Lines{"new"});
 }
 
+TEST_F(GroupsTest, OneFromNowIsToldIfItsKeeperCannotSaveItsStart) {
+    World::Node& keeper = start_keeper();
+    world_.run_for(2s);
+    keeper.is_disk_full = true;
+    Worker& one = worker({"g", "acme/**", wire::ReadStart::ago(0)});
+    ASSERT_TRUE(world_.run_until([&] { return one.has_caught_up; }, 5s));
+    EXPECT_NE(one.note.find("cannot write"), std::string::npos) << one.note;
+    one.has_caught_up = keeper.is_disk_full = false;
+    EXPECT_TRUE(world_.run_until([&] { return one.has_caught_up; }, 1min));
+}
+
 TEST_F(GroupsTest, AMemberWithoutAKeeperInReachSaysSoAndCountsFromWhenItBegan) {
     World::Node &keeper = start_keeper(), &publisher = start();
     Worker& one = worker();
