@@ -124,7 +124,7 @@ TEST_F(RestoredHub, WaitsForAsLongAsOnlyRemovedMembersCome) {
 
 TEST_F(RestoredHub, WithoutABackupItWaitsForItsOperatorAndServesNoEvents) {
     const std::size_t laptop = member(hub);
-    lose_and_restore({laptop}, {}, services::kWithoutBackup);
+    lose_and_restore({laptop}, {}, services::kKnowsNobody);
     world.start(laptop);
     ASSERT_TRUE(w.on(hub, [](auto& all, auto now) { return all.topics.publish("a/b", {}, {}, std::nullopt, now); }));
     ASSERT_TRUE(w.on(
@@ -133,6 +133,22 @@ TEST_F(RestoredHub, WithoutABackupItWaitsForItsOperatorAndServesNoEvents) {
     EXPECT_FALSE(w.run_until([&] { return !is_catching_up() || has_read(); }, 30min));
     w.services(hub).records.finish_restore(world.now());
     EXPECT_TRUE(w.run_until(has_read, 1min));
+}
+
+TEST_F(RestoredHub, FromABackupWithoutMembersItWaitsForItsOperatorAlsoAfterARestart) {
+    w.run_for(2 * kSoon);
+    const Disk backup = w.disk(hub);
+    const std::size_t laptop = member(hub);
+    w.crash(laptop);
+    ASSERT_TRUE(remove(hub, laptop));
+    w.crash(hub);
+    w.disk(hub) = backup;
+    ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes("yes\n")));
+    world.start(hub);
+    world.start(laptop);
+    EXPECT_FALSE(w.run_until([&] { return !is_catching_up(); }, 10min));
+    restart(hub);
+    EXPECT_FALSE(w.run_until([&] { return !is_catching_up(); }, 10min));
 }
 
 TEST_F(RestoredHub, GoesOnWhenItsOperatorSaysSo) {

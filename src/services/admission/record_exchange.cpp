@@ -40,7 +40,7 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
     admission.on_record([this](const wire::SignedRecord& record) {
         stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // One save for a burst of records.
         if (record.value.mesh == config_.mesh) offer_to_meshes_now();
-        if (catch_up_) catch_up_->count_at = kernel_.now() + kCatchUpSync;
+        if (catch_up_ && !catch_up_->met.empty()) catch_up_->count_at = kernel_.now() + kCatchUpSync;
     });
 }
 
@@ -49,8 +49,8 @@ void RecordExchange::on_start() {
         (void)admission_.take_record(envelope, learned);
     offer_to_meshes_now();
     if (!admission_.is_catching_up()) return;
-    catch_up_ = {kernel_.now() + kCatchUpWait, kernel_.now() + kCatchUpSync,
-                 base::as_text(config_.admission.kept.find(kRestoredStore)->second) == kWithoutBackup};
+    catch_up_ = {kernel_.now() + kCatchUpWait, kernel_.now(),
+                 base::as_text(config_.admission.kept.find(kRestoredStore)->second) == kKnowsNobody};
 }
 
 void RecordExchange::catch_up(base::TimePoint now) {
@@ -60,6 +60,12 @@ void RecordExchange::catch_up(base::TimePoint now) {
     for (const auto& [id, member] : admission_.roster().members()) {
         if (id == admission_.state().gatekeeper().self() || admission_.names().is_removed(member)) continue;
         catch_up_->met.contains(id) ? void(++met) : catch_up_->missing.push_back(id);
+    }
+    const admission::RosterEntry* own = admission_.roster().find(admission_.state().gatekeeper().self());
+    if (catch_up_->met.empty() && catch_up_->missing.empty() && own != nullptr && own->is_issuer) {
+        catch_up_->needs_operator = true;
+        (void)restored_.try_save(base::as_bytes(kKnowsNobody));  // After a restart it would know those that came.
+        return;
     }
     const bool has_most = met > catch_up_->missing.size() || catch_up_->missing.empty();
     const bool has_waited = now >= catch_up_->has_waited_at;
@@ -81,11 +87,14 @@ void RecordExchange::finish_restore(base::TimePoint now) {
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
     if (!catch_up_) return void(board.clear(kCatchingUp));
     std::string text =
-        std::string(catch_up_->needs_operator ? "this hub was made anew" : "this node was restored from a backup") +
+        std::string(catch_up_->needs_operator ? "this hub was restored, and knew no members"
+                                              : "this node was restored from a backup") +
         "; until members have told it who was removed, it signs no tickets, and refuses events, forwarded connections "
         "and callers";
     if (catch_up_->needs_operator)
-        text += ". When 'grapevine ls' lists a member that you trust, type 'grapevine call finish_restore'";
+        text +=
+            ". When 'grapevine ls' lists a member that you trust, or if you never removed one, type 'grapevine call "
+            "finish_restore'";
     if (const std::vector<base::EndpointId>& missing = catch_up_->missing; !missing.empty()) {
         const std::string host = admission_.host_of(missing.front());
         text += ". It waits for " + (host.empty() ? missing.front().short_hex() : host) +

@@ -14,8 +14,8 @@
 //     exchanges events. The first to call may be members that were removed, and they would not say so. So it waits for
 //     most of the members that it knows, and for at least two. After kCatchUpWait, one is enough if it knows no other,
 //     and so are kCatchUpMembers in a large mesh. The operator can end the wait (finish_restore()).
-//  6. A hub that was made anew knows no members, and they come only as the operator starts them. It always waits for
-//     the operator.
+//  6. An issuer that knows no members cannot count them: it was made anew, or its backup is older than all of them. It
+//     always waits for the operator.
 
 #include <map>
 #include <set>
