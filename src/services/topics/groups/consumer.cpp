@@ -144,7 +144,7 @@ void Consumer::dial(const base::EndpointId& keeper) {
     const wire::ReadStart start = was_member_ ? wire::ReadStart() : aged(membership_.start, parts_.port.now() - began_);
     parts_.links.send(id, wire::JoinGroup{membership_.group, membership_.pattern, start,
                                           static_cast<std::uint64_t>(base::in_ms(membership_.ack_wait)),
-                                          membership_.attempts_max, insists_});
+                                          membership_.attempts_max, insists_, was_member_});
 }
 
 void Consumer::choose_keeper() {

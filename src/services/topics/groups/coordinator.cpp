@@ -154,10 +154,16 @@ void Coordinator::decide(const wire::GroupId& id, Session& session) {
             finish(link, {wire::GroupVerdict::invalid,
                           "it exists with the pattern " + namesake->pattern + "; choose another name, or delete it"});
     if (session.clients.empty()) return end_session(id, {});
+    const auto was_member = [&](LinkId link) { return std::get<wire::JoinGroup>(clients_.at(link).first).was_member; };
+    const bool was_lost = !group.record.exists() && std::ranges::any_of(session.clients, was_member);
     if (!group.record.exists()) begin_generation(group, aged(first.start, port_.now() - session.began));
     serve(session);
     for (const LinkId link : std::set(session.clients))
         admit(link, session);
+    if (was_lost)
+        session.dispatcher->take(
+            Complaint{parts_.reading.self,
+                      "it does not have the group's progress, and begins anew with the events that are left"});
 }
 
 void Coordinator::begin_generation(StoredGroup& group, const wire::ReadStart& start) {

@@ -56,6 +56,8 @@ public:
     };
     Dispatcher(const Parts& parts, std::string name);
 
+    // Warns the consumers, and the keeper's log, that the group may miss events.
+    void take(const Complaint& complaint) override;
     void add(LinkId link, const base::EndpointId& peer, const wire::JoinGroup& join);
     // A consumer that has left has reported each event that it had taken.
     enum class Departure : std::uint8_t { left, lost };
@@ -130,7 +132,6 @@ private:
     [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
                             const wire::LogCursor& before) override;
     void take(const Gap& gap, const wire::LogCursor& before) override;
-    void take(const Complaint& complaint) override;
     void take(const CaughtUp& caught_up) override;
     [[nodiscard]] wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done) override;
 

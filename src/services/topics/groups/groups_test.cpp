@@ -403,6 +403,7 @@ TEST_F(GroupsTest, AMemberFromNowSkipsNothingWhenTheOnlyKeeperIsWiped) {
     world_.start(keeper);
     world_.run_for(30s);
     EXPECT_EQ(one.done, Lines{"meanwhile"});
+    EXPECT_NE(one.note.find("begins anew"), std::string::npos) << one.note;
 }
 
 TEST_F(GroupsTest, AMemberCatchesUpAlsoIfAKeeperHasGoneSinceTheGroupHad) {
