@@ -36,9 +36,11 @@ def a_restored_hub_learns_what_it_has_missed(home):
         meet(spare, stolen.start("node"))
         cli.wait_until(lambda: "not allowed yet" in "".join(stolen.run("why", "home.hub/pg")[1:]), 20, "the thief comes first, and gets nothing")
         meet(spare, *(host.start("node") for host in (nas, desk, late)))
+        cli.wait_until(lambda: spare.members()[stolen.id]["state"] == "removed", 20, "it has learned of the removal")
+        assert "catching_up" in spare.issues()
+        spare.say("call", "finish_restore")
         cli.wait_until(lambda: "catching_up" not in spare.issues(), 20, "it has caught up")
         assert {spare.members()[host.id]["state"] for host in (nas, desk, late)} == {"present"}
-        assert spare.members()[stolen.id]["state"] == "removed"
         assert nas.run("why", "home.hub/pg")[0] == 0
         assert hosts.new().run("join", used, "--bind", "127.0.0.1:0")[0] == 5, "a token is not used twice"
         hosts.join(spare, "phone")

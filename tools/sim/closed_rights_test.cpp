@@ -90,41 +90,25 @@ TEST_F(MemberRights, ARenamingByAnIssuerThatHasMissedANewTokenKeepsItsRights) {
 class RestoredHub : public MemberRights {
 protected:
     // Removes `stolen` after the backup, and leaves all members switched off.
-    void lose_and_restore(const std::vector<std::size_t>& stolen, const std::vector<std::size_t>& honest,
-                          std::string_view mark = "yes\n") {
+    void lose_and_restore(std::size_t stolen, const std::vector<std::size_t>& honest) {
         w.run_for(2 * kSoon);
         const Disk backup = w.disk(hub);
-        for (const std::size_t node : stolen)
-            w.crash(node);
-        for (const std::size_t node : stolen)
-            ASSERT_TRUE(remove(hub, node));
+        w.crash(stolen);
+        ASSERT_TRUE(remove(hub, stolen));
         w.run_for(kSoon);
         for (const std::size_t node : honest)
             w.crash(node);
         w.crash(hub);
         w.disk(hub) = backup;
-        ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes(mark)));
+        ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes("yes\n")));
         world.start(hub);
     }
     bool is_catching_up() { return w.services(hub).admission.is_catching_up(); }
 };
 
-TEST_F(RestoredHub, WaitsForAsLongAsOnlyRemovedMembersCome) {
-    const std::size_t laptop = member(hub), phone = member(hub), nas = member(hub), desk = member(hub);
-    lose_and_restore({laptop, phone}, {nas, desk});
-    world.start(laptop);
-    world.start(phone);
-    w.run_for(30min);
-    EXPECT_TRUE(is_catching_up());
-    world.start(nas);
-    world.start(desk);
-    EXPECT_TRUE(w.run_until([&] { return !is_catching_up(); }, 1min));
-    EXPECT_FALSE(w.knows(hub, laptop));
-}
-
-TEST_F(RestoredHub, WithoutABackupItWaitsForItsOperatorAndServesNoEvents) {
+TEST_F(RestoredHub, ServesNoEventsUntilItsOperatorSaysSoAlsoIfAllThatItKnowsHaveCome) {
     const std::size_t laptop = member(hub);
-    lose_and_restore({laptop}, {}, services::kKnowsNobody);
+    lose_and_restore(laptop, {});
     world.start(laptop);
     ASSERT_TRUE(w.on(hub, [](auto& all, auto now) { return all.topics.publish("a/b", {}, {}, std::nullopt, now); }));
     ASSERT_TRUE(w.on(
@@ -135,27 +119,14 @@ TEST_F(RestoredHub, WithoutABackupItWaitsForItsOperatorAndServesNoEvents) {
     EXPECT_TRUE(w.run_until(has_read, 1min));
 }
 
-TEST_F(RestoredHub, FromABackupWithoutMembersItWaitsForItsOperatorAlsoAfterARestart) {
-    w.run_for(2 * kSoon);
-    const Disk backup = w.disk(hub);
-    const std::size_t laptop = member(hub);
-    w.crash(laptop);
-    ASSERT_TRUE(remove(hub, laptop));
-    w.crash(hub);
-    w.disk(hub) = backup;
-    ASSERT_TRUE(stack::write_stored(w.disk(hub), services::kRestoredStore, base::as_bytes("yes\n")));
-    world.start(hub);
+TEST_F(RestoredHub, LearnsOfARemovalFromAMemberAndKeepsItsStateOverARestart) {
+    const std::size_t laptop = member(hub), nas = member(hub);
+    lose_and_restore(laptop, {nas});
     world.start(laptop);
-    EXPECT_FALSE(w.run_until([&] { return !is_catching_up(); }, 10min));
-    restart(hub);
-    EXPECT_FALSE(w.run_until([&] { return !is_catching_up(); }, 10min));
-}
-
-TEST_F(RestoredHub, GoesOnWhenItsOperatorSaysSo) {
-    const std::size_t nas = member(hub), desk = member(hub);
-    lose_and_restore({}, {nas, desk});
     world.start(nas);
     w.run_for(5min);
+    EXPECT_FALSE(w.knows(hub, laptop));
+    restart(hub);
     ASSERT_TRUE(is_catching_up());
     w.services(hub).records.finish_restore(world.now());
     restart(hub);

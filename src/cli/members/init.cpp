@@ -89,8 +89,7 @@ base::Result<base::EndpointId> make_first_node(const fs::path& data_dir, FirstNo
     if (!certificate) return tl::unexpected(certificate.error());
     host::DirectoryFiles files(data_dir);
     base::Status done;
-    if (node.recovered)
-        done = stack::write_stored(files, services::kRestoredStore, base::as_bytes(services::kKnowsNobody));
+    if (node.recovered) done = stack::write_stored(files, services::kRestoredStore, base::as_bytes("yes\n"));
     if (done) done = stack::save_first_issuer(files, *key, *certificate, node.type, wall_now(), node.name);
     if (done && !existing) done = io::make_folder_of("authority file", node.authority_file);
     if (done && !existing) done = host::create_authority_file(node.authority_file, authority);
@@ -109,10 +108,10 @@ base::Result<std::optional<host::Authority>> authority_to_recover(const cli::Par
 
 void say_what_is_next(const base::EndpointId& authority, const fs::path& authority_file, bool recovers) {
     if (recovers)
-        return cli::complain("this is a new hub of the mesh of authority " + authority.short_hex() +
-                             "; unless it has the old hub's key and address, start each member "
-                             "with --seed and this node's ticket. When 'grapevine ls' lists one that you trust, type "
-                             "'grapevine call finish_restore'");
+        return cli::complain(
+            "this is a new hub of the mesh of authority " + authority.short_hex() +
+            "; unless it has the old hub's key and address, start each member "
+            "with --seed and this node's ticket. It serves nobody until you do what 'grapevine health' says");
     cli::complain(
         "this is the first node of a closed mesh, and its issuer; 'grapevine invite' prints a token for the next");
     cli::complain("put away '" + authority_file.string() +
@@ -250,6 +249,7 @@ int run_restore(cli::Parsed parsed) {
         return cli::fail_with(locked.error());
     }
     parsed.values["--data-dir"] = {data_dir->string()};
+    cli::complain("in a closed mesh, a restored node serves nobody until you do what 'grapevine health' says");
     return cli::run_and_keep({.type = "", .on_start = serve_echo}, parsed, service.get());
 }
 

@@ -136,7 +136,7 @@ std::vector<Operation> admission_operations() {
           "mesh, fabric, seed, authority, second_authority, ticket",
           admit_program},
          {"finish_restore",
-          "let a restored node go on without the members that it waits for",
+          "let a restored node serve again, once it knows who was removed",
           changes_locally,
           {},
           "was_catching_up",

@@ -40,7 +40,6 @@ RecordExchange::RecordExchange(const node::Context& context, node::Overlay& over
     admission.on_record([this](const wire::SignedRecord& record) {
         stored_.save_by(kernel_.now() + std::chrono::milliseconds(100));  // One save for a burst of records.
         if (record.value.mesh == config_.mesh) offer_to_meshes_now();
-        if (catch_up_ && !catch_up_->met.empty()) catch_up_->count_at = kernel_.now() + kCatchUpSync;
     });
 }
 
@@ -48,60 +47,22 @@ void RecordExchange::on_start() {
     for (const auto& [learned, envelope] : stored_.load(decode_stored_records, kernel_.now()).value_or(StoredRecords{}))
         (void)admission_.take_record(envelope, learned);
     offer_to_meshes_now();
-    if (!admission_.is_catching_up()) return;
-    catch_up_ = {kernel_.now() + kCatchUpWait, kernel_.now(),
-                 base::as_text(config_.admission.kept.find(kRestoredStore)->second) == kKnowsNobody};
-}
-
-void RecordExchange::catch_up(base::TimePoint now) {
-    if (catch_up_->needs_operator) return catch_up_->count_at.reset();
-    std::size_t met = 0;
-    catch_up_->missing.clear();
-    for (const auto& [id, member] : admission_.roster().members()) {
-        if (id == admission_.state().gatekeeper().self() || admission_.names().is_removed(member)) continue;
-        catch_up_->met.contains(id) ? void(++met) : catch_up_->missing.push_back(id);
-    }
-    const admission::RosterEntry* own = admission_.roster().find(admission_.state().gatekeeper().self());
-    if (catch_up_->met.empty() && catch_up_->missing.empty() && own != nullptr && own->is_issuer) {
-        catch_up_->needs_operator = true;
-        (void)restored_.try_save(base::as_bytes(kKnowsNobody));  // After a restart it would know those that came.
-        return;
-    }
-    const bool has_most = met > catch_up_->missing.size() || catch_up_->missing.empty();
-    const bool has_waited = now >= catch_up_->has_waited_at;
-    if (has_waited ? has_most || met >= kCatchUpMembers : has_most && catch_up_->met.size() > 1) return end_catch_up();
-    catch_up_->count_at = has_waited ? std::nullopt : std::optional(catch_up_->has_waited_at);
-}
-
-void RecordExchange::end_catch_up() {
-    catch_up_.reset();
-    admission_.set_caught_up();
-    (void)restored_.save({}, kernel_.now());
 }
 
 void RecordExchange::finish_restore(base::TimePoint now) {
     const node::Kernel::Input input(kernel_, now);
-    if (catch_up_) end_catch_up();
+    if (!admission_.is_catching_up()) return;
+    admission_.set_caught_up();
+    (void)restored_.save({}, now);
 }
 
 void RecordExchange::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
-    if (!catch_up_) return void(board.clear(kCatchingUp));
-    std::string text =
-        std::string(catch_up_->needs_operator ? "this hub was restored, and knew no members"
-                                              : "this node was restored from a backup") +
-        "; until members have told it who was removed, it signs no tickets, and refuses events, forwarded connections "
-        "and callers";
-    if (catch_up_->needs_operator)
-        text +=
-            ". When 'grapevine ls' lists a member that you trust, or if you never removed one, type 'grapevine call "
-            "finish_restore'";
-    if (const std::vector<base::EndpointId>& missing = catch_up_->missing; !missing.empty()) {
-        const std::string host = admission_.host_of(missing.front());
-        text += ". It waits for " + (host.empty() ? missing.front().short_hex() : host) +
-                (missing.size() > 1 ? " or " + std::to_string(missing.size() - 1) + " more" : "") +
-                "; to go on without, remove again whom you had removed, and type 'grapevine call finish_restore'";
-    }
-    board.raise(kCatchingUp, "", text, now);
+    if (!admission_.is_catching_up()) return void(board.clear(kCatchingUp));
+    board.raise(kCatchingUp, "",
+                "this node was restored and may not know who was removed, so it signs no tickets, and refuses events, "
+                "forwarded connections and callers. Wait until 'grapevine ls' lists a member that you trust and that "
+                "was there for all removals, or remove those nodes again; then type 'grapevine call finish_restore'",
+                now);
 }
 
 base::Status RecordExchange::save() {
@@ -135,7 +96,6 @@ void RecordExchange::on_leave() {
 
 void RecordExchange::on_deadline(base::Now now, node::Work&) {
     if (stored_.is_due(now)) (void)save();
-    if (catch_up_ && catch_up_->count_at && *catch_up_->count_at <= now) catch_up(now);
     if (restored_.is_due(now)) (void)restored_.save({}, now);
     std::erase_if(offer_at_, [&](const auto& one) { return records().peering(one.first) == nullptr; });
     for (auto& [mesh, at] : offer_at_) {
@@ -146,8 +106,7 @@ void RecordExchange::on_deadline(base::Now now, node::Work&) {
 }
 
 std::optional<base::TimePoint> RecordExchange::next_deadline() const {
-    std::optional<base::TimePoint> deadline =
-        base::earliest(stored_.due(), base::earliest(restored_.due(), catch_up_ ? catch_up_->count_at : std::nullopt));
+    std::optional<base::TimePoint> deadline = base::earliest(stored_.due(), restored_.due());
     for (const auto& [mesh, at] : offer_at_)
         deadline = base::earliest(deadline, at);
     return deadline;
@@ -176,11 +135,9 @@ void RecordExchange::offer(const base::EndpointId& peer, Offer offer, node::Sess
     offers_[exchange] = std::move(offer);
 }
 
-void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint now, node::Work&) {
-    if (peer.standing != node::PeerRole::member) return;
-    if (records().size() > 0) offer(peer.id, {}, node::SessionChoice::existing);
-    if (catch_up_ && catch_up_->met.size() < admission::kRosterMax && catch_up_->met.insert(peer.id).second)
-        catch_up_->count_at = now + kCatchUpSync;
+void RecordExchange::on_peer_up(const node::Peer& peer, base::TimePoint, node::Work&) {
+    if (peer.standing == node::PeerRole::member && records().size() > 0)
+        offer(peer.id, {}, node::SessionChoice::existing);
 }
 
 void RecordExchange::offer_to_meshes_now() {

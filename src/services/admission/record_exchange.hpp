@@ -11,14 +11,10 @@
 //     change, every kOfferEvery, and after kOfferAgain if it failed. So a removed node cannot visit either.
 //  4. A node without records sends nothing.
 //  5. A node that was restored from a backup *catches up* before it signs tickets, forwards, applies access rules or
-//     exchanges events. The first to call may be members that were removed, and they would not say so. So it waits for
-//     most of the members that it knows, and for at least two. After kCatchUpWait, one is enough if it knows no other,
-//     and so are kCatchUpMembers in a large mesh. The operator can end the wait (finish_restore()).
-//  6. An issuer that knows no members cannot count them: it was made anew, or its backup is older than all of them. It
-//     always waits for the operator.
+//     exchanges events. The members that come may all be removed ones, or may have missed a removal, and neither would
+//     say so. So no count of them ends the wait, but only the operator (finish_restore()).
 
 #include <map>
-#include <set>
 #include <string>
 
 #include "services/admission/admission.hpp"
@@ -35,9 +31,6 @@ class RecordExchange final : public node::Service {
 public:
     static constexpr base::Duration kOfferEvery = std::chrono::minutes(10);
     static constexpr base::Duration kOfferAgain = std::chrono::seconds(15);
-    static constexpr std::size_t kCatchUpMembers = 3;
-    static constexpr base::Duration kCatchUpSync = std::chrono::seconds(2);  // Time for their records to arrive.
-    static constexpr base::Duration kCatchUpWait = std::chrono::minutes(2);  // Several retries of a seed.
 
     RecordExchange(const node::Context& context, node::Overlay& overlay, Admission& admission, const Lookups& lookups,
                    ReportAdmission report);
@@ -79,8 +72,6 @@ private:
     void on_known(node::ExchangeId exchange, const Offer& offer, wire::KnownRecords known);
     void on_page(node::ExchangeId exchange, bool& has_news, const wire::RecordPage& page);
     base::Status save();
-    void catch_up(base::TimePoint now);
-    void end_catch_up();
 
     node::Kernel& kernel_;
     node::Work& work_;
@@ -91,14 +82,6 @@ private:
     const Lookups& lookups_;
     ReportAdmission report_;
     StoredValue stored_, restored_;
-    struct CatchUp {
-        base::TimePoint has_waited_at;
-        std::optional<base::TimePoint> count_at;
-        bool needs_operator = false;
-        std::set<base::EndpointId> met{};
-        std::vector<base::EndpointId> missing{};  // As of the last count.
-    };
-    std::optional<CatchUp> catch_up_;
     // One entry for each open exchange, which the sessions limit.
     std::map<node::ExchangeId, Offer> offers_;
     std::map<node::ExchangeId, bool> fetches_;                      // True once a new record was received.

@@ -18,8 +18,7 @@ inline constexpr std::string_view kInvitationsStore = "invitations";
 inline constexpr std::string_view kRosterStore = "members";
 inline constexpr std::string_view kRecordsStore = "records";
 inline constexpr std::string_view kClockStore = "clock";
-inline constexpr std::string_view kRestoredStore = "restored";      // Not empty until a restored node has caught up.
-inline constexpr std::string_view kKnowsNobody = "knows nobody\n";  // Its content on a hub that began without members.
+inline constexpr std::string_view kRestoredStore = "restored";  // Not empty until a restored node has caught up.
 inline constexpr std::array kStores{kCertificateStore, kInvitationsStore, kRosterStore,
                                     kRecordsStore,     kClockStore,       kRestoredStore};
 
