@@ -204,6 +204,7 @@ class PkarrServer(http.server.ThreadingHTTPServer):
         self.url = f"http://{OWN_ADDRESS}:{self.server_port}/pkarr"
         self.packets = {}
         self.asked = 0
+        self.forges = False
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def __exit__(self, *_):
@@ -219,6 +220,8 @@ class PkarrHandler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):  # pylint: disable=invalid-name
         self.server.asked += 1
         packet = self.server.packets.get(self.path)
+        if packet and self.server.forges:  # Here, because the node may publish again at any time.
+            packet = packet[:-1] + bytes([packet[-1] ^ 1])
         self.reply(404 if packet is None else 200, packet or b"")
 
     def reply(self, status, body):
@@ -244,12 +247,12 @@ def a_seed_by_its_id_and_pkarr(home):
         assert path.startswith("/pkarr/") and len(path) == len("/pkarr/") + 52, path
         assert b"addr=" + first["addrs"][0].encode() in packet, packet
 
-        server.packets[path] = packet[:-1] + bytes([packet[-1] ^ 1])
+        server.forges = True
         program = stack.enter_context(two.start("node", *words, "--seed", first["id"]))
         second = json.loads(program.line())
         cli.wait_until(lambda: "signature" in program.errors(), 10, "a changed packet is refused")
         assert members(two, second) == {second["id"]}
-        server.packets[path] = packet
+        server.forges = False
         all_know_all([(one, first), (two, second)], 20, "the second node finds its seed")
 
 
