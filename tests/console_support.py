@@ -106,10 +106,13 @@ def said(state):
 def wait_for_same_links(one, other, seconds):
     """Both give links as drawn() does. Which links there are must agree at one moment. Whether a link is eager may change
     with each broadcast and is asked every 5 s, so on a busy machine all are rarely right at once: each must be at some time."""
-    agreed = set()
+    agreed, differing = set(), {}
 
     def are_same():
         ours, theirs = one(), other()
         agreed.update(pair for pair in ours if ours[pair] == theirs.get(pair))
-        return ours.keys() == theirs.keys() and all(pair in agreed and ours[pair][0] == theirs[pair][0] for pair in ours)
-    cli.wait_until(are_same, seconds, "the same links", look_ms=200)
+        same = {pair for pair in ours.keys() & theirs.keys() & agreed if ours[pair][0] == theirs[pair][0]}
+        differing.clear()
+        differing.update({(a[:6], b[:6]): (ours.get((a, b)), theirs.get((a, b))) for a, b in (ours.keys() | theirs.keys()) - same})
+        return not differing
+    cli.wait_until(are_same, seconds, differing, look_ms=200)
