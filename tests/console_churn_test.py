@@ -1,16 +1,18 @@
 #!/usr/bin/env python3
-"""The console while things change: every link as its two ends say it under churn, two consoles that agree, and a store
-whose disk is full."""
+"""The console while things change: every link as its two ends say it under churn, two consoles that agree, a seat that
+hangs, and a store whose disk is full."""
 
 import collections
 import json
+import os
+import signal
 import subprocess
 import sys
 import threading
 import time
 
 import cli_support as cli
-from console_support import Console, converged, drawn, has_supervisor, is_member, members, said, wait_for_same_links
+from console_support import Console, ask_node, converged, drawn, has_supervisor, is_member, members, said, wait_for_same_links
 
 NINE = ("up", "--meshes", "1", "--per-mesh", "broker=5,gateway=2,compute=2", "--json")
 # A node tells when a link comes or goes, and is drawn once a directory (asked each second) has it; whether a link is eager
@@ -125,6 +127,30 @@ def two_consoles_agree(home):
         assert up.end() == 0
 
 
+def a_console_returns_to_the_seat_that_may_observe(home):
+    with cli.Program(home, "up", "--meshes", "1", "--per-mesh", "broker=2", "--json") as up:
+        converged(up)
+        with cli.Program(home, "console", "--listen", "127.0.0.1:0", "--store", home / "second", "--json") as program:
+            other = Console(program.event("ready")["link"])
+
+            def seat():
+                return other.get("/api/world")["seat"]
+
+            def hears_all():
+                return [bool(node.get("profile")) for node in other.nodes().values()] == [True, True]
+            cli.wait_until(hears_all, 30, "all answer")
+            first = seat()
+            pid = ask_node(next(home.rglob("collector/node")), {"op": "status"})["pid"]
+            os.kill(pid, signal.SIGSTOP)
+            try:
+                cli.wait_until(lambda: seat() not in (first, None, ""), 60, "it takes another seat")
+            finally:
+                os.kill(pid, signal.SIGCONT)
+            cli.wait_until(lambda: seat() == first and hears_all(), 60, "all answer again")
+            assert program.end() == 0
+        assert up.end() == 0
+
+
 def source(console, name):
     return next(s for s in console.get("/api/world")["sources"] if s["name"] == name)
 
@@ -175,4 +201,5 @@ def fill(path):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([links_are_as_both_ends_say_under_churn, two_consoles_agree, goes_on_with_a_full_disk]))
+    sys.exit(cli.main([links_are_as_both_ends_say_under_churn, two_consoles_agree,
+                       a_console_returns_to_the_seat_that_may_observe, goes_on_with_a_full_disk]))

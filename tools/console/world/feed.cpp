@@ -36,12 +36,37 @@ void Feed::seek() {
     std::ranges::stable_partition(seats, std::not_fn(is_last_seat));
     if (seats.empty()) return on_lost({base::ErrorCode::not_found, "no node of yours runs on this machine"});
     record_ = seats.front();
+    if (first_seat_.empty()) first_seat_ = record_.data_dir;
     seat_id_ = Id::parse(record_.id).value_or(Id{});
     follower_ = std::make_unique<host::NodeFollower>(
         runtime_, record_.data_dir,
         host::NodeFollower::Handlers{[this] { on_opened(); }, [this](const auto& event) { on_event(event); },
                                      [this](Query question, std::string_view line) { on_answer(question, line); },
                                      [this](const base::Error& error) { on_lost(error); }});
+}
+
+// After a restart, it may no longer be the best candidate.
+void Feed::try_first_seat() {
+    if (record_.data_dir == first_seat_ || first_seat_probe_.is_open()) return;
+    const auto on_answer = [this](const base::Result<std::string>& line) {
+        const std::vector<host::NodeRecord> seats = line ? seats_() : std::vector<host::NodeRecord>();
+        const auto first = std::ranges::find(seats, first_seat_, &host::NodeRecord::data_dir);
+        if (first == seats.end()) return;
+        if (first != seats.begin()) return void(first_seat_ = record_.data_dir);
+        leave_seat();
+        seek();
+    };
+    first_seat_probe_.ask(first_seat_, R"({"op":"status","brief":true})", host::NodeFollower::kAnswerWithin, on_answer);
+}
+
+void Feed::leave_seat() {
+    refresh_.cancel();
+    first_seat_probe_.close();
+    has_directory_ = has_meshes_ = false;
+    if (!std::exchange(is_viewer_, false)) return;
+    reports_.clear();
+    set_meshes({});
+    world_.on_viewer_lost(seat_id_, WorldInput::Loss::silent, moment());
 }
 
 void Feed::on_opened() {
@@ -58,13 +83,7 @@ void Feed::on_opened() {
 void Feed::on_lost(const base::Error& error) {
     if (!seek_.is_pending()) seek_.after(runtime_, seek_after_, {}, [this] { seek(); });
     seek_after_ = std::min(2 * seek_after_, kSeekMax);
-    refresh_.cancel();
-    has_directory_ = has_meshes_ = false;
-    if (std::exchange(is_viewer_, false)) {
-        reports_.clear();
-        set_meshes({});
-        world_.on_viewer_lost(seat_id_, WorldInput::Loss::silent, moment());
-    }
+    leave_seat();
     world_.on_source(kSeatSource, SourceState::down, follower_ ? record_.name + ": " + error.message : error.message,
                      moment());
     changed_();
@@ -110,6 +129,7 @@ void Feed::on_answer(Query question, std::string_view line) {
 }
 
 void Feed::refresh() {
+    try_first_seat();
     follower_->ask(Query::directory);
     follower_->ask(Query::meshes);
     if (has_directory_ && runtime_.now() - roster_read_ >= kRosterEvery) follower_->ask(Query::members);
