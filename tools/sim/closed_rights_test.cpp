@@ -1,6 +1,7 @@
 // Host names, changes of rights, and what one member's word is worth, on whole nodes.
 
 #include "host/stack/state/saved_admission.hpp"
+#include "services/common/access_rules.hpp"
 #include "tools/sim/closed_testing.hpp"
 
 namespace grapevine::sim {
@@ -111,12 +112,29 @@ TEST_F(RestoredHub, ServesNoEventsUntilItsOperatorSaysSoAlsoIfAllThatItKnowsHave
     lose_and_restore(laptop, {});
     world.start(laptop);
     ASSERT_TRUE(w.on(hub, [](auto& all, auto now) { return all.topics.publish("a/b", {}, {}, std::nullopt, now); }));
-    ASSERT_TRUE(w.on(
-        laptop, [](auto& all, auto now) { return all.topics.subscribe({"a/b"}, wire::ReaderRole::subscriber, now); }));
+    const auto reading = w.on(
+        laptop, [](auto& all, auto now) { return all.topics.subscribe({"a/b"}, wire::ReaderRole::subscriber, now); });
+    ASSERT_TRUE(reading);
     const auto has_read = [&] { return w.services(laptop).topics.engine().counters().bytes_received > 0; };
     EXPECT_FALSE(w.run_until([&] { return !is_catching_up() || has_read(); }, 30min));
+    const auto awaited = w.services(laptop).topics.engine().status(*reading).awaited;
+    ASSERT_EQ(awaited.size(), 1U);
+    EXPECT_EQ(awaited.front().why, services::kCatchingUpRefusal);
     w.services(hub).records.finish_restore(world.now());
     EXPECT_TRUE(w.run_until(has_read, 1min));
+}
+
+TEST_F(RestoredHub, ReadsAtOnceWhenItsOperatorSaysSo) {
+    const std::size_t laptop = member(hub), sensor = member(hub);
+    lose_and_restore(laptop, {sensor});
+    world.start(sensor);
+    ASSERT_TRUE(w.on(sensor, [](auto& all, auto now) { return all.topics.publish("a/b", {}, {}, std::nullopt, now); }));
+    ASSERT_TRUE(w.on(
+        hub, [](auto& all, auto now) { return all.topics.subscribe({"a/b"}, wire::ReaderRole::subscriber, now); }));
+    const auto has_read = [&] { return w.services(hub).topics.engine().counters().bytes_received > 0; };
+    EXPECT_FALSE(w.run_until(has_read, 5min));
+    w.on(hub, [](auto& all, auto now) { return all.records.finish_restore(now), true; });
+    EXPECT_TRUE(w.run_until(has_read, 500ms));
 }
 
 TEST_F(RestoredHub, LearnsOfARemovalFromAMemberAndKeepsItsStateOverARestart) {

@@ -19,6 +19,9 @@ std::string groups_text(const boost::json::object& answer) {
     std::vector<std::vector<Cell>> rows;
     for (const boost::json::object* row : objects_in(answer, "groups")) {
         const auto count = [&](std::string_view key) { return Cell{std::to_string(number_in(*row, key))}; };
+        if (number_in(*row, "unreachable") > 0)
+            cli::complain("the lag of " + shown_in(*row, "name") + " may be higher: its keeper does not reach all " +
+                          "holders of events; see grapevine topics --node " + shown_in(*row, "keeper"));
         const std::vector<std::string> members = texts_in(*row, "members");
         rows.push_back({{shown_in(*row, "name")},
                         {shown_in(*row, "pattern")},

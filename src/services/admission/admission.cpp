@@ -277,6 +277,12 @@ void Admission::cut_off(const base::EndpointId& peer) {
 }
 
 // Replaces the policy of this node's mesh.
+void Admission::set_caught_up() {
+    is_catching_up_ = false;
+    for (const auto& listener : listeners_)
+        listener();
+}
+
 base::Status Admission::set_policy(admission::Policy policy) {
     const admission::Policy before = state_.gatekeeper().policy();
     const bool was_closed = state_.closed();

@@ -23,7 +23,7 @@ public:
     // Returns nothing if the mesh is open. Everybody then counts as a member.
     [[nodiscard]] virtual std::optional<base::EndpointId> authority() const = 0;
     [[nodiscard]] virtual const base::Bytes& own_ticket() const = 0;
-    // `listener` is called after the authority, this node's ticket or a peering changes.
+    // `listener` is called after the authority, this node's ticket, a peering or is_catching_up() changes.
     virtual void on_change(std::function<void()> listener) = 0;
     // `listener` is called for each member that an issuer removes, even if that member is offline.
     virtual void on_removal(std::function<void(const base::EndpointId&)> listener) = 0;

@@ -55,7 +55,7 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
       watch_({config_, port, store_, state_, publisher_, holdings_}, [this] { return away_keepers(config_.keep); }),
       hand_over_({config_, port, state_, publisher_, holder_, counters_}),
       groups_(std::make_unique<Groups>(
-          Coordinator::Parts{config_, parts(), store_, publisher_, searching_since_}, holders_,
+          Coordinator::Parts{config_, parts(), store_, publisher_, searching_since_, keeping_}, holders_,
           [this](DiskOp op) { return submit(std::move(op)); },
           [this](Subscription& subscription) { introduce_holders(subscription); })) {
     for (const std::string& pattern : config_.keep)

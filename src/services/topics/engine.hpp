@@ -88,6 +88,8 @@ public:
     void set_holder(const HolderInfo& holder);
     // The peer may be reachable again, or have other rights.
     void on_peer_changed(const base::EndpointId& peer);
+    // This node may now be allowed what it was refused.
+    void on_own_rights_changed();
     void remove_holder(const base::EndpointId& id);
     // For a leaf that is attached to this node. If it publishes nothing, it is removed.
     void set_leaf(const HolderInfo& leaf);

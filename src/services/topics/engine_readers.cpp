@@ -72,6 +72,10 @@ void Engine::on_peer_changed(const base::EndpointId& peer) {
     groups_->coordinator().check_rights_of(peer);
 }
 
+void Engine::on_own_rights_changed() {
+    each([](Subscription& subscription) { subscription.sources().retry_all(); });
+}
+
 void Engine::each(const std::function<void(Subscription&)>& visit) {
     each_own(*this, visit);
     groups_->coordinator().each_subscription(visit);

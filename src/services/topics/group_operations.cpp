@@ -71,6 +71,7 @@ void list_groups(const Call& call, const Reply& reply) {
                 {"members",
                  base::array_of(group.members, [&](const base::EndpointId& id) { return view.name_of(id); })},
                 {"lag", group.lag},
+                {"unreachable", group.unreachable},
                 {"unacknowledged", group.unacknowledged},
                 {"dead_letters", group.dead_letters}};
         };

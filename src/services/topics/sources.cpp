@@ -158,6 +158,14 @@ void Sources::on_wake(const base::EndpointId& id) {
     if (Source* source = find(id)) make_due(*source);
 }
 
+void Sources::retry_all() {
+    for (auto& [id, source] : sources_) {
+        source.retry_at = {};
+        source.backoff = kRetryMin;
+    }
+    is_dirty_ = true;
+}
+
 bool Sources::may_rest(const Source& source) const {
     return is_own_leaf(source) && !source.keeps() && source.state == Source::State::open &&
            source.asked <= source.sent && !source.answer_by && !source.forget_at;

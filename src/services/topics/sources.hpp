@@ -124,6 +124,8 @@ public:
     void set(const HolderInfo& holder);
     void remove(const base::EndpointId& id);
     void on_wake(const base::EndpointId& id);
+    // Ends the backoff of all sources.
+    void retry_all();
 
     [[nodiscard]] Source* find(const base::EndpointId& id);
     [[nodiscard]] Source* find(LinkId link);

@@ -163,6 +163,8 @@ public:
     [[nodiscard]] bool is_caught_up() const { return behind_.empty() && dirty_.empty() && is_settled(); }
     // The number of events listed by sources but not yet delivered to the sink, counting all topics of their logs.
     [[nodiscard]] std::uint64_t lag() const;
+    // The number of meshes and present sources that may have events of the pattern, and have not listed them.
+    [[nodiscard]] std::size_t unlisted(const std::string& pattern) const;
 
     [[nodiscard]] bool has_work() const;
     void run();

@@ -418,6 +418,14 @@ std::uint64_t Subscription::lag() const {
     return events;
 }
 
+std::size_t Subscription::unlisted(const std::string& pattern) const {
+    const wire::Patterns patterns{pattern};
+    std::size_t count = port_.unreached(patterns).size();
+    for (const auto& [id, source] : sources_.all())
+        if (!source.is_gone && !source.is_listed && source.info.holdings.all().may_match(patterns)) ++count;
+    return count;
+}
+
 bool Subscription::is_settled() const {
     return !search_until_ &&
            std::ranges::none_of(sources_.all(), [&](const auto& entry) { return sources_.is_awaited(entry.second); });

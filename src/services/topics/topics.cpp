@@ -39,6 +39,7 @@ Topics::Topics(const node::Context& context, transport::StreamTable& table, cons
     credentials_.on_change([this] {
         finder_.refresh();
         check_own_grants();
+        engine_.on_own_rights_changed();
         std::set<base::EndpointId> visitors;
         for (const auto& [link, carrier] : carriers_)
             if (!carrier.is_dialled && !carrier.is_of_mesh) visitors.insert(carrier.peer);

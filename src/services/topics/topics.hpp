@@ -81,9 +81,13 @@ private:
     [[nodiscard]] bool on_incoming(StreamId id, const transport::Sender& from, std::uint8_t tag) override;
     void on_data(const quic::StreamData& event) override;
     void on_writable(StreamId id) override;
-    void on_reset(const quic::StreamReset& event) override { on_closed({event.connection, event.stream}); }
-    void on_stopped(const quic::StreamStopped& event) override { on_closed({event.connection, event.stream}); }
-    void on_closed(StreamId id) override;
+    void on_reset(const quic::StreamReset& event) override { on_aborted({event.connection, event.stream}, event.code); }
+    void on_stopped(const quic::StreamStopped& event) override {
+        on_aborted({event.connection, event.stream}, event.code);
+    }
+    void on_closed(StreamId id) override { on_aborted(id, 0); }
+    void on_aborted(StreamId id, std::uint64_t code);
+    void abort(StreamId id, std::uint64_t code);
     void dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) override;
     std::size_t write(LinkId link, base::ByteView data) override;
     void consume(LinkId link, std::size_t bytes) override;

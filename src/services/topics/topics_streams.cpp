@@ -8,6 +8,12 @@
 
 namespace grapevine::services {
 
+namespace {
+
+constexpr std::uint64_t kResetCatchingUp = 3;  // Follows transport::kCloseRefused.
+
+}  // namespace
+
 void Topics::dial(LinkId link, const base::EndpointId& peer, const wire::Patterns& wanted) {
     carriers_.emplace(link, Carrier{peer});
     if (credentials_.is_catching_up()) return fail(link, {std::string(kCatchingUpRefusal)});
@@ -81,7 +87,8 @@ void Topics::on_session_down(const transport::SessionDown& session) {
 }
 
 bool Topics::on_incoming(StreamId id, const transport::Sender& from, std::uint8_t /*tag*/) {
-    const auto link = credentials_.is_catching_up() ? std::nullopt : engine_.links().accept(from.peer);
+    if (credentials_.is_catching_up()) return abort(id, kResetCatchingUp), true;
+    const auto link = engine_.links().accept(from.peer);
     if (!link) return false;
     streams_.isolate(id);
     carriers_.emplace(*link, Carrier{from.peer, false, id, 0, from.standing == node::PeerRole::member});
@@ -110,8 +117,15 @@ void Topics::on_writable(StreamId id) {
     if (const auto link = by_stream_.find(id); link != by_stream_.end()) engine_.links().on_writable(link->second);
 }
 
-void Topics::on_closed(StreamId id) {
-    if (const auto link = by_stream_.find(id); link != by_stream_.end()) fail(link->second, {"the stream was reset"});
+void Topics::on_aborted(StreamId id, std::uint64_t code) {
+    if (const auto link = by_stream_.find(id); link != by_stream_.end())
+        fail(link->second, {std::string(code == kResetCatchingUp ? kCatchingUpRefusal : "the stream was reset")});
+}
+
+void Topics::abort(StreamId id, std::uint64_t code) {
+    streams_.reset(id, code);
+    streams_.stop(id, code);
+    streams_.let_idle(id);
 }
 
 std::size_t Topics::write(LinkId link, base::ByteView data) {
@@ -137,9 +151,7 @@ void Topics::close(LinkId link) {
     if (carrier.stream) {
         by_stream_.erase(*carrier.stream);
         streams_.consume(*carrier.stream, carrier.unconsumed);
-        streams_.reset(*carrier.stream, 0);
-        streams_.stop(*carrier.stream, 0);
-        streams_.let_idle(*carrier.stream);
+        abort(*carrier.stream, 0);
     }
     if (!carrier.is_dialled) return;
     std::set<LinkId>& links = dialled_.at(carrier.peer);

@@ -61,6 +61,7 @@ interface Group {
   keeper: string;
   members: string[];
   lag: number;
+  unreachable: number;
   unacknowledged: number;
   dead_letters: number;
 }
@@ -106,7 +107,10 @@ const READERS: Column<Reader>[] = [
 const GROUPS: Column<Group>[] = [
   texts('group', 'Group', (row) => row.name),
   texts('pattern', 'Pattern', (row) => row.pattern),
-  numbers('lag', 'Lag', (row) => row.lag),
+  {
+    ...numbers<Group>('lag', 'Lag', (row) => row.lag),
+    cell: (row) => (row.unreachable > 0 ? `at least ${count(row.lag)}` : count(row.lag)),
+  },
   numbers('work', 'In work', (row) => row.unacknowledged),
   numbers('dead', 'Dead letters', (row) => row.dead_letters),
   texts('keeper', 'Keeper', (row) => row.keeper, true),

@@ -141,10 +141,11 @@ void Consumer::on_holder_changed(const base::EndpointId& id) {
 void Consumer::dial(const base::EndpointId& keeper) {
     const LinkId id = parts_.links.dial(keeper, {membership_.pattern}, wire::LogFrameReader::Batches::allowed, *this);
     link_ = {id, keeper, parts_.port.now() + 2 * kAnswerPatience};
-    const wire::ReadStart start = was_member_ ? wire::ReadStart() : aged(membership_.start, parts_.port.now() - began_);
+    const wire::ReadStart start =
+        was_member() ? wire::ReadStart() : aged(membership_.start, parts_.port.now() - began_);
     parts_.links.send(id, wire::JoinGroup{membership_.group, membership_.pattern, start,
                                           static_cast<std::uint64_t>(base::in_ms(membership_.ack_wait)),
-                                          membership_.attempts_max, insists_, was_member_});
+                                          membership_.attempts_max, insists_});
 }
 
 void Consumer::choose_keeper() {
@@ -178,7 +179,7 @@ void Consumer::choose_keeper() {
     std::string why = "no keeper of " + membership_.pattern + (is_awaiting ? " is in reach" : " is known");
     for (const Awaited& one : awaited())
         why += "; " + (one.holder ? one.holder->short_hex() + ": " : "") + one.why;
-    if (!is_awaiting && !was_member_ && parts_.port.unreached(pattern).empty())
+    if (!is_awaiting && !was_member() && parts_.port.unreached(pattern).empty())
         return end(base::ErrorCode::not_found, {}, why + "; a group needs one, such as a node with --keep");
     if (std::exchange(has_told_of_wait_, true)) return;
     tell(Complaint{{}, "group " + membership_.group + " waits: " + why});
@@ -195,16 +196,28 @@ std::vector<Awaited> Consumer::awaited() const {
     return all;
 }
 
+void Consumer::warn(const std::string& text) {
+    tell(Complaint{link_->keeper, "group " + membership_.group + " may miss events: " + text});
+}
+
+// The first group comes back if its keeper was only away.
+void Consumer::note_creation(std::uint64_t created_ms) {
+    if (!was_member()) first_created_ms_ = created_ms;
+    if (std::exchange(last_created_ms_, created_ms) != created_ms && created_ms != first_created_ms_)
+        warn("keeper " + link_->keeper.short_hex() + " does not have its progress, so it begins anew");
+}
+
 void Consumer::on_answer(const wire::GroupAnswer& answer) {
     using enum wire::GroupVerdict;
     const Link link = *link_;
     const std::string text = base::printable(answer.text, wire::kGroupTextMax);
     switch (answer.verdict) {
         case accepted:
-            link_->is_joined = was_member_ = true;
+            link_->is_joined = true;
             insists_ = has_told_of_wait_ = false;
             backoff_ = kRetryMin;
-            if (!text.empty()) tell(Complaint{link.keeper, "group " + membership_.group + " may miss events: " + text});
+            if (!text.empty()) warn(text);
+            if (!link.is_joined) note_creation(answer.created_ms);
             return;
         case elsewhere:
             if (link.was_named && !link.is_joined) return give_up_on_keeper("it names yet another keeper");

@@ -84,6 +84,9 @@ private:
     void dial(const base::EndpointId& keeper);
     // Returns false if a keeper may not send this frame.
     [[nodiscard]] bool on_frame(wire::LogFrame& frame);
+    void warn(const std::string& text);
+    void note_creation(std::uint64_t created_ms);
+    [[nodiscard]] bool was_member() const { return first_created_ms_.has_value(); }
     void on_answer(const wire::GroupAnswer& answer);
     void unlink();
     void give_up_on_keeper(const std::string& why);
@@ -109,7 +112,9 @@ private:
     base::Bytes current_headers_;
     std::uint64_t last_receipt_ = 0, offered_ = 0;
     base::TimePoint sent_at_{};
-    bool is_dirty_ = true, has_heard_ = false, insists_ = false, was_member_ = false, is_over_ = false;
+    // GroupRecord::created_ms, when this member first joined and when it last did.
+    std::optional<std::uint64_t> first_created_ms_, last_created_ms_;
+    bool is_dirty_ = true, has_heard_ = false, insists_ = false, is_over_ = false;
     bool is_attentive_ = true, owes_readable_ = true, has_told_of_wait_ = false, is_abandoned_ = false;
 };
 

@@ -118,7 +118,7 @@ void Coordinator::admit(LinkId link, Session& session) {
     const auto& request = std::get<wire::JoinGroup>(client.first);
     session.dispatcher->add(link, client.peer, request);
     if (request.insists) session.insisted_until = port_.now() + kInsistedFor;
-    links_.send(link, wire::GroupAnswer{});
+    links_.send(link, wire::GroupAnswer{.created_ms = session.stored->record.created_ms});
     ready_.insert(link);
 }
 
@@ -154,22 +154,19 @@ void Coordinator::decide(const wire::GroupId& id, Session& session) {
             finish(link, {wire::GroupVerdict::invalid,
                           "it exists with the pattern " + namesake->pattern + "; choose another name, or delete it"});
     if (session.clients.empty()) return end_session(id, {});
-    const auto was_member = [&](LinkId link) { return std::get<wire::JoinGroup>(clients_.at(link).first).was_member; };
-    const bool was_lost = !group.record.exists() && std::ranges::any_of(session.clients, was_member);
     if (!group.record.exists()) begin_generation(group, aged(first.start, port_.now() - session.began));
     serve(session);
     for (const LinkId link : std::set(session.clients))
         admit(link, session);
-    if (was_lost)
-        session.dispatcher->take(
-            Complaint{parts_.reading.self,
-                      "it does not have the group's progress, and begins anew with the events that are left"});
 }
 
 void Coordinator::begin_generation(StoredGroup& group, const wire::ReadStart& start) {
     const std::uint64_t origin = start == wire::ReadStart() ? 0 : parts_.reading.rng.next() | 1U;
     const wire::GroupId id = group.record.id();
-    group.record = {id.name, {id.pattern, start}, std::min(group.record.generation + 1, wire::kGenerationMax), origin};
+    const std::uint64_t generation = std::min(group.record.generation + 1, wire::kGenerationMax);
+    const auto created_ms =
+        group.record.exists() ? group.record.created_ms : std::max<std::uint64_t>(1, port_.unix_ms());
+    group.record = {id.name, {id.pattern, start}, generation, origin, false, created_ms};
     table_.announce_whole(group);
     table_.save();
 }
@@ -269,6 +266,7 @@ void Coordinator::on_update(const base::EndpointId& keeper, const wire::GroupUpd
     const wire::Merged merged = wire::merge(group->record, theirs);
     if (merged == wire::Merged::outdated || merged == wire::Merged::resolved) table_.announce_whole(*group);
     if (merged == wire::Merged::outdated) return;
+    if (group->record.created_ms != theirs.created_ms) table_.announce(*group);
     merged == wire::Merged::progress ? table_.save_paced() : void(table_.save());
     if (!is_served && update.is_whole && update.role == wire::GroupRole::serving)  // It has forgotten dormant logs.
         std::erase_if(group->record.cursor.logs, [&](const auto& log) {

@@ -43,6 +43,7 @@ public:
         Store& store;
         Publisher& publisher;
         const std::optional<base::TimePoint>& searching_since;
+        const std::optional<Subscription>& keeping;  // With which this keeper copies events.
     };
     // `introduce` tells a new subscription of the holders.
     Coordinator(const Parts& parts, SubmitOp submit, std::function<void(Subscription&)> introduce);

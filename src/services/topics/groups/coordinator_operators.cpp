@@ -45,6 +45,7 @@ void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& 
                 !port_.may(client.peer, wire::TopicRight::subscribe, pattern))
                 continue;
             wire::GroupDescribed described = describe(id, group);
+            described.unreachable = parts_.keeping ? parts_.keeping->unlisted(pattern) : 0;
             described.name.erase(0, client.prefix.size());
             if (wire::parse_name("", described.name)) links_.send(link, described);
         }

@@ -406,6 +406,42 @@ TEST_F(GroupsTest, AMemberFromNowSkipsNothingWhenTheOnlyKeeperIsWiped) {
     EXPECT_NE(one.note.find("begins anew"), std::string::npos) << one.note;
 }
 
+TEST_F(GroupsTest, AMemberIsWarnedAlsoIfANewOneHasMadeTheLostGroupAgain) {
+    World::Node& keeper = start_keeper();
+    Worker& old = worker();
+    world_.run_for(5s);
+    world_.crash(keeper);
+    world_.run_for(1s);
+    world_.start(keeper);
+    world_.run_for(30s);
+    EXPECT_EQ(old.note.find("begins anew"), std::string::npos) << "a restart loses nothing";
+
+    world_.crash(keeper);
+    keeper.disk = {};
+    world_.start(keeper);
+    Worker& fresh = workers_.emplace_back(world_, keeper);
+    fresh.join({"g", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(30s);
+    EXPECT_NE(old.note.find("begins anew"), std::string::npos) << old.note;
+    EXPECT_EQ(fresh.note, "");
+}
+
+TEST_F(GroupsTest, TheListSaysIfTheLagLacksAPublisherThatIsThere) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    worker();
+    publisher.lie = [](wire::LogFrame& frame) {
+        if (std::holds_alternative<wire::ListEnd>(frame)) frame = wire::Park{};
+    };
+    publish(publisher, {"1"});
+    const auto unreachable = [&] {
+        world_.run_for(1min);
+        return inquire(keeper, {{}, "**"}).groups.at(0).second.unreachable;
+    };
+    EXPECT_EQ(unreachable(), 1U);
+    publisher.lie = nullptr;
+    EXPECT_EQ(unreachable(), 0U);
+}
+
 TEST_F(GroupsTest, AMemberCatchesUpAlsoIfAKeeperHasGoneSinceTheGroupHad) {
     World::Node &a = start_keeper(), &b = start_keeper();
     Worker& first = worker();

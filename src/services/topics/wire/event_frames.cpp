@@ -120,9 +120,10 @@ void fields_of_groups(auto& io, T& frame) {
     if constexpr (requires { frame.generation; }) io(frame.generation);
     if constexpr (requires { frame.lease; }) io(frame.lease);
     if constexpr (kIsFrame<T, JoinGroup>) {
-        io(frame.ack_wait_ms), io(frame.attempts_max), io.flag(frame.insists), io.flag(frame.was_member);
+        io(frame.ack_wait_ms), io(frame.attempts_max), io.flag(frame.insists);
     } else if constexpr (kIsFrame<T, GroupAnswer>) {
         io.choice(frame.verdict, GroupVerdict::failed), io.text(frame.text, kGroupTextMax, any_text), io(frame.keeper);
+        io(frame.created_ms);
     } else if constexpr (kIsFrame<T, GroupSlots>) {
         io(frame.count);
     } else if constexpr (kIsFrame<T, GroupEvent>) {
@@ -140,7 +141,7 @@ void fields_of_groups(auto& io, T& frame) {
         io.choice(frame.action, GroupAction::remove);
     } else if constexpr (kIsFrame<T, GroupDescribed>) {
         io.flag(frame.is_deleted), io(frame.lag), io(frame.unacknowledged), io(frame.dead_letters);
-        fields_of_list(io, frame.members, 0, kGroupMembersListedMax), io.flag(frame.is_served);
+        fields_of_list(io, frame.members, 0, kGroupMembersListedMax), io.flag(frame.is_served), io(frame.unreachable);
     } else if constexpr (kIsFrame<T, GroupStatePart>) {
         io.flag(frame.is_last), io.rest(frame.bytes);
     }

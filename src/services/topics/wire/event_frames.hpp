@@ -230,8 +230,7 @@ struct JoinGroup {
     std::string name, pattern;
     ReadStart start{};  // Used only if the group is new.
     std::uint64_t ack_wait_ms = 0, attempts_max = 0;
-    bool insists = false;     // The keeper that it was sent to cannot be reached.
-    bool was_member = false;  // So the group has existed.
+    bool insists = false;  // The keeper that it was sent to cannot be reached.
     friend bool operator==(const JoinGroup&, const JoinGroup&) = default;
 };
 enum class GroupVerdict : std::uint8_t {
@@ -246,6 +245,7 @@ struct GroupAnswer {
     GroupVerdict verdict = GroupVerdict::accepted;
     std::string text{};
     base::EndpointId keeper{};
+    std::uint64_t created_ms = 0;  // That of the GroupRecord, in the answer that admits a consumer.
     friend bool operator==(const GroupAnswer&, const GroupAnswer&) = default;
 };
 // How many events the consumer's application can work on at once. Repeated as a sign of life while it has work.
@@ -306,6 +306,7 @@ struct GroupDescribed {
     std::uint64_t lag = 0, unacknowledged = 0, dead_letters = 0;
     std::vector<base::EndpointId> members{};
     bool is_served = false;
+    std::uint64_t unreachable = 0;  // Nodes and meshes whose events `lag` cannot count.
     friend bool operator==(const GroupDescribed&, const GroupDescribed&) = default;
 };
 

@@ -16,6 +16,7 @@ void write_group_record(Writer& out, const GroupRecord& record) {
     out.varint(record.generation);
     out.varint(record.origin);
     out.boolean(record.is_deleted);
+    out.varint(record.created_ms);
     out.bytes(encode_cursor(record.cursor));
 }
 
@@ -26,6 +27,7 @@ GroupRecord read_group_record(Reader& in) {
     if (record.generation > kGenerationMax) in.fail("generation", "is too high");
     record.origin = in.u64("origin");
     record.is_deleted = in.boolean("is deleted");
+    record.created_ms = in.u64("created");
     if (auto cursor = decode_cursor(in.bytes("cursor", kGroupUpdateMax)))
         record.cursor = std::move(*cursor);
     else
@@ -65,6 +67,7 @@ Merged merge(GroupRecord& record, const GroupRecord& other) {
         record = other;
         return Merged::replaced;
     }
+    if (record.is_deleted == other.is_deleted) record.created_ms = std::min(record.created_ms, other.created_ms);
     if (record.is_deleted == other.is_deleted && record.origin == other.origin) {
         for (const auto& [id, log] : other.cursor.logs)
             unite(record.cursor.logs[id], log);

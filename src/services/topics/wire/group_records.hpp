@@ -38,6 +38,8 @@ struct GroupRecord {
     std::uint64_t generation = 0;  // 0: no such group is known.
     std::uint64_t origin = 0;
     bool is_deleted = false;
+    // Unix time, and not 0. It only tells a group from an earlier one of its name, which the keepers have lost.
+    std::uint64_t created_ms = 0;
 
     [[nodiscard]] GroupId id() const { return {cursor.pattern, name}; }
     [[nodiscard]] bool exists() const { return generation > 0 && !is_deleted; }
