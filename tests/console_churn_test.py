@@ -12,7 +12,7 @@ import threading
 import time
 
 import cli_support as cli
-from console_support import Console, ask_node, converged, drawn, has_supervisor, is_member, members, said, wait_for_same_links
+from console_support import Console, converged, drawn, has_supervisor, is_member, members, said, wait_for_same_links
 
 NINE = ("up", "--meshes", "1", "--per-mesh", "broker=5,gateway=2,compute=2", "--json")
 # A node tells when a link comes or goes, and is drawn once a directory (asked each second) has it; whether a link is eager
@@ -127,26 +127,32 @@ def two_consoles_agree(home):
         assert up.end() == 0
 
 
-def a_console_returns_to_the_seat_that_may_observe(home):
+def a_console_finds_the_seat_that_may_observe(home):
+    """Only the first console's node may. The second does not see it at first, and later it hangs for a while."""
     with cli.Program(home, "up", "--meshes", "1", "--per-mesh", "broker=2", "--json") as up:
-        converged(up)
+        _, console = converged(up)
+        cli.wait_until(console.own, 30, "the first has its node")
+        best = console.own()["id"]
+        record = next(path for path in (home / "grapevine").glob("*.json") if json.loads(path.read_text())["id"] == best)
+        pid = json.loads(record.read_text())["pid"]
+        record.rename(home / "hidden")
         with cli.Program(home, "console", "--listen", "127.0.0.1:0", "--store", home / "second", "--json") as program:
             other = Console(program.event("ready")["link"])
 
-            def seat():
-                return other.get("/api/world")["seat"]
+            def is_elsewhere():
+                return other.get("/api/world")["seat"] not in (best, None, "")
 
             def hears_all():
                 return [bool(node.get("profile")) for node in other.nodes().values()] == [True, True]
-            cli.wait_until(hears_all, 30, "all answer")
-            first = seat()
-            pid = ask_node(next(home.rglob("collector/node")), {"op": "status"})["pid"]
+            cli.wait_until(is_elsewhere, 30, "it takes another seat")
+            (home / "hidden").rename(record)
+            cli.wait_until(hears_all, 60, "all answer")
             os.kill(pid, signal.SIGSTOP)
             try:
-                cli.wait_until(lambda: seat() not in (first, None, ""), 60, "it takes another seat")
+                cli.wait_until(is_elsewhere, 60, "it leaves the seat that hangs")
             finally:
                 os.kill(pid, signal.SIGCONT)
-            cli.wait_until(lambda: seat() == first and hears_all(), 60, "all answer again")
+            cli.wait_until(hears_all, 60, "all answer again")
             assert program.end() == 0
         assert up.end() == 0
 
@@ -202,4 +208,4 @@ def fill(path):
 
 if __name__ == "__main__":
     sys.exit(cli.main([links_are_as_both_ends_say_under_churn, two_consoles_agree,
-                       a_console_returns_to_the_seat_that_may_observe, goes_on_with_a_full_disk]))
+                       a_console_finds_the_seat_that_may_observe, goes_on_with_a_full_disk]))

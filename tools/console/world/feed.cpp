@@ -36,7 +36,7 @@ void Feed::seek() {
     std::ranges::stable_partition(seats, std::not_fn(is_last_seat));
     if (seats.empty()) return on_lost({base::ErrorCode::not_found, "no node of yours runs on this machine"});
     record_ = seats.front();
-    if (first_seat_.empty()) first_seat_ = record_.data_dir;
+    if (best_seat_.empty()) best_seat_ = record_.data_dir;
     seat_id_ = Id::parse(record_.id).value_or(Id{});
     follower_ = std::make_unique<host::NodeFollower>(
         runtime_, record_.data_dir,
@@ -46,22 +46,24 @@ void Feed::seek() {
 }
 
 // After a restart, it may no longer be the best candidate.
-void Feed::try_first_seat() {
-    if (record_.data_dir == first_seat_ || first_seat_probe_.is_open()) return;
+void Feed::try_best_seat() {
+    if (const auto seats = reports_.is_refused() ? seats_() : std::vector<host::NodeRecord>(); !seats.empty())
+        best_seat_ = seats.front().data_dir;
+    if (record_.data_dir == best_seat_ || best_seat_probe_.is_open()) return;
     const auto on_answer = [this](const base::Result<std::string>& line) {
         const std::vector<host::NodeRecord> seats = line ? seats_() : std::vector<host::NodeRecord>();
-        const auto first = std::ranges::find(seats, first_seat_, &host::NodeRecord::data_dir);
-        if (first == seats.end()) return;
-        if (first != seats.begin()) return void(first_seat_ = record_.data_dir);
+        const auto best = std::ranges::find(seats, best_seat_, &host::NodeRecord::data_dir);
+        if (best == seats.end()) return;
+        if (best != seats.begin()) return void(best_seat_ = record_.data_dir);
         leave_seat();
         seek();
     };
-    first_seat_probe_.ask(first_seat_, R"({"op":"status","brief":true})", host::NodeFollower::kAnswerWithin, on_answer);
+    best_seat_probe_.ask(best_seat_, R"({"op":"status","brief":true})", host::NodeFollower::kAnswerWithin, on_answer);
 }
 
 void Feed::leave_seat() {
     refresh_.cancel();
-    first_seat_probe_.close();
+    best_seat_probe_.close();
     has_directory_ = has_meshes_ = false;
     if (!std::exchange(is_viewer_, false)) return;
     reports_.clear();
@@ -129,7 +131,7 @@ void Feed::on_answer(Query question, std::string_view line) {
 }
 
 void Feed::refresh() {
-    try_first_seat();
+    try_best_seat();
     follower_->ask(Query::directory);
     follower_->ask(Query::meshes);
     if (has_directory_ && runtime_.now() - roster_read_ >= kRosterEvery) follower_->ask(Query::members);

@@ -6,7 +6,8 @@
 //
 // Rules
 //  1. The seat is the first candidate. If it does not answer, the candidates are listed again, with a backoff.
-//     The next one may not be allowed to observe as much, so the feed returns to the first when that answers again.
+//     The next one may not be allowed to observe as much, so the feed returns to the best when that answers again.
+//     While some node refuses the seat, the feed also looks for a better one that has started later.
 //  2. Events update a directory at once. Its rows are read kRowsSoon after a join, and at most every kRowsEvery after
 //     another change. Changes of load cause no event, so they are also read every kRefreshEvery. While no page is open,
 //     the last two intervals are kRowsIdle. That also renews the seat's watches.
@@ -68,7 +69,7 @@ private:
     };
 
     void seek();
-    void try_first_seat();
+    void try_best_seat();
     void leave_seat();
     void on_opened();
     void on_lost(const base::Error& error);
@@ -93,8 +94,8 @@ private:
     std::function<void()> changed_;
     host::NodeRecord record_;  // Of the seat, or of the last one.
     Id seat_id_{};
-    std::string first_seat_;  // Its data directory.
-    host::ControlStream first_seat_probe_{runtime_};
+    std::string best_seat_;  // Its data directory.
+    host::ControlStream best_seat_probe_{runtime_};
     std::unique_ptr<host::NodeFollower> follower_;
     bool is_viewer_ = false, has_directory_ = false, has_meshes_ = false;
     base::Duration seek_after_ = host::NodeFollower::kRetryFirst;

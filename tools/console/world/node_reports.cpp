@@ -89,6 +89,11 @@ void NodeReports::clear() {
         drop(Id(nodes_.begin()->first));
 }
 
+bool NodeReports::is_refused() const {
+    return std::ranges::any_of(
+        nodes_, [](const auto& one) { return one.second.has_refused && !one.second.follower->is_open(); });
+}
+
 void NodeReports::end_opening(Followed& node) {
     if (!std::exchange(node.is_opening, false)) return;
     --opening_;
@@ -172,6 +177,7 @@ void NodeReports::on_status(const Id& id, std::string_view line) {
 void NodeReports::on_lost(const Id& id, const base::Error& error) {
     Followed& node = nodes_.at(id);
     end_opening(node);
+    node.has_refused = error.code == base::ErrorCode::denied;
     const std::string& label = node.follower->route().shown_as;
     const std::string why = error.message.starts_with(label) ? error.message : label + ": " + error.message;
     world_.on_silent(id, std::string(base::cut_utf8(why, kIssueTextMax)), moment());

@@ -60,6 +60,8 @@ public:
     void attend();
     [[nodiscard]] bool is_attended() const { return runtime_.now() < attended_until_; }
     [[nodiscard]] bool is_complete() const { return opening_ == 0 && !review_.is_pending(); }
+    // Whether some node does not allow the seat to observe it.
+    [[nodiscard]] bool is_refused() const;
     [[nodiscard]] std::size_t followed() const { return nodes_.size(); }
     [[nodiscard]] const Counters& counters() const { return counters_; }
 
@@ -70,7 +72,7 @@ private:
         std::unique_ptr<host::NodeFollower> follower;
         std::uint64_t started_unix_ms = 0;
         std::uint64_t sequence = 0;  // Of the last batch.
-        bool is_opening = true, is_dead = false;
+        bool is_opening = true, is_dead = false, has_refused = false;
         base::TokenBucket bytes, events;
         io::Task status_due, metrics_due;
     };
