@@ -133,6 +133,15 @@ TEST_F(VerdictTest, AnIssueWithASubjectNamesItsNodeInNoticesAndMetrics) {
     EXPECT_NE(metrics.text().find(line), std::string::npos) << metrics.text();
 }
 
+TEST_F(VerdictTest, AMemberThatWasGoneBeforeTheConsoleCameIsDownInTheMetrics) {
+    view();
+    world_.on_roster("m", std::vector<RosterRow>{{id_of(9), "m.t.x", "host", "nas", true, false, 0}}, at_);
+    OpenMetrics metrics;
+    add_world(metrics, world_, at_);
+    const std::string line = R"(grapevine_node_up{mesh="m",type="nas",node="m.t.x",id=")" + id_of(9).hex() + R"("} 0)";
+    EXPECT_NE(metrics.text().find(line), std::string::npos) << metrics.text();
+}
+
 TEST(Trouble, IsTheWorstOfAll) {
     NodeRow row;
     row.state = NodeState::member;

@@ -11,7 +11,7 @@ using Family = OpenMetrics::Family;
 using Labels = OpenMetrics::Labels;
 
 constexpr Family kUp{"grapevine_node_up", OpenMetrics::Kind::gauge,
-                     "1: the node is a member; 0: it died. Absent if it left or its state is unknown."};
+                     "1: the node is a member; 0: it died, or is away although it is expected. Otherwise absent."};
 constexpr Family kAccusers{"grapevine_node_accusers", OpenMetrics::Kind::gauge, "Nodes that suspect this node."};
 constexpr Family kHealthKnown{"grapevine_node_health_known", OpenMetrics::Kind::gauge,
                               "1: the console can see the node's health issues; 0: it cannot."};
@@ -46,7 +46,8 @@ void add_node(OpenMetrics& out, const base::EndpointId& id, const NodeRow& node,
     const Digest& digest = node.digest;
     const Labels labels = labels_of(id, digest);
     const bool runs = node.state == NodeState::member || node.state == NodeState::suspected;
-    if (runs || node.state == NodeState::dead) out.add(kUp, labels, runs ? 1 : 0);
+    const bool is_missed = node.state == NodeState::away && node.presence == Presence::expected;
+    if (runs || is_missed || node.state == NodeState::dead) out.add(kUp, labels, runs ? 1 : 0);
     if (!runs || digest.sequence == 0) return;  // Its metrics are stale, or there are none.
     out.add(kAccusers, labels, static_cast<double>(node.suspected_by.size()));
     out.add(kHealthKnown, labels, node.health_known ? 1 : 0);
