@@ -145,7 +145,7 @@ void Consumer::dial(const base::EndpointId& keeper) {
         was_member() ? wire::ReadStart() : aged(membership_.start, parts_.port.now() - began_);
     parts_.links.send(id, wire::JoinGroup{membership_.group, membership_.pattern, start,
                                           static_cast<std::uint64_t>(base::in_ms(membership_.ack_wait)),
-                                          membership_.attempts_max, insists_});
+                                          membership_.attempts_max, insists_, last_created_ms_.value_or(0)});
 }
 
 void Consumer::choose_keeper() {

@@ -122,12 +122,15 @@ void Coordinator::admit(LinkId link, Session& session) {
     ready_.insert(link);
 }
 
-const wire::GroupId* Coordinator::namesake_of(const wire::GroupId& id, const base::EndpointId& peer) const {
+std::optional<std::string> Coordinator::why_not_to_create(const wire::GroupRecord& record, const Client& client) const {
+    if (record.is_deleted && std::get<wire::JoinGroup>(client.first).created_ms == record.created_ms)
+        return "it was deleted";
+    const wire::GroupId id = record.id();
     for (const auto& [other, group] : table_.all())
         if (other.name == id.name && other.tenant() == id.tenant() && other != id && group.record.exists() &&
-            port_.may(peer, wire::TopicRight::subscribe, other.pattern))
-            return &other;
-    return nullptr;
+            port_.may(client.peer, wire::TopicRight::subscribe, other.pattern))
+            return "it exists with the pattern " + other.pattern + "; choose another name, or delete it";
+    return std::nullopt;
 }
 
 bool Coordinator::is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const {
@@ -137,12 +140,11 @@ bool Coordinator::is_outranked_by(const base::EndpointId& keeper, const wire::Gr
 // To begin a group anew may skip or repeat events, so for one that is unknown here the others get longer to answer.
 void Coordinator::decide(const wire::GroupId& id, Session& session) {
     if (session.clients.empty()) return end_session(id, {});
-    const wire::JoinGroup first = std::get<wire::JoinGroup>(clients_.at(*session.clients.begin()).first);
     StoredGroup& group = *session.stored;
     if (!session.ask_until) {
         if (parts_.searching_since && !has_come(*parts_.searching_since + kAnswerPatience)) return;
         session.ask_until = port_.now() + (group.record.exists() ? kSilenceMax : kAnswerPatience);
-        peers_.ask(id.name, first.pattern);
+        peers_.ask(id.name, id.pattern);
     }
     if (!session.other && peers_.is_asking(id) && !has_come(*session.ask_until)) return;
     peers_.stop_asking(id);
@@ -150,11 +152,11 @@ void Coordinator::decide(const wire::GroupId& id, Session& session) {
     if (session.other && std::ranges::none_of(session.clients, insists))
         return end_session(id, {wire::GroupVerdict::elsewhere, {}, *session.other});
     for (const LinkId link : std::set(session.clients))
-        if (const wire::GroupId* namesake = group.record.exists() ? nullptr : namesake_of(id, clients_.at(link).peer))
-            finish(link, {wire::GroupVerdict::invalid,
-                          "it exists with the pattern " + namesake->pattern + "; choose another name, or delete it"});
+        if (auto why = group.record.exists() ? std::nullopt : why_not_to_create(group.record, clients_.at(link)))
+            finish(link, {wire::GroupVerdict::invalid, std::move(*why)});
     if (session.clients.empty()) return end_session(id, {});
-    if (!group.record.exists()) begin_generation(group, aged(first.start, port_.now() - session.began));
+    const wire::ReadStart start = std::get<wire::JoinGroup>(clients_.at(*session.clients.begin()).first).start;
+    if (!group.record.exists()) begin_generation(group, aged(start, port_.now() - session.began));
     serve(session);
     for (const LinkId link : std::set(session.clients))
         admit(link, session);

@@ -107,7 +107,8 @@ private:
     [[nodiscard]] std::optional<wire::GroupAnswer> refusal(const Client& client, const std::string& pattern);
     void join(LinkId link, Client& client, const wire::JoinGroup& request);
     void admit(LinkId link, Session& session);
-    [[nodiscard]] const wire::GroupId* namesake_of(const wire::GroupId& id, const base::EndpointId& peer) const;
+    [[nodiscard]] std::optional<std::string> why_not_to_create(const wire::GroupRecord& record,
+                                                               const Client& client) const;
     void decide(const wire::GroupId& id, Session& session);
     void begin_generation(StoredGroup& group, const wire::ReadStart& start);
     void serve(Session& session);

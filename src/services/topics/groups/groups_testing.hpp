@@ -1,12 +1,13 @@
 #pragma once
 
-// An application that works in a consumer group, for tests.
+// For tests: an application that works in a consumer group, and a fixture that has some.
 
+#include <deque>
 #include <functional>
 #include <string>
 #include <vector>
 
-#include "services/topics/world_testing.hpp"
+#include "services/topics/engine_testing.hpp"
 
 namespace grapevine::services::topics {
 
@@ -81,6 +82,40 @@ private:
     World::Node& node_;
     std::optional<SubscriptionId> id_;
     std::uint64_t life_ = 0;
+};
+
+class GroupsTest : public EngineTest {
+protected:
+    Worker& worker(const Membership& membership = {"g", "acme/**"}) {
+        Worker& added = workers_.emplace_back(world_, start({}));
+        added.join(membership);
+        return added;
+    }
+    GroupReport inquire(World::Node& node, wire::ManageGroups request, const World::Node* keeper = nullptr) {
+        std::optional<GroupReport> report;
+        EXPECT_TRUE(node.engine->inquire({std::move(request),
+                                          keeper != nullptr ? std::optional(keeper->key.id()) : std::nullopt,
+                                          [&](const GroupReport& done) { report = done; }}));
+        world_.settle(node);
+        EXPECT_TRUE(world_.run_until([&] { return report.has_value(); }, 11s));
+        return report.value_or(GroupReport());
+    }
+    // The keeper that has members.
+    World::Node& serving() {
+        for (const auto& [keeper, group] : inquire(workers_.back().node(), {{}, "**"}).groups)
+            for (std::size_t i = 0; i < world_.size(); ++i)
+                if (!group.members.empty() && world_.node(i).key.id() == keeper) return world_.node(i);
+        ADD_FAILURE() << "nobody serves the group";
+        return world_.node(0);
+    }
+    static Lines numbers(int count) {
+        Lines lines;
+        for (int i = 0; i < count; ++i)
+            lines.push_back(std::to_string(i));
+        return lines;
+    }
+
+    std::deque<Worker> workers_;
 };
 
 }  // namespace grapevine::services::topics

@@ -120,7 +120,7 @@ void fields_of_groups(auto& io, T& frame) {
     if constexpr (requires { frame.generation; }) io(frame.generation);
     if constexpr (requires { frame.lease; }) io(frame.lease);
     if constexpr (kIsFrame<T, JoinGroup>) {
-        io(frame.ack_wait_ms), io(frame.attempts_max), io.flag(frame.insists);
+        io(frame.ack_wait_ms), io(frame.attempts_max), io.flag(frame.insists), io(frame.created_ms);
     } else if constexpr (kIsFrame<T, GroupAnswer>) {
         io.choice(frame.verdict, GroupVerdict::failed), io.text(frame.text, kGroupTextMax, any_text), io(frame.keeper);
         io(frame.created_ms);

@@ -230,7 +230,8 @@ struct JoinGroup {
     std::string name, pattern;
     ReadStart start{};  // Used only if the group is new.
     std::uint64_t ack_wait_ms = 0, attempts_max = 0;
-    bool insists = false;  // The keeper that it was sent to cannot be reached.
+    bool insists = false;          // The keeper that it was sent to cannot be reached.
+    std::uint64_t created_ms = 0;  // From the answer that last admitted this consumer, if any.
     friend bool operator==(const JoinGroup&, const JoinGroup&) = default;
 };
 enum class GroupVerdict : std::uint8_t {

@@ -1,0 +1,204 @@
+// Groups whose keepers crash, lose their disks or are cut off.
+
+#include "services/topics/groups/groups_testing.hpp"
+
+namespace grapevine::services::topics {
+namespace {
+
+TEST_F(GroupsTest, OneFromNowKeepsItsStartIfItsKeeperCrashesOnceItHasCaughtUp) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"old"});
+    world_.run_for(2s);
+    const Membership from_now{"g", "acme/**", wire::ReadStart::ago(0)};
+    Worker& one = worker(from_now);
+    ASSERT_TRUE(world_.run_until([&] { return one.has_caught_up; }, 5s));
+    world_.crash(keeper);
+    one.leave();
+    publish(publisher, {"new"});
+    world_.start(keeper);
+    world_.run_for(5s);
+    one.join(from_now);
+    world_.run_for(5s);
+    EXPECT_EQ(one.done, Lines{"new"});
+}
+
+TEST_F(GroupsTest, OneFromNowIsToldIfItsKeeperCannotSaveItsStart) {
+    World::Node& keeper = start_keeper();
+    world_.run_for(2s);
+    keeper.is_disk_full = true;
+    Worker& one = worker({"g", "acme/**", wire::ReadStart::ago(0)});
+    ASSERT_TRUE(world_.run_until([&] { return one.has_caught_up; }, 5s));
+    EXPECT_NE(one.note.find("cannot write"), std::string::npos) << one.note;
+    one.has_caught_up = keeper.is_disk_full = false;
+    EXPECT_TRUE(world_.run_until([&] { return one.has_caught_up; }, 1min));
+}
+
+TEST_F(GroupsTest, HealthTellsOfADamagedFile) {
+    World::Node& keeper = start_keeper();
+    worker();
+    world_.run_for(2s);
+    keeper.disk.files.at(std::string(kGroupsFile)).back() ^= 1U;
+    restart(keeper);
+    EXPECT_NE(troubles_of(keeper).find("will begin anew"), std::string::npos);
+}
+
+TEST_F(GroupsTest, AWipedKeeperTakesTheProgressFromTheOther) {
+    start_keeper(), start_keeper();
+    World::Node& publisher = start();
+    publish(publisher, {"old"});
+    Worker& one = worker({"g", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(2s);
+    for (int round = 0; round < 4; ++round) {
+        publish(publisher, {"before"});
+        world_.run_for(2s);
+        World::Node& keeper = serving();
+        world_.crash(keeper);
+        publish(publisher, {"meanwhile"});
+        world_.run_for(round % 2 == 0 ? 6s : 0s);
+        keeper.disk = {};
+        world_.start(keeper);
+        world_.run_for(15s);
+        EXPECT_EQ(std::exchange(one.done, {}), (Lines{"before", "meanwhile"})) << round;
+    }
+}
+
+TEST_F(GroupsTest, BothSidesOfAPartitionWorkAndAfterwardsOnlyOne) {
+    World::Node &a = start_keeper(), &b = start_keeper(), &publisher = start();
+    Worker &first = worker(), &second = worker();
+    world_.run_for(2s);
+    const auto cut = [&](bool is_cut) {
+        for (const auto& [one, other] : {std::pair(&a, &b), {&first.node(), &b}, {&second.node(), &a}})
+            world_.set_cut(one->index, other->index, is_cut);
+        world_.run_for(2min);
+    };
+    cut(true);
+    publish(publisher, {"apart"});
+    world_.run_for(5s);
+    EXPECT_EQ(first.done.size() + second.done.size(), 2U);
+    cut(false);
+    publish(publisher, {"together"});
+    world_.run_for(5s);
+    EXPECT_EQ(first.done.size() + second.done.size(), 3U);
+}
+
+TEST_F(GroupsTest, AKeeperThatWasCutOffDoesNotRepeatWhatWasDoneMeanwhile) {
+    World::Node& publisher = start();
+    start_keeper(), start_keeper();
+    Worker& one = worker();
+    one.work = [](const Worker::Job&) { return Worker::Result{200ms}; };
+    for (const base::Duration away : {8s, 30s, 8s, 30s}) {
+        publish(publisher, numbers(80));
+        World::Node& keeper = serving();
+        for (const bool is_cut : {true, false}) {
+            for (std::size_t other = 0; other < world_.size(); ++other)
+                world_.set_cut(keeper.index, other, is_cut);
+            world_.run_for(is_cut ? away : 90s);
+        }
+        EXPECT_GE(one.done.size(), 80U);
+        EXPECT_LE(std::exchange(one.done, {}).size(), 90U) << "only what it had in hand when the keeper went";
+    }
+}
+
+TEST_F(GroupsTest, OneOfTheSameNameAtAKeeperThatWasAwayDoesNotReplaceIt) {
+    World::Node &hub = start_keeper(), &other = start_keeper();
+    world_.crash(other);
+    publish(hub, {"1"}, "acme/jobs");
+    Worker& real = worker({"g", "acme/jobs"});
+    world_.run_for(20s);
+    real.leave();
+    world_.crash(hub);
+    world_.start(other);
+    Worker& intruder = worker({"g", "acme/free"});
+    world_.run_for(20s);
+    EXPECT_EQ(inquire(other, {wire::GroupAction::remove, "acme/free", "g"}, &other).answers.at(other.key.id()),
+              wire::GroupAnswer());
+    EXPECT_EQ(intruder.fatal, "group g: it was deleted");
+    world_.start(hub);
+    world_.run_for(20s);
+    publish(hub, {"2"}, "acme/jobs");
+    real.join({"g", "acme/jobs"});
+    world_.run_for(5s);
+    EXPECT_EQ(real.done, (Lines{"1", "2"}));
+}
+
+TEST_F(GroupsTest, AMemberFromNowSkipsNothingWhenTheOnlyKeeperIsWiped) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    Worker& one = worker({"g", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(5s);
+    world_.crash(keeper);
+    publish(publisher, {"meanwhile"});
+    world_.run_for(10s);
+    keeper.disk = {};
+    world_.start(keeper);
+    world_.run_for(30s);
+    EXPECT_EQ(one.done, Lines{"meanwhile"});
+    EXPECT_NE(one.note.find("begins anew"), std::string::npos) << one.note;
+}
+
+TEST_F(GroupsTest, AMemberIsWarnedAlsoIfANewOneHasMadeTheLostGroupAgain) {
+    World::Node& keeper = start_keeper();
+    Worker& old = worker();
+    world_.run_for(5s);
+    world_.crash(keeper);
+    world_.run_for(1s);
+    world_.start(keeper);
+    world_.run_for(30s);
+    EXPECT_EQ(old.note.find("begins anew"), std::string::npos) << "a restart loses nothing";
+
+    world_.crash(keeper);
+    keeper.disk = {};
+    world_.start(keeper);
+    Worker& fresh = workers_.emplace_back(world_, keeper);
+    fresh.join({"g", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(30s);
+    EXPECT_NE(old.note.find("begins anew"), std::string::npos) << old.note;
+    EXPECT_EQ(fresh.note, "");
+}
+
+TEST_F(GroupsTest, AMemberThatHasMissedTheDeletionEndsToo) {
+    World::Node& keeper = start_keeper();
+    publish(keeper, {"1"});
+    Worker& one = worker();
+    world_.run_for(5s);
+    world_.set_cut(keeper.index, one.node().index, true);
+    world_.run_for(1min);
+    inquire(keeper, {wire::GroupAction::remove, "acme/**", "g"}, &keeper);
+    world_.set_cut(keeper.index, one.node().index, false);
+    world_.run_for(1min);
+    EXPECT_EQ(one.fatal, "group g: it was deleted");
+    EXPECT_EQ(one.done, Lines{"1"});
+    one.join({"g", "acme/**"});
+    world_.run_for(5s);
+    EXPECT_EQ(one.done, (Lines{"1", "1"}));
+}
+
+TEST_F(GroupsTest, AMemberCatchesUpAlsoIfAKeeperHasGoneSinceTheGroupHad) {
+    World::Node &a = start_keeper(), &b = start_keeper();
+    Worker& first = worker();
+    world_.run_for(5s);
+    world_.crash(&serving() == &a ? b : a);
+    first.leave();
+    world_.run_for(10s);
+    Worker& second = worker();
+    world_.run_for(10s);
+    EXPECT_TRUE(second.has_caught_up);
+}
+
+TEST(GroupRecords, TwoBeginningsMergeToWhatBothHaveSettled) {
+    const wire::LogId log{{}, "acme"};
+    const auto record = [&](std::uint64_t origin, std::uint64_t end) {
+        return wire::GroupRecord{"g", {"acme/**", {}, {{log, {wire::RunSet({{1, 0}, {1, end}})}}}, false}, 1, origin};
+    };
+    wire::GroupRecord early = record(3, 5), late = record(5, 9), same = record(3, 2);
+    EXPECT_EQ(wire::merge(same, early), wire::Merged::progress);
+    EXPECT_EQ(same, early);
+    EXPECT_EQ(wire::merge(late, early), wire::Merged::resolved);
+    EXPECT_EQ(wire::merge(early, record(5, 9)), wire::Merged::resolved);
+    EXPECT_EQ(early, late);
+    EXPECT_EQ(late.cursor, same.cursor);
+    EXPECT_EQ(wire::merge(late, same), wire::Merged::outdated);
+    EXPECT_EQ(wire::decode_group_file(wire::encode_group_file({&late})), std::vector{late});
+}
+
+}  // namespace
+}  // namespace grapevine::services::topics
