@@ -46,6 +46,25 @@ def a_restored_hub_learns_what_it_has_missed(home):
         hosts.join(spare, "phone")
 
 
+def a_restored_group_knows_what_it_has_missed(home):
+    with Hosts(home) as hosts:
+        hub = hosts.new().start("init", "home", "--bind", forward.free_address())
+        sensor, drain = hosts.join(hub, "sensor"), ("sub", "a/**", "--group", "g", "--until-caught-up")
+        sensor.say("pub", "a/b", "handled", "--copies", "1")
+        assert hub.say(*drain) == "handled"
+        hub.program.end()
+        hub.say("backup", home / "backup")
+        shutil.rmtree(hub.data_dir)
+        sensor.say("pub", "a/b", "lost", "--copies", "0")
+        sensor.say("purge", "a")
+        sensor.say("pub", "a/b", "kept", "--copies", "0")
+        spare = hosts.new().start("restore", home / "backup")
+        meet(spare, sensor)
+        spare.say("call", "finish_restore")
+        _, out, err = spare.run(*drain)
+        assert out.split() == ["kept"] and "gap" in err, (out, err)
+
+
 def a_bad_restore_changes_nothing(home):
     with Hosts(home) as hosts:
         hub, spare = hosts.init(), hosts.new()
@@ -163,6 +182,7 @@ def either_hub_may_vanish(home):
 
 
 if __name__ == "__main__":
-    sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
+    sys.exit(cli.main([a_restored_hub_learns_what_it_has_missed, a_restored_group_knows_what_it_has_missed,
+                       a_bad_restore_changes_nothing, members_of_a_removed_hub_can_be_changed,
                        a_backup_has_the_authority_and_replaces_only_a_backup, a_hub_that_has_only_its_key_left_is_a_member,
                        the_authority_alone_makes_a_new_hub, a_hub_says_that_its_file_of_peers_is_gone, either_hub_may_vanish]))

@@ -44,7 +44,7 @@ def every_printed_name_is_accepted(home):
         assert code == 0 and "warning" in err and "vps" in err, err
         code, _, err = hub.run("invite", "--name", "nas")
         assert code == 2 and nas.name in err, err
-        assert hub.say("remove", names[3]) == f"removed {second.name} ({names[3]})"
+        assert hub.say("remove", names[3]) == f"removed {second.name} ({names[3]}), id {second.id}"
 
 
 def a_rule_stays_with_its_node(home):

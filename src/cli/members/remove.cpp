@@ -244,7 +244,8 @@ int run_remove(const cli::Parsed& parsed) {
             cli::complain(
                 "it was a keeper: events of which it had the only copy cannot be read, unless it is invited again");
         const std::string host = text_in(answer, "host");
-        return "removed " + text_in(answer, "name") + (host.empty() ? "" : " (" + host + ")") + '\n';
+        return "removed " + text_in(answer, "name") + (host.empty() ? "" : " (" + host + ")") + ", id " +
+               text_in(answer, "id") + '\n';
     });
 }
 

@@ -13,6 +13,7 @@
 #include "services/admission/mesh_admission.hpp"
 #include "services/admission/store.hpp"
 #include "services/forward/saved_rules.hpp"
+#include "services/topics/groups/group_table.hpp"
 
 namespace grapevine::host {
 
@@ -23,9 +24,17 @@ constexpr std::size_t kBackupNameMax = 128;
 
 bool belongs_in_backup(std::string_view name) {
     using namespace services;
-    constexpr std::string_view kNames[] = {
-        "key",        "settings.toml", "network",  "trust", stack::kTicketFile, forward::kRulesFile, kCertificateStore,
-        kRosterStore, kRecordsStore,   kClockStore};
+    constexpr std::string_view kNames[] = {"key",
+                                           "settings.toml",
+                                           "network",
+                                           "trust",
+                                           stack::kTicketFile,
+                                           forward::kRulesFile,
+                                           kCertificateStore,
+                                           kRosterStore,
+                                           kRecordsStore,
+                                           kClockStore,
+                                           topics::kGroupsFile};
     constexpr std::string_view kVisit = "visit-", kAuthority = ".authority";
     if (name.starts_with(kVisit) && wire::parse_name("", name.substr(kVisit.size()))) return true;
     if (name.ends_with(kAuthority))

@@ -1,6 +1,7 @@
 #pragma once
 
-// A backup of a node: the small files of its data directory, including its key, in one file. Events are not included.
+// A backup of a node: the small files of its data directory, including its key, in one file. Events are not included,
+// but the positions of consumer groups are: without them, a group could not tell that it has missed events.
 //
 // It has no tokens, because a restored issuer would have forgotten which of them were used or withdrawn since.
 //
