@@ -1,5 +1,6 @@
 // Groups whose keepers crash, lose their disks or are cut off.
 
+#include "services/topics/groups/group_table.hpp"
 #include "services/topics/groups/groups_testing.hpp"
 
 namespace grapevine::services::topics {
