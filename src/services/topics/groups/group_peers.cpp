@@ -24,9 +24,11 @@ wire::GroupUpdate update_since(const StoredGroup& group, std::uint64_t version) 
 void GroupPeers::set(const base::EndpointId& id, const HolderInfo* holder) {
     const bool is_keeper = holder != nullptr && !holder->is_remote && !holder->holdings.keeps.empty();
     const auto known = peers_.find(id);
-    if (known == peers_.end() && !is_keeper) return;
+    if (known == peers_.end()) {
+        if (is_keeper) peers_.emplace(id, Peer{*holder}), is_dirty_ = true;
+        return;
+    }
     is_dirty_ = true;
-    if (known == peers_.end()) return void(peers_.emplace(id, Peer{*holder}));
     Peer& peer = known->second;
     const bool is_same = is_keeper && peer.info.version == holder->version;
     if (const auto link = peer.link; link && !is_same) {
