@@ -276,13 +276,13 @@ void Admission::cut_off(const base::EndpointId& peer) {
     work_.tell(node::FinishSwarm{peer, overlay_.mesh_swarm()});
 }
 
-// Replaces the policy of this node's mesh.
 void Admission::set_caught_up() {
     is_catching_up_ = false;
     for (const auto& listener : listeners_)
         listener();
 }
 
+// Replaces the policy of this node's mesh.
 base::Status Admission::set_policy(admission::Policy policy) {
     const admission::Policy before = state_.gatekeeper().policy();
     const bool was_closed = state_.closed();
