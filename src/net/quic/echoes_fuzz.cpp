@@ -7,8 +7,10 @@
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace grapevine::quic;
+    // This has another secret, because libFuzzer learns the genuine packet from the comparison below.
+    Echoes other({1}, Origin::incoming);
+    GRAPEVINE_ASSERT(other.take({data, size}) == Echoes::Heard::nothing, "a MAC was found by chance");
     Echoes ours({}, Origin::incoming);
-    GRAPEVINE_ASSERT(ours.take({data, size}) == Echoes::Heard::nothing, "a MAC was found by chance");
     const std::array<std::uint8_t, kCidBytes> cid{};
     const Echoes::Packet genuine = Echoes({}, Origin::outgoing).ask(cid);
     Echoes::Packet altered = genuine;
