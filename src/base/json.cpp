@@ -8,6 +8,18 @@ namespace grapevine::base {
 
 namespace json = boost::json;
 
+namespace {
+
+// Boost.JSON reads a number that is too large as infinity, and then writes a word that is not JSON.
+bool is_finite(const json::value& value) {
+    if (const json::array* items = value.if_array()) return std::ranges::all_of(*items, is_finite);
+    if (const json::object* members = value.if_object())
+        return std::ranges::all_of(*members, [](const auto& member) { return is_finite(member.value()); });
+    return !value.is_double() || std::isfinite(value.get_double());
+}
+
+}  // namespace
+
 Result<json::object> parse_json_object(std::string_view subject, std::string_view text) {
     json::parse_options options;
     options.max_depth = kJsonDepthMax;
@@ -15,6 +27,7 @@ Result<json::object> parse_json_object(std::string_view subject, std::string_vie
     json::value value = json::parse(text, error, {}, options);
     if (error) return invalid(std::string(subject) + ": not JSON: " + error.message());
     if (!value.is_object()) return invalid(std::string(subject) + ": must be a JSON object");
+    if (!is_finite(value)) return invalid(std::string(subject) + ": has a number that is out of range");
     return std::move(value.as_object());
 }
 

@@ -23,6 +23,11 @@ TEST(RemoteAnswer, HasNothingThatATerminalWouldObey) {
               "{\"a\uFFFD\":[\"\uFFFD2J\",\"x\uFFFDy\",\"\uFFFDz\",\"\u00e4\"]}");
 }
 
+TEST(RemoteAnswer, HasNoNumberThatCannotBeWrittenAgain) {
+    EXPECT_EQ(checked_from_nas(R"({"a":[{"b":-1e400}]})"), "refused");
+    EXPECT_NE(checked_from_nas(R"({"a":[{"b":-1e300}]})"), "refused");
+}
+
 TEST(RemoteAnswer, IsOneObjectOfBoundedDepth) {
     for (const std::string& line : {std::string("[]"), std::string("{}{}"), std::string("{\"a\":\"\xff\"}"),
                                     "{\"a\":" + std::string(1000, '[') + std::string(1000, ']') + "}"})
