@@ -194,6 +194,19 @@ void Sources::ask(Source& source, std::uint64_t survey, Thorough thorough) {
     stir(source);
 }
 
+void Sources::ask_parked(const wire::Patterns& patterns) {
+    const std::uint64_t survey = begin_survey();
+    for (const auto& [id, source] : stirred_)
+        if (source->state == Source::State::closed && source->is_listed && !source->owes_answer() &&
+            source->heard_at + kParkAfter <= port_.now() && source->info.holdings.all().may_match(patterns))
+            ask(*source, survey, Thorough::no);
+}
+
+bool Sources::is_asking() const {
+    return std::ranges::any_of(
+        stirred_, [](const auto& entry) { return entry.second->is_listed && entry.second->owes_answer(); });
+}
+
 void Sources::unlink(Source& source) {
     stir(source);
     if (source.state == Source::State::open && port_.now() - source.opened_at >= kTurn) source.backoff = kRetryMin;

@@ -96,6 +96,7 @@ struct Source {
     base::Duration round_trip{};  // Duration of the last listing.
 
     [[nodiscard]] bool keeps() const { return !info.holdings.keeps.empty(); }
+    [[nodiscard]] bool owes_answer() const { return asked > answered; }
     [[nodiscard]] bool has_answered(std::uint64_t survey) const { return answered >= survey || is_given_up || is_gone; }
 };
 
@@ -143,6 +144,10 @@ public:
     // A thorough survey also retries the sources that have timed out.
     enum class Thorough : std::uint8_t { no, yes };
     void ask(Source& source, std::uint64_t survey, Thorough thorough);
+    // Asks the parked sources of these patterns that have been silent for kParkAfter, since a wake-up can fail.
+    void ask_parked(const wire::Patterns& patterns);
+    // Whether a source that has a listing still has to bring it up to date.
+    [[nodiscard]] bool is_asking() const;
     void need(Source& source);
     // Call when reads end, or when keepers change which publishers they follow.
     void reconsider() { is_dirty_ = true; }

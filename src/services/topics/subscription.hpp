@@ -97,6 +97,8 @@ public:
     virtual void take(const Complaint& complaint) = 0;
     virtual void take(const CaughtUp& /*caught_up*/) {}
     virtual void take(Description&& /*description*/) {}
+    // A new subscription that begins at the oldest event has found that earlier ones have expired. That is no gap.
+    virtual void on_expired_before_start() {}
     // Called when a restore marker forces a coarse run to be read again. Returns what remains of `done`.
     [[nodiscard]] virtual wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done);
     // Keepers only. Returns the span from the first unexpired event to the position up to which all accepted events are
@@ -163,7 +165,7 @@ public:
     [[nodiscard]] bool is_caught_up() const { return behind_.empty() && dirty_.empty() && is_settled(); }
     // The number of events listed by sources but not yet delivered to the sink, counting all topics of their logs.
     [[nodiscard]] std::uint64_t lag() const;
-    // The number of meshes and present sources that may have events of the pattern, and have not listed them.
+    // The number of meshes and present sources that may have events of the pattern, and owe their listing.
     [[nodiscard]] std::size_t unlisted(const std::string& pattern) const;
 
     [[nodiscard]] bool has_work() const;

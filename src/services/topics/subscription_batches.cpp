@@ -211,10 +211,9 @@ void Subscription::report_lost(const wire::LogId& log, const wire::Span& span) {
                                                    "; a narrower pattern reads them"});
     const GapReason reason = partial != nullptr ? GapReason::missing : reason_of(log, span);
     if (sink_.fills_holes_first()) cursor.branch_end = std::max(cursor.branch_end, span.to);
-    if (cursor_.is_new && cursor.done.empty() && reason == GapReason::expired)
-        cursor.gap_end = span.to;
-    else
-        report_gap(log, span, reason);
+    if (!cursor_.is_new || !cursor.done.empty() || reason != GapReason::expired) return report_gap(log, span, reason);
+    cursor.gap_end = span.to;
+    if (cursor_.start == wire::ReadStart()) sink_.on_expired_before_start();
 }
 
 // Skips any part of the gap that was already reported.

@@ -288,6 +288,8 @@ void Subscription::report_lost_branch(const Gap& gap, Track& track) {
     if (gap.reason == GapReason::missing || (!cursor_.is_new && hole.from != wire::Position())) {
         ++counters_.gaps;
         sink_.take(Gap{gap.log, {hole.from, end}, gap.reason}, cursor);
+    } else if (cursor_.is_new && cursor_.start == wire::ReadStart()) {
+        sink_.on_expired_before_start();
     }
     cursor.branch_end = end;
 }
@@ -422,7 +424,9 @@ std::size_t Subscription::unlisted(const std::string& pattern) const {
     const wire::Patterns patterns{pattern};
     std::size_t count = port_.unreached(patterns).size();
     for (const auto& [id, source] : sources_.all())
-        if (!source.is_gone && !source.is_listed && source.info.holdings.all().may_match(patterns)) ++count;
+        if (!source.is_gone && (!source.is_listed || source.owes_answer()) &&
+            source.info.holdings.all().may_match(patterns))
+            ++count;
     return count;
 }
 

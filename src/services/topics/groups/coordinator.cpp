@@ -56,6 +56,7 @@ void Coordinator::detach(LinkId link, Dispatcher::Departure departure) {
 void Coordinator::on_closed(LinkId link, const LinkEnd& /*end*/) {
     detach(link, Dispatcher::Departure::lost);
     clients_.erase(link);
+    listings_.erase(link);
     for (std::set<LinkId>* links : {&ready_, &unread_, &ending_})
         links->erase(link);
 }
@@ -336,7 +337,7 @@ bool Coordinator::has_come(base::TimePoint time) {
 
 bool Coordinator::has_work() const {
     return is_dirty_ || !ready_.empty() || (!unread_.empty() && table_.is_loaded()) || peers_.has_work() ||
-           std::ranges::any_of(sessions_, [](const auto& entry) {
+           (!listings_.empty() && !is_asking_publishers()) || std::ranges::any_of(sessions_, [](const auto& entry) {
                return entry.second.subscription && entry.second.subscription->has_work();
            });
 }
@@ -373,6 +374,8 @@ void Coordinator::run() {
         if (session.clients.empty() && has_come(session.linger_until))
             note_progress(session), end_session(wire::GroupId(id), {});
     }
+    for (const auto& [link, latest] : std::map(listings_))
+        if (!is_asking_publishers() || has_come(latest)) list(link);
     for (const LinkId link : std::set(ending_)) {
         const Client& client = clients_.at(link);
         if (client.awaited_save && *client.awaited_save <= table_.saves()) finish(link, {});

@@ -19,6 +19,8 @@
 //     that. If two such groups arise all the same, both stay.
 //  7. A start by age means something only to the group's first subscription. The positions that this finds are saved
 //     before a consumer is told that it has caught up.
+//  8. Before it lists groups, a keeper asks the idle publishers for news, for up to kListingPatience. One that cannot
+//     wake it would otherwise be missing from the lag, unnoticed.
 
 #include <map>
 #include <memory>
@@ -34,6 +36,7 @@ inline constexpr std::size_t kGroupClientsMax = 16384, kGroupClientsOfPeerMax = 
 // These are our own choice.
 inline constexpr base::Duration kInsistedFor = std::chrono::minutes(1), kLinger = std::chrono::minutes(5);
 inline constexpr base::Duration kProgressEvery = std::chrono::milliseconds(200);
+inline constexpr base::Duration kListingPatience = std::chrono::seconds(2);  // Well within an operator's 5 s.
 
 class Coordinator final : private LinkOwner, private GroupPeers::Listener, private DeadLetters {
 public:
@@ -43,7 +46,7 @@ public:
         Store& store;
         Publisher& publisher;
         const std::optional<base::TimePoint>& searching_since;
-        const std::optional<Subscription>& keeping;  // With which this keeper copies events.
+        std::optional<Subscription>& keeping;  // With which this keeper copies events.
     };
     // `introduce` tells a new subscription of the holders.
     Coordinator(const Parts& parts, SubmitOp submit, std::function<void(Subscription&)> introduce);
@@ -121,6 +124,10 @@ private:
 
     // coordinator_operators.cpp
     void manage(LinkId link, Client& client, const wire::ManageGroups& request);
+    void begin_listing(LinkId link, const Client& client);
+    void list(LinkId link);
+    [[nodiscard]] bool is_shown_to(const Client& client, const wire::GroupId& id, const StoredGroup& group) const;
+    [[nodiscard]] bool is_asking_publishers() const { return parts_.keeping && parts_.keeping->sources().is_asking(); }
     [[nodiscard]] wire::GroupDescribed describe(const wire::GroupId& id, const StoredGroup& group) const;
 
     Parts parts_;
@@ -130,8 +137,9 @@ private:
     GroupTable table_;
     GroupPeers peers_;
     std::map<LinkId, Client> clients_;
-    std::set<LinkId> ready_, unread_;  // The latter's first frames wait for the table.
-    std::set<LinkId> ending_;          // They have `close_at`.
+    std::set<LinkId> ready_, unread_;             // The latter's first frames wait for the table.
+    std::set<LinkId> ending_;                     // They have `close_at`.
+    std::map<LinkId, base::TimePoint> listings_;  // Operators of rule 8, and when each is answered at the latest.
     std::map<wire::GroupId, Session> sessions_;
     std::optional<base::TimePoint> deadline_;
     bool is_dirty_ = false, is_draining_ = false;

@@ -36,21 +36,36 @@ std::map<std::string, std::uint64_t> Coordinator::lags() const {
     return lags;
 }
 
-void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& request) {
-    if (request.action == wire::GroupAction::list) {
-        for (const auto& [id, group] : table_.all()) {
-            const std::string& pattern = group.record.cursor.pattern;
-            if (group.record.generation == 0 || !id.name.starts_with(client.prefix) ||
-                !wire::overlaps(request.pattern, pattern) ||
-                !port_.may(client.peer, wire::TopicRight::subscribe, pattern))
-                continue;
-            wire::GroupDescribed described = describe(id, group);
-            described.unreachable = parts_.keeping ? parts_.keeping->unlisted(pattern) : 0;
-            described.name.erase(0, client.prefix.size());
-            if (wire::parse_name("", described.name)) links_.send(link, described);
-        }
-        return finish(link, {});
+bool Coordinator::is_shown_to(const Client& client, const wire::GroupId& id, const StoredGroup& group) const {
+    return group.record.generation > 0 && id.name.starts_with(client.prefix) &&
+           wire::overlaps(std::get<wire::ManageGroups>(client.first).pattern, id.pattern) &&
+           port_.may(client.peer, wire::TopicRight::subscribe, id.pattern);
+}
+
+void Coordinator::begin_listing(LinkId link, const Client& client) {
+    wire::Patterns patterns;
+    for (const auto& [id, group] : table_.all())
+        if (group.record.exists() && is_shown_to(client, id, group)) patterns.push_back(id.pattern);
+    if (patterns.empty() || !parts_.keeping) return list(link);
+    parts_.keeping->sources().ask_parked(patterns);
+    listings_[link] = port_.now() + kListingPatience;
+}
+
+void Coordinator::list(LinkId link) {
+    listings_.erase(link);
+    const Client& client = clients_.at(link);
+    for (const auto& [id, group] : table_.all()) {
+        if (!is_shown_to(client, id, group)) continue;
+        wire::GroupDescribed described = describe(id, group);
+        described.unreachable = parts_.keeping ? parts_.keeping->unlisted(id.pattern) : 0;
+        described.name.erase(0, client.prefix.size());
+        if (wire::parse_name("", described.name)) links_.send(link, described);
     }
+    finish(link, {});
+}
+
+void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& request) {
+    if (request.action == wire::GroupAction::list) return begin_listing(link, client);
     if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
     const wire::GroupId id{request.pattern, request.name};
     StoredGroup* group = table_.find(id);

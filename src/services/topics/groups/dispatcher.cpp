@@ -60,7 +60,16 @@ void Dispatcher::take(const Gap& gap, const wire::LogCursor& /*before*/) {
 }
 
 void Dispatcher::take(const Complaint& complaint) {
-    const std::string text = complaint.holder.short_hex() + ": " + complaint.text;
+    warn(complaint.holder.short_hex() + ": " + complaint.text);
+}
+
+// Only its operator knows whether the group is new, or was lost with its keeper's disk and has missed these events.
+void Dispatcher::on_expired_before_start() {
+    if (!std::exchange(has_told_of_expired_, true))
+        warn("it has no saved position, so it begins at the oldest event that is left; earlier ones have expired");
+}
+
+void Dispatcher::warn(const std::string& text) {
     parts_.port.report(Warning{"group " + name_ + ": " + text});
     for (const auto& [link, consumer] : consumers_)
         parts_.links.send(link, wire::GroupAnswer{wire::GroupVerdict::accepted, text.substr(0, wire::kGroupTextMax)});

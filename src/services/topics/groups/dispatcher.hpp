@@ -133,7 +133,9 @@ private:
                             const wire::LogCursor& before) override;
     void take(const Gap& gap, const wire::LogCursor& before) override;
     void take(const CaughtUp& caught_up) override;
+    void on_expired_before_start() override;
     [[nodiscard]] wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done) override;
+    void warn(const std::string& text);
 
     // Returns the queue whose next event the consumer can take now, or null.
     [[nodiscard]] Queue* next_for(LinkId link, Consumer& consumer, std::size_t leases_min);
@@ -159,7 +161,7 @@ private:
     std::size_t unsettled_ = 0, bytes_ = 0;
     std::uint64_t last_order_ = 0, last_lease_ = 0, dead_letters_ = 0;
     std::optional<base::TimePoint> deadline_;
-    bool was_reopened_ = false, is_burial_refused_ = false;
+    bool was_reopened_ = false, is_burial_refused_ = false, has_told_of_expired_ = false;
 };
 
 }  // namespace grapevine::services::topics

@@ -255,6 +255,30 @@ TEST_F(GroupsTest, TheListSaysIfTheLagLacksAPublisherThatIsThere) {
     EXPECT_EQ(unreachable(), 0U);
 }
 
+TEST_F(GroupsTest, TheListAsksAnIdlePublisherWhoseWakeUpFails) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    Worker& one = worker();
+    publish(publisher, {"1"});
+    world_.run_for(5min);
+    const auto unreachable = [&] { return inquire(keeper, {{}, "**"}).groups.at(0).second.unreachable; };
+    EXPECT_EQ(unreachable(), 0U);
+    world_.run_for(40s);
+    const std::uint64_t dials = world_.dials;
+    EXPECT_EQ(unreachable(), 0U);
+    EXPECT_EQ(world_.dials, dials) << "the publisher was heard a moment ago";
+
+    world_.run_for(5min);
+    publisher.lie = [](wire::LogFrame& frame) { frame = wire::Park{}; };
+    publish(publisher, {"2"});
+    world_.run_for(1min);
+    ASSERT_EQ(one.done, Lines{"1"});
+    EXPECT_EQ(unreachable(), 1U);
+    publisher.lie = nullptr;
+    world_.run_for(1min);
+    EXPECT_EQ(unreachable(), 0U);
+    EXPECT_EQ(one.done, (Lines{"1", "2"}));
+}
+
 TEST_F(GroupsTest, PurgedEventsAreAGap) {
     World::Node& keeper = start_keeper();
     Worker& first = worker();

@@ -156,6 +156,29 @@ TEST_F(GroupsTest, AMemberIsWarnedAlsoIfANewOneHasMadeTheLostGroupAgain) {
     EXPECT_EQ(fresh.note, "");
 }
 
+TEST_F(GroupsTest, AMemberThatWasStoppedIsWarnedIfTheLostGroupMayHaveMissedEvents) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"1"});
+    Worker& one = worker();
+    world_.run_for(5s);
+    EXPECT_EQ(one.note, "") << "nothing has expired";
+    one.leave();
+
+    world_.crash(keeper);
+    keeper.disk = {};
+    publish(publisher, {"2"});
+    ASSERT_TRUE(publisher.engine->purge({"acme"}));
+    publish(publisher, {"3"});
+    world_.start(keeper);
+    world_.run_for(30s);
+    one.join({"g", "acme/**"});
+    Worker& later = worker({"h", "acme/**", wire::ReadStart::ago(0)});
+    world_.run_for(30s);
+    EXPECT_EQ(one.done, (Lines{"1", "3"}));
+    EXPECT_NE(one.note.find("earlier ones have expired"), std::string::npos) << one.note;
+    EXPECT_EQ(later.note, "") << "it has not asked for earlier events";
+}
+
 TEST_F(GroupsTest, AMemberThatHasMissedTheDeletionEndsToo) {
     World::Node& keeper = start_keeper();
     publish(keeper, {"1"});
