@@ -92,6 +92,43 @@ def watch_is_for_people_and_for_programs(home):
         assert up.end() == 0
 
 
+def watch_goes_on_when_its_source_freezes(home):
+    with cli.Program(home, *UP) as up:
+        nodes = booted(up)
+        with cli.Program(home, "ls", "--watch", "--json", "--timeout", "2s") as watch:
+            present = {row["name"] for row in json.loads(watch.line(20))["nodes"]}
+            assert cli.run(home, "lab", "spawn", "mesh1.broker")[0] == 0
+            while (event := watch.event("joined", 30))["name"] in nodes or not event["source"].startswith("mesh1."):
+                pass
+            source = nodes[event["source"]]
+            present.add(source["name"])
+            os.kill(source["pid"], signal.SIGSTOP)
+            try:
+                deadline = time.monotonic() + 60 * cli.SLOW
+                while source["name"] in present:
+                    assert time.monotonic() < deadline, "the frozen node is still present"
+                    line = json.loads(watch.line(30))
+                    if "nodes" in line:
+                        present = {row["name"] for row in line["nodes"]}
+                    elif line["event"] == "died":
+                        present.discard(line["name"])
+            finally:
+                os.kill(source["pid"], signal.SIGCONT)
+        assert up.end() == 0
+
+
+def watch_does_not_wait_for_a_mesh_that_is_frozen(home):
+    with cli.Program(home, "up", "--meshes", "2", "--per-mesh", "gateway=1", "--json") as up:
+        frozen = next(node for name, node in booted(up).items() if name.startswith("mesh2."))
+        os.kill(frozen["pid"], signal.SIGSTOP)
+        try:
+            with cli.Program(home, "ls", "--watch", "--json", "--timeout", "2s") as watch:
+                assert [node["id"] for node in json.loads(watch.line(30))["silent"]] == [frozen["id"]]
+        finally:
+            os.kill(frozen["pid"], signal.SIGCONT)
+        assert up.end() == 0
+
+
 def on_a_terminal_the_table_stays_in_place(home):
     with cli.Program(home, *UP) as up:
         nodes = booted(up)
@@ -119,4 +156,5 @@ def on_a_terminal_the_table_stays_in_place(home):
 
 if __name__ == "__main__":
     sys.exit(cli.main([ls_shows_the_whole_fabric, others_answer_or_say_what_to_type, watch_is_for_people_and_for_programs,
+                       watch_goes_on_when_its_source_freezes, watch_does_not_wait_for_a_mesh_that_is_frozen,
                        on_a_terminal_the_table_stays_in_place]))

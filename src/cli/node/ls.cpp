@@ -2,7 +2,7 @@
 //
 // With --watch it follows one node of each mesh, and switches to another if that one ends or falls silent. On a
 // terminal the table is redrawn once a second, with the newest events below it. Otherwise events follow the table line
-// by line, as text or JSON.
+// by line, as text or JSON, and the table is printed again after a switch, because events may have been missed.
 
 #include <algorithm>
 #include <deque>
@@ -126,6 +126,7 @@ std::vector<std::string> directory_lines(const Terminal& terminal, const object&
 }
 
 constexpr base::Duration kEvery = std::chrono::seconds(1);
+constexpr base::Duration kSoon = kEvery / 20;
 constexpr int kCostShare = 10;         // Polling takes at most 1/kCostShare of the nodes' time.
 constexpr std::size_t kRecentMax = 8;  // Events below the table.
 constexpr std::size_t kRowsMin = 3;
@@ -157,6 +158,7 @@ private:
     struct Observer {
         host::NodeRecord node;
         enum class State : std::uint8_t { opening, open, lost } state = State::opening;
+        bool is_retry = false;
         std::unique_ptr<host::NodeFollower> follower;
     };
 
@@ -171,10 +173,10 @@ private:
         nodes_ = std::move(*nodes);
         if (!watch_) return ask();
         observe();
-        if (is_settled() && (!shown_ || form_ == Form::table))
+        if (is_settled() && (!is_current_ || form_ == Form::table))
             ask();
         else
-            look_again(shown_ ? kEvery : kEvery / 20);
+            look_again(is_current_ ? kEvery : kSoon);
     }
 
     void look_again(base::Duration delay) {
@@ -198,24 +200,40 @@ private:
         }
         for (const auto& [mesh, node] : best)
             if (!observers_.contains(mesh)) listen_to(*node);
+        for (const auto& [mesh, observer] : observers_)
+            observer.follower->ask(host::NodeFollower::Query::status);  // Or a frozen node would pass for a quiet one.
     }
 
     void listen_to(const host::NodeRecord& node) {
         Observer& observer = observers_[node.mesh];
         observer.node = node;
-        const auto state = [&observer](Observer::State now) { observer.state = now; };
+        observer.is_retry = losses_[node.id] > 0;
         observer.follower = std::make_unique<host::NodeFollower>(
             runtime_, node.data_dir,
-            host::NodeFollower::Handlers{[state] { state(Observer::State::open); },
+            host::NodeFollower::Handlers{[this, &observer] { on_open(observer); },
                                          [this, &observer](const object& event) { take(observer.node, event); },
                                          [](host::NodeFollower::Query, std::string_view) {},
-                                         [state](const base::Error&) { state(Observer::State::lost); }});
+                                         [this, &observer](const base::Error&) { on_lost(observer); }});
     }
 
-    // All observers must be subscribed before the first table is requested, so that no later event is missed.
+    void on_open(Observer& observer) {
+        observer.state = Observer::State::open;
+        is_current_ = false;
+        round_.reset();
+        look_again(kSoon);
+    }
+
+    // Another node must take over before the others declare this one dead.
+    void on_lost(Observer& observer) {
+        if (std::exchange(observer.state, Observer::State::lost) == Observer::State::open) look_again(kSoon);
+    }
+
+    // A table waits for the observers to subscribe, so that no later event is missed. It does not wait for a node that
+    // was lost before, which may never answer.
     [[nodiscard]] bool is_settled() const {
-        return std::none_of(observers_.begin(), observers_.end(),
-                            [](const auto& item) { return item.second.state == Observer::State::opening; });
+        return std::ranges::none_of(observers_, [](const auto& item) {
+            return item.second.state == Observer::State::opening && !item.second.is_retry;
+        });
     }
 
     void ask() {
@@ -241,7 +259,7 @@ private:
         if (!watch_) return end(print(form_ == Form::json ? out : out + issues_of_asked(terminal, directory_)));
         for_each_row(directory_, "nodes",
                      [this](const object& row) { names_[text_in(row, "id")] = text_in(row, "name"); });
-        shown_ = true;
+        shown_ = is_current_ = true;
         if (form_ == Form::table) return draw();
         for (const std::string& line : std::exchange(recent_, {}))
             out += line;
@@ -277,7 +295,7 @@ private:
             line = at + "  " + from.name + "  " + words + (form_ == Form::table ? "" : "\n");
         }
         if (line.empty()) return;
-        if (shown_ && form_ != Form::table) return write(line);
+        if (is_current_ && form_ != Form::table) return write(line);
         recent_.push_back(std::move(line));
         if (form_ == Form::table && recent_.size() > kRecentMax) recent_.pop_front();
     }
@@ -299,12 +317,13 @@ private:
     Screen screen_;
     int code_ = 0;
     bool shown_ = false;
+    bool is_current_ = false;  // The last table and the events since then tell all.
     std::vector<host::NodeRecord> nodes_;
     std::map<std::string, std::string> names_;   // By id. Departed nodes keep their entries.
     std::map<std::string, std::size_t> losses_;  // By id.
     std::map<std::string, Observer> observers_;  // By mesh.
     object directory_;
-    // With Form::table, the newest events. Otherwise, events that precede the first listing.
+    // With Form::table, the newest events. Otherwise, events that wait for a table.
     std::deque<std::string> recent_;
     std::unique_ptr<DirectoryRound> round_;
     base::TimePoint asked_{};
@@ -332,7 +351,8 @@ Command ls_command() {
                 "--node or --data-dir it asks only that node, and with --node MESH only that mesh's nodes.",
             .codes = "0 done, 1 failed, 2 usage, 4 no such node runs, 5 denied, 124 timed out",
             .flags = joined_flags(
-                {{"--json", cli::Arity::none, "", "one JSON object; with --watch then one for each change"},
+                {{"--json", cli::Arity::none, "",
+                  "one JSON object; with --watch then one for each change, and the list again if some may be missing"},
                  {"--leaves", cli::Arity::none, "",
                   "list the leaves of all parents instead; with --json, a page in each line"},
                  {"--watch", cli::Arity::none, "", "keep the list up to date until interrupted"}},
