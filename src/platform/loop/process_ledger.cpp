@@ -39,7 +39,7 @@ public:
     void enter(int fd, Socket kind, bool inherited, std::optional<Kind> what = std::nullopt) {
         OpenDescriptor fresh{LedgerEntry(ledger_, Kind::descriptor), {}, {}, inherited};
         if (what) fresh.what = LedgerEntry(ledger_, *what);
-        const bool socket = kind == Socket::maybe && is_socket(fd);
+        const bool socket = kind == Socket::maybe && (inherited ? is_socket_descriptor(fd) : is_socket(fd));
         if (socket) fresh.socket = LedgerEntry(ledger_, Kind::socket);
         fresh.is_exclusive = !inherited && (socket || what == Kind::data_dir);
         erase(fd);
@@ -190,7 +190,7 @@ std::optional<KernelCounts> kernel_counts() {
     const auto fds = open_descriptors();
     const auto threads = count_threads();
     if (!fds || !threads) return std::nullopt;
-    return KernelCounts{fds->size(), static_cast<std::uint64_t>(std::count_if(fds->begin(), fds->end(), is_socket)),
+    return KernelCounts{fds->size(), static_cast<std::uint64_t>(std::ranges::count_if(*fds, is_socket_descriptor)),
                         *threads};
 }
 

@@ -12,7 +12,9 @@ namespace grapevine::io {
 // Of this process. Only Linux tells these.
 [[nodiscard]] std::optional<std::vector<int>> open_descriptors();
 [[nodiscard]] std::optional<std::size_t> count_threads();
-// Whether the descriptor is of a kind that Asio opens internally.
+// These two do not use the descriptor, so it may be one that another thread closes.
+[[nodiscard]] bool is_socket_descriptor(int fd);
+// Whether it is of a kind that Asio opens internally.
 [[nodiscard]] bool is_loop_descriptor(int fd);
 
 // The open descriptors of a process; on Windows, its handles.

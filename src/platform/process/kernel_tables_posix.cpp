@@ -45,6 +45,13 @@ std::optional<std::uint64_t> number_after(const std::string& path, std::string_v
     return file >> number ? std::optional(number) : std::nullopt;
 }
 
+std::string target_of(int fd) {
+    const std::string path = "/proc/self/fd/" + std::to_string(fd);
+    std::array<char, 64> text{};
+    const ssize_t length = ::readlink(path.c_str(), text.data(), text.size());
+    return {text.data(), length > 0 ? static_cast<std::size_t>(length) : 0};
+}
+
 }  // namespace
 
 std::optional<std::vector<int>> open_descriptors() {
@@ -55,11 +62,12 @@ std::optional<std::size_t> count_threads() {
     return count_in("/proc/self/task");
 }
 
+bool is_socket_descriptor(int fd) {
+    return target_of(fd).starts_with("socket:[");
+}
+
 bool is_loop_descriptor(int fd) {
-    const std::string path = "/proc/self/fd/" + std::to_string(fd);
-    std::array<char, 64> text{};
-    const ssize_t length = ::readlink(path.c_str(), text.data(), text.size());
-    const std::string_view target(text.data(), length > 0 ? static_cast<std::size_t>(length) : 0);
+    const std::string target = target_of(fd);
     return target == "anon_inode:[eventpoll]" || target == "anon_inode:[timerfd]" || target == "anon_inode:[eventfd]" ||
            target.starts_with("pipe:[");
 }

@@ -12,6 +12,10 @@ std::optional<std::size_t> count_threads() {
     return std::nullopt;
 }
 
+bool is_socket_descriptor(int) {
+    return false;
+}
+
 bool is_loop_descriptor(int) {
     return false;
 }
