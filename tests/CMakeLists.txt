@@ -69,8 +69,8 @@ if(GRAPEVINE_SANITIZE)  # The sanitizers cannot start in the sandbox of the unit
     set_tests_properties(tests_systemd PROPERTIES DISABLED ON)
     set_tests_properties(tests_python tests_examples tests_manual PROPERTIES DISABLED ON)  # Nor in programs that were built without.
 endif()
-if(GRAPEVINE_SANITIZE MATCHES "thread")  # They time a console and its nodes, which then need two processors.
-    set_tests_properties(tests_console tests_console_churn tests_experiments PROPERTIES RUN_SERIAL ON)
+if(GRAPEVINE_SANITIZE MATCHES "thread")  # They time several nodes, which then need two processors.
+    set_tests_properties(tests_chaos_kernel tests_console tests_console_churn tests_experiments PROPERTIES RUN_SERIAL ON)
 endif()
 # They measure.
 set_tests_properties(tests_bench PROPERTIES RUN_SERIAL ON)

@@ -301,10 +301,12 @@ TEST_F(RelayLinksTest, ARelayOfNoUseIsLeftForAnotherThoughItAnswers) {
         {url_of(*forged, "https"), "certificate of '127.0.0.1'"},
         {url_of(*dropping), "answers, but forwards no datagram"},
     };
-    RelayLinksConfig config;
-    config.client.pong_timeout = 300ms;
     for (const auto& [url, error] : useless) {
-        RelayedNode node(runtime_, config), peer(runtime_);
+        RelayLinksConfig config, patient;
+        if (url == url_of(*dropping)) config.client.pong_timeout = 300ms;
+        patient.queued_for =
+            20s;  // All share one thread, which reads the system's authorities for each forged handshake.
+        RelayedNode node(runtime_, config), peer(runtime_, patient);
         node.links.set_candidates({url, url_of(*good)});
         ASSERT_TRUE(wait([&] { return node.links.home() && !node.row(url).error.empty(); })) << error;
         EXPECT_EQ(node.links.home(), url_of(*good));
