@@ -50,7 +50,7 @@ struct NodeEvent {
         updated,
         left,
         died,
-        stale,
+        stale,  ///< Not heard of for too long. On a leaf: the parent no longer lists it, or the parent is lost.
         suspected,
         refuted,
         neighbor_up,

@@ -57,7 +57,7 @@ std::string_view words_of(EntryChange change) {
         case EntryChange::updated: return "said something new";
         case EntryChange::left: return "said goodbye";
         case EntryChange::died: return "declared dead: suspected, and not refuted in time";
-        case EntryChange::stale: return "forgotten: not heard from for too long";
+        case EntryChange::stale: return "forgotten: this node no longer hears of it";
         case EntryChange::expelled: return "expelled: no longer admitted";
     }
     return "";
