@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "base/strangers.hpp"
+#include "services/admission/core/calendar.hpp"
 #include "tools/sim/workload_impl.hpp"
 #include "tools/sim/workload_operations_impl.hpp"
 
@@ -61,9 +62,19 @@ void Workload::end_short_attacks() {
         if (!besiegers_.contains(machine)) world_.crash(machine, Host::silent);
 }
 
-// No honest node may be declared dead during the attack (see Workload::hear).
+// No honest node may be declared dead or forgotten during the attack (see Workload::hear).
 void Workload::check_siege() {
     if (besiegers_.empty()) return;
+    // Skipped weeks are a fault until each node has noticed them, and an idle leaf looks at its clock once a minute.
+    const auto is_renewed = [this] {
+        for (std::size_t node = 0; node < size(); ++node) {
+            if (!is_member(node)) continue;
+            const auto ticket = wire::read_ticket(owner_.services(node).admission.own_ticket());
+            if (ticket && admission::has_expired(ticket->value.expires_unix_s, world_.wall())) return false;
+        }
+        return is_healed(nullptr);
+    };
+    (void)run_until(is_renewed, 1min + kHealMax);
     is_siege_watched_ = true;
     run_to(now() + kSiegeWatched);
     is_siege_watched_ = false;
