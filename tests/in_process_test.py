@@ -51,8 +51,8 @@ def a_console_shows_them(home):
         console = consoles.Console(up.errors().partition("console  ")[2].split()[0])
         for mesh in ("mesh1", "mesh2"):
             cli.wait_until(lambda mesh=mesh: len(consoles.members(console, mesh)) >= 20, 60, f"it shows {mesh}")
-        # Only the first gateway of a mesh has a control socket.
-        cli.wait_until(lambda: console.get("/api/world")["verdict"]["text"].startswith("no problem is known"), 60, "no alert")
+        # Only the first gateway of a mesh has a control socket. The console asks the others through the mesh.
+        cli.wait_until(lambda: console.get("/api/world")["verdict"]["overall"] == "well", 60, "all is well")
 
 
 def what_does_not_fit_is_refused(home):
