@@ -3,6 +3,7 @@
 hangs, and a store whose disk is full."""
 
 import collections
+import contextlib
 import json
 import os
 import signal
@@ -127,6 +128,15 @@ def two_consoles_agree(home):
         assert up.end() == 0
 
 
+@contextlib.contextmanager
+def stopped(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
 def a_console_finds_the_seat_that_may_observe(home):
     """Only the first console's node may. The second does not see it at first, and later it hangs for a while."""
     with cli.Program(home, "up", "--meshes", "1", "--per-mesh", "broker=2", "--json") as up:
@@ -135,23 +145,20 @@ def a_console_finds_the_seat_that_may_observe(home):
         best = console.own()["id"]
         record = next(path for path in (home / "grapevine").glob("*.json") if json.loads(path.read_text())["id"] == best)
         pid = json.loads(record.read_text())["pid"]
-        record.rename(home / "hidden")
-        with cli.Program(home, "console", "--listen", "127.0.0.1:0", "--store", home / "second", "--json") as program:
-            other = Console(program.event("ready")["link"])
-
+        with contextlib.ExitStack() as stack:
             def is_elsewhere():
                 return other.get("/api/world")["seat"] not in (best, None, "")
 
             def hears_all():
                 return [bool(node.get("profile")) for node in other.nodes().values()] == [True, True]
-            cli.wait_until(is_elsewhere, 30, "it takes another seat")
-            (home / "hidden").rename(record)
+            with stopped(pid):  # A node that runs writes its record again.
+                record.unlink()
+                program = stack.enter_context(cli.Program(home, "console", "--listen", "127.0.0.1:0", "--store", home / "second", "--json"))
+                other = Console(program.event("ready")["link"])
+                cli.wait_until(is_elsewhere, 30, "it takes another seat")
             cli.wait_until(hears_all, 60, "all answer")
-            os.kill(pid, signal.SIGSTOP)
-            try:
+            with stopped(pid):
                 cli.wait_until(is_elsewhere, 60, "it leaves the seat that hangs")
-            finally:
-                os.kill(pid, signal.SIGCONT)
             cli.wait_until(hears_all, 60, "all answer again")
             assert program.end() == 0
         assert up.end() == 0
