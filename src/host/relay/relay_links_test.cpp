@@ -325,11 +325,11 @@ TEST_F(RelayLinksTest, SpeaksTlsAndChecksTheCertificate) {
     trusting.ca_file = authority.file();
     RelayedNode a(runtime_, trusting), b(runtime_, trusting), stranger(runtime_);
     b.links.set_candidates({url});
-    stranger.links.set_candidates({url});
     ASSERT_TRUE(wait([&] { return b.links.home() == url; }));
     const std::string large(60'000, 'z');
     a.links.send({url, b.key.id(), quic::Ecn::not_ect, 1200, base::as_bytes(large)});
     ASSERT_TRUE(wait([&] { return b.last == large; }));
+    stranger.links.set_candidates({url});  // Last, because it reads the system's authorities on the thread of all.
     ASSERT_TRUE(wait([&] { return !stranger.row(url).error.empty(); }));
     EXPECT_NE(stranger.row(url).error.find("certificate of '127.0.0.1'"), std::string::npos) << stranger.row(url).error;
 }
