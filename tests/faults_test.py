@@ -229,6 +229,7 @@ def another_port_is_followed_by_all(home):
     with Mesh(home) as mesh:
         addr_of = lambda at: next(row["addrs"] for row in mesh.ask(at, "ls")["nodes"] if row["id"] == mesh.ids[2])
         former = addr_of(0)
+        assert mesh.rtt_ms(0, 2) and mesh.rtt_ms(1, 2), "a connection can follow only when its handshake is over"
         with mesh.client(2) as client:
             client.fault(nat_shift=True)
             cli.wait_until(lambda: addr_of(0) != former and addr_of(1) != former, 20, "its new address is known")

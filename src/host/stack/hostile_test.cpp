@@ -102,6 +102,23 @@ TEST_F(Hostile, ASecondHelloEndsTheConnection) {
     EXPECT_EQ(counter("mesh.bad_frames"), 1U);
 }
 
+// A path that breaks just after the handshake looks the same.
+TEST_F(Hostile, APeerWhoseHelloDoesNotComeIsSilentAndBreaksNoRule) {
+    victim_.set_seed({attacker_key_.id(), {kAttackerAddr}}, now_);
+    send(connect(wire::kGossipAlpn), kUni, stream_of({frame_of(wire::MembershipMessage{wire::Join{}})}), false);
+    run_for(2s);
+    ASSERT_EQ(counter("mesh.dials"), 1U) << "for the directory of its new neighbour";
+    const auto request = victim_.ping(attacker_key_.id(), now_);
+    exchange();
+    run_for(transport::kHelloMax);
+    std::string error;
+    for (const Event& event : heard_)
+        if (const auto* done = std::get_if<PingDone>(&event); done != nullptr && done->request == request)
+            error = done->error;
+    EXPECT_EQ(error, "the peer did not answer");
+    EXPECT_EQ(counter("mesh.bad_frames"), 0U);
+}
+
 TEST_F(Hostile, AVisitorIsAnsweredButLearnsNothingOfTheDirectory) {
     const auto connection = connect(wire::kMeshAlpn);
     send(connection, kBidi, wire::encode(wire::Hello{1, "mesh2", "gateway"}), true);

@@ -306,7 +306,7 @@ void MeshSessions::end_late(base::TimePoint now, SessionEffects& out) {
         if (exchange == nullptr) continue;
         ++counters_.stream_timeouts;
         if (exchange->is_greeting && !sessions_.at(connection).greeted) {
-            violate(connection, "no hello in time", now, out);
+            on_silent(connection, "the peer did not answer", now, out);
             continue;
         }
         const bool lost = exchange->id && exchange->id->is_ours() && !heard_since(connection, exchange->begun);
