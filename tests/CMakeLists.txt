@@ -54,6 +54,9 @@ foreach(source IN LISTS scripts)
     add_test(NAME tests_${name} COMMAND "${Python3_EXECUTABLE}" "${source}" WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}")
     set_tests_properties(tests_${name} PROPERTIES LABELS process TIMEOUT ${timeout} SKIP_RETURN_CODE 77
         ENVIRONMENT "${GRAPEVINE_TEST_ENVIRONMENT};PYTHONDONTWRITEBYTECODE=1")
+    if(GRAPEVINE_SANITIZE MATCHES "thread")  # Here a few nodes keep a processor busy.
+        set_tests_properties(tests_${name} PROPERTIES PROCESSORS 2)
+    endif()
 endforeach()
 # Those that take a minute or more begin first, so that none of them is left alone at the end.
 foreach(name IN ITEMS console_pages manual faults nat_mesh console_churn console python ledger supervisor chaos chaos_kernel discovery)
