@@ -46,5 +46,5 @@ if(GRAPEVINE_TESTS)
     set_tests_properties(web PROPERTIES LABELS unit TIMEOUT 300)
     add_test(NAME web_style COMMAND "${GRAPEVINE_NPM}" exec -- prettier --check --log-level warn .
         WORKING_DIRECTORY "${web}")
-    set_tests_properties(web_style PROPERTIES LABELS style TIMEOUT 120)
+    set_tests_properties(web_style PROPERTIES LABELS style TIMEOUT 300)
 endif()

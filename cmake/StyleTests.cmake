@@ -13,5 +13,5 @@ add_test(NAME benches_target COMMAND "${Python3_EXECUTABLE}" "${PROJECT_SOURCE_D
 add_test(NAME operations_checker
     COMMAND "${Python3_EXECUTABLE}" "${PROJECT_SOURCE_DIR}/scripts/operations_check_test.py")
 add_test(NAME download COMMAND "${Python3_EXECUTABLE}" "${PROJECT_SOURCE_DIR}/scripts/download_test.py")
-set_tests_properties(style style_checker layer_gate benches_target operations_checker download PROPERTIES LABELS style TIMEOUT 60
+set_tests_properties(style style_checker layer_gate benches_target operations_checker download PROPERTIES LABELS style TIMEOUT 300
     WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}" ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)

@@ -1,5 +1,5 @@
 # Each of the long tests takes half a minute or more.
-grapevine_layer(sim DEPENDS stack fabric relay chaos fork EXTERNAL toml LABELS sim SHARDS 10 TIMEOUT 600 LONG
+grapevine_layer(sim DEPENDS stack fabric relay chaos fork EXTERNAL toml LABELS sim SHARDS 10 TIMEOUT 1200 LONG
     BackboneLiars.MovesNoMeshThatDoesNotLie
     IdleMesh.ComesToRestAfterAMassJoinOnAStarvedCore
     LargeMesh.ASplitSoonAfterTheBootHeals

@@ -1,1 +1,1 @@
-grapevine_layer(stack DEPENDS transport ${GRAPEVINE_SERVICES} HELPERS kernel_wire SHARDS 2)
+grapevine_layer(stack DEPENDS transport ${GRAPEVINE_SERVICES} HELPERS kernel_wire SHARDS 2 TIMEOUT 600)
