@@ -271,14 +271,17 @@ TEST_F(ConsoleTest, ABrowserThatDoesNotReadIsDropped) {
         lazy.send(get("/api/live"));
         httpd::testing::Client reader(address());
         reader.send(get("/api/live"));
+        reader.until("event: delta");
+        const std::jthread reading([&](const std::stop_token& stop) {  // It does not pause while the metrics are made.
+            while (!stop.stop_requested() && !reader.until("event: delta").empty())
+                reader.forget();
+        });
         std::string metrics;
         httpd::testing::Client asker(address());
-        do {
-            reader.forget();
-            reader.until("event: delta");
+        do
             metrics = asker.ask(get("/metrics"));
-        } while (metrics.find("{cause=\"browser_behind\"} 0\n") != std::string::npos);
-        EXPECT_NE(metrics.find("grapevine_console_browsers 1\n"), std::string::npos) << "the reader stays";
+        while (metrics.find("{cause=\"browser_behind\"} 0\n") != std::string::npos);
+        EXPECT_NE(metrics.find("grapevine_console_browsers 1\n"), std::string::npos) << "the reader stays\n" << metrics;
         EXPECT_TRUE(lazy.closed());
     });
     go_on = false;
