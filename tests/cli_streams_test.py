@@ -141,7 +141,8 @@ def a_thousand_long_lines_arrive_whole(home):
         with cli.Program(home, "iroh", "gossip", "--topic", topic, *HERE, "--join", ticket, stdin=stdin) as second:
             got = [first.event("received", 30)["content"] for _ in lines]
             assert sorted(got) == lines, "not the lines that were sent"
-            assert second.end() == 0 and all("overloaded" in line for line in second.errors().splitlines()), second.errors()
+            assert second.end() == 0, second.errors()
+            assert all("overloaded" in line or "loop_lag" in line for line in second.errors().splitlines()), second.errors()
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ from pathlib import Path
 import cli_support as cli
 
 SMALL = ("up", "--meshes", "1", "--per-mesh", "broker=2,gateway=1", "--json")
+A_WHILE = f"{5 * cli.SLOW:g}s"  # Long enough to converge.
 KEYS = {"name", "mesh", "type", "id", "pid", "state", "data_dir", "cpu_percent", "rss_kib", "pss_kib", "wakeups_per_s",
         "peers", "directory_size"}
 
@@ -24,7 +25,7 @@ def check_object(found, meshes, per_mesh):
 
 
 def for_a_time(home):
-    code, out, err = cli.run(home, *SMALL, "--for", "5s", seconds=60)
+    code, out, err = cli.run(home, *SMALL, "--for", A_WHILE, seconds=60)
     assert code == 0 and out.count("\n") == 1, (code, out, err)
     found = json.loads(out)
     check_object(found, 1, 3)
@@ -34,7 +35,7 @@ def for_a_time(home):
 
 
 def two_meshes_stay_apart(home):
-    code, out, err = cli.run(home, "up", "--meshes", "2", "--per-mesh", "broker=1,compute=1,custom=1", "--for", "5s",
+    code, out, err = cli.run(home, "up", "--meshes", "2", "--per-mesh", "broker=1,compute=1,custom=1", "--for", A_WHILE,
                              "--json", seconds=60)
     assert code == 0, (code, err)
     check_object(json.loads(out), 2, 3)
@@ -90,7 +91,7 @@ def respawns_with_the_same_identity(home):
 def a_kept_directory_keeps_identities(home):
     ids = []
     for _ in range(2):
-        code, out, err = cli.run(home, *SMALL, "--for", "4s", "--data-dir", home / "kept", seconds=60)
+        code, out, err = cli.run(home, *SMALL, "--for", A_WHILE, "--data-dir", home / "kept", seconds=60)
         assert code == 0, (code, err)
         ids.append({node["id"] for node in json.loads(out)["nodes"]})
     assert ids[0] == ids[1]
@@ -110,7 +111,7 @@ def too_little_time(home):
 
 
 def plain_table_without_terminal(home):
-    code, out, err = cli.run(home, "up", "--meshes", "1", "--per-mesh", "broker=2", "--for", "4s", seconds=60)
+    code, out, err = cli.run(home, "up", "--meshes", "1", "--per-mesh", "broker=2", "--for", A_WHILE, seconds=60)
     assert code == 0 and "NAME" in out and "mesh1.broker." in out and "\x1b" not in out, (code, out, err)
 
 

@@ -46,11 +46,12 @@ def a_node_of_another_process_leaves_them_converged(home):
 
 
 def a_console_shows_them(home):
-    with cli.Program(home, "up", "--in-process", "40", "--meshes", "2", "--json", "--console", "127.0.0.1:0") as up:
+    each = round(20 / cli.SLOW)  # More would overload their one process, and the console would say so.
+    with cli.Program(home, "up", "--in-process", 2 * each, "--meshes", "2", "--json", "--console", "127.0.0.1:0") as up:
         cli.wait_until(lambda: "console  http" in up.errors(), 60, "the link is told")
         console = consoles.Console(up.errors().partition("console  ")[2].split()[0])
         for mesh in ("mesh1", "mesh2"):
-            cli.wait_until(lambda mesh=mesh: len(consoles.members(console, mesh)) >= 20, 60, f"it shows {mesh}")
+            cli.wait_until(lambda mesh=mesh: len(consoles.members(console, mesh)) >= each, 60, f"it shows {mesh}")
         # Only the first gateway of a mesh has a control socket. The console asks the others through the mesh.
         cli.wait_until(lambda: console.get("/api/world")["verdict"]["overall"] == "well", 60, "all is well")
 

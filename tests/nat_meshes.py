@@ -30,9 +30,10 @@ KINDS = ("port-restricted", "symmetric", "full-cone", "address-restricted", "por
 BLOCKED = "no-udp"
 INSIDE = {"mesh1": (1, 2, 5, 6, 8), "mesh2": (1, 2, 6, 8)}  # Indexes in meshes.TYPES: no gateway.
 DELAY = 0.01  # Seconds from each home to the internet.
-CONVERGED_SECONDS = 60
-PUBLISHED_SECONDS = 30
-DEADLINE_MS = 10000
+SLOW = int(os.environ.get("GRAPEVINE_TEST_SLOWNESS", "1"))
+CONVERGED_SECONDS = 60 * SLOW
+PUBLISHED_SECONDS = 30 * SLOW
+DEADLINE_MS = 10000 * SLOW
 
 
 class NatMeshes(meshes.Lab):

@@ -288,7 +288,8 @@ def a_console_that_stops_reading_slows_no_node(home):
         with Line(hub, nas) as line:
             before = nas.ask("status")["control"]["requests"]
             line.socket.sendall(b'{"op":"status"}\n' * 3000)
-            load = nas.ask("call", "produce", "name=" + hub.name, "rate=1000", "duration_ms=3000", "report_ms=0")
+            load = nas.ask("call", "produce", "name=" + hub.name, f"rate={1000 / cli.SLOW:.0f}",
+                           f"duration_ms={3000 * cli.SLOW:.0f}", "report_ms=0")
             assert load["ended"]["acknowledged"] == 3000, load
             assert nas.ask("status")["control"]["requests"] - before < 1500, "it makes no answers that nobody takes"
             assert all(line.next()["id"] == nas.id for _ in range(3000))
