@@ -86,6 +86,7 @@ def the_health_of_a_node_elsewhere_is_exported_or_unknown(home):
 
         with cli.Program(elsewhere, *words) as node:
             far = json.loads(node.line(30))
+            cli.wait_until(lambda: far["id"] in console.nodes(), 60, "the console knows it")
             assert verdict_has("the health of 1 member is unknown") == "unknown"
             refused = console.get(f"/api/pair?from={far['id']}&to={here['id']}", 503)
             assert f"cannot be asked: {far['name']}: not allowed" in refused["error"]["message"], refused
