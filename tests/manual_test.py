@@ -20,6 +20,7 @@ HERE = ["README.md", "docs/tutorials/demo.md", "docs/tutorials/tutorial.md", "do
 ELSEWHERE = {"docs/tutorials/install.md": "packaged", **{f"docs/guides/{name}.md": "packaged" for name in ("service", "ssh", "backup", "containers")},
              "docs/guides/database.md": "manual", "docs/guides/monitoring.md": "manual", "docs/guides/clusters.md": "engine",
              "docs/guides/pipeline.md": "pipeline"}
+WITHOUT_RESULT = {"docs/guides/backup.md", "docs/guides/clusters.md"}  # Other guides and the examples have theirs.
 BY_CI = {"In the sources"}  # scripts/up and scripts/test
 ROUTERS = {"server": None, "spare": None, "cloud": None, "office": "no-udp"}  # Each other host is in a home of its own.
 LIB = cli.BIN.parent.resolve() / "lib"
@@ -55,7 +56,6 @@ def case_of(page):
         env = environment(home)
         with nat_lab.Lab() as lab, Reader(lambda name: Host(lab, name, env)) as reader:
             reader.follow(page, BY_CI)
-            assert reader.results or "guides" not in page, "the guide names no result"
             if reader.results:
                 reader.restart_all()
                 reader.check_results()
@@ -70,6 +70,8 @@ def no_example_is_left_out(_home):
     pages = {"README.md", "python/README.md", *(f"docs/{name}" for name in re.findall(r"[\w/-]+\.md", navigation))}
     assert pages == {*HERE, *ELSEWHERE}, pages ^ {*HERE, *ELSEWHERE}
     for page in pages:
+        if "guides" in page and page not in WITHOUT_RESULT:
+            assert "<!-- test: result " in (ROOT / page).read_text(), f"{page} names no result"
         rest = STEP.sub("", (ROOT / page).read_text())
         for language, text in re.findall(r"^```(.*?)\n(.*?)^```$", rest, re.MULTILINE | re.DOTALL):
             assert language == "text" and not re.search(r"^(\$ )?grapevine [a-z]", text, re.MULTILINE), f"{page}: no title: {text}"
