@@ -74,6 +74,9 @@ endif()
 
 # Two builds of one commit give the same bytes, wherever their folders are.
 add_compile_options($<$<CONFIG:Release>:-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.>)
+if(GRAPEVINE_TARGET MATCHES "linux")
+    add_link_options("-Wl,-T,${CMAKE_CURRENT_LIST_DIR}/zig_runtime.ld")
+endif()
 
 if(GRAPEVINE_SANITIZE)
     add_compile_options(-fsanitize=${GRAPEVINE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
