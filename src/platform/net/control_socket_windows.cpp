@@ -41,7 +41,15 @@ std::string user_of_client(HANDLE pipe) {
     return user_of_process(Handle(::OpenProcess(PROCESS_QUERY_LIMITED_INFORMATION, FALSE, pid)).get());
 }
 
-// A thread waits for clients, and keeps up to `backlog` of them for the loop.
+base::Result<LocalClient> client_of(Handle pipe) {
+    std::string user = user_of_client(pipe.get());
+    auto socket = bridge_pipe(std::move(pipe));
+    if (!socket) return tl::unexpected(socket.error());
+    return LocalClient{std::move(*socket), std::move(user), true};  // Nobody else can change the pipe's list.
+}
+
+// A thread waits for clients, and keeps up to `backlog` of them for the loop. It also bridges their pipes, which takes
+// a TCP connection and two threads for each: too long for a loop that accepts many clients at once.
 class PipeListener final : public ControlListener {
 public:
     PipeListener(const fs::path& file, std::wstring name, Handle first, ReadyFlag flag, int backlog, FileMode mode)
@@ -60,16 +68,12 @@ public:
     [[nodiscard]] int fd() const override { return flag_.fd(); }
 
     base::Result<LocalClient> accept() override {
-        std::unique_lock lock(mutex_);
+        const std::lock_guard lock(mutex_);
         if (waiting_.empty()) return LocalClient{};
-        Handle pipe = std::move(waiting_.front());
+        auto client = std::move(waiting_.front());
         waiting_.pop_front();
         flag_.set(!waiting_.empty());
-        lock.unlock();
-        std::string user = user_of_client(pipe.get());
-        auto socket = bridge_pipe(std::move(pipe));
-        if (!socket) return tl::unexpected(socket.error());
-        return LocalClient{std::move(*socket), std::move(user), true};  // Nobody else can change the pipe's list.
+        return client;
     }
 
 private:
@@ -102,8 +106,9 @@ private:
             Handle next;
             while (!has_room() || !(next = new_instance(name_, mode_, 0)))
                 if (is_closing(100)) return;
+            auto client = client_of(std::exchange(pipe, std::move(next)));
             const std::lock_guard lock(mutex_);
-            waiting_.push_back(std::exchange(pipe, std::move(next)));
+            waiting_.push_back(std::move(client));
             flag_.set(true);
         }
     }
@@ -113,7 +118,7 @@ private:
     const FileMode mode_;
     const Handle closing_{::CreateEventW(nullptr, TRUE, FALSE, nullptr)};
     std::mutex mutex_;
-    std::deque<Handle> waiting_;
+    std::deque<base::Result<LocalClient>> waiting_;
     ReadyFlag flag_;
     std::thread thread_;
 };
