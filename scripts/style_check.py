@@ -33,6 +33,7 @@ PROGRAMS = {'node_types', 'cli', 'tools'}
 OPEN_TO_PUBLIC_HEADERS = PROGRAMS | {'api', 'capi', 'tests', 'bench', 'examples', 'public', 'console'}
 EDGE = PROGRAMS | {'platform', 'fork', 'host', 'toolkit', 'api', 'capi', 'console', 'tests', 'bench', 'examples', 'interop'}
 LIBRARY_HEADER = re.compile(r'gnutls/|ngtcp2/|toml\+\+/|sodium|sqlite3|zlib|grapevine')
+TYPE_DEFINITION = re.compile(r'(?:class|struct|union|enum(?: class)?) (?:\[\[\w+\]\] )?(\w+)(?: final)? [:{]')
 PORTABLE_FILE = re.compile(r'(?:src|include|tools)/(?!platform/)(?!.*_(?:test|testing|fuzz|bench)\.)')
 
 # Where a file exists to do what its layer otherwise must not.
@@ -94,6 +95,7 @@ class Tree:
         self.root = Path(root).resolve()
         self.findings = []
         self.warnings = []
+        self.types = {}  # The file that defines it, by full name.
         self.layers, self.allowed = {}, {}  # By folder; by layer.
         self._read_layers()
 
@@ -250,10 +252,24 @@ def check_header(tree, source):
         tree.report(source.path, first[0], 'own_header', f'include {own.name} first, so that it must stand alone')
 
 
+def check_type_names(tree, source):
+    """Of two types with one name, the linker silently keeps the inline functions and the vtable of only one."""
+    scope = []
+    for number, line in enumerate(source.lines, 1):
+        if opened := re.fullmatch(r'namespace (?:\[\[.*\]\] )?([\w:]*) ?\{', line):
+            scope.append(opened[1])
+        elif line.startswith('}  // namespace'):
+            scope = scope[:-1]
+        elif (defined := TYPE_DEFINITION.match(line)) and scope and all(scope):
+            name = '::'.join([*scope, defined[1]])
+            if tree.types.setdefault(name, source.name) != source.name:
+                tree.report(source.path, number, 'type_name', f'{tree.types[name]} also defines {name}; rename one')
+
+
 def check_source(tree, path):
     source = Source(tree, path)
     for check in (check_lengths, check_lines, check_banned, check_shared_ownership, check_awaits, check_includes,
-                  check_header):
+                  check_header, check_type_names):
         check(tree, source)
 
 

@@ -45,6 +45,21 @@ class SampleTree(unittest.TestCase):
         self.assertIn(rule, self.rules(name, text))
 
 
+class TypeNames(SampleTree):
+    def rules_of_two(self, first, second):
+        tree = style_check.Tree(self.root)
+        for name, (scope, line) in {'src/cli/a.cpp': first, 'tools/b.cpp': second}.items():
+            style_check.check_file(tree, self.write(name, f'namespace {scope}{{\n{line}\n}}  // namespace\n'))
+        return [finding.split(': ')[1] for finding in tree.findings]
+
+    def test_one_definition_in_a_namespace(self):
+        lines = 'apps ', 'class Lines {};'
+        self.assertEqual(self.rules_of_two(lines, ('apps ', 'struct Lines final : Base {};')), ['type_name'])
+        self.assertEqual(self.rules_of_two(lines, ('apps ', 'class Lines;')), [])
+        self.assertEqual(self.rules_of_two(lines, ('chaos ', 'class Lines {};')), [])
+        self.assertEqual(self.rules_of_two(('', 'class Lines {};'), ('', 'class Lines {};')), [])
+
+
 class Includes(SampleTree):
     def test_layer_edges(self):
         self.accepts('src/kernel/membership/a.cpp', '#include "kernel/wire/gossip.hpp"\n')

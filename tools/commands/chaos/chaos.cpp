@@ -19,7 +19,7 @@
 #include "tools/chaos/evidence.hpp"
 #include "tools/chaos/report.hpp"
 #include "tools/commands/chaos/arena.hpp"
-#include "tools/commands/chaos/event_lines.hpp"
+#include "tools/commands/chaos/experiment_lines.hpp"
 #include "tools/commands/chaos/side_load.hpp"
 #include "tools/program.hpp"
 
@@ -125,7 +125,7 @@ int code_of(chaos::Verdict verdict) {
     return cli::exit_code(chaos::is_failure(verdict) ? cli::Exit::failed : cli::Exit::not_ready);
 }
 
-chaos::TrialOptions trial_options(const cli::Parsed& parsed, EventLines& events) {
+chaos::TrialOptions trial_options(const cli::Parsed& parsed, ExperimentLines& events) {
     chaos::TrialOptions options;
     if (parsed.has("--control")) options.injection = chaos::Injection::nothing;
     options.observer = &events;
@@ -147,7 +147,7 @@ int run_trial_command(const cli::Parsed& parsed) {
         *fault = chaos::Plan(options, cluster.nodes(), cluster.relays()).complete(*fault);
     }
     end_on_signals();
-    EventLines events(parsed, ExperimentKind::chaos_run);
+    ExperimentLines events(parsed, ExperimentKind::chaos_run);
     chaos::TrialOptions options = trial_options(parsed, events);
     events.begun("run", *seed);
     const chaos::TrialResult result = chaos::run_trial(cluster, std::span(&*fault, 1), options);
@@ -209,7 +209,7 @@ base::Status write_report(const std::filesystem::path& path, const std::string& 
 }
 
 int end_soak(const cli::Parsed& parsed, const chaos::SoakReport& report, const std::optional<LoadTotals>& load,
-             EventLines& events) {
+             ExperimentLines& events) {
     boost::system::error_code ignored;
     boost::json::value whole = boost::json::parse(chaos::to_json(report), ignored);
     if (load && whole.is_object()) whole.get_object()["load"] = load_value(*load);
@@ -279,7 +279,7 @@ int run_soak_command(const cli::Parsed& parsed, std::string_view command, const 
     end_on_signals();
     std::optional<SideLoad> load;
     if (rate) load.emplace(senders_of(*arena->cluster), *rate);
-    EventLines events(parsed, ExperimentKind::chaos_soak);
+    ExperimentLines events(parsed, ExperimentKind::chaos_soak);
     chaos::SoakOptions options;
     options.trial = trial_options(parsed, events);
     options.is_cancelled = options.trial.is_cancelled;

@@ -1,4 +1,4 @@
-#include "tools/commands/chaos/event_lines.hpp"
+#include "tools/commands/chaos/experiment_lines.hpp"
 
 #include <boost/json/array.hpp>
 
@@ -27,40 +27,40 @@ array targets_of(std::span<const chaos::Fault> faults) {
 }  // namespace
 
 // A closed output must not end a trial, whose faults still have to be reverted.
-void EventLines::write(std::string_view event, const object& more) {
+void ExperimentLines::write(std::string_view event, const object& more) {
     (void)events_.tell(event, more);
 }
 
-void EventLines::write_step(std::string_view event, object more) {
+void ExperimentLines::write_step(std::string_view event, object more) {
     more["step"] = step_;
     write(event, more);
 }
 
-void EventLines::begun(std::string_view command, std::uint64_t seed) {
+void ExperimentLines::begun(std::string_view command, std::uint64_t seed) {
     write("begun", {{"command", command}, {"seed", seed}});
 }
 
-void EventLines::on_applied(std::span<const chaos::Fault> faults, chaos::Injection injection) {
+void ExperimentLines::on_applied(std::span<const chaos::Fault> faults, chaos::Injection injection) {
     write_step("applied", {{"faults", fault_texts(faults)},
                            {"targets", targets_of(faults)},
                            {"control", injection == chaos::Injection::nothing}});
 }
 
-void EventLines::on_noticed(const chaos::Notice& notice) {
+void ExperimentLines::on_noticed(const chaos::Notice& notice) {
     write_step("noticed", {{"observer", cli::json_text(notice.observer)},
                            {"subject", cli::json_text(notice.subject)},
                            {"after_ms", base::in_ms(notice.after.value_or(base::Duration{}))}});
 }
 
-void EventLines::on_reverted() {
+void ExperimentLines::on_reverted() {
     write_step("reverted", {});
 }
 
-void EventLines::on_healed(base::Duration after) {
+void ExperimentLines::on_healed(base::Duration after) {
     write_step("healed", {{"after_ms", base::in_ms(after)}});
 }
 
-void EventLines::judged(std::span<const chaos::Fault> faults, const chaos::TrialResult& result) {
+void ExperimentLines::judged(std::span<const chaos::Fault> faults, const chaos::TrialResult& result) {
     write_step("judged", {{"faults", fault_texts(faults)},
                           {"verdict", chaos::name(result.verdict)},
                           {"why", cli::json_text(result.why)}});
@@ -68,7 +68,7 @@ void EventLines::judged(std::span<const chaos::Fault> faults, const chaos::Trial
     ++(result.verdict == chaos::Verdict::passed ? passed_ : !chaos::is_failure(result.verdict) ? skipped_ : failed_);
 }
 
-void EventLines::ended(object more) {
+void ExperimentLines::ended(object more) {
     more["passed"] = passed_;
     more["failed"] = failed_;
     more["skipped"] = skipped_;

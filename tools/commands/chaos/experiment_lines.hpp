@@ -14,9 +14,9 @@
 
 namespace grapevine::apps {
 
-class EventLines final : public chaos::TrialObserver {
+class ExperimentLines final : public chaos::TrialObserver {
 public:
-    EventLines(const cli::Parsed& parsed, ExperimentKind kind) : events_(parsed, kind) {}
+    ExperimentLines(const cli::Parsed& parsed, ExperimentKind kind) : events_(parsed, kind) {}
 
     void begun(std::string_view command, std::uint64_t seed);
     void on_applied(std::span<const chaos::Fault> faults, chaos::Injection injection) override;
