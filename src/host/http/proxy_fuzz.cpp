@@ -14,10 +14,11 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace grapevine;
     const std::string text(base::as_text({data, size}));
-    for (const std::string& url : {text, "http://user:hunter2" + text + "@proxy:3128", "http://proxy" + text}) {
+    const std::string with_password = "http://user:hunter2" + text + "@proxy:3128";
+    for (const std::string& url : {text, with_password, "http://proxy" + text}) {
         const auto proxy = host::parse_proxy("HTTPS_PROXY", url);
         const std::string shown = proxy ? proxy->text() : proxy.error().message;
-        GRAPEVINE_ASSERT(shown.find("hunter2") == std::string::npos || text.find("hunter2") != std::string::npos,
+        GRAPEVINE_ASSERT(url != with_password || shown.find("hunter2") == std::string::npos,
                          "the password is not shown");
         if (!proxy) continue;
         const std::string request = host::connect_request(*proxy, "relay.example", 443);
