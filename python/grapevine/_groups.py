@@ -62,7 +62,9 @@ class Consumer(Resource):
     async def _work(self, receipt: int, event: Event, attempt: int) -> None:
         task = asyncio.current_task()
         assert task is not None
-        timer = self._queue.loop.call_later(self._ack_wait, task.cancel)
+        # A thread cannot be stopped. Its event stays unsettled while it runs, so the keeper sends this member no more.
+        can_stop = getattr(self._handler, "is_cancellable", True)
+        timer = self._queue.loop.call_later(self._ack_wait, task.cancel) if can_stop else None
         failure: bytes | None = b"its handler was cancelled"
         try:
             if "traceparent" in event.headers:
@@ -76,6 +78,7 @@ class Consumer(Resource):
             log.exception("attempt %d at an event of %s has failed", attempt, event.topic)
             failure = repr(error)[:_REASON_CHARACTERS_MAX].replace("\0", "").encode(errors="replace")
         finally:
-            timer.cancel()
+            if timer:
+                timer.cancel()
             if self._handle:
                 native.free(native.settle(self._queue.node, self._handle, receipt, failure))

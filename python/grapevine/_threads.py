@@ -112,6 +112,8 @@ class OnThreads:
     A ThreadPoolExecutor would keep its arguments, and refuses work once the main thread has returned.
     """
 
+    is_cancellable = False  # Once it has a thread.
+
     def __init__(self, function: Callable[[Any], Any], count: int) -> None:
         self._function, self._free = function, asyncio.Semaphore(count)
         self._jobs: SimpleQueue[Callable[[], None] | None] = SimpleQueue()

@@ -253,7 +253,11 @@ class Node:
         ack_wait: float = 30,
         attempts: int = 5,
     ) -> None:
-        """Works as a member of a consumer group, until the node is closed. `handler(event)` runs on other threads."""
+        """Works as a member of a consumer group, until the node is closed. `handler(event)` runs on other threads.
+
+        A call that outlasts `ack_wait` cannot be stopped. Its event has failed and goes to another member, and this
+        one gets no more events until the call has returned.
+        """
         threads = self._on_threads(handler, concurrency)
         self._runner.wait(
             lambda: self._node.consume(

@@ -1,4 +1,5 @@
 import asyncio
+import queue
 import threading
 
 import grapevine
@@ -50,6 +51,31 @@ async def test_refusals_are_raised(tmp_path):
         for wrong in ({"group": "G"}, {"concurrency": 0}, {"ack_wait": 0.001}, {"attempts": 0}):
             with pytest.raises(grapevine.InvalidError):
                 await alone.consume("t/**", **{"group": "g", "handler": handle, **wrong})
+
+
+def test_a_thread_that_hangs_fails_no_other_event(tmp_path):
+    hanging, release, handled = threading.Event(), threading.Event(), queue.SimpleQueue()
+
+    def hang(_):
+        hanging.set()
+        release.wait()
+
+    with keeper(tmp_path, grapevine.blocking.Node) as node:
+        members = [
+            threading.Thread(target=node.consume, args=("t/*", "g", handler), kwargs={"ack_wait": 2, "attempts": 1})
+            for handler in (hang, lambda event: handled.put(event.data))
+        ]
+        node.publish("t/a", b"hangs")
+        members[0].start()
+        assert hanging.wait(60)
+        assert next(node.subscribe("t/dead-letters/g", start="start")).data == b"hangs"
+        node.publish("t/b", b"first")
+        node.publish("t/c", b"second")
+        members[1].start()
+        assert [handled.get(timeout=60) for _ in range(2)] == [b"first", b"second"]
+        release.set()
+    for member in members:
+        member.join()
 
 
 def test_the_blocking_face_consumes_until_its_node_is_closed(tmp_path):
