@@ -62,6 +62,25 @@ TEST_F(Clocks, FilesFromAnotherKeeperDoNotSeemOld) {
     }
 }
 
+TEST_F(Clocks, FilesFromAnotherKeeperAgeFromWhenTheyWereFound) {
+    World::Node &publisher = start(), &keeper = start_keeper();
+    publish(publisher, {"1", "2"}, "acme/a", 1);
+    retire(publisher);
+    const auto between = wire::ReadStart::at_time(keeper.unix_ms());
+    world_.start(publisher);
+    world_.run_for(2s);
+    publish(publisher, {"3"}, "acme/a", 1);
+    retire(publisher);
+    world_.crash(keeper);
+    std::erase_if(keeper.disk.files, [](const auto& file) { return file.first.starts_with(kStateFile); });
+    world_.start(keeper);
+    world_.run_for(2h);
+    for (int starts = 0; starts < 2; ++starts, restart(keeper)) {
+        EXPECT_EQ(read(keeper, subscribe(keeper, "acme/**", between)), (Lines{"3", "caught up"}));
+        EXPECT_EQ(read(keeper, subscribe(keeper, "acme/**", wire::ReadStart::ago(600'000))), Lines{"caught up"});
+    }
+}
+
 // The new epochs lie among those that the cursor and the keeper's tombstone no longer tell apart.
 TEST_F(Clocks, AnOldBackupWithItsOldClockLosesNothing) {
     World::Node &publisher = start(), &reader = start();

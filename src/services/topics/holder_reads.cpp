@@ -267,7 +267,8 @@ void Holder::send_ticket(LinkId link, std::uint64_t number, Read& read, base::By
 bool Holder::send_batch(LinkId link, Reader& reader, std::uint64_t number, const wire::Batch& batch,
                         std::uint64_t stored_ms) {
     Read& read = reader.reads.at(number);
-    if (read.is_seeking && !is_before_start(read, stored_ms, batch.unix_ms)) {
+    const bool is_proof = batch.end() <= read.sent;  // Its own time may be of another clock than its file's name.
+    if (read.is_seeking && !is_proof && !is_before_start(read, stored_ms, batch.unix_ms)) {
         send_end(link, reader, number, {});
         return false;
     }

@@ -74,7 +74,7 @@ std::uint64_t StateFile::now_ms() const {
 }
 
 std::uint64_t StateFile::own_time(std::uint64_t stored_ms) const {
-    return stored_ms < state_.first_ms ? now_ms() : std::min(stored_ms, now_ms());
+    return stored_ms < state_.first_ms || stored_ms > now_ms() ? state_.running_ms : stored_ms;
 }
 
 bool StateFile::set_keeper(const base::EndpointId& id, const wire::KnownKeeper& keeper) {

@@ -8,7 +8,7 @@
 //     events. It is saved every kClockSavedEvery while the node holds events, and at shutdown. After a crash it resumes
 //     from the last save.
 //  2. The clock starts at a random value. So times in files that were copied from another node are out of range, and
-//     are treated as the present.
+//     count as the time of this start.
 //  3. An offline keeper stays known until it is removed from the mesh, is purged, or has handed over all its events.
 //     At most wire::kKnownKeepersMax are saved; further ones are used only while they are online.
 //  4. Logs have no index besides their file names, so a deleted file could go unnoticed. Each save therefore contains
@@ -52,7 +52,7 @@ public:
                                  std::span<const std::uint64_t> stored_ms);
 
     [[nodiscard]] std::uint64_t now_ms() const;
-    // Returns `stored_ms` if it came from this node's running clock, otherwise the current time.
+    // Returns `stored_ms` if it came from this node's running clock, otherwise the time of this start.
     [[nodiscard]] std::uint64_t own_time(std::uint64_t stored_ms) const;
     [[nodiscard]] std::uint64_t age_ms(std::uint64_t stored_ms) const { return now_ms() - own_time(stored_ms); }
 
