@@ -79,6 +79,26 @@ TEST_F(EngineTest, AFullDiskIsAnErrorAndWhatWasAcknowledgedStays) {
     EXPECT_EQ(read(node, subscribe(node)), (Lines{"safe", "in doubt", "again", "caught up"}));
 }
 
+TEST_F(EngineTest, ATornFirstWriteLeavesNoGap) {
+    World::Node& node = start();
+    Lines all;
+    for (const std::string next : {"1", "2"}) {
+        publish(node, {"torn before " + next});
+        world_.crash(node);
+        file_with(node, "torn before " + next).pop_back();
+        node.disk.files.erase(std::string(kJournalFile));
+        world_.start(node);
+        world_.run_for(2s);
+        all.emplace_back("caught up");
+        EXPECT_EQ(read_all(), all);
+        all.back() = next;
+        publish(node, {next});
+        restart(node);
+    }
+    all.emplace_back("caught up");
+    EXPECT_EQ(read_all(), all);
+}
+
 TEST_F(EngineTest, ATornTailIsIgnoredAndSaid) {
     World::Node& node = start();
     publish(node, {"whole"});

@@ -154,7 +154,8 @@ void Store::finish_loading() {
     for (auto& [id, log] : logs_) {
         log.end = log.floor;
         for (auto& [serial, segment] : log.segments) {
-            log.end = std::max(log.end, segment.end());
+            // An epoch whose first write was torn has no events. Later ones must not name it, or readers find a gap.
+            if (segment.first < segment.end()) log.end = std::max(log.end, segment.end());
             log.note_stored({segment.first, segment.end()}, state_.own_time(segment.stored_ms));
             if (const std::uint64_t time = state_.own_time(segment.stored_ms);
                 segment.kind == Segment::Kind::sealed && time != segment.stored_ms) {
