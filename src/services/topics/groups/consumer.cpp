@@ -40,7 +40,7 @@ std::optional<Item> Consumer::next() {
         return notice;
     }
     while (!takeable_.empty() && taken_.size() < membership_.concurrency) {
-        const auto lease = leases_.find(takeable_.front());
+        const auto lease = leases_.find(takeable_.front().lease);
         takeable_.pop_front();
         if (lease == leases_.end()) continue;
         current_ = std::move(lease->second.events.front());
@@ -63,22 +63,31 @@ std::optional<Item> Consumer::next() {
 void Consumer::settle(std::uint64_t receipt, wire::GroupOutcome outcome, std::string_view why) {
     const auto taken = taken_.extract(receipt);
     if (taken.empty()) return;
-    if (const std::optional<std::uint64_t> number = taken.mapped()) {
-        parts_.links.send(link_->id, wire::GroupAck{*number, outcome, std::string(why.substr(0, wire::kGroupTextMax))});
-        sent_at_ = parts_.port.now();
-        Lease& lease = leases_.at(*number);
-        lease.is_taken = false;
-        lease.has_failed = outcome == wire::GroupOutcome::failed;
-        if (lease.has_failed)
-            events_ -= std::exchange(lease.events, {}).size();
-        else if (lease.events.empty())
-            leases_.erase(*number);
-        else
-            takeable_.push_back(*number);
-    } else {
+    if (const std::optional<std::uint64_t> number = taken.mapped())
+        acknowledge(*number, outcome, why);
+    else
         is_dirty_ = true;
-    }
     if (!takeable_.empty()) wake_application();
+}
+
+void Consumer::acknowledge(std::uint64_t number, wire::GroupOutcome outcome, std::string_view why) {
+    parts_.links.send(link_->id, wire::GroupAck{number, outcome, std::string(why.substr(0, wire::kGroupTextMax))});
+    sent_at_ = parts_.port.now();
+    Lease& lease = leases_.at(number);
+    lease.is_taken = false;
+    lease.has_ended = outcome != wire::GroupOutcome::done;
+    if (lease.has_ended)
+        events_ -= std::exchange(lease.events, {}).size();
+    else if (lease.events.empty())
+        leases_.erase(number);
+    else
+        takeable_.push_back({number, sent_at_});
+}
+
+// An application that has a free slot and does not take the event hangs. The keeper's timeout deals with that.
+std::optional<base::TimePoint> Consumer::return_at() const {
+    if (takeable_.empty() || taken_.size() < membership_.concurrency) return std::nullopt;
+    return takeable_.front().since + kSlotWaitMax;
 }
 
 void Consumer::leave() {
@@ -243,8 +252,8 @@ bool Consumer::on_frame(wire::LogFrame& frame) {
         if (leases_.empty()) sent_at_ = {};  // The keeper hears at once that it has arrived.
         const std::uint64_t number = event->lease;
         Lease& lease = leases_[number];
-        if (lease.has_failed || leave_by_) return true;
-        if (lease.events.empty() && !lease.is_taken) takeable_.push_back(number);
+        if (lease.has_ended || leave_by_) return true;
+        if (lease.events.empty() && !lease.is_taken) takeable_.push_back({number, parts_.port.now()});
         lease.events.push_back(std::move(*event));
         ++events_;
         wake_application();
@@ -287,6 +296,9 @@ void Consumer::run() {
     if (link_ && !link_->is_joined && link_->answer_by <= now) give_up_on_keeper("it does not answer");
     if (leave_by_ && *leave_by_ <= now) unlink();
     if (!link_ && !leave_by_ && !is_over_) choose_keeper();
+    for (; return_at() && *return_at() <= now; takeable_.pop_front())
+        if (const std::uint64_t lease = takeable_.front().lease; leases_.contains(lease))
+            acknowledge(lease, wire::GroupOutcome::returned, {});
     if (link_ && link_->is_joined && !leave_by_) offer_slots();
     is_dirty_ = false;
 }
@@ -295,7 +307,7 @@ std::optional<base::TimePoint> Consumer::next_deadline() const {
     if (!link_) return leave_by_ || is_over_ ? std::nullopt : look_at_;
     if (leave_by_) return leave_by_;
     if (!link_->is_joined) return link_->answer_by;
-    return leases_.empty() ? std::nullopt : std::optional(sent_at_ + kSignOfLifeEvery);
+    return leases_.empty() ? std::nullopt : base::earliest(return_at(), sent_at_ + kSignOfLifeEvery);
 }
 
 }  // namespace grapevine::services::topics

@@ -14,6 +14,8 @@
 //     were taken are settled, because the keeper would send them again.
 //  6. The start counts only until the consumer has first joined. If a keeper does not know the group after that, it has
 //     lost or missed it, and must begin at the oldest event.
+//  7. A lease whose next event has waited kSlotWaitMax behind other jobs is returned. Otherwise the wait would use up
+//     that event's ack_wait, while other consumers may be idle.
 
 #include <deque>
 #include <map>
@@ -71,7 +73,11 @@ private:
     struct Lease {
         std::deque<wire::GroupEvent> events{};
         bool is_taken = false;
-        bool has_failed = false;  // Its events are dropped until it is revoked.
+        bool has_ended = false;  // Its events are dropped until it is revoked.
+    };
+    struct Takeable {
+        std::uint64_t lease = 0;  // It may have been revoked since.
+        base::TimePoint since;
     };
     struct Rejection {
         std::string why;
@@ -91,6 +97,8 @@ private:
     void unlink();
     void give_up_on_keeper(const std::string& why);
     void end(base::ErrorCode code, const base::EndpointId& keeper, const std::string& text);
+    void acknowledge(std::uint64_t number, wire::GroupOutcome outcome, std::string_view why);
+    [[nodiscard]] std::optional<base::TimePoint> return_at() const;
     void offer_slots();
     void tell(Item item);
     void wake_application();
@@ -104,7 +112,7 @@ private:
     std::optional<base::TimePoint> look_at_, leave_by_;
     base::Duration backoff_ = kRetryMin;
     std::map<std::uint64_t, Lease> leases_;
-    std::deque<std::uint64_t> takeable_;                           // Leases, some of which may have ended.
+    std::deque<Takeable> takeable_;
     std::size_t events_ = 0;                                       // In `leases_`.
     std::map<std::uint64_t, std::optional<std::uint64_t>> taken_;  // By receipt: its lease, unless that has ended.
     std::deque<Item> notices_;

@@ -337,7 +337,7 @@ bool Coordinator::has_come(base::TimePoint time) {
 
 bool Coordinator::has_work() const {
     return is_dirty_ || !ready_.empty() || (!unread_.empty() && table_.is_loaded()) || peers_.has_work() ||
-           (!listings_.empty() && !is_asking_publishers()) || std::ranges::any_of(sessions_, [](const auto& entry) {
+           (!listings_.empty() && !is_asking_idle()) || std::ranges::any_of(sessions_, [](const auto& entry) {
                return entry.second.subscription && entry.second.subscription->has_work();
            });
 }
@@ -375,7 +375,7 @@ void Coordinator::run() {
             note_progress(session), end_session(wire::GroupId(id), {});
     }
     for (const auto& [link, latest] : std::map(listings_))
-        if (!is_asking_publishers() || has_come(latest)) list(link);
+        if (!is_asking_idle() || has_come(latest)) list(link);
     for (const LinkId link : std::set(ending_)) {
         const Client& client = clients_.at(link);
         if (client.awaited_save && *client.awaited_save <= table_.saves()) finish(link, {});

@@ -20,7 +20,7 @@
 //  7. A start by age means something only to the group's first subscription. The positions that this finds are saved
 //     before a consumer is told that it has caught up.
 //  8. Before it lists groups, a keeper asks the idle publishers for news, for up to kListingPatience. One that cannot
-//     wake it would otherwise be missing from the lag, unnoticed.
+//     wake it would otherwise be missing from the lag, unnoticed. Idle consumers are listed only if they answer too.
 
 #include <map>
 #include <memory>
@@ -127,7 +127,7 @@ private:
     void begin_listing(LinkId link, const Client& client);
     void list(LinkId link);
     [[nodiscard]] bool is_shown_to(const Client& client, const wire::GroupId& id, const StoredGroup& group) const;
-    [[nodiscard]] bool is_asking_publishers() const { return parts_.keeping && parts_.keeping->sources().is_asking(); }
+    [[nodiscard]] bool is_asking_idle() const;
     [[nodiscard]] wire::GroupDescribed describe(const wire::GroupId& id, const StoredGroup& group) const;
 
     Parts parts_;

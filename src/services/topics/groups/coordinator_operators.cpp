@@ -17,7 +17,7 @@ wire::GroupDescribed Coordinator::describe(const wire::GroupId& id, const Stored
         described.unacknowledged = session.dispatcher->unacknowledged();
         described.dead_letters = session.dispatcher->dead_letters();
         for (const LinkId link : session.clients)
-            described.members.push_back(clients_.at(link).peer);
+            if (!session.dispatcher->is_probing(link)) described.members.push_back(clients_.at(link).peer);
         return described;
     }
     for (const auto& [log_id, log] : parts_.store.logs()) {
@@ -44,11 +44,22 @@ bool Coordinator::is_shown_to(const Client& client, const wire::GroupId& id, con
 
 void Coordinator::begin_listing(LinkId link, const Client& client) {
     wire::Patterns patterns;
-    for (const auto& [id, group] : table_.all())
-        if (group.record.exists() && is_shown_to(client, id, group)) patterns.push_back(id.pattern);
-    if (patterns.empty() || !parts_.keeping) return list(link);
-    parts_.keeping->sources().ask_parked(patterns);
+    for (const auto& [id, group] : table_.all()) {
+        if (!group.record.exists() || !is_shown_to(client, id, group)) continue;
+        patterns.push_back(id.pattern);
+        if (const auto session = sessions_.find(id); session != sessions_.end() && session->second.dispatcher)
+            session->second.dispatcher->probe_idle();
+    }
+    if (patterns.empty()) return list(link);
+    if (parts_.keeping) parts_.keeping->sources().ask_parked(patterns);
     listings_[link] = port_.now() + kListingPatience;
+}
+
+bool Coordinator::is_asking_idle() const {
+    const auto is_probing = [](const auto& entry) {
+        return entry.second.dispatcher && entry.second.dispatcher->is_probing();
+    };
+    return (parts_.keeping && parts_.keeping->sources().is_asking()) || std::ranges::any_of(sessions_, is_probing);
 }
 
 void Coordinator::list(LinkId link) {

@@ -89,6 +89,7 @@ void Dispatcher::add(LinkId link, const base::EndpointId& peer, const wire::Join
     const auto ack_wait_ms = std::min(join.ack_wait_ms, static_cast<std::uint64_t>(base::in_ms(kAckWaitMax)));
     consumers_[link] = {peer, std::max<base::Duration>(std::chrono::milliseconds(ack_wait_ms), kAckWaitMin),
                         std::clamp<std::uint64_t>(join.attempts_max, 1, kAttemptsMax)};
+    consumers_[link].heard_at = parts_.port.now();
 }
 
 void Dispatcher::remove(LinkId link, Departure departure) {
@@ -104,6 +105,7 @@ void Dispatcher::remove(LinkId link, Departure departure) {
 bool Dispatcher::on_frame(LinkId link, const wire::LogFrame& frame) {
     Consumer& consumer = consumers_.at(link);
     consumer.heard_at = parts_.port.now();
+    consumer.is_probed = false;
     ++consumer.frames;
     if (const auto* slots = std::get_if<wire::GroupSlots>(&frame)) {
         consumer.slots = static_cast<std::size_t>(std::min<std::uint64_t>(slots->count, kConcurrencyMax));
@@ -112,11 +114,17 @@ bool Dispatcher::on_frame(LinkId link, const wire::LogFrame& frame) {
     const auto* ack = std::get_if<wire::GroupAck>(&frame);
     const auto lease = ack != nullptr ? consumer.leases.find(ack->lease) : consumer.leases.end();
     if (lease == consumer.leases.end()) return ack != nullptr;  // It has crossed a GroupRevoke.
-    if (ack->outcome == wire::GroupOutcome::done) {
-        on_done(consumer, *lease->second);
-    } else {
-        parts_.links.send(link, wire::GroupRevoke{ack->lease});
-        fail(consumer, *lease->second, base::printable(ack->text, wire::kGroupTextMax / 4));
+    Queue& queue = *lease->second;
+    if (ack->outcome != wire::GroupOutcome::done) parts_.links.send(link, wire::GroupRevoke{ack->lease});
+    switch (ack->outcome) {
+        case wire::GroupOutcome::done: on_done(consumer, queue); break;
+        case wire::GroupOutcome::failed:
+            fail(consumer, queue, base::printable(ack->text, wire::kGroupTextMax / 4));
+            break;
+        case wire::GroupOutcome::returned:
+            consumer.prefetch = 0;
+            end_lease(consumer, queue);
+            unleased_.emplace(queue.events.front().order, &queue);
     }
     return true;
 }
@@ -129,7 +137,7 @@ void Dispatcher::on_done(Consumer& consumer, Queue& queue) {
         end_lease(consumer, queue);
     } else {
         --consumer.sent, --queue.sent;
-        queue.due_at = parts_.port.now() + consumer.ack_wait;
+        queue.due_at = parts_.port.now() + consumer.time_allowed();
     }
     settle_first(queue);
 }
@@ -236,7 +244,7 @@ void Dispatcher::send(LinkId link, Consumer& consumer, Queue& queue) {
     if (queue.sent++ == 0) {
         consumer.leases.emplace(queue.lease = ++last_lease_, &queue);
         queue.consumer = link;
-        queue.due_at = now + consumer.ack_wait;
+        queue.due_at = now + consumer.time_allowed();
         wake_at(std::min(queue.due_at, consumer.heard_at + kSilenceMax));
     }
     if (queue.sent < queue.events.size()) consumer.ready.emplace(queue.events[queue.sent].order, &queue);
@@ -286,16 +294,33 @@ void Dispatcher::tell_if_caught_up(const Subscription& reading) {
         if (std::exchange(consumer.owes_caught_up, false)) parts_.links.send(link, caught_up);
 }
 
+// A consumer answers any frame with GroupSlots.
+void Dispatcher::probe_idle() {
+    const base::TimePoint now = parts_.port.now();
+    for (auto& [link, consumer] : consumers_) {
+        if (consumer.sent > 0 || consumer.is_probed || now < consumer.heard_at + kSilenceMax) continue;
+        consumer.is_probed = true;
+        consumer.heard_at = now;
+        wake_at(now + kSilenceMax);
+        parts_.links.send(link, wire::GroupAnswer{});
+    }
+}
+
+bool Dispatcher::is_probing() const {
+    return std::ranges::any_of(consumers_, [](const auto& entry) { return entry.second.is_probed; });
+}
+
 std::vector<LinkId> Dispatcher::on_deadline() {
     const base::TimePoint now = parts_.port.now();
     if (!deadline_ || *deadline_ > now) return {};
     deadline_.reset();
     std::vector<LinkId> silent;
     for (auto& [link, consumer] : consumers_) {
-        if (consumer.sent > 0 && consumer.heard_at + kSilenceMax <= now) {
+        if ((consumer.sent > 0 || consumer.is_probed) && consumer.heard_at + kSilenceMax <= now) {
             silent.push_back(link);
             continue;
         }
+        if (consumer.is_probed) wake_at(consumer.heard_at + kSilenceMax);
         for (const auto& [lease, queue] : std::map(consumer.leases)) {
             if (queue->due_at > now) {
                 wake_at(std::min(queue->due_at, consumer.heard_at + kSilenceMax));

@@ -8,6 +8,7 @@
 //     some of its events. Of the queues that a consumer may get, the one with the oldest event comes first.
 //  2. A consumer gets as many leases as it has slots. While it settles events within kBacklog, it gets more in advance,
 //     up to kPrefetchMax. So slow jobs go to whoever is free, and fast ones do not wait for round trips.
+//     If its jobs turn slow, it returns those that it has not begun, and starts again with none in advance.
 //  3. A consumer with two leases more than another gets no more events on them, so that they end and move.
 //  4. After a failure the queue rests, for kBackoffMin and then twice as long each time. Its later events wait.
 //  5. A lease ends without an answer if its first event takes longer than the consumer's ack_wait, or if the consumer
@@ -68,6 +69,10 @@ public:
     void run();
     // `reading` must be the subscription of which this is the sink.
     void tell_if_caught_up(const Subscription& reading);
+    // Asks the consumers that have long been idle for a sign of life. Like busy ones, they have kSilenceMax to give it.
+    void probe_idle();
+    [[nodiscard]] bool is_probing() const;
+    [[nodiscard]] bool is_probing(LinkId link) const { return consumers_.at(link).is_probed; }
     // Returns the consumers that have fallen silent.
     [[nodiscard]] std::vector<LinkId> on_deadline();
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const { return deadline_; }
@@ -123,9 +128,13 @@ private:
         Ready ready{};
         base::TimePoint heard_at{};
         std::uint64_t frames = 0;  // That it has sent.
-        bool owes_caught_up = true;
+        bool owes_caught_up = true, is_probed = false;
 
         [[nodiscard]] bool has_free_slot() const { return leases.size() < slots; }
+        // For the next event of one of its leases, which may first have to wait for a slot.
+        [[nodiscard]] base::Duration time_allowed() const {
+            return leases.size() > slots ? ack_wait + kSlotWaitMax : ack_wait;
+        }
     };
 
     [[nodiscard]] bool fills_holes_first() const override { return true; }

@@ -22,6 +22,8 @@ inline constexpr std::uint32_t kAttemptsMax = 1000;
 inline constexpr base::Duration kAckWaitMin = std::chrono::milliseconds(100), kAckWaitMax = std::chrono::hours(24);
 // A consumer that has work sends a frame this often, and loses its share after kSilenceMax without one.
 inline constexpr base::Duration kSignOfLifeEvery = std::chrono::seconds(1), kSilenceMax = std::chrono::seconds(4);
+// A consumer returns an event that has waited this long for a free slot. Twice the backlog that a keeper aims at.
+inline constexpr base::Duration kSlotWaitMax = std::chrono::seconds(1);
 inline constexpr std::string_view kDeadLetters = "dead-letters";  // The second part of their topics.
 
 struct Membership {

@@ -39,7 +39,7 @@ TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapOnce) {
         Worker& next = worker();
         world_.run_for(5s);
         EXPECT_EQ(next.done, Lines{"new"});
-        EXPECT_EQ(next.gaps, gaps);
+        EXPECT_EQ(next.gaps.size(), gaps);
         next.leave();
     }
 }
@@ -56,7 +56,7 @@ TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapAlsoIfNoEventFollows) {
         world_.run_for(2h);
         Worker& next = worker({"g", "acme/a"});
         world_.run_for(5s);
-        EXPECT_EQ(next.gaps, gaps);
+        EXPECT_EQ(next.gaps.size(), gaps);
         EXPECT_TRUE(next.has_caught_up);
         next.leave();
     }
@@ -70,6 +70,49 @@ TEST_F(GroupsTest, EventsThatWaitBehindASlowJobLeaveTheOtherSlotFree) {
     one.work = [](const Worker::Job& job) { return Worker::Result{job.payload == "slow" ? 60'000ms : 30ms}; };
     world_.run_for(30s);
     EXPECT_EQ(one.done, numbers(200));
+}
+
+TEST_F(GroupsTest, JobsThatTurnSlowGoToAnIdleMemberAndRunOnce) {
+    World::Node& keeper = start_keeper();
+    Lines begun;
+    const auto work = [&](const Worker::Job& job) {
+        if (job.topic != "acme/fast") begun.push_back(job.payload);
+        return Worker::Result{job.topic == "acme/fast" ? 0ms : 29'500ms};
+    };
+    worker().work = work;
+    publish(keeper, numbers(30), "acme/fast");
+    publish(keeper, {"a"}, "acme/a");
+    publish(keeper, {"b"}, "acme/b");
+    publish(keeper, {"c"}, "acme/c");
+    Worker& idle = worker();
+    idle.work = work;
+    world_.run_for(2s);
+    EXPECT_EQ(begun, (Lines{"a", "b"}));
+    world_.run_for(5min);
+    EXPECT_EQ(begun, (Lines{"a", "b", "c"}));
+    EXPECT_EQ(keeper.engine->counters().group_failed, 0U);
+}
+
+TEST_F(GroupsTest, AJobThatHasWaitedForASlotHasItsWholeTime) {
+    World::Node& keeper = start_keeper();
+    Worker& one = worker({"g", "acme/**", {}, 1, 1s});
+    one.work = [](const Worker::Job& job) { return Worker::Result{job.topic == "acme/fast" ? 0ms : 800ms}; };
+    publish(keeper, numbers(30), "acme/fast");
+    one.done.clear();
+    publish(keeper, {"a1", "a2"}, "acme/a");
+    publish(keeper, {"b1", "b2"}, "acme/b");
+    world_.run_for(1min);
+    EXPECT_EQ(std::ranges::count_if(one.done, [](const std::string& job) { return job >= "a"; }), 4);
+    EXPECT_EQ(one.note, "");
+}
+
+TEST_F(GroupsTest, TheListHasOnlyTheIdleMembersThatAnswer) {
+    World::Node& keeper = start_keeper();
+    Worker &alive = worker(), &dead = worker();
+    world_.run_for(10s);
+    world_.crash(dead.node());
+    for (int round = 0; round < 3; ++round, world_.run_for(3s))
+        EXPECT_EQ(inquire(keeper, {{}, "**"}).groups.at(0).second.members, std::vector{alive.node().key.id()});
 }
 
 TEST_F(GroupsTest, AMemberWithoutAKeeperInReachSaysSoAndCountsFromWhenItBegan) {
@@ -291,7 +334,7 @@ TEST_F(GroupsTest, PurgedEventsAreAGap) {
     Worker& second = worker();
     world_.run_for(5s);
     EXPECT_EQ(second.done, Lines{});
-    EXPECT_EQ(second.gaps, 1U);
+    EXPECT_EQ(second.gaps.size(), 1U);
 }
 
 TEST_F(GroupsTest, AnIdleOneCostsNothing) {

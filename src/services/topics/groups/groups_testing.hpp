@@ -51,7 +51,7 @@ public:
             if (const auto* complaint = std::get_if<Complaint>(&*item))
                 (complaint->fatal ? fatal : note) = complaint->text;
             if (std::holds_alternative<CaughtUp>(*item)) has_caught_up = true;
-            if (std::holds_alternative<Gap>(*item)) ++gaps;
+            if (const auto* gap = std::get_if<Gap>(&*item)) gaps.push_back(*gap);
         }
         if (node_.engine) world_.settle(node_);
     }
@@ -60,7 +60,7 @@ public:
     std::function<void(const Job&)> on_done;
     std::vector<std::string> done;
     std::string fatal, note;
-    std::size_t gaps = 0;
+    std::vector<Gap> gaps;
     bool hangs = false, has_caught_up = false;
 
 private:

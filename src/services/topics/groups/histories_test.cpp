@@ -1,5 +1,6 @@
 // Random histories of a consumer group. Each event is acknowledged or becomes a dead letter, and is first done in the
-// order of its topic. Without faults none is done twice. GRAPEVINE_SEEDS=FIRST..LAST runs other seeds than the usual.
+// order of its topic. Without faults none is done twice, and no member is warned.
+// GRAPEVINE_SEEDS=FIRST..LAST runs other seeds than the usual.
 
 #include <deque>
 
@@ -53,8 +54,11 @@ public:
             if (event.is_owed && event.done == 0 && !event.is_dead) find("is lost", i);
             if (!has_faults_ && event.is_dead != event.is_poison) find("is wrongly dead, or not", i);
             if (!has_faults_ && event.done > 1) find("is done twice", i);
-            if (event.done > 0 && event.was_overtaken && !event.is_dead) find("is out of order", i);
+            if (event.done > 0 && event.was_overtaken && !event.is_dead && !may_be_late(event))
+                find("is out of order", i);
         }
+        for (const Worker& worker : workers_)
+            if (finding_.empty() && !has_faults_) finding_ = worker.note;
         return finding_;
     }
 
@@ -62,6 +66,7 @@ private:
     struct Published {
         std::size_t node = 0;
         std::string topic;
+        wire::Position position;
         bool is_poison = false, is_owed = false, is_dead = false, was_overtaken = false;
         std::size_t done = 0;
     };
@@ -70,10 +75,21 @@ private:
         if (finding_.empty()) finding_ = "event " + std::to_string(event) + ' ' + what;
     }
 
+    // An event comes late if it turns up after its gap.
+    bool may_be_late(const Published& event) {
+        const auto covers = [&](const Gap& gap) {
+            return gap.log.publisher == world_.node(event.node).key.id() && gap.span.from <= event.position &&
+                   event.position < gap.span.to;
+        };
+        const auto was_told = [&](const Worker& worker) { return std::ranges::any_of(worker.gaps, covers); };
+        return has_faults_ && std::ranges::any_of(workers_, was_told);
+    }
+
     Worker::Result work(const Worker::Job& job) {
         const bool hangs = has_faults_ && rng_.chance(0.01), fails = has_faults_ && rng_.chance(0.03);
         ++running_;
-        const base::Duration time = hangs ? 40s : rng_.between({}, rng_.chance(0.1) ? 500ms : 1ms);
+        const base::Duration longest = rng_.chance(0.03) ? 19s : rng_.chance(0.1) ? 500ms : 1ms;  // Within ack_wait.
+        const base::Duration time = hangs ? 40s : rng_.between({}, longest);
         world_.after(time, [this] { --running_; });
         return {time, !fails && !events_.at(std::stoul(job.payload)).is_poison};
     }
@@ -120,8 +136,10 @@ private:
         for (std::size_t left = 1 + rng_.index(rng_.chance(0.2) ? 30 : 3); left > 0; --left) {
             const std::string topic = "a/" + std::to_string(rng_.index(4));
             const std::string payload = std::to_string(events_.size()) + std::string(rng_.chance(0.05) ? 3000 : 1, ' ');
-            if (!node.engine->publish(topic, {}, base::as_bytes(payload), AckRequest{events_.size(), 0})) break;
-            events_.push_back({node.index, topic, rng_.chance(0.02)});
+            const auto position =
+                node.engine->publish(topic, {}, base::as_bytes(payload), AckRequest{events_.size(), 0});
+            if (!position) break;
+            events_.push_back({node.index, topic, *position, rng_.chance(0.02)});
             if (rng_.chance(0.3)) world_.settle(node);
         }
         world_.settle(node);

@@ -130,7 +130,7 @@ void fields_of_groups(auto& io, T& frame) {
         io(frame.attempt), io(frame.unix_ms), io.text(frame.topic, kTopicBytesMax, check_topic);
         fields_of_list(io, frame.headers, 0, kEventHeadersMax), io.rest(frame.payload);
     } else if constexpr (kIsFrame<T, GroupAck>) {
-        io.choice(frame.outcome, GroupOutcome::failed), io.text(frame.text, kGroupTextMax, any_text);
+        io.choice(frame.outcome, GroupOutcome::returned), io.text(frame.text, kGroupTextMax, any_text);
     } else if constexpr (kIsFrame<T, GroupRevoke>) {
         io.flag(frame.is_late);
     } else if constexpr (kIsFrame<T, GroupGap>) {

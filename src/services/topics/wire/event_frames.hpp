@@ -265,8 +265,12 @@ struct GroupEvent {
     base::Bytes payload;
     friend bool operator==(const GroupEvent&, const GroupEvent&) = default;
 };
-enum class GroupOutcome : std::uint8_t { done, failed };
-// Settles the first event of a lease. A failure ends the lease.
+enum class GroupOutcome : std::uint8_t {
+    done,
+    failed,
+    returned  // The application was busy with other events, and has not seen this one.
+};
+// Reports on the first event of a lease. Unless that is done, the lease ends.
 struct GroupAck {
     std::uint64_t lease = 0;
     GroupOutcome outcome = GroupOutcome::done;
