@@ -98,14 +98,16 @@ void Coordinator::join(LinkId link, Client& client, const wire::JoinGroup& reque
     if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
     const auto of_mesh = std::ranges::count_if(table_.all(), [&](const auto& entry) {
         return entry.first.name.starts_with(client.prefix) && entry.first.name != request.name &&
-               (entry.second.record.exists() || entry.second.role != wire::GroupRole::none);
+               entry.second.is_in_use();
     });
     if (!client.prefix.empty() && std::cmp_greater_equal(of_mesh, kGroupsOfTenantMax / 4))
         return finish(link, {wire::GroupVerdict::invalid, "a keeper has at most 16 groups of one peered mesh"});
-    const auto stored = table_.find_or_add(request.name, request.pattern);
-    if (!stored) return finish(link, {wire::GroupVerdict::invalid, stored.error().message});
-    const wire::GroupId id = (*stored)->record.id();
-    Session& session = sessions_.try_emplace(id, Session{*stored, port_.now()}).first->second;
+    const wire::GroupId id{request.pattern, request.name};
+    StoredGroup* stored = table_.has_room_for(id) ? table_.find_or_add(id) : nullptr;
+    if (stored == nullptr)
+        return finish(link,
+                      {wire::GroupVerdict::invalid, "a keeper has at most 64 groups of a tenant, and 1,024 in all"});
+    Session& session = sessions_.try_emplace(id, Session{stored, port_.now()}).first->second;
     if (session.clients.size() >= wire::kGroupMembersListedMax)
         return finish(link, {wire::GroupVerdict::invalid, "it has 256 members already"});
     if (!session.dispatcher) session.stored->role = wire::GroupRole::asking;
@@ -157,7 +159,10 @@ void Coordinator::decide(const wire::GroupId& id, Session& session) {
             finish(link, {wire::GroupVerdict::invalid, std::move(*why)});
     if (session.clients.empty()) return end_session(id, {});
     const wire::ReadStart start = std::get<wire::JoinGroup>(clients_.at(*session.clients.begin()).first).start;
-    if (!group.record.exists()) begin_generation(group, aged(start, port_.now() - session.began));
+    if (!group.record.exists()) {
+        begin_generation(group, aged(start, port_.now() - session.began));
+        table_.save();
+    }
     serve(session);
     for (const LinkId link : std::set(session.clients))
         admit(link, session);
@@ -171,7 +176,6 @@ void Coordinator::begin_generation(StoredGroup& group, const wire::ReadStart& st
         group.record.exists() ? group.record.created_ms : std::max<std::uint64_t>(1, port_.unix_ms());
     group.record = {id.name, {id.pattern, start}, generation, origin, false, created_ms};
     table_.announce_whole(group);
-    table_.save();
 }
 
 void Coordinator::serve(Session& session) {
@@ -257,7 +261,7 @@ void Coordinator::on_update(const base::EndpointId& keeper, const wire::GroupUpd
     const wire::GroupRecord& theirs = update.record;
     const wire::GroupId id = theirs.id();
     const bool is_kept = theirs.generation > 0 && wire::covers(parts_.config.keep, theirs.cursor.pattern);
-    StoredGroup* group = is_kept ? table_.find_or_add(theirs.name, theirs.cursor.pattern).value_or(nullptr) : nullptr;
+    StoredGroup* group = is_kept && (theirs.is_deleted || table_.has_room_for(id)) ? table_.find_or_add(id) : nullptr;
     const auto session = sessions_.find(id);
     const bool is_served = session != sessions_.end() && session->second.dispatcher;
     if (session != sessions_.end() && !is_served &&

@@ -87,6 +87,7 @@ void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& 
                                : wire::GroupAnswer{wire::GroupVerdict::failed, "it was rewound"});
     begin_generation(*group, is_deleted ? wire::ReadStart() : request.start);
     group->record.is_deleted = is_deleted;
+    wire::stamp(group->record, port_.unix_ms());
     if (!is_deleted) serve(sessions_.emplace(id, Session{group, port_.now()}).first->second);
     client.awaited_save = table_.save();
     client.close_at = port_.now() + kSilenceMax;

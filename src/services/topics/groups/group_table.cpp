@@ -38,23 +38,28 @@ StoredGroup* GroupTable::find(const wire::GroupId& id) {
     return group == groups_.end() ? nullptr : &group->second;
 }
 
-base::Result<StoredGroup*> GroupTable::find_or_add(const std::string& name, const std::string& pattern) {
-    const wire::GroupId id{pattern, name};
+bool GroupTable::has_room_for(const wire::GroupId& id) const {
+    if (const auto group = groups_.find(id); group != groups_.end() && group->second.is_in_use()) return true;
+    const auto counts = [&](const auto& entry) {
+        return entry.second.is_in_use() && entry.first.tenant() == id.tenant();
+    };
+    return std::cmp_less(std::ranges::count_if(groups_, counts), kGroupsOfTenantMax);
+}
+
+bool GroupTable::forget_a_deletion() {
+    std::map<std::string_view, std::vector<const wire::GroupRecord*>> unused;
+    for (const auto& [id, group] : groups_)
+        if (!group.is_in_use()) unused[id.tenant()].push_back(&group.record);
+    const auto most = std::ranges::max_element(unused, {}, [](const auto& entry) { return entry.second.size(); });
+    if (most == unused.end()) return false;
+    groups_.erase(std::ranges::min(most->second, {}, &wire::GroupRecord::generation)->id());
+    return true;
+}
+
+StoredGroup* GroupTable::find_or_add(const wire::GroupId& id) {
     if (StoredGroup* group = find(id)) return group;
-    const auto is_of_tenant = [&](const auto& entry) { return entry.first.tenant() == id.tenant(); };
-    const bool is_tenant_full =
-        std::cmp_greater_equal(std::ranges::count_if(groups_, is_of_tenant), kGroupsOfTenantMax);
-    if (is_tenant_full || groups_.size() >= wire::kGroupsMax) {
-        const auto unused = std::ranges::find_if(groups_, [&](const auto& entry) {
-            return !entry.second.record.exists() && entry.second.role == wire::GroupRole::none &&
-                   (!is_tenant_full || is_of_tenant(entry));
-        });
-        if (unused == groups_.end())
-            return base::fail(base::ErrorCode::exhausted,
-                              "a keeper has at most 64 groups of a tenant, and 1,024 in all");
-        groups_.erase(unused);
-    }
-    return &groups_.emplace(id, StoredGroup{{name, {pattern}}}).first->second;
+    if (groups_.size() >= wire::kGroupsMax && !forget_a_deletion()) return nullptr;
+    return &groups_.emplace(id, StoredGroup{{id.name, {id.pattern}}}).first->second;
 }
 
 void GroupTable::announce_whole(StoredGroup& group) {

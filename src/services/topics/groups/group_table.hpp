@@ -23,6 +23,8 @@ struct StoredGroup {
     std::uint64_t version = 0;
     std::uint64_t whole_version = 0;  // A keeper that lacks this version needs the whole record.
     std::map<wire::LogId, std::uint64_t> log_versions{};
+
+    [[nodiscard]] bool is_in_use() const { return record.exists() || role != wire::GroupRole::none; }
 };
 
 class GroupTable {
@@ -38,8 +40,11 @@ public:
 
     [[nodiscard]] const std::map<wire::GroupId, StoredGroup>& all() const { return groups_; }
     [[nodiscard]] StoredGroup* find(const wire::GroupId& id);
-    // A new group has generation 0. When the table is full, a deleted group makes room.
-    base::Result<StoredGroup*> find_or_add(const std::string& name, const std::string& pattern);
+    // Whether its tenant may have this group in use. Deleted groups do not count.
+    [[nodiscard]] bool has_room_for(const wire::GroupId& id) const;
+    // A new group has generation 0. When the table is full, the oldest deletion of the tenant with the most is
+    // forgotten. Returns null if there is none.
+    [[nodiscard]] StoredGroup* find_or_add(const wire::GroupId& id);
     // announce() has the other keepers told of the group's role, and announce_whole() of all its record.
     void announce(StoredGroup& group) { group.version = ++version_; }
     void announce_whole(StoredGroup& group);
@@ -58,6 +63,7 @@ public:
 
 private:
     void on_read(const DiskResult& result);
+    [[nodiscard]] bool forget_a_deletion();
 
     Port& port_;
     SubmitOp submit_;

@@ -61,8 +61,18 @@ void unite(LogCursor& log, const LogCursor& other) {
     log.listed = std::max(log.listed, other.listed);
 }
 
+// With the time of the creation, the deletion applies to this group whatever the clocks say.
+void stamp(GroupRecord& record, std::uint64_t unix_ms) {
+    record.generation = std::min(std::max({record.generation, record.created_ms, unix_ms}), kGenerationMax);
+}
+
 Merged merge(GroupRecord& record, const GroupRecord& other) {
     if (other.generation < record.generation) return Merged::outdated;
+    if (other.generation > record.generation && other.is_deleted && record.exists() &&
+        record.created_ms > other.generation) {
+        record.generation = std::min(other.generation + 1, kGenerationMax);
+        return Merged::resolved;
+    }
     if (other.generation > record.generation) {
         record = other;
         return Merged::replaced;

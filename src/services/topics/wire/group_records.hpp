@@ -10,6 +10,10 @@
 // generation. The *origin* is 0 for a generation that began at the oldest event, and random otherwise. Two origins
 // in one generation have begun at different places without knowing of each other. Their union could skip events that
 // one of them wants, so they merge by intersection, into the next generation.
+//
+// A rewind or a deletion raises the generation to at least the Unix time in milliseconds, as a hybrid logical clock does
+// (Kulkarni et al. 2014). So of two that did not know of each other, the later holds, and a wrong clock cannot undo one
+// that it knew of. A deletion does not apply to a group that was created after it.
 
 #include <cstdint>
 #include <string>
@@ -38,7 +42,7 @@ struct GroupRecord {
     std::uint64_t generation = 0;  // 0: no such group is known.
     std::uint64_t origin = 0;
     bool is_deleted = false;
-    // Unix time, and not 0. It only tells a group from an earlier one of its name, which the keepers have lost.
+    // Unix time, and not 0. It tells a group from an earlier one of its name, which the keepers have lost or deleted.
     std::uint64_t created_ms = 0;
 
     [[nodiscard]] GroupId id() const { return {cursor.pattern, name}; }
@@ -62,8 +66,10 @@ enum class Merged : std::uint8_t {
     progress,  // Only the cursor may have changed, by union.
     replaced,  // `record` is now `other`.
     resolved,  // `record` is a new generation, which the sender of `other` lacks.
-    outdated   // `other` is of an earlier generation.
+    outdated   // `other` is of an earlier generation. Its sender needs `record`.
 };
+// Call after a rewind or a deletion has raised the generation.
+void stamp(GroupRecord& record, std::uint64_t unix_ms);
 // Both must have the same id.
 Merged merge(GroupRecord& record, const GroupRecord& other);
 
