@@ -228,6 +228,27 @@ void Coordinator::warn_of_unsaved_start(const Session& session) {
     }
 }
 
+// A store that has many expired logs may have forgotten some on purpose.
+void Coordinator::warn_of_lost_logs(Session& session) {
+    const Subscription& reading = *session.subscription;
+    if (session.has_checked_logs || session.clients.empty() || reading.has_work() || !reading.is_caught_up()) return;
+    session.has_checked_logs = true;
+    if (parts_.store.expired_logs() >= kDormantLogsMax / 2) return;
+    wire::Cursor cursor = session.stored->record.cursor;
+    std::vector<wire::LogId> lost;
+    for (auto& [id, log] : cursor.logs) {
+        if (log.done.end() <= log.branch_end || reading.is_listed(id) || parts_.store.find(id) != nullptr) continue;
+        log.branch_end = log.done.end();
+        lost.push_back(id);
+    }
+    if (lost.empty()) return;
+    table_.set_progress(*session.stored, std::move(cursor));
+    session.dispatcher->warn("it has read from log " + text_of(lost.front()) +
+                             (lost.size() > 1 ? " and " + std::to_string(lost.size() - 1) + " more" : "") +
+                             ", which no node in reach has any more; any later events there are lost, unless their "
+                             "publisher or a copy comes back");
+}
+
 void Coordinator::end_session(const wire::GroupId& id, const wire::GroupAnswer& answer) {
     const auto found = sessions_.find(id);
     if (found == sessions_.end()) return;
@@ -369,6 +390,7 @@ void Coordinator::run() {
             if (!session.progress_at) session.progress_at = port_.now() + kProgressEvery;
         }
         session.dispatcher->run();
+        warn_of_lost_logs(session);
         if (has_saved_start(session))
             session.dispatcher->tell_if_caught_up(*session.subscription);
         else if (session.start_save && table_.has_failed())

@@ -21,6 +21,8 @@
 //     before a consumer is told that it has caught up.
 //  8. Before it lists groups, a keeper asks the idle publishers for news, for up to kListingPatience. One that cannot
 //     wake it would otherwise be missing from the lag, unnoticed. Idle consumers are listed only if they answer too.
+//  9. A group may have read a log of which no holder has a trace, as after a keeper was restored without its events.
+//     Nobody knows where that log ended, so no gap can be reported. The consumers are warned instead, once.
 
 #include <map>
 #include <memory>
@@ -93,6 +95,7 @@ private:
         std::optional<base::TimePoint> progress_at{};
         base::TimePoint linger_until{}, insisted_until{};
         std::optional<std::uint64_t> start_save{};  // The save that has the group's start. Absent until that is found.
+        bool has_checked_logs = false;              // For rule 9.
     };
 
     void on_ready(LinkId link) override { ready_.insert(link); }
@@ -118,6 +121,7 @@ private:
     void note_progress(Session& session);
     [[nodiscard]] bool has_saved_start(Session& session);
     void warn_of_unsaved_start(const Session& session);
+    void warn_of_lost_logs(Session& session);
     void end_session(const wire::GroupId& id, const wire::GroupAnswer& answer);
     [[nodiscard]] bool is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const;
     bool has_come(base::TimePoint time);

@@ -58,7 +58,7 @@ public:
     Dispatcher(const Parts& parts, std::string name);
 
     // Warns the consumers, and the keeper's log, that the group may miss events.
-    void take(const Complaint& complaint) override;
+    void warn(const std::string& text);
     void add(LinkId link, const base::EndpointId& peer, const wire::JoinGroup& join);
     // A consumer that has left has reported each event that it had taken.
     enum class Departure : std::uint8_t { left, lost };
@@ -141,10 +141,10 @@ private:
     [[nodiscard]] bool take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView ticket,
                             const wire::LogCursor& before) override;
     void take(const Gap& gap, const wire::LogCursor& before) override;
+    void take(const Complaint& complaint) override;
     void take(const CaughtUp& caught_up) override;
     void on_expired_before_start() override;
     [[nodiscard]] wire::RunSet reopen(const wire::LogId& log, wire::Position end, const wire::RunSet& done) override;
-    void warn(const std::string& text);
 
     // Returns the queue whose next event the consumer can take now, or null.
     [[nodiscard]] Queue* next_for(LinkId link, Consumer& consumer, std::size_t leases_min);

@@ -113,6 +113,7 @@ TEST_F(GroupsTest, OneOfTheSameNameAtAKeeperThatWasAwayDoesNotReplaceIt) {
     world_.run_for(20s);
     EXPECT_EQ(inquire(other, {wire::GroupAction::remove, "acme/free", "g"}, &other).answers.at(other.key.id()),
               wire::GroupAnswer());
+    world_.run_for(1s);
     EXPECT_EQ(intruder.fatal, "group g: it was deleted");
     world_.start(hub);
     world_.run_for(20s);
@@ -206,6 +207,111 @@ TEST_F(GroupsTest, AMemberCatchesUpAlsoIfAKeeperHasGoneSinceTheGroupHad) {
     Worker& second = worker();
     world_.run_for(10s);
     EXPECT_TRUE(second.has_caught_up);
+}
+
+class TwoKeepersTest : public GroupsTest {
+protected:
+    // Makes the group, which acknowledges all events and is left without a member.
+    void drain(World::Node& keeper, const std::string& name) {
+        Worker& one = workers_.emplace_back(world_, keeper);
+        one.join({name, "acme/**"});
+        ASSERT_TRUE(world_.run_until([&] { return one.has_caught_up; }, 1min));
+        one.leave();
+        world_.run_for(2s);
+    }
+    void change(World::Node& keeper, wire::GroupAction action, const std::string& name, wire::ReadStart from = {}) {
+        EXPECT_EQ(inquire(keeper, {action, "acme/**", name, from}, &keeper).answers.at(keeper.key.id()),
+                  wire::GroupAnswer());
+        world_.run_for(2s);
+    }
+    void bring_back(World::Node& keeper) {
+        world_.start(keeper);
+        world_.run_for(30s);
+    }
+    // Of the group g, at each keeper that has it.
+    std::vector<std::uint64_t> lags() {
+        std::vector<std::uint64_t> all;
+        for (const auto& [keeper, group] : inquire(a_, {{}, "**"}).groups)
+            if (group.name == "g" && !group.is_deleted) all.push_back(group.lag);
+        return all;
+    }
+
+    World::Node &a_ = start_keeper(), &b_ = start_keeper();
+};
+
+TEST_F(TwoKeepersTest, OfChangesThatDidNotKnowOfEachOtherTheLastHolds) {
+    publish(a_, numbers(3));
+    drain(a_, "g");
+    for (const auto action : {wire::GroupAction::rewind, wire::GroupAction::remove}) {
+        world_.crash(b_);
+        change(a_, wire::GroupAction::rewind, "g");
+        change(a_, wire::GroupAction::rewind, "g", wire::ReadStart::ago(0));
+        world_.crash(a_);
+        bring_back(b_);
+        change(b_, action, "g");
+        bring_back(a_);
+        EXPECT_EQ(lags(), std::vector<std::uint64_t>(action == wire::GroupAction::rewind ? 2 : 0, 3));
+    }
+}
+
+TEST_F(TwoKeepersTest, ADeletionIsRememberedAmongManyOthers) {
+    for (std::size_t i = 0; i < kGroupsOfTenantMax; ++i) {
+        drain(a_, "tmp" + std::to_string(i));
+        change(a_, wire::GroupAction::remove, "tmp" + std::to_string(i));
+    }
+    drain(a_, "g");
+    world_.crash(b_);
+    change(a_, wire::GroupAction::remove, "g");
+    drain(a_, "other");
+    bring_back(b_);
+    EXPECT_TRUE(lags().empty());
+}
+
+TEST_F(TwoKeepersTest, ADeletionSparesAGroupThatWasMadeAfterIt) {
+    drain(a_, "g");
+    change(a_, wire::GroupAction::remove, "g");
+    world_.crash(b_);
+    world_.crash(a_);
+    a_.disk = {};
+    bring_back(a_);
+    publish(a_, {"1"});
+    Worker& one = worker();
+    world_.run_for(30s);
+    bring_back(b_);
+    publish(a_, {"2"});
+    world_.run_for(5s);
+    EXPECT_EQ(one.fatal, "");
+    EXPECT_EQ(one.done, (Lines{"1", "2"}));
+    EXPECT_EQ(lags(), std::vector<std::uint64_t>(2, 0));
+}
+
+TEST_F(GroupsTest, AMemberIsWarnedOnceOfALogThatARestoredKeeperHasNoTraceOf) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"1"});
+    Worker& first = worker();
+    world_.run_for(5s);
+    first.leave();
+    retire(publisher);
+    const auto note_after_restart = [&] {
+        restart(keeper);
+        Worker& next = worker();
+        world_.run_for(20s);
+        next.leave();
+        world_.run_for(2s);
+        return next.note;
+    };
+    EXPECT_EQ(note_after_restart(), "");
+    world_.crash(keeper);
+    std::erase_if(keeper.disk.files, [](const auto& file) { return file.first != kGroupsFile; });
+    world_.start(keeper);
+    EXPECT_NE(note_after_restart().find("any later events there are lost"), std::string::npos);
+    EXPECT_EQ(note_after_restart(), "");
+}
+
+TEST(GroupRecords, ADeletionAppliesToItsGroupWhateverTheClocksSay) {
+    wire::GroupRecord group{"g", {"acme/**"}, 1, 0, false, 9000}, deletion{"g", {"acme/**"}, 2, 0, true, 9000};
+    wire::stamp(deletion, 1000);
+    EXPECT_EQ(wire::merge(group, deletion), wire::Merged::replaced);
 }
 
 TEST(GroupRecords, TwoBeginningsMergeToWhatBothHaveSettled) {
