@@ -31,6 +31,8 @@ def a_group_remembers_and_is_rewound_and_deleted(home):
         assert hub.say(*drain).split() == ["2", "3", "4"]
         hub.say("pub", "acme/orders", "5")
         hub.program.end()
+        code, _, errors = laptop.run("groups")
+        assert code == 3 and "there may be more" in errors, (code, errors)
         hub.start("node")
         cli.wait_until(lambda: groups_at(laptop).get("books", {}).get("lag") == 1, 30, "the lag is listed")
         assert "acme/**" in laptop.say("groups") and hub.ask("status")["counters"]["events.group_lag.acme/books"] == 1

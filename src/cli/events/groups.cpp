@@ -45,8 +45,12 @@ int run_groups(const cli::Parsed& parsed) {
     if (parsed.has("--to") != rewinds) return cli::fail_usage("groups: --rewind and --to need each other");
     boost::json::object request{{"op", rewinds || deletes ? "change_group" : "groups"}};
     if (!parsed.positionals.empty()) request["pattern"] = cli::json_text(parsed.positionals[0]);
-    if (!rewinds && !deletes)
-        return show_reply(parsed, ask(connect_any(parsed), boost::json::serialize(request)), groups_text);
+    if (!rewinds && !deletes) {
+        const auto reply = ask(connect_any(parsed), boost::json::serialize(request));
+        const int code = show_reply(parsed, reply, groups_text);
+        return code == 0 && !objects_in(reply->value, "unanswered").empty() ? cli::exit_code(cli::Exit::not_ready)
+                                                                            : code;
+    }
     request["action"] = rewinds ? "rewind" : "delete";
     request["group"] = cli::json_text(parsed.text(rewinds ? "--rewind" : "--delete"));
     if (const auto added = rewinds ? add_start(request, "--to", parsed.text("--to")) : base::Status(); !added)
@@ -69,7 +73,9 @@ Command groups_command() {
                 "are not settled, and may include other topics of their tenant. DEAD counts dead letters since the "
                 "keeper began to "
                 "serve the group. 'grapevine sub --group' makes a group.",
-            .codes = "0 done, 1 failed, 2 usage, 4 no such group, or no such node runs, 5 not granted, 124 timed out",
+            .codes =
+                "0 done, 1 failed, 2 usage, 3 the list lacks a keeper that did not answer, 4 no such group, or no such "
+                "node runs, 5 not granted, 124 timed out",
             .flags = joined_flags({{"--rewind", cli::Arity::one, "NAME", "make this group go on from --to"},
                                    {"--to", cli::Arity::one, "WHEN", "start, now, how long ago (10m), or a UTC time"},
                                    {"--delete", cli::Arity::one, "NAME", "forget this group; its members end"},

@@ -101,9 +101,12 @@ void change_group(const Call& call, const Reply& reply) {
                                         : base::ErrorCode::failed,
                                     subject + "no keeper that has answered has one that this node may subscribe to"));
         const KeptGroup kept = fits.front();
-        if (kept.second.pattern != fits.back().second.pattern)
-            return reply(base::invalid(subject + "several groups have this name; give its pattern, such as " +
-                                       kept.second.pattern));
+        if (kept.second.pattern != fits.back().second.pattern) {
+            std::string text = subject + "several groups have this name; give one of their patterns:";
+            for (const KeptGroup& one : fits)
+                text += ' ' + one.second.pattern;
+            return reply(base::invalid(text));
+        }
         topics::GroupQuery change{{request.action, kept.second.pattern, request.name, request.start}, kept.first};
         change.done = [reply, kept, &view](const topics::GroupReport& done) {
             reply(result_of(view, kept, done.answers.at(kept.first)));
