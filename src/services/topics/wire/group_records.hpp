@@ -11,9 +11,9 @@
 // in one generation have begun at different places without knowing of each other. Their union could skip events that
 // one of them wants, so they merge by intersection, into the next generation.
 //
-// A rewind or a deletion raises the generation to at least the Unix time in milliseconds, as a hybrid logical clock does
-// (Kulkarni et al. 2014). So of two that did not know of each other, the later holds, and a wrong clock cannot undo one
-// that it knew of. A deletion does not apply to a group that was created after it.
+// A rewind or a deletion raises the generation to at least the Unix time in milliseconds, as in a hybrid logical clock
+// (Kulkarni et al. 2014). So of two changes that did not know of each other, the later holds. One that knew of the
+// other holds whatever the clocks say. A deletion does not apply to a group that was created after it.
 
 #include <cstdint>
 #include <string>
