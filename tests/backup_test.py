@@ -62,7 +62,8 @@ def a_restored_group_knows_what_it_has_missed(home):
         meet(spare, sensor)
         spare.say("call", "finish_restore")
         _, out, err = spare.run(*drain)
-        assert out.split() == ["kept"] and "gap" in err, (out, err)
+        assert out.split() == ["kept"] and "gap" in err and "from a backup" in err, (out, err)
+        assert spare.run(*drain) == (0, "", ""), "that is said once"
 
 
 def a_bad_restore_changes_nothing(home):

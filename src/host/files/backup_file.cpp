@@ -105,8 +105,11 @@ base::Result<Backup> make_backup(const std::filesystem::path& data_dir) {
 base::Status restore_backup(const Backup& backup, const std::filesystem::path& data_dir) {
     DirectoryFiles files(data_dir);
     base::Status written = stack::write_stored(files, services::kRestoredStore, base::as_bytes("yes\n"));
-    for (const auto& [name, content] : backup.files)
+    for (auto [name, content] : backup.files) {
+        if (name == services::topics::kGroupsFile)
+            content = base::to_text(wire::restored_group_file(base::as_bytes(content)));
         if (written) written = files.write({"file", name}, content, stack::Survives::power_cut);
+    }
     if (written) return {};
     for (const auto& [name, content] : backup.files)
         io::remove_file(data_dir / name);

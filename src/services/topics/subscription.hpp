@@ -157,8 +157,6 @@ public:
     // is_settled(): all present sources have answered. is_offered(): some source lists events of this log.
     [[nodiscard]] bool is_settled() const;
     [[nodiscard]] bool is_offered(const wire::LogId& log);
-    // Whether some source knows of this log, if only that it has expired.
-    [[nodiscard]] bool is_listed(const wire::LogId& log) const { return tracks_.contains(log); }
 
     // The cursor covering everything delivered to the sink.
     [[nodiscard]] wire::Cursor cursor() const;

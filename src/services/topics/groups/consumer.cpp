@@ -206,14 +206,15 @@ std::vector<Awaited> Consumer::awaited() const {
 }
 
 void Consumer::warn(const std::string& text) {
-    tell(Complaint{link_->keeper, "group " + membership_.group + " may miss events: " + text});
+    tell(Complaint{link_->keeper, "group " + membership_.group + ": " + text});
 }
 
 // The first group comes back if its keeper was only away.
 void Consumer::note_creation(std::uint64_t created_ms) {
     if (!was_member()) first_created_ms_ = created_ms;
     if (std::exchange(last_created_ms_, created_ms) != created_ms && created_ms != first_created_ms_)
-        warn("keeper " + link_->keeper.short_hex() + " does not have its progress, so it begins anew");
+        warn("keeper " + link_->keeper.short_hex() +
+             " does not have its progress, so it begins anew, and may miss events");
 }
 
 void Consumer::on_answer(const wire::GroupAnswer& answer) {

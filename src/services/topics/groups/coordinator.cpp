@@ -123,6 +123,13 @@ void Coordinator::admit(LinkId link, Session& session) {
     if (request.insists) session.insisted_until = port_.now() + kInsistedFor;
     links_.send(link, wire::GroupAnswer{.created_ms = session.stored->record.created_ms});
     ready_.insert(link);
+    if (std::exchange(session.has_lost_start, false))
+        session.dispatcher->warn(
+            "its keeper stopped before it had found where the group begins, so older events may come");
+    if (!std::exchange(session.stored->record.is_restored, false)) return;
+    session.dispatcher->warn("it goes on from a backup, and misses any events that only its former keeper had");
+    table_.announce(*session.stored);
+    table_.save_paced();
 }
 
 std::optional<std::string> Coordinator::why_not_to_create(const wire::GroupRecord& record, const Client& client) const {
@@ -174,7 +181,8 @@ void Coordinator::begin_generation(StoredGroup& group, const wire::ReadStart& st
     const std::uint64_t generation = std::min(group.record.generation + 1, wire::kGenerationMax);
     const auto created_ms =
         group.record.exists() ? group.record.created_ms : std::max<std::uint64_t>(1, port_.unix_ms());
-    group.record = {id.name, {id.pattern, start}, generation, origin, false, created_ms};
+    const bool is_restored = group.record.exists() && group.record.is_restored;
+    group.record = {id.name, {id.pattern, start}, generation, origin, false, created_ms, is_restored};
     table_.announce_whole(group);
 }
 
@@ -186,6 +194,7 @@ void Coordinator::serve(Session& session) {
     session.subscription = std::make_unique<Subscription>(
         parts_.reading, *session.dispatcher, wire::ReaderRole::subscriber, wire::Patterns{cursor.pattern}, cursor);
     introduce_(*session.subscription);
+    session.has_lost_start = group.record.origin != 0 && cursor.is_new && cursor.start == wire::ReadStart();
     if (!cursor.start.is_by_age()) session.start_save = 0;
     if (cursor.start.is_by_age()) cursor.start = {};  // An age means something else to a later subscription.
     session.linger_until = port_.now() + kLinger;
@@ -223,30 +232,10 @@ bool Coordinator::has_saved_start(Session& session) {
 void Coordinator::warn_of_unsaved_start(const Session& session) {
     for (const LinkId link : session.clients) {
         if (std::exchange(clients_.at(link).was_warned, true)) continue;
-        links_.send(link, wire::GroupAnswer{.text = "its keeper cannot write to disk where the group begins"});
+        links_.send(link, wire::GroupAnswer{
+                              .text = "its keeper cannot write to disk where the group begins, so it may miss events"});
         links_.send(link, wire::GroupCaughtUp{1});
     }
-}
-
-// A store that has many expired logs may have forgotten some on purpose.
-void Coordinator::warn_of_lost_logs(Session& session) {
-    const Subscription& reading = *session.subscription;
-    if (session.has_checked_logs || session.clients.empty() || reading.has_work() || !reading.is_caught_up()) return;
-    session.has_checked_logs = true;
-    if (parts_.store.expired_logs() >= kDormantLogsMax / 2) return;
-    wire::Cursor cursor = session.stored->record.cursor;
-    std::vector<wire::LogId> lost;
-    for (auto& [id, log] : cursor.logs) {
-        if (log.done.end() <= log.branch_end || reading.is_listed(id) || parts_.store.find(id) != nullptr) continue;
-        log.branch_end = log.done.end();
-        lost.push_back(id);
-    }
-    if (lost.empty()) return;
-    table_.set_progress(*session.stored, std::move(cursor));
-    session.dispatcher->warn("it has read from log " + text_of(lost.front()) +
-                             (lost.size() > 1 ? " and " + std::to_string(lost.size() - 1) + " more" : "") +
-                             ", which no node in reach has any more; any later events there are lost, unless their "
-                             "publisher or a copy comes back");
 }
 
 void Coordinator::end_session(const wire::GroupId& id, const wire::GroupAnswer& answer) {
@@ -295,6 +284,7 @@ void Coordinator::on_update(const base::EndpointId& keeper, const wire::GroupUpd
     if (merged == wire::Merged::outdated || merged == wire::Merged::resolved) table_.announce_whole(*group);
     if (merged == wire::Merged::outdated) return;
     if (group->record.created_ms != theirs.created_ms) table_.announce(*group);
+    if (theirs.is_restored && !group->record.is_restored) table_.announce_whole(*group);
     merged == wire::Merged::progress ? table_.save_paced() : void(table_.save());
     if (!is_served && update.is_whole && update.role == wire::GroupRole::serving)  // It has forgotten dormant logs.
         std::erase_if(group->record.cursor.logs, [&](const auto& log) {
@@ -390,7 +380,6 @@ void Coordinator::run() {
             if (!session.progress_at) session.progress_at = port_.now() + kProgressEvery;
         }
         session.dispatcher->run();
-        warn_of_lost_logs(session);
         if (has_saved_start(session))
             session.dispatcher->tell_if_caught_up(*session.subscription);
         else if (session.start_save && table_.has_failed())
@@ -404,7 +393,8 @@ void Coordinator::run() {
         if (!is_asking_idle() || has_come(latest)) list(link);
     for (const LinkId link : std::set(ending_)) {
         const Client& client = clients_.at(link);
-        if (client.awaited_save && *client.awaited_save <= table_.saves()) finish(link, {});
+        const bool is_saved = client.awaited_save && *client.awaited_save <= table_.saves();
+        if (is_saved && (!is_seeking_start(client) || has_come(*client.close_at))) finish(link, {});
         if (!has_come(*client.close_at)) continue;
         if (client.awaited_save)
             finish(link, {wire::GroupVerdict::failed, "the change holds, but this keeper cannot write it to its disk"});

@@ -18,11 +18,12 @@
 //  6. A keeper makes no group whose name it knows with another pattern of the tenant, if the consumer may subscribe to
 //     that. If two such groups arise all the same, both stay.
 //  7. A start by age means something only to the group's first subscription. The positions that this finds are saved
-//     before a consumer is told that it has caught up.
+//     before a consumer is told that it has caught up, and before a rewind is confirmed unless that takes
+//     kSilenceMax. A later subscription reads the other logs from their oldest events, and says so.
 //  8. Before it lists groups, a keeper asks the idle publishers for news, for up to kListingPatience. One that cannot
 //     wake it would otherwise be missing from the lag, unnoticed. Idle consumers are listed only if they answer too.
-//  9. A group may have read a log of which no holder has a trace, as after a keeper was restored without its events.
-//     Nobody knows where that log ended, so no gap can be reported. The consumers are warned instead, once.
+//  9. The first consumer of a group that is from a backup is warned. Nobody knows where the logs of the lost keeper ended,
+//     so no gap may come for the events that only that one had.
 
 #include <map>
 #include <memory>
@@ -95,7 +96,7 @@ private:
         std::optional<base::TimePoint> progress_at{};
         base::TimePoint linger_until{}, insisted_until{};
         std::optional<std::uint64_t> start_save{};  // The save that has the group's start. Absent until that is found.
-        bool has_checked_logs = false;              // For rule 9.
+        bool has_lost_start = false;                // And no consumer was told yet.
     };
 
     void on_ready(LinkId link) override { ready_.insert(link); }
@@ -121,13 +122,13 @@ private:
     void note_progress(Session& session);
     [[nodiscard]] bool has_saved_start(Session& session);
     void warn_of_unsaved_start(const Session& session);
-    void warn_of_lost_logs(Session& session);
     void end_session(const wire::GroupId& id, const wire::GroupAnswer& answer);
     [[nodiscard]] bool is_outranked_by(const base::EndpointId& keeper, const wire::GroupId& group) const;
     bool has_come(base::TimePoint time);
 
     // coordinator_operators.cpp
     void manage(LinkId link, Client& client, const wire::ManageGroups& request);
+    [[nodiscard]] bool is_seeking_start(const Client& client);
     void begin_listing(LinkId link, const Client& client);
     void list(LinkId link);
     [[nodiscard]] bool is_shown_to(const Client& client, const wire::GroupId& id, const StoredGroup& group) const;

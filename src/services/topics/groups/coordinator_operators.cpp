@@ -87,11 +87,19 @@ void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& 
                                : wire::GroupAnswer{wire::GroupVerdict::failed, "it was rewound"});
     begin_generation(*group, is_deleted ? wire::ReadStart() : request.start);
     group->record.is_deleted = is_deleted;
-    wire::stamp(group->record, port_.unix_ms());
+    group->record.generation = std::min(std::max(group->record.generation, port_.unix_ms()), wire::kGenerationMax);
     if (!is_deleted) serve(sessions_.emplace(id, Session{group, port_.now()}).first->second);
     client.awaited_save = table_.save();
     client.close_at = port_.now() + kSilenceMax;
     ending_.insert(link);
+}
+
+// A subscription whose events wait for consumers reads no further, so its start is not waited for.
+bool Coordinator::is_seeking_start(const Client& client) {
+    const auto& request = std::get<wire::ManageGroups>(client.first);
+    const auto found = sessions_.find({request.pattern, request.name});
+    Session* session = found != sessions_.end() && found->second.dispatcher ? &found->second : nullptr;
+    return session != nullptr && !session->dispatcher->is_full() && !has_saved_start(*session);
 }
 
 }  // namespace grapevine::services::topics

@@ -60,7 +60,7 @@ void Dispatcher::take(const Gap& gap, const wire::LogCursor& /*before*/) {
 }
 
 void Dispatcher::take(const Complaint& complaint) {
-    warn(complaint.holder.short_hex() + ": " + complaint.text);
+    warn("it may miss events: " + complaint.holder.short_hex() + ": " + complaint.text);
 }
 
 // Only its operator knows whether the group is new, or was lost with its keeper's disk and has missed these events.

@@ -57,7 +57,7 @@ public:
     };
     Dispatcher(const Parts& parts, std::string name);
 
-    // Warns the consumers, and the keeper's log, that the group may miss events.
+    // Warns the consumers, and the keeper's log.
     void warn(const std::string& text);
     void add(LinkId link, const base::EndpointId& peer, const wire::JoinGroup& join);
     // A consumer that has left has reported each event that it had taken.

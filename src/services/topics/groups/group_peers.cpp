@@ -15,8 +15,9 @@ wire::GroupUpdate update_since(const StoredGroup& group, std::uint64_t version) 
     wire::Cursor cursor{all.cursor.pattern, all.cursor.start, {}, all.cursor.is_new};
     for (const auto& [log, changed] : group.log_versions)
         if (changed > version && all.cursor.logs.contains(log)) cursor.logs.emplace(log, all.cursor.logs.at(log));
-    return {
-        {all.name, std::move(cursor), all.generation, all.origin, all.is_deleted, all.created_ms}, group.role, false};
+    return {{all.name, std::move(cursor), all.generation, all.origin, all.is_deleted, all.created_ms, all.is_restored},
+            group.role,
+            false};
 }
 
 }  // namespace

@@ -285,33 +285,54 @@ TEST_F(TwoKeepersTest, ADeletionSparesAGroupThatWasMadeAfterIt) {
     EXPECT_EQ(lags(), std::vector<std::uint64_t>(2, 0));
 }
 
-TEST_F(GroupsTest, AMemberIsWarnedOnceOfALogThatARestoredKeeperHasNoTraceOf) {
-    World::Node &keeper = start_keeper(), &publisher = start();
-    publish(publisher, {"1"});
-    Worker& first = worker();
-    world_.run_for(5s);
-    first.leave();
-    retire(publisher);
-    const auto note_after_restart = [&] {
-        restart(keeper);
-        Worker& next = worker();
-        world_.run_for(20s);
-        next.leave();
-        world_.run_for(2s);
-        return next.note;
+TEST_F(TwoKeepersTest, TheFirstMemberOfARestoredGroupIsWarnedUnlessAnotherKeeperHasIt) {
+    const auto restore = [&] {
+        world_.crash(a_);
+        base::Bytes& file = a_.disk.files.at(std::string(kGroupsFile));
+        file = wire::restored_group_file(file);
+        bring_back(a_);
     };
+    const auto note_after_restart = [&] {
+        restart(a_);
+        drain(a_, "g");
+        return workers_.back().note;
+    };
+    drain(a_, "g");
+    restore();
+    world_.crash(b_);
     EXPECT_EQ(note_after_restart(), "");
-    world_.crash(keeper);
-    std::erase_if(keeper.disk.files, [](const auto& file) { return file.first != kGroupsFile; });
-    world_.start(keeper);
-    EXPECT_NE(note_after_restart().find("any later events there are lost"), std::string::npos);
+    restore();
+    EXPECT_NE(note_after_restart().find("from a backup"), std::string::npos);
     EXPECT_EQ(note_after_restart(), "");
 }
 
+TEST_F(GroupsTest, ARewindToNowOutlastsItsKeeperOrAMemberIsTold) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    publish(publisher, {"old"});
+    Worker& one = worker();
+    for (const bool is_mute : {false, true}) {
+        world_.run_for(5s);
+        one.leave();
+        if (is_mute)
+            publisher.lie = [](wire::LogFrame& frame) {
+                if (std::holds_alternative<wire::ListEnd>(frame)) frame = wire::HolderListed{};
+            };
+        const wire::ManageGroups rewind{wire::GroupAction::rewind, "acme/**", "g", wire::ReadStart::ago(0)};
+        EXPECT_EQ(inquire(keeper, rewind, &keeper).answers.at(keeper.key.id()), wire::GroupAnswer());
+        world_.crash(keeper);
+        publisher.lie = nullptr;
+        world_.start(keeper);
+        world_.run_for(5s);
+        one.join({"g", "acme/**"});
+        world_.run_for(5s);
+        EXPECT_EQ(one.done, Lines(is_mute ? 2 : 1, "old"));
+        EXPECT_EQ(one.note.find("older events may come") != std::string::npos, is_mute) << one.note;
+    }
+}
+
 TEST(GroupRecords, ADeletionAppliesToItsGroupWhateverTheClocksSay) {
-    wire::GroupRecord group{"g", {"acme/**"}, 1, 0, false, 9000}, deletion{"g", {"acme/**"}, 2, 0, true, 9000};
-    wire::stamp(deletion, 1000);
-    EXPECT_EQ(wire::merge(group, deletion), wire::Merged::replaced);
+    wire::GroupRecord group{"g", {"acme/**"}, 1, 0, false, 9000};
+    EXPECT_EQ(wire::merge(group, {"g", {"acme/**"}, 1000, 0, true, 9000}), wire::Merged::replaced);
 }
 
 TEST(GroupRecords, TwoBeginningsMergeToWhatBothHaveSettled) {

@@ -17,6 +17,7 @@ void write_group_record(Writer& out, const GroupRecord& record) {
     out.varint(record.origin);
     out.boolean(record.is_deleted);
     out.varint(record.created_ms);
+    out.boolean(record.is_restored);
     out.bytes(encode_cursor(record.cursor));
 }
 
@@ -28,6 +29,7 @@ GroupRecord read_group_record(Reader& in) {
     record.origin = in.u64("origin");
     record.is_deleted = in.boolean("is deleted");
     record.created_ms = in.u64("created");
+    record.is_restored = in.boolean("is restored");
     if (auto cursor = decode_cursor(in.bytes("cursor", kGroupUpdateMax)))
         record.cursor = std::move(*cursor);
     else
@@ -61,15 +63,10 @@ void unite(LogCursor& log, const LogCursor& other) {
     log.listed = std::max(log.listed, other.listed);
 }
 
-// With the time of the creation, the deletion applies to this group whatever the clocks say.
-void stamp(GroupRecord& record, std::uint64_t unix_ms) {
-    record.generation = std::min(std::max({record.generation, record.created_ms, unix_ms}), kGenerationMax);
-}
-
 Merged merge(GroupRecord& record, const GroupRecord& other) {
     if (other.generation < record.generation) return Merged::outdated;
     if (other.generation > record.generation && other.is_deleted && record.exists() &&
-        record.created_ms > other.generation) {
+        record.created_ms != other.created_ms && record.created_ms > other.generation) {
         record.generation = std::min(other.generation + 1, kGenerationMax);
         return Merged::resolved;
     }
@@ -81,6 +78,7 @@ Merged merge(GroupRecord& record, const GroupRecord& other) {
     if (record.is_deleted == other.is_deleted && record.origin == other.origin) {
         for (const auto& [id, log] : other.cursor.logs)
             unite(record.cursor.logs[id], log);
+        record.is_restored = record.is_restored && other.is_restored;
         if (!other.cursor.is_new) record.cursor.start = {};
         record.cursor.is_new = record.cursor.is_new && other.cursor.is_new;
         return Merged::progress;
@@ -132,6 +130,17 @@ base::Result<std::vector<GroupRecord>> decode_group_file(base::ByteView bytes) {
     for (GroupRecord& record : records)
         record = read_group_record(in);
     return in.finish(std::move(records));
+}
+
+base::Bytes restored_group_file(base::ByteView bytes) {
+    auto records = decode_group_file(bytes);
+    if (!records) return {bytes.begin(), bytes.end()};
+    std::vector<const GroupRecord*> all;
+    for (GroupRecord& record : *records) {
+        record.is_restored = true;
+        all.push_back(&record);
+    }
+    return encode_group_file(all);
 }
 
 }  // namespace grapevine::wire

@@ -2,7 +2,7 @@
 
 // What keepers store about a consumer group, and how two copies of it are merged.
 //
-//   record  name · generation u64 · origin u64 · is deleted · cursor (bytes, as in event_cursor.hpp)
+//   record  name · generation u64 · origin u64 · is deleted · created u64 · is restored · cursor (event_cursor.hpp)
 //   update  record · role · is whole · is answer
 //   file    checksum (8 bytes) · version u8 · list of records
 //
@@ -44,6 +44,7 @@ struct GroupRecord {
     bool is_deleted = false;
     // Unix time, and not 0. It tells a group from an earlier one of its name, which the keepers have lost or deleted.
     std::uint64_t created_ms = 0;
+    bool is_restored = false;  // It is from a backup, no keeper has a better copy, and no consumer was told yet.
 
     [[nodiscard]] GroupId id() const { return {cursor.pattern, name}; }
     [[nodiscard]] bool exists() const { return generation > 0 && !is_deleted; }
@@ -68,8 +69,6 @@ enum class Merged : std::uint8_t {
     resolved,  // `record` is a new generation, which the sender of `other` lacks.
     outdated   // `other` is of an earlier generation. Its sender needs `record`.
 };
-// Call after a rewind or a deletion has raised the generation.
-void stamp(GroupRecord& record, std::uint64_t unix_ms);
 // Both must have the same id.
 Merged merge(GroupRecord& record, const GroupRecord& other);
 
@@ -77,5 +76,7 @@ Merged merge(GroupRecord& record, const GroupRecord& other);
 base::Result<GroupUpdate> decode_group_update(base::ByteView bytes);
 [[nodiscard]] base::Bytes encode_group_file(const std::vector<const GroupRecord*>& records);
 base::Result<std::vector<GroupRecord>> decode_group_file(base::ByteView bytes);
+// Returns the file with each record marked as restored. A damaged file is returned unchanged.
+[[nodiscard]] base::Bytes restored_group_file(base::ByteView bytes);
 
 }  // namespace grapevine::wire
