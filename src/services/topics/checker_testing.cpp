@@ -85,7 +85,12 @@ void Checker::on_event(std::size_t subscriber, const wire::LogId& log, wire::Pos
         return (void)received.insert(std::ranges::upper_bound(received, position), position);
     }
     check_passed(subscriber, log, {received.empty() ? wire::Position() : received.back(), position}, is_reachable);
-    if (received.empty()) subscribers_[subscriber].logs[log].first = position;
+    if (received.empty()) {
+        Subscriber& reader = subscribers_[subscriber];
+        reader.logs[log].first = position;
+        reader.logs[log].is_first_late =
+            reader.caught_up_at != SIZE_MAX && published->second.number < reader.caught_up_at;
+    }
     received.push_back(position);
 }
 
@@ -101,7 +106,8 @@ void Checker::on_gap(std::size_t subscriber, const wire::LogId& log, wire::Span 
     received.gaps.push_back(span);
 }
 
-// A gap excuses only what nobody holds. What had expired before the first event of a log needs none.
+// A gap excuses only what nobody holds. What had expired before the first event of a log needs none, also if a
+// holder that was away brings older ones later.
 bool Checker::is_owed(Subscriber& subscriber, const wire::LogId& log, wire::Position position, const Published& event,
                       const IsHeld& is_held) {
     const Received& received = subscriber.logs[log];
@@ -113,8 +119,8 @@ bool Checker::is_owed(Subscriber& subscriber, const wire::LogId& log, wire::Posi
     };
     if (event.may_be_forgotten && std::ranges::any_of(logs_.at(log), is_older_but_higher)) return false;
     if (is_held(log, position)) return true;
-    const bool is_before_start =
-        event.number < subscriber.caught_up_at && (received.events.empty() || position < received.first);
+    const bool is_before_start = event.number < subscriber.caught_up_at &&
+                                 (received.events.empty() || received.is_first_late || position < received.first);
     return !event.may_be_forgotten && !is_before_start && !received.accounts_for(position);
 }
 

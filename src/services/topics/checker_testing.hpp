@@ -50,7 +50,8 @@ private:
     struct Received {
         std::vector<wire::Position> events;
         std::vector<wire::Span> gaps;
-        wire::Position first;  // That came.
+        wire::Position first;        // That came.
+        bool is_first_late = false;  // It is older than the subscriber's first catching up, and came after it.
         [[nodiscard]] bool accounts_for(wire::Position position) const;
     };
     struct Subscriber {
