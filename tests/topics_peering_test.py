@@ -78,6 +78,21 @@ def a_peer_has_groups_of_its_own_and_loses_them_with_its_grant(home):
             cli.wait_until(lambda: "has no --subscribe" in reader.errors(), 30, "the reader is refused")
 
 
+def a_group_takes_only_what_the_peering_lets_in(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts, keeper="farm")
+        farm.say("pub", "acme/a", "one")
+        await_export(city, "acme/**", 0, "one")
+        with cli.Program(city.home, "sub", "acme/**", "--group", "wide") as member:
+            assert member.line(30) == "one"
+            city.say("peer", farm.say("peers", "--card"), "--visit", "*", "--publish", "acme/a")
+            farm.say("pub", "acme/b", "unwanted")
+            assert member.proc.wait(60 * cli.SLOW) == 5 and "has no --publish" in member.errors(), member.errors()
+        code, out, err = city.run("sub", "acme/**", "--group", "wide", "--until-caught-up")
+        assert (code, out) == (5, "") and "has no --publish" in err, (code, out, err)
+        assert city.say("sub", "acme/a", "--group", "narrow", "--count", "1") == "one"
+
+
 def a_narrowed_peering_ends_a_forwarded_connection(home):
     backend, port = Backend(), free_address()
     with Hosts(home) as hosts:
@@ -94,4 +109,5 @@ def a_narrowed_peering_ends_a_forwarded_connection(home):
 if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
                        a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back,
-                       a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_narrowed_peering_ends_a_forwarded_connection]))
+                       a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
+                       a_narrowed_peering_ends_a_forwarded_connection]))

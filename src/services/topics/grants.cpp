@@ -30,16 +30,21 @@ const wire::SignedTicket* Grants::open(base::ByteView ticket) {
     return known->second ? &*known->second : nullptr;
 }
 
+base::Status Grants::check_peering(base::ByteView ticket, wire::TopicRight right, std::string_view pattern) {
+    const wire::SignedTicket* opened = open(ticket);
+    const wire::Peering* peering = opened != nullptr ? credentials_.peering(opened->value.mesh) : nullptr;
+    if (peering == nullptr || wire::grants(peering->visitors.topics, right, pattern)) return {};
+    return base::fail(base::ErrorCode::denied, "mesh " + peering->mesh + " has no --" + std::string(wire::name(right)) +
+                                                   " here that covers '" + std::string(pattern) + "' (grapevine peer)");
+}
+
 base::Status Grants::may(const base::EndpointId& peer, wire::TopicRight right, std::string_view pattern) {
     if (!credentials_.authority()) return {};
-    const wire::SignedTicket* ticket = open(peer == self_ ? credentials_.own_ticket() : credentials_.ticket_of(peer));
-    const wire::Peering* peering = ticket != nullptr ? credentials_.peering(ticket->value.mesh) : nullptr;
-    const std::string verb(wire::name(right));
-    if (peering != nullptr && !wire::grants(peering->visitors.topics, right, pattern))
-        return base::fail(base::ErrorCode::denied, "mesh " + peering->mesh + " has no --" + verb +
-                                                       " here that covers '" + std::string(pattern) +
-                                                       "' (grapevine peer)");
+    const base::ByteView bytes = peer == self_ ? credentials_.own_ticket() : credentials_.ticket_of(peer);
+    if (auto peered = check_peering(bytes, right, pattern); !peered) return peered;
+    const wire::SignedTicket* ticket = open(bytes);
     if (has_right(ticket, right, pattern)) return {};
+    const std::string verb(wire::name(right));
     return base::fail(base::ErrorCode::denied,
                       "node " + peer.short_hex() + " has no admission ticket with a --" + verb + " that covers '" +
                           std::string(pattern) +

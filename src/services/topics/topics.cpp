@@ -186,6 +186,10 @@ bool Topics::proves(const base::EndpointId& holder, base::ByteView ticket, const
     return grants_.cover(ticket, publisher, wire::TopicRight::publish, topic) == topics::Cover::all;
 }
 
+base::Status Topics::check_peering(const base::EndpointId& holder, std::string_view pattern) {
+    return grants_.check_peering(ticket_of(holder), wire::TopicRight::publish, pattern);
+}
+
 // The holdings that a member advertises, limited to what its ticket allows it to keep.
 wire::Holdings Topics::granted_holdings(const base::EndpointId& id, const wire::Digest& digest) {
     wire::Holdings holdings = digest.holdings;

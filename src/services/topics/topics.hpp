@@ -122,6 +122,7 @@ private:
                                       std::string_view pattern) override;
     [[nodiscard]] bool proves(const base::EndpointId& holder, base::ByteView ticket, const base::EndpointId& publisher,
                               std::string_view topic) override;
+    [[nodiscard]] base::Status check_peering(const base::EndpointId& holder, std::string_view pattern) override;
     [[nodiscard]] wire::Holdings granted_holdings(const base::EndpointId& id, const wire::Digest& digest);
     [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;
     [[nodiscard]] base::Status may_subscribe(const std::string& pattern);

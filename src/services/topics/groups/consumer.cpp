@@ -205,6 +205,15 @@ std::vector<Awaited> Consumer::awaited() const {
     return all;
 }
 
+bool Consumer::may_believe_keeper() {
+    const base::EndpointId keeper = link_->keeper;
+    if (const auto peered = parts_.port.check_peering(keeper, membership_.pattern); !peered)
+        end(base::ErrorCode::denied, keeper, peered.error().message);
+    else if (parts_.port.cover(keeper, wire::TopicRight::keep, membership_.pattern) != Cover::all)
+        give_up_on_keeper("its ticket has no --keep that covers the pattern");
+    return link_.has_value();
+}
+
 void Consumer::warn(const std::string& text) {
     tell(Complaint{link_->keeper, "group " + membership_.group + ": " + text});
 }
@@ -223,6 +232,7 @@ void Consumer::on_answer(const wire::GroupAnswer& answer) {
     const std::string text = base::printable(answer.text, wire::kGroupTextMax);
     switch (answer.verdict) {
         case accepted:
+            if (!may_believe_keeper()) return;
             link_->is_joined = true;
             insists_ = has_told_of_wait_ = false;
             backoff_ = kRetryMin;
@@ -250,6 +260,7 @@ bool Consumer::on_frame(wire::LogFrame& frame) {
         if (events_ > 2 * (kConcurrencyMax + kPrefetchMax) || !wire::covers(membership_.pattern, event->topic) ||
             !wire::check_event(event->payload.size(), event->headers))
             return false;
+        if (!may_believe_keeper()) return true;
         if (leases_.empty()) sent_at_ = {};  // The keeper hears at once that it has arrived.
         const std::uint64_t number = event->lease;
         Lease& lease = leases_[number];

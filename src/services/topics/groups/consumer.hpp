@@ -16,6 +16,8 @@
 //     lost or missed it, and must begin at the oldest event.
 //  7. A lease whose next event has waited kSlotWaitMax behind other jobs is returned. Otherwise the wait would use up
 //     that event's ack_wait, while other consumers may be idle.
+//  8. Events are not verified here, so the keeper must be allowed to keep the whole pattern. If it is of a peered mesh,
+//     that mesh must be allowed to publish all of it here. Both can change, so they are checked for each event.
 
 #include <deque>
 #include <map>
@@ -90,6 +92,8 @@ private:
     void dial(const base::EndpointId& keeper);
     // Returns false if a keeper may not send this frame.
     [[nodiscard]] bool on_frame(wire::LogFrame& frame);
+    // Ends the link if not.
+    [[nodiscard]] bool may_believe_keeper();
     void warn(const std::string& text);
     void note_creation(std::uint64_t created_ms);
     [[nodiscard]] bool was_member() const { return first_created_ms_.has_value(); }

@@ -322,6 +322,18 @@ TEST_F(GroupsTest, TheListAsksAnIdlePublisherWhoseWakeUpFails) {
     EXPECT_EQ(one.done, (Lines{"1", "2"}));
 }
 
+TEST_F(GroupsTest, AMemberTakesNoEventFromAKeeperWithoutTheGrant) {
+    World::Node& keeper = start_keeper();
+    Worker& one = worker();
+    publish(keeper, {"1"});
+    world_.run_for(2s);
+    keeper.may_keep = false;
+    publish(keeper, {"2"});
+    world_.run_for(1min);
+    EXPECT_EQ(one.done, Lines{"1"});
+    EXPECT_NE(one.note.find("no --keep"), std::string::npos) << one.note;
+}
+
 TEST_F(GroupsTest, PurgedEventsAreAGap) {
     World::Node& keeper = start_keeper();
     Worker& first = worker();
