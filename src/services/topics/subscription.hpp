@@ -165,8 +165,9 @@ public:
     [[nodiscard]] bool is_caught_up() const { return behind_.empty() && dirty_.empty() && is_settled(); }
     // The number of events listed by sources but not yet delivered to the sink, counting all topics of their logs.
     [[nodiscard]] std::uint64_t lag() const;
-    // The number of meshes and present sources that may have events of the pattern, and owe their listing.
-    [[nodiscard]] std::size_t unlisted(const std::string& pattern) const;
+    // The number of meshes and present sources that may have events of the pattern, and owe their listing. A
+    // source in another mesh does not count if it has given that to `reader`, which may be null.
+    [[nodiscard]] std::size_t unlisted(const std::string& pattern, const Subscription* reader) const;
 
     [[nodiscard]] bool has_work() const;
     void run();

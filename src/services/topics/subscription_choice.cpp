@@ -420,12 +420,17 @@ std::uint64_t Subscription::lag() const {
     return events;
 }
 
-std::size_t Subscription::unlisted(const std::string& pattern) const {
+std::size_t Subscription::unlisted(const std::string& pattern, const Subscription* reader) const {
     const wire::Patterns patterns{pattern};
     std::size_t count = port_.unreached(patterns).size();
+    const auto is_read = [&](const base::EndpointId& id) {
+        if (reader == nullptr || !reader->sources_.all().contains(id)) return false;
+        const Source& source = reader->sources_.all().at(id);
+        return source.info.is_remote && source.is_listed;
+    };
     for (const auto& [id, source] : sources_.all())
         if (!source.is_gone && (!source.is_listed || source.owes_answer()) &&
-            source.info.holdings.all().may_match(patterns))
+            source.info.holdings.all().may_match(patterns) && !is_read(id))
             ++count;
     return count;
 }

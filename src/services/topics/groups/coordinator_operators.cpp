@@ -68,7 +68,8 @@ void Coordinator::list(LinkId link) {
     for (const auto& [id, group] : table_.all()) {
         if (!is_shown_to(client, id, group)) continue;
         wire::GroupDescribed described = describe(id, group);
-        described.unreachable = parts_.keeping ? parts_.keeping->unlisted(id.pattern) : 0;
+        const Subscription* reading = described.is_served ? sessions_.at(id).subscription.get() : nullptr;
+        described.unreachable = parts_.keeping ? parts_.keeping->unlisted(id.pattern, reading) : 0;
         described.name.erase(0, client.prefix.size());
         if (wire::parse_name("", described.name)) links_.send(link, described);
     }
