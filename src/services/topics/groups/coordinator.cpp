@@ -281,10 +281,9 @@ void Coordinator::on_update(const base::EndpointId& keeper, const wire::GroupUpd
     if (group == nullptr) return;
     if (is_served) note_progress(session->second);
     const wire::Merged merged = wire::merge(group->record, theirs);
-    if (merged == wire::Merged::outdated || merged == wire::Merged::resolved) table_.announce_whole(*group);
+    if (merged != wire::Merged::progress) table_.announce_whole(*group);
     if (merged == wire::Merged::outdated) return;
     if (group->record.created_ms != theirs.created_ms) table_.announce(*group);
-    if (theirs.is_restored && !group->record.is_restored) table_.announce_whole(*group);
     merged == wire::Merged::progress ? table_.save_paced() : void(table_.save());
     if (!is_served && update.is_whole && update.role == wire::GroupRole::serving)  // It has forgotten dormant logs.
         std::erase_if(group->record.cursor.logs, [&](const auto& log) {

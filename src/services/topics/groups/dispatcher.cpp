@@ -66,7 +66,7 @@ void Dispatcher::take(const Complaint& complaint) {
 // Only its operator knows whether the group is new, or was lost with its keeper's disk and has missed these events.
 void Dispatcher::on_expired_before_start() {
     if (!std::exchange(has_told_of_expired_, true))
-        warn("it has no saved position, so it begins at the oldest event that is left; earlier ones have expired");
+        warn("it begins at the oldest event that is left; earlier ones have expired");
 }
 
 void Dispatcher::warn(const std::string& text) {

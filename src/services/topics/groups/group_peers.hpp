@@ -3,8 +3,9 @@
 // Copies the records of groups between the keepers of one mesh.
 //
 // Rules
-//  1. A keeper sends what it has changed to each other keeper that may keep the group's pattern. It does not pass on
-//     what it has received. After either has restarted, or was out of the other's sight, it sends all its records.
+//  1. A keeper sends what it has changed to each other keeper that may keep the group's pattern. Of what it has
+//     received, it passes on only a new generation. To a keeper that is new, has restarted or was out of its sight, it
+//     sends all its records.
 //  2. A link is closed after kParkAfter without a change. Only that orderly end confirms what was sent, so idle groups
 //     need no connection.
 //  3. A keeper takes a record only from a member of its mesh that may keep the pattern, and only if it keeps that

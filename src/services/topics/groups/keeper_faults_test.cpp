@@ -285,6 +285,19 @@ TEST_F(TwoKeepersTest, ADeletionSparesAGroupThatWasMadeAfterIt) {
     EXPECT_EQ(lags(), std::vector<std::uint64_t>(2, 0));
 }
 
+TEST_F(TwoKeepersTest, AnIdleGroupOutlivesTheKeepersThatHadIt) {
+    publish(a_, numbers(3));
+    drain(a_, "g");
+    ASSERT_EQ(lags(), std::vector<std::uint64_t>(2, 0));
+    const bool a_has_served = inquire(a_, {{}, "**"}, &a_).groups.at(0).second.is_served;
+    retire(a_has_served ? a_ : b_);
+    World::Node& third = start_keeper();
+    world_.run_for(30s);
+    retire(a_has_served ? b_ : a_);
+    drain(third, "g");
+    EXPECT_EQ(workers_.back().done, Lines{});
+}
+
 TEST_F(TwoKeepersTest, TheFirstMemberOfARestoredGroupIsWarnedUnlessAnotherKeeperHasIt) {
     const auto restore = [&] {
         world_.crash(a_);
