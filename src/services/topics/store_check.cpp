@@ -51,7 +51,9 @@ Contents read_contents(const wire::LogId& log, const wire::SegmentName& name, ba
         found.last_batch_at = at;
         found.whole_bytes = at + record.bytes;
         found.name.end_offset = batch->end().offset;
-        if (!found.is_damaged) found.name.stored_ms = std::max(found.name.stored_ms, record.stored_ms);
+        // After damage, times cannot be trusted. An earlier one would make a reader from now skip this batch, so the
+        // file gets none of this node's clock, and counts as new.
+        found.name.stored_ms = found.is_damaged ? 0 : std::max(found.name.stored_ms, record.stored_ms);
         found.name.published_ms = std::max(found.name.published_ms, batch->unix_ms);
         found.name.has_ids = found.name.has_ids || (is_open && has_event_ids(*batch));
     }

@@ -277,6 +277,11 @@ private:
     std::set<std::size_t> may_miss_files_;
 };
 
+// The publisher restarts before it is asked where "now" is, and the newest event follows damage in its open file.
+TEST(Histories, AnEventBehindDamageDoesNotSeemOld) {
+    EXPECT_EQ(History(4014).run().findings, std::vector<std::string>());
+}
+
 TEST(Histories, NothingIsMissedInSilence) {
     const auto [first, last] = seeds_to_run(150);
     std::uint64_t acknowledged = 0, events = 0, gaps = 0;
