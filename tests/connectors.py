@@ -112,7 +112,7 @@ def nothing_circles_and_refusals_block_nothing(home):
         site.say("pub", "shop/large", stdin=b"small\n" + b"x" * 2 * SIZE_MAX + b"\nsmall too\n" + b"y" * 20 * SIZE_MAX + b"\n")
         site.say("pub", "shop/last", "last")
         engine.put([(engine.odd_topic or "shop/till", b"odd", {"unit": "kg", "event-id": "1", "Status": "404"}), ("shop/till", b"same id", {"event-id": "1"}),
-                    ("shop/till", b"crowded", {f"h{n}": "x" for n in range(40)}), ("shop/till", b"deep", {"grapevine-topic": "a/" * 20}),
+                    ("shop/till", b"crowded", {f"h{n}": "x" for n in range(40)}), ("shop" + "/a" * 20, b"deep", {"grapevine-topic": "shop" + "/a" * 20}),
                     ("shop/till", b"elsewhere", {"grapevine-topic": "bank/pay"})])
         cli.wait_until(lambda: len(engine.taken()) >= 9 and len(site.events("**")) >= 13, SECONDS, "all have arrived", 200)
         # These two follow whatever would come back.
@@ -131,15 +131,44 @@ def nothing_circles_and_refusals_block_nothing(home):
         assert {"unit": "EUR", "grapevine-topic": "shop/a.b+c", "grapevine-via": "mesh:farm"}.items() <= records[b"first"][1].items()
         events = {event["payload"]: event for event in site.events("**") if "dead-letters" not in event["topic"]}
         assert events["odd"]["topic"] == "/".join(filter(None, ["shop", engine.odd_part])) and events["odd"]["headers"]["unit"] == "kg"
-        assert events["elsewhere"]["topic"] == "shop/bank/pay" and "same id" in events and len(events) == 11, events.keys()
+        assert events["elsewhere"]["topic"] == ("shop/pay" if KIND == "kafka" else "shop/till")
+        assert "same id" in events and len(events) == 11, events.keys()
         letters = site.events("shop/dead-letters/*")
         assert sorted(letter["payload"][:7] for letter in letters) == ["crowded", "deep", "xxxxxxx", "yyyyyyy"]
         assert all(letter["headers"]["dead-reason"] for letter in letters)
+
+
+def two_exports_refuse_an_event_once_each(home):
+    with Site(home) as site, contextlib.ExitStack() as jobs:
+        for name in "ab":
+            jobs.enter_context(site.connector("export", "shop/**", "--name", name, "--origin", name, *site.own_node(name)))
+        site.say("pub", "shop/large", stdin=b"y" * 20 * SIZE_MAX + b"\n")
+        cli.wait_until(lambda: len(site.events("shop/dead-letters/*")) >= 4, SECONDS, "each has refused the other's dead letter", 200)
+        site.say("pub", "shop/end", "end")
+        cli.wait_until(lambda: b"end" in [data for _, data, _ in site.engine.taken()], SECONDS, "the last event")
+        assert len(site.events("shop/dead-letters/*")) == 4
+
+
+def two_exports_to_one_stream_both_arrive(home):
+    with Site(home) as site, site.connector("export", "shop/**", "--name", "a"), \
+            site.connector("export", "shop/**", "--name", "b", "--prefix", "acme."):
+        site.say("pub", "shop/till", "1")
+        cli.wait_until(lambda: {topic for topic, _, _ in site.engine.taken()} == {"shop/till", "acme/shop/till"}, SECONDS, "both have arrived", 200)
+
+
+def a_byte_order_mark_stops_no_import(home):
+    with Site(home) as site, site.connector("import", "odd/#", "--into", "acme", "--name", "in"):
+        def has_arrived():
+            site.engine.put([("odd/a", b"1", {"mark": "\ufeffx"})])
+            return site.events("acme/**")
+        cli.wait_until(has_arrived, SECONDS, "it imports", 200)
+        assert site.events("acme/**")[0]["headers"]["mark"] == "\ufeffx"
 
 
 if __name__ == "__main__":
     chosen = sys.argv.index("-k") if "-k" in sys.argv else len(sys.argv)
     KIND, COMMAND = sys.argv[1], sys.argv[2:chosen]
     cases = [nothing_circles_and_refusals_block_nothing, export_survives_kills, import_survives_kills]
-    cases += [a_former_filter_imports_nothing] if KIND == "mqtt" else []
+    cases += {"mqtt": [a_former_filter_imports_nothing, a_byte_order_mark_stops_no_import, two_exports_refuse_an_event_once_each],
+              "jetstream": [two_exports_to_one_stream_both_arrive]}.get(KIND, [])
     sys.exit(cli.main([case for case in cases if "".join(sys.argv[chosen + 1:]) in case.__name__]))

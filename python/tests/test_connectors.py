@@ -1,5 +1,6 @@
 """How topics and headers are mapped. tests/connectors.py has the real engines."""
 
+import re
 import sys
 
 import pytest
@@ -11,7 +12,12 @@ from grapevine.connectors._records import Record
     ("acme/eu/x", "acme/eu/x"), ("zigbee/lamp", "acme/eu/zigbee/lamp"), ("/a b", "acme/eu/=/a=20b"), ("acme/*", "acme/eu/acme/=2A")])
 def test_an_import_stays_within_its_topic(topic, expected):
     assert _records.topic_of(Record(topic.split("/"), b"", {}), ["acme", "eu"]) == expected
-    assert _records.topic_of(Record(["other"], b"", {"grapevine-topic": topic}), ["acme", "eu"]) == expected
+    assert _records.topic_of(Record(["other"], b"", {"grapevine-topic": topic}), ["acme", "eu"]) == "acme/eu/other"
+
+
+def test_the_header_of_the_topic_only_undoes_escapes():
+    for claimed, expected in ("a/b.c", "a/b.c"), ("z/b.c", "a/b=2Ec"), ("b.c", "a/b=2Ec"), ("a/b.c/d", "a/b=2Ec"):
+        assert _records.parts_of(["a", "b=2Ec"], {"grapevine-topic": claimed}, re.compile(r"\.")) == expected.split("/")
 
 
 def test_only_the_engine_names_an_event():

@@ -130,7 +130,7 @@ class Connector:
         return fresh
 
     async def _bury(self, refusals: list[Refusal], into: str, engine: str) -> None:
-        """Publishes dead letters. They count as coming from the engine, so they are not sent there."""
+        """Publishes dead letters. They count as having been at the engine too, so no engine refuses one twice."""
         stored = []
         for record, reason in refusals:
             topic = self._dead_letters or f"{into or record.parts[0]}/dead-letters/{self._name}"
@@ -141,7 +141,8 @@ class Connector:
                 "dead-source": record.id,
                 "dead-headers": json.dumps(record.headers),
             }
-            headers = {name: text[:_NOTE_CHARACTERS_MAX] for name, text in notes.items()} | {records.VIA: engine}
+            headers = {name: text[:_NOTE_CHARACTERS_MAX] for name, text in notes.items()}
+            headers[records.VIA] = records.with_via(record.headers, engine)[records.VIA][-_NOTE_CHARACTERS_MAX:]
             if record.id:
                 headers[records.EVENT_ID] = records.digest(self._name, engine, record.id)
             stored.append(await self._publish(topic, record.data if fits else b"", headers))

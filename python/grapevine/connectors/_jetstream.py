@@ -21,7 +21,7 @@ import nats.js.errors
 
 from .._errors import InvalidError
 from ._connector import BATCH_MAX
-from ._records import Record, Refusal, Unavailable, binary_header, escaped
+from ._records import Record, Refusal, Unavailable, binary_header, escaped, parts_of
 
 SERVER = "URLs, as nats://HOST:PORT,... or tls://HOST:PORT"
 SOURCE = "subjects of one stream, such as 'orders.>'"
@@ -116,7 +116,7 @@ class _Sink:
         # Headers such as Nats-Rollup are commands, with which a publisher could empty the stream. Clients take a message
         # with the header Status for one of the server's.
         headers = {re.sub(r"(?i)^(?=nats-|status$)", "source-", name): value for name, value in record.headers.items()}
-        headers["Nats-Msg-Id"] = record.id
+        headers["Nats-Msg-Id"] = self._options.prefix + record.id  # Two jobs may write one event to one stream.
         if reason := binary_header(record) or next((f"its header {n} has a colon" for n in headers if ":" in n), None):
             return reason
         size = len(record.data) + len("".join(f"{name}: {value}\r\n" for name, value in headers.items()).encode())
@@ -188,7 +188,7 @@ class _Source:
         self._messages += await self._pull(_PULLED_MAX, no_wait=True) if self._messages else []
         return [
             Record(
-                message.subject.split("."),
+                parts_of(message.subject.split("."), message.headers or {}, _NOT_IN_SUBJECT),
                 message.data,
                 dict(message.headers or {}),
                 f"{message.metadata.stream}/{message.metadata.sequence.stream}/{message.metadata.timestamp}",

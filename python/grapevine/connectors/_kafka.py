@@ -20,7 +20,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from .._errors import InvalidError
 from ._connector import BATCH_MAX
-from ._records import Record, Refusal, Unavailable, merged, raw
+from ._records import TOPIC, Record, Refusal, Unavailable, merged, raw
 
 SERVER = "bootstrap servers, as HOST:PORT,..."
 SOURCE = "a Kafka topic, or a regular expression that begins with ^"
@@ -63,6 +63,10 @@ class _Client:
             return await asyncio.get_running_loop().run_in_executor(self._thread, function, *arguments)
         except KafkaException as error:
             raise Unavailable(f"Kafka at {self._options.server}: {_text(error)}") from None
+        except SystemError as error:  # The client runs callbacks while it raises a fatal error, as when it is fenced.
+            if not isinstance(error.__cause__, KafkaException):
+                raise
+            raise Unavailable(f"Kafka at {self._options.server}: {_text(error.__cause__)}") from None
 
     def _open(self) -> None:
         raise NotImplementedError
@@ -254,7 +258,9 @@ def _record_of(message: Any) -> Record:
         headers["kafka-tombstone"] = "true"
     # Offsets begin anew in a topic that was deleted and made again.
     name = f"{message.topic()}/{message.partition()}/{message.offset()}/{message.timestamp()[1]}"
-    return Record([message.topic()], message.value() or b"", headers, name)
+    # The header may only add to Kafka's topic, because that is what Kafka has let its writer use.
+    parts = [message.topic(), *headers.get(TOPIC, "").split("/")[1:]]
+    return Record(parts, message.value() or b"", headers, name)
 
 
 def sink(options: argparse.Namespace) -> contextlib.AbstractAsyncContextManager[_Sink]:

@@ -15,15 +15,16 @@ from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
 
+from paho.mqtt import properties as paho_properties
 from paho.mqtt.client import Client, MQTTv5, topic_matches_sub
 from paho.mqtt.enums import CallbackAPIVersion
 from paho.mqtt.packettypes import PacketTypes
-from paho.mqtt.properties import Properties
+from paho.mqtt.properties import MalformedPacket, Properties
 from paho.mqtt.subscribeoptions import SubscribeOptions
 
 from .._errors import InvalidError
-from ._connector import BATCH_MAX
-from ._records import Record, Refusal, Unavailable, binary_header, escaped, merged
+from ._connector import BATCH_MAX, log
+from ._records import Record, Refusal, Unavailable, binary_header, escaped, merged, parts_of
 
 SERVER = "mqtt://HOST[:PORT], or mqtts:// for TLS"
 SOURCE = "a topic filter, such as 'sensors/#'"
@@ -34,6 +35,18 @@ _NOT_IN_TOPIC = re.compile(r"\+")
 _NEVER_EXPIRES = 0xFFFFFFFF
 # Reason codes that blame a message: malformed, protocol error, not authorized, invalid topic, too large, invalid payload.
 _REFUSALS = {0x81, 0x82, 0x87, 0x90, 0x95, 0x99}
+
+
+def _read_text(buffer: bytes, available: int) -> tuple[str, int]:
+    end = 2 + int.from_bytes(buffer[:2], "big")
+    if end > available:
+        raise MalformedPacket("a string is longer than its packet")
+    return buffer[2:end].decode(errors="surrogateescape"), end
+
+
+# paho ends the connection if a property has U+FEFF, which MQTT 5 allows (1.5.4). The broker would send that message
+# again for ever, so any device could stop an import.
+vars(paho_properties)["readUTF"] = _read_text
 
 
 class _Rejected(Unavailable):
@@ -97,9 +110,11 @@ class _Client:
             raise Unavailable(self._text(error)) from None
         self._paho, self._answers = paho, answers
         paho.loop_start()
-        _, (_, reason, properties) = await self._next()
+        _, (flags, reason, properties) = await self._next()
         if reason.is_failure:
             raise Unavailable(self._text(reason))
+        if session_expiry and not flags.session_present:
+            log.warning("%s", self._text(f"it had no session {name}, so messages from before now will not come"))
         return properties
 
     async def aclose(self) -> None:
@@ -214,15 +229,16 @@ class _Source(_Client):
                 raise Unavailable(self._text(f"it does not grant {self._options.source} with QoS 1: {values[1][0]}"))
         # The session may still have the filters of earlier runs.
         wanted = re.sub(r"^\$share/[^/]+/", "", self._options.source)
-        return [
-            Record(message.topic.split("/"), message.payload, merged(getattr(message.properties, "UserProperty", [])))
-            for message in self._messages
-            if topic_matches_sub(wanted, message.topic)
-        ]
+        return [_record_of(message) for message in self._messages if topic_matches_sub(wanted, message.topic)]
 
     async def acknowledge(self) -> None:
         for message in self._messages:
             self._paho.ack(message.mid, message.qos)
+
+
+def _record_of(message: Any) -> Record:
+    headers = merged(getattr(message.properties, "UserProperty", []))
+    return Record(parts_of(message.topic.split("/"), headers, _NOT_IN_TOPIC), message.payload, headers)
 
 
 @contextlib.asynccontextmanager

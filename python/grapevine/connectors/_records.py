@@ -96,9 +96,15 @@ def record_of(event: Event, mesh: str) -> Record:
     return Record(event.topic.split("/"), event.data, headers, event.key, event.time)
 
 
+def parts_of(found: list[str], headers: dict[str, str], forbidden: re.Pattern[str]) -> list[str]:
+    """Undoes the escapes of an export. The header TOPIC can do no more, or a writer could evade the engine's rules."""
+    claimed = headers.get(TOPIC, "").split("/")
+    return claimed if TOPIC in headers and [escaped(part, forbidden) for part in claimed] == found else found
+
+
 def topic_of(record: Record, into: list[str]) -> str:
     """Always begins with `into`, so whoever may write to the engine gets no more than that part of the mesh."""
-    parts = record.headers[TOPIC].split("/") if TOPIC in record.headers else record.parts
+    parts = record.parts
     rest = parts[len(into) :] if parts[: len(into)] == into else parts
     return "/".join([*into, *(escaped(part, _NOT_IN_TOPIC) for part in rest)])
 
