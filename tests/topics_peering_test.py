@@ -93,6 +93,26 @@ def a_group_takes_only_what_the_peering_lets_in(home):
         assert city.say("sub", "acme/a", "--group", "narrow", "--count", "1") == "one"
 
 
+def a_peer_reaches_neither_a_third_mesh_nor_its_groups(home):
+    with Hosts(home) as hosts:
+        farm, city = peered(hosts)
+        guests = [hosts.init(mesh, "--type", "gateway", "--no-keep") for mesh in ("b", "b--x")]
+        for guest in guests:
+            city.say("peer", guest.say("peers", "--card"), "--visit", "*", "--subscribe", "**")
+            guest.say("peer", city.say("peers", "--card"), "--visit", "*", "--publish", "**")
+        farm.say("pub", "acme/a", "secret", "--copies", "0")
+        city.say("pub", "acme/b", "shared")
+        await_export(city, "acme/**", 0, "secret")
+        drain = "sub", "acme/**", "--until-caught-up", "--group"
+        for guest in guests:
+            await_export(guest, "acme/**", 0, "shared")
+        assert guests[1].run(*drain, "pay")[1].split() == ["shared"]
+        assert guests[0].ask("groups")["groups"] == [] and guests[0].run(*drain, "x--pay")[0] == 2
+        for tenant in range(17):
+            code, _, err = guests[0].run("sub", f"t{tenant}/a", "--until-caught-up", "--group", "same")
+            assert ("at most 16" in err) == (tenant == 16), (tenant, code, err)
+
+
 def a_narrowed_peering_ends_a_forwarded_connection(home):
     backend, port = Backend(), free_address()
     with Hosts(home) as hosts:
@@ -110,4 +130,4 @@ if __name__ == "__main__":
     sys.exit(cli.main([what_is_away_in_the_other_mesh_counts_only_for_the_shared_tenant,
                        a_hub_keeps_the_tenant_that_it_is_granted, copies_in_a_mesh_that_only_keeps_are_read_back,
                        a_peer_has_groups_of_its_own_and_loses_them_with_its_grant, a_group_takes_only_what_the_peering_lets_in,
-                       a_narrowed_peering_ends_a_forwarded_connection]))
+                       a_peer_reaches_neither_a_third_mesh_nor_its_groups, a_narrowed_peering_ends_a_forwarded_connection]))

@@ -53,6 +53,11 @@ base::Status Grants::may(const base::EndpointId& peer, wire::TopicRight right, s
                                                                          : "' (grapevine mesh admit)"));
 }
 
+std::string Grants::peered_mesh_of(const base::EndpointId& peer) {
+    const wire::SignedTicket* ticket = peer != self_ ? open(credentials_.ticket_of(peer)) : nullptr;
+    return ticket != nullptr && credentials_.peering(ticket->value.mesh) != nullptr ? ticket->value.mesh : "";
+}
+
 base::Status Grants::may_anywhere(wire::TopicRight right, std::string_view pattern) {
     for (const base::ByteView ticket : credentials_.visit_tickets())
         if (has_right(open(ticket), right, pattern)) return {};

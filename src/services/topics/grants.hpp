@@ -23,6 +23,8 @@ public:
     [[nodiscard]] base::Status may(const base::EndpointId& peer, wire::TopicRight right, std::string_view pattern);
     // Checks the right against the peering with the ticket's mesh, if there is one.
     [[nodiscard]] base::Status check_peering(base::ByteView ticket, wire::TopicRight right, std::string_view pattern);
+    // As Port::peered_mesh_of().
+    [[nodiscard]] std::string peered_mesh_of(const base::EndpointId& peer);
     // Checks whether this node has the right in its own mesh, or in any that it may visit.
     [[nodiscard]] base::Status may_anywhere(wire::TopicRight right, std::string_view pattern);
     // Returns for how much of `pattern` the ticket grants `right`, ignoring its validity period. The ticket must come

@@ -89,6 +89,8 @@ public:
     // only that a known authority issued the ticket to the publisher.
     [[nodiscard]] virtual bool proves(const base::EndpointId& holder, base::ByteView ticket,
                                       const base::EndpointId& publisher, std::string_view topic) = 0;
+    // The mesh of a connected peer, if a peering has admitted it. Otherwise empty.
+    [[nodiscard]] virtual std::string peered_mesh_of(const base::EndpointId& /*peer*/) { return {}; }
     // Fails if the holder is of a peered mesh that may not publish all topics of the pattern here.
     [[nodiscard]] virtual base::Status check_peering(const base::EndpointId& /*holder*/, std::string_view /*pattern*/) {
         return {};

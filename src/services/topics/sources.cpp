@@ -79,6 +79,7 @@ void Sources::set(const HolderInfo& holder) {
 }
 
 Source* Sources::put(const HolderInfo& holder) {
+    if (holder.is_remote && ignores_other_meshes_) return nullptr;
     HolderInfo info = holder;
     info.holdings.keeps.add(std::exchange(info.holdings.retired, {}));
     const wire::Patterns patterns = patterns_for(info);

@@ -122,6 +122,8 @@ public:
 
     // Must be the last call, unless the links are destroyed too.
     void close_all();
+    // Call before the first set().
+    void ignore_other_meshes() { ignores_other_meshes_ = true; }
     void set(const HolderInfo& holder);
     void remove(const base::EndpointId& id);
     void on_wake(const base::EndpointId& id);
@@ -205,7 +207,7 @@ private:
     std::uint64_t survey_ = 1;
     base::TimePoint began_;
     base::TimePoint audits_at_;  // When the audit rate limit regains its full burst.
-    bool is_dirty_ = false;
+    bool is_dirty_ = false, ignores_other_meshes_ = false;
     std::optional<base::TimePoint> deadline_;
 };
 

@@ -46,6 +46,10 @@ public:
     bool forget_keeper(const base::EndpointId& id, base::TimePoint now);
     void survey(const TopicSurvey::Request& request, base::TimePoint now);
     void on_disk(topics::DiskResult result, base::TimePoint now);
+    // Whether a ticket of this node, for any mesh, grants this at present.
+    [[nodiscard]] bool is_granted(wire::TopicRight right, std::string_view pattern) {
+        return grants_.may_anywhere(right, pattern).has_value();
+    }
     [[nodiscard]] const topics::Engine& engine() const { return engine_; }
     [[nodiscard]] std::uint64_t unix_ms() const override;
 
@@ -122,6 +126,9 @@ private:
                                       std::string_view pattern) override;
     [[nodiscard]] bool proves(const base::EndpointId& holder, base::ByteView ticket, const base::EndpointId& publisher,
                               std::string_view topic) override;
+    [[nodiscard]] std::string peered_mesh_of(const base::EndpointId& peer) override {
+        return grants_.peered_mesh_of(peer);
+    }
     [[nodiscard]] base::Status check_peering(const base::EndpointId& holder, std::string_view pattern) override;
     [[nodiscard]] wire::Holdings granted_holdings(const base::EndpointId& id, const wire::Digest& digest);
     [[nodiscard]] bool is_in_closed_mesh(const base::EndpointId& holder) const;

@@ -19,8 +19,14 @@ constexpr std::size_t kNoticesMax = 1024;
 
 }  // namespace
 
+base::Status check_group_name(std::string_view name) {
+    if (const auto parsed = wire::parse_name("group", name); !parsed) return tl::unexpected(parsed.error());
+    if (name.find(kMeshSeparator) == std::string_view::npos) return {};
+    return base::invalid("group '" + std::string(name) + "': '--' is reserved for the groups of peered meshes");
+}
+
 base::Status check(const Membership& membership) {
-    if (const auto name = wire::parse_name("group", membership.group); !name) return tl::unexpected(name.error());
+    if (auto name = check_group_name(membership.group); !name) return name;
     if (membership.concurrency < 1 || membership.concurrency > kConcurrencyMax)
         return base::invalid("concurrency: must be 1 to 1024");
     if (membership.ack_wait < kAckWaitMin || membership.ack_wait > kAckWaitMax)

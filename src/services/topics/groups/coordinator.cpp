@@ -34,9 +34,8 @@ void Coordinator::adopt(LinkId link, const base::EndpointId& peer, wire::LogFram
         return links_.close(link);
     }
     links_.hand_to(link, *this);
-    const auto ticket = wire::read_ticket(port_.ticket_of(peer)),
-               own = wire::read_ticket(port_.ticket_of(parts_.reading.self));
-    const std::string prefix = ticket && own && ticket->value.mesh != own->value.mesh ? ticket->value.mesh + "--" : "";
+    std::string prefix = port_.peered_mesh_of(peer);
+    if (!prefix.empty()) prefix += kMeshSeparator;
     auto* request = std::get_if<wire::JoinGroup>(&first);
     (request != nullptr ? request->name : std::get<wire::ManageGroups>(first).name).insert(0, prefix);
     clients_.emplace(link, Client{peer, std::move(first), prefix});
@@ -95,14 +94,15 @@ void Coordinator::check_rights_of(const base::EndpointId& peer) {
 void Coordinator::join(LinkId link, Client& client, const wire::JoinGroup& request) {
     if (const auto name = wire::parse_name("its name", request.name); !name)
         return finish(link, {wire::GroupVerdict::invalid, name.error().message});
+    if (const auto name = check_group_name(request.name.substr(client.prefix.size())); !name)
+        return finish(link, {wire::GroupVerdict::invalid, name.error().message});
     if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
+    const wire::GroupId id{request.pattern, request.name};
     const auto of_mesh = std::ranges::count_if(table_.all(), [&](const auto& entry) {
-        return entry.first.name.starts_with(client.prefix) && entry.first.name != request.name &&
-               entry.second.is_in_use();
+        return client.may_use(entry.first.name) && entry.first != id && entry.second.is_in_use();
     });
     if (!client.prefix.empty() && std::cmp_greater_equal(of_mesh, kGroupsOfTenantMax / 4))
         return finish(link, {wire::GroupVerdict::invalid, "a keeper has at most 16 groups of one peered mesh"});
-    const wire::GroupId id{request.pattern, request.name};
     StoredGroup* stored = table_.has_room_for(id) ? table_.find_or_add(id) : nullptr;
     if (stored == nullptr)
         return finish(link,
@@ -193,6 +193,8 @@ void Coordinator::serve(Session& session) {
     session.dispatcher = std::make_unique<Dispatcher>(parts, group.record.name);
     session.subscription = std::make_unique<Subscription>(
         parts_.reading, *session.dispatcher, wire::ReaderRole::subscriber, wire::Patterns{cursor.pattern}, cursor);
+    if (group.record.name.find(kMeshSeparator) != std::string::npos)
+        session.subscription->sources().ignore_other_meshes();
     introduce_(*session.subscription);
     session.has_lost_start = group.record.origin != 0 && cursor.is_new && cursor.start == wire::ReadStart();
     if (!cursor.start.is_by_age()) session.start_save = 0;

@@ -14,7 +14,8 @@
 //  4. A group is served for kLinger after its last consumer. So the failures of an event are still counted when it has
 //     crashed the only one.
 //  5. To a node of a peered mesh, a group NAME is the group MESH--NAME. So it can neither take the events of this
-//     mesh's groups nor move them, and its mesh has few groups of its own.
+//     mesh's groups nor move them, and its mesh has few groups of its own. These read only from this mesh's holders,
+//     like that node's subscriptions, and not what this keeper may read elsewhere.
 //  6. A keeper makes no group whose name it knows with another pattern of the tenant, if the consumer may subscribe to
 //     that. If two such groups arise all the same, both stay.
 //  7. A start by age means something only to the group's first subscription. The positions that this finds are saved
@@ -22,8 +23,8 @@
 //     kSilenceMax. A later subscription reads the other logs from their oldest events, and says so.
 //  8. Before it lists groups, a keeper asks the idle publishers for news, for up to kListingPatience. One that cannot
 //     wake it would otherwise be missing from the lag, unnoticed. Idle consumers are listed only if they answer too.
-//  9. The first consumer of a group that is from a backup is warned. Nobody knows where the logs of the lost keeper ended,
-//     so no gap may come for the events that only that one had.
+//  9. The first consumer of a group that is from a backup is warned. Nobody knows where the logs of the lost keeper
+//     ended, so no gap may come for the events that only that one had.
 
 #include <map>
 #include <memory>
@@ -82,6 +83,11 @@ private:
         std::optional<std::uint64_t> awaited_save{};  // An operator is answered when its change is on disk.
         std::optional<base::TimePoint> close_at{};
         bool was_warned = false;  // That the start of its group is not on disk.
+
+        // The prefix alone would also match the groups of a mesh whose name begins with it.
+        [[nodiscard]] bool may_use(std::string_view name) const {
+            return prefix.empty() || (name.starts_with(prefix) && check_group_name(name.substr(prefix.size())));
+        }
     };
     struct Session {
         StoredGroup* stored = nullptr;

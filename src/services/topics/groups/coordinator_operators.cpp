@@ -37,7 +37,7 @@ std::map<std::string, std::uint64_t> Coordinator::lags() const {
 }
 
 bool Coordinator::is_shown_to(const Client& client, const wire::GroupId& id, const StoredGroup& group) const {
-    return group.record.generation > 0 && id.name.starts_with(client.prefix) &&
+    return group.record.generation > 0 && client.may_use(id.name) &&
            wire::overlaps(std::get<wire::ManageGroups>(client.first).pattern, id.pattern) &&
            port_.may(client.peer, wire::TopicRight::subscribe, id.pattern);
 }
@@ -81,7 +81,7 @@ void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& 
     if (auto refused = refusal(client, request.pattern)) return finish(link, std::move(*refused));
     const wire::GroupId id{request.pattern, request.name};
     StoredGroup* group = table_.find(id);
-    if (group == nullptr || !group->record.exists())
+    if (group == nullptr || !group->record.exists() || !client.may_use(id.name))
         return finish(link, {wire::GroupVerdict::invalid, "this keeper has no such group"});
     const bool is_deleted = request.action == wire::GroupAction::remove;
     end_session(id, is_deleted ? wire::GroupAnswer{wire::GroupVerdict::invalid, "it was deleted"}

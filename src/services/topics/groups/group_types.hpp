@@ -24,6 +24,8 @@ inline constexpr base::Duration kAckWaitMin = std::chrono::milliseconds(100), kA
 inline constexpr base::Duration kSignOfLifeEvery = std::chrono::seconds(1), kSilenceMax = std::chrono::seconds(4);
 // A consumer returns an event that has waited this long for a free slot. Twice the backlog that a keeper aims at.
 inline constexpr base::Duration kSlotWaitMax = std::chrono::seconds(1);
+// In the keeper's mesh, a peered mesh's group is named MESH--NAME. No member may join with such a name.
+inline constexpr std::string_view kMeshSeparator = "--";
 inline constexpr std::string_view kDeadLetters = "dead-letters";  // The second part of their topics.
 
 struct Membership {
@@ -35,6 +37,7 @@ struct Membership {
 };
 // Errors name the setting and the rule.
 base::Status check(const Membership& membership);
+base::Status check_group_name(std::string_view name);
 
 // A start by age that means the same moment after `waited`.
 inline wire::ReadStart aged(wire::ReadStart start, base::Duration waited) {
