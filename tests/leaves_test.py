@@ -104,6 +104,19 @@ def sync_says_when_nobody_keeps_a_topic(home):
         assert code == 124 and "the events of farm/wind" in err, (code, err)
 
 
+def sync_follows_the_grants_that_changed_while_it_slept(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        leaf = join_leaf(hosts, hub, "--name", "silo")
+        leaf.program.end()
+        leaf.say("sync", "--pub", "farm/temp", stdin=b"1\n")
+        for tenant in "abc":
+            hub.say("set", "silo", "--publish", f"{tenant}/up", "--subscribe", f"{tenant}/down")
+            hub.say("pub", f"{tenant}/down", "on")
+            assert leaf.say("sync", "--pub", f"{tenant}/up", "--sub", f"{tenant}/down", stdin=b"2\n") == "on"
+        assert leaf.run("sync", "--pub", "farm/temp", "--timeout", "1s", stdin=b"3\n")[0] == 5
+
+
 def members_come_in_pages(home):
     with Hosts(home) as hosts:
         hub = hosts.init("farm")
@@ -164,4 +177,4 @@ if __name__ == "__main__":
     sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words,
                        a_leaf_that_sleeps_syncs_with_one_command, a_leaf_that_only_syncs_is_renewed,
                        sync_says_when_nobody_keeps_a_topic, members_come_in_pages, a_cloned_leaf_is_reported,
-                       sleeping_leaves_outlast_the_hub_that_admitted_them]))
+                       sleeping_leaves_outlast_the_hub_that_admitted_them, sync_follows_the_grants_that_changed_while_it_slept]))

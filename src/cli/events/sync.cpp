@@ -1,8 +1,10 @@
 // `grapevine sync`: one waking of a device that sleeps. The node runs on a second thread, while this one runs `pub` and
 // `sub` through its control socket.
 
+#include <functional>
 #include <future>
 #include <thread>
+#include <utility>
 
 #include <algorithm>
 #include <grapevine/node.hpp>
@@ -60,12 +62,28 @@ public:
         return result;
     }
 
+    // The node may have been granted this while it slept. Its issuer then sends a new ticket once they are connected.
+    void await_grant(wire::TopicRight right, const std::string& pattern, base::Duration timeout) {
+        await([&](base::Duration waited) {
+            return services().topics.is_granted(right, pattern) ||
+                   waited >= std::min<base::Duration>(timeout, kRenewalWaitMax);
+        });
+    }
+
     // Waits until a keeper has all events, also those of `topics`, and a ticket that is due is renewed. Returns what no
     // keeper has confirmed, or an empty string.
-    std::string settle(std::vector<std::string> topics, base::Duration timeout) {
-        topics_ = std::move(topics);
-        loop_.post([this, timeout] { check(SteadyClock::now(), timeout); });
-        return uncopied_.get_future().get();
+    std::string settle(const std::vector<std::string>& topics, base::Duration timeout) {
+        std::string uncopied;
+        await([&](base::Duration waited) {
+            const auto& hand_over = services().topics.engine().hand_over();
+            uncopied = hand_over.uncopied() > 0 ? std::to_string(hand_over.uncopied()) + " events" : "";
+            for (const std::string& topic : topics)
+                if (uncopied.empty() && !hand_over.is_copied(topic))
+                    uncopied = "the events of " + base::printable(topic);
+            const bool waits = !uncopied.empty() || (services().renewal.is_due() && waited < kRenewalWaitMax);
+            return !waits || waited >= timeout;
+        });
+        return uncopied;
     }
 
     [[nodiscard]] bool is_shut_out() {
@@ -75,22 +93,25 @@ public:
     }
 
 private:
-    void check(SteadyClock::time_point began, base::Duration timeout) {
-        const stack::Services& services = *NodeStart::host_of(*node_).stack().services();
-        const auto& hand_over = services.topics.engine().hand_over();
-        std::string uncopied = hand_over.uncopied() > 0 ? std::to_string(hand_over.uncopied()) + " events" : "";
-        for (const std::string& topic : topics_)
-            if (uncopied.empty() && !hand_over.is_copied(topic)) uncopied = "the events of " + base::printable(topic);
-        const auto waited = SteadyClock::now() - began;
-        const bool waits = !uncopied.empty() || (services.renewal.is_due() && waited < kRenewalWaitMax);
-        if (!waits || waited >= timeout) return uncopied_.set_value(uncopied);
-        loop_.after(kSettledCheckEvery, [this, began, timeout] { check(began, timeout); });
+    [[nodiscard]] stack::Services& services() { return *NodeStart::host_of(*node_).stack().services(); }
+
+    // Returns when the condition holds. It is evaluated on the node's thread.
+    void await(std::function<bool(base::Duration waited)> condition) {
+        condition_ = std::move(condition);
+        const auto holds = has_held_.get_future();
+        loop_.post([this] { check(SteadyClock::now()); });
+        holds.wait();
+    }
+
+    void check(SteadyClock::time_point began) {
+        if (condition_(SteadyClock::now() - began)) return std::exchange(has_held_, {}).set_value();
+        loop_.after(kSettledCheckEvery, [this, began] { check(began); });
     }
 
     Loop loop_;
     std::unique_ptr<Node> node_;
-    std::vector<std::string> topics_;
-    std::promise<std::string> uncopied_;
+    std::function<bool(base::Duration)> condition_;
+    std::promise<void> has_held_;
     std::thread thread_;
 };
 
@@ -148,6 +169,10 @@ int run_sync(const cli::Parsed& parsed) {
     const auto unless_shut_out = [&](int code) {
         return node.is_shut_out() ? cli::exit_code(cli::Exit::denied) : code;
     };
+    if (const std::string topic = parsed.text("--pub"); wire::check_topic(topic))
+        node.await_grant(wire::TopicRight::publish, topic, *timeout);
+    if (const std::string pattern = parsed.text("--sub"); wire::check_pattern(pattern))
+        node.await_grant(wire::TopicRight::subscribe, pattern, *timeout);
     if (parsed.has("--pub"))
         if (const int code = run(pub_command(), parsed.text("--pub"), {{"--copies", {"1"}}}); code != 0)
             return unless_shut_out(code);

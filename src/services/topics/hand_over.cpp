@@ -23,15 +23,20 @@ void HandOver::begin() {
     parts_.holder.announce_leaving();
 }
 
+std::uint64_t HandOver::unconfirmed(const Log& log, wire::Position confirmed) const {
+    return log.events_from(parts_.state.may_publish(log.id.tenant) ? confirmed
+                                                                   : std::max(confirmed, log.inventory.copied));
+}
+
 bool HandOver::waits_for(const Log& log, const Copies& copies) const {
     if (log.unwritten_bytes > 0 && !log.error) return true;
     const auto is_fetching = [&](const auto& entry) {
         const auto& [id, keeper] = entry;
-        return keeper.keeps.may_contain(log.id.tenant) && log.events_from(copies.end_of(id)) > 0 &&
+        return keeper.keeps.may_contain(log.id.tenant) && unconfirmed(log, copies.end_of(id)) > 0 &&
                (parts_.port.is_member(id) || parts_.holder.has_link_from(id));
     };
     if (copies.shortfall().under_copied > 0 && std::ranges::any_of(parts_.state.keepers(), is_fetching)) return true;
-    if (log.events_from(copies.reached_by(1)) == 0) return false;
+    if (unconfirmed(log, copies.reached_by(1)) == 0) return false;
     const bool is_news = parts_.port.now() < noticed_at_ && parts_.counters.published > 0;
     return (is_news && (!has_joined_ || !parts_.port.is_alone())) || parts_.holder.is_waking() ||
            parts_.holder.has_subscriber_behind(log.id);
@@ -47,20 +52,20 @@ bool HandOver::is_waiting() const {
 std::uint64_t HandOver::uncopied() const {
     std::uint64_t events = 0;
     parts_.publisher.each_log(
-        [&](const Log& log, const Copies& copies) { events += log.events_from(copies.reached_by(1)); });
+        [&](const Log& log, const Copies& copies) { events += unconfirmed(log, copies.reached_by(1)); });
     return events;
 }
 
 bool HandOver::is_copied(std::string_view topic) const {
     bool lacks = false;
     parts_.publisher.each_log([&](const Log& log, const Copies& copies) {
-        lacks = lacks || (log.id.tenant == wire::tenant_of(topic) && log.events_from(copies.copied_of(topic)) > 0);
+        lacks = lacks || (log.id.tenant == wire::tenant_of(topic) && unconfirmed(log, copies.copied_of(topic)) > 0);
     });
     return !lacks;
 }
 
 std::string HandOver::failure_of(const Log& log, const Copies& copies) const {
-    const std::uint64_t events = log.events_from(copies.reached_by(1));
+    const std::uint64_t events = unconfirmed(log, copies.reached_by(1));
     if (events == 0 || !wire::within_tenant(parts_.config.keep, log.id.tenant).empty()) return "";
     const std::string what = std::to_string(events) + " events of tenant " + log.id.tenant;
     if (copies.knows_keeper()) return "no keeper has confirmed " + what;

@@ -56,6 +56,9 @@ public:
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const;
 
 private:
+    // Counts the events from `confirmed` on. Keepers confirm nothing to a node that may no longer publish to the
+    // tenant, so there the confirmations of earlier runs count too.
+    [[nodiscard]] std::uint64_t unconfirmed(const Log& log, wire::Position confirmed) const;
     [[nodiscard]] bool waits_for(const Log& log, const Copies& copies) const;
     // Returns an empty string if the log's hand-over did not fail.
     [[nodiscard]] std::string failure_of(const Log& log, const Copies& copies) const;

@@ -66,6 +66,9 @@ public:
     [[nodiscard]] const wire::Patterns& retired() const { return state_.retired; }
     [[nodiscard]] std::uint64_t retired_ms() const { return state_.retired_ms; }
 
+    [[nodiscard]] bool may_publish(std::string_view tenant) const {
+        return !wire::within_tenant(state_.publish_grants, tenant).empty();
+    }
     // A caller that modifies these must request a save.
     [[nodiscard]] wire::Patterns& publish_grants() { return state_.publish_grants; }
     [[nodiscard]] std::map<base::EndpointId, wire::KeeperGaps>& peer_gaps() { return state_.peer_gaps; }
