@@ -16,7 +16,7 @@ def test_an_import_stays_within_its_topic(topic, expected):
 
 
 def test_the_header_of_the_topic_only_undoes_escapes():
-    for claimed, expected in ("a/b.c", "a/b.c"), ("z/b.c", "a/b=2Ec"), ("b.c", "a/b=2Ec"), ("a/b.c/d", "a/b=2Ec"):
+    for claimed, expected in ("a/b.c", "a/b.c"), ("z/b.c", "a/b=2Ec"), ("b.c", "a/b.c"), ("a/b.c/d", "a/b=2Ec"):
         assert _records.parts_of(["a", "b=2Ec"], {"grapevine-topic": claimed}, re.compile(r"\.")) == expected.split("/")
 
 

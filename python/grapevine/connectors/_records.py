@@ -99,7 +99,8 @@ def record_of(event: Event, mesh: str) -> Record:
 def parts_of(found: list[str], headers: dict[str, str], forbidden: re.Pattern[str]) -> list[str]:
     """Undoes the escapes of an export. The header TOPIC can do no more, or a writer could evade the engine's rules."""
     claimed = headers.get(TOPIC, "").split("/")
-    return claimed if TOPIC in headers and [escaped(part, forbidden) for part in claimed] == found else found
+    prefix, rest = found[: -len(claimed)], found[-len(claimed) :]
+    return prefix + claimed if TOPIC in headers and [escaped(part, forbidden) for part in claimed] == rest else found
 
 
 def topic_of(record: Record, into: list[str]) -> str:
