@@ -273,7 +273,10 @@ void Coordinator::on_update(const base::EndpointId& keeper, const wire::GroupUpd
     const wire::GroupRecord& theirs = update.record;
     const wire::GroupId id = theirs.id();
     const bool is_kept = theirs.generation > 0 && wire::covers(parts_.config.keep, theirs.cursor.pattern);
-    StoredGroup* group = is_kept && (theirs.is_deleted || table_.has_room_for(id)) ? table_.find_or_add(id) : nullptr;
+    // If one deletion displaced another, two full keepers could pass them back and forth.
+    const bool has_room = theirs.is_deleted ? table_.find(id) != nullptr || table_.all().size() < wire::kGroupsMax
+                                            : table_.has_room_for(id);
+    StoredGroup* group = is_kept && has_room ? table_.find_or_add(id) : nullptr;
     const auto session = sessions_.find(id);
     const bool is_served = session != sessions_.end() && session->second.dispatcher;
     if (session != sessions_.end() && !is_served &&
