@@ -102,6 +102,9 @@ def sync_says_when_nobody_keeps_a_topic(home):
         assert leaf.run("sync", "--pub", "farm/wind", "--timeout", "1s", stdin=b"2\n")[0] != 0
         code, _, err = leaf.run("sync", "--timeout", "2s")
         assert code == 124 and "the events of farm/wind" in err, (code, err)
+        hub.say("set", leaf.id, "--publish", "other/**")
+        for _ in range(2):
+            assert leaf.run("sync", "--timeout", "2s")[0] == 124, "losing the grant confirms nothing"
 
 
 def sync_follows_the_grants_that_changed_while_it_slept(home):

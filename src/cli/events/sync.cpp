@@ -71,15 +71,16 @@ public:
     }
 
     // Waits until a keeper has all events, also those of `topics`, and a ticket that is due is renewed. Returns what no
-    // keeper has confirmed, or an empty string.
-    std::string settle(const std::vector<std::string>& topics, base::Duration timeout) {
+    // keeper has confirmed, or an empty string. Only the topics that are not confirmed stay in `topics`.
+    std::string settle(std::vector<std::string>& topics, base::Duration timeout) {
         std::string uncopied;
         await([&](base::Duration waited) {
+            uncopied = "events that this node cannot read";
+            if (!services().topics.engine().store().loaded()) return waited >= timeout;
             const auto& hand_over = services().topics.engine().hand_over();
             uncopied = hand_over.uncopied() > 0 ? std::to_string(hand_over.uncopied()) + " events" : "";
-            for (const std::string& topic : topics)
-                if (uncopied.empty() && !hand_over.is_copied(topic))
-                    uncopied = "the events of " + base::printable(topic);
+            std::erase_if(topics, [&](const std::string& topic) { return hand_over.is_copied(topic); });
+            if (uncopied.empty() && !topics.empty()) uncopied = "the events of " + base::printable(topics.front());
             const bool waits = !uncopied.empty() || (services().renewal.is_due() && waited < kRenewalWaitMax);
             return !waits || waited >= timeout;
         });
@@ -129,11 +130,15 @@ std::string cursor_file(const std::filesystem::path& data_dir, const std::string
     return (data_dir / ("sync-" + std::to_string(base::siphash({}, base::as_bytes(pattern))) + ".cursor")).string();
 }
 
-// Returns the topics that `sync` has published to, with `topic` if that is valid. They are kept in a file, because a
-// node does not know the topics of the events from before its start.
+base::Status save_topics(const std::filesystem::path& data_dir, const std::vector<std::string>& topics) {
+    const std::string text = topics.empty() ? "" : base::joined(topics, "\n") + '\n';
+    return io::write_file_atomically("state file", data_dir / kTopicsFile, text, 0600, io::Durability::synced);
+}
+
+// Returns the topics that `sync` has published to and no keeper has confirmed, with `topic` if that is valid. They are
+// kept in a file, because a node does not know the topics of the events from before its start.
 base::Result<std::vector<std::string>> note_topic(const std::filesystem::path& data_dir, const std::string& topic) {
-    const std::filesystem::path path = data_dir / kTopicsFile;
-    auto text = io::read_file("state file", path, kTopicsFileMax, io::Privacy::anyone);
+    auto text = io::read_file("state file", data_dir / kTopicsFile, kTopicsFileMax, io::Privacy::anyone);
     if (!text && text.error().code != base::ErrorCode::not_found) return tl::unexpected(text.error());
     std::istringstream lines(text.value_or(""));
     std::vector<std::string> topics;
@@ -142,8 +147,7 @@ base::Result<std::vector<std::string>> note_topic(const std::filesystem::path& d
     if (!wire::check_topic(topic) || std::ranges::count(topics, topic) > 0) return topics;
     if (topics.size() == kTopicsMax) topics.erase(topics.begin());
     topics.push_back(topic);
-    const auto written =
-        io::write_file_atomically("state file", path, base::joined(topics, "\n") + '\n', 0600, io::Durability::synced);
+    const auto written = save_topics(data_dir, topics);
     return written ? base::Result<std::vector<std::string>>(std::move(topics)) : tl::unexpected(written.error());
 }
 
@@ -186,7 +190,9 @@ int run_sync(const cli::Parsed& parsed) {
         if (code != 0 && parsed.has("--pub"))
             cli::complain("a keeper has the events of --pub, so do not publish them again");
     }
-    const std::string uncopied = node.settle(*topics, *timeout);
+    std::vector<std::string> unconfirmed = *topics;
+    const std::string uncopied = node.settle(unconfirmed, *timeout);
+    if (unconfirmed != *topics) (void)save_topics(options->data_dir, unconfirmed);  // Else they are checked again.
     if (!uncopied.empty())
         code = fail_query({base::ErrorCode::busy,
                            "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});

@@ -59,7 +59,7 @@ std::uint64_t HandOver::uncopied() const {
 bool HandOver::is_copied(std::string_view topic) const {
     bool lacks = false;
     parts_.publisher.each_log([&](const Log& log, const Copies& copies) {
-        lacks = lacks || (log.id.tenant == wire::tenant_of(topic) && unconfirmed(log, copies.copied_of(topic)) > 0);
+        lacks = lacks || (log.id.tenant == wire::tenant_of(topic) && log.events_from(copies.copied_of(topic)) > 0);
     });
     return !lacks;
 }
