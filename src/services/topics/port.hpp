@@ -26,7 +26,8 @@ struct LinkId {
 
 struct LinkEnd {
     std::string why;
-    bool is_irrelevant = false;  // The peer was not dialled, because it may hold none of the topics.
+    // The peer was not dialled, because it may serve none of the topics. `why` is set if this node lacks the grant.
+    bool is_irrelevant = false;
 };
 
 // A node whose digest says that it has logs.

@@ -242,7 +242,8 @@ void Sources::fail(Source& source, const std::string& why, std::optional<base::D
 }
 
 void Sources::on_closed(Source& source, const LinkEnd& end) {
-    if (!end.is_irrelevant) return fail(source, end.why);
+    const bool has_lost_grant = !end.why.empty() && open_.role == wire::ReaderRole::subscriber;
+    if (!end.is_irrelevant || has_lost_grant) return fail(source, end.why);
     unlink(source);
     source.logs.clear();
     on_list_end(source, {survey_});

@@ -51,8 +51,10 @@ void Topics::connect(LinkId link, const wire::Digest& digest, const wire::Patter
     if (context_.kernel.has_left()) return fail(link, {"this node has left"});
     if (!wanted.empty() && is_in_closed_mesh(carrier.peer) &&
         std::ranges::none_of(wanted,
-                             [&](const std::string& pattern) { return may_serve(carrier.peer, digest, pattern); }))
-        return fail(link, {"", true});
+                             [&](const std::string& pattern) { return may_serve(carrier.peer, digest, pattern); })) {
+        const base::Status may = wanted.size() == 1 ? may_subscribe(wanted[0]) : base::Status();
+        return fail(link, {may ? "" : may.error().message, true});
+    }
     if (context_.directory.find(carrier.peer) == nullptr && !is_own_leaf(carrier.peer))
         remote_tickets_[carrier.peer] = digest.ticket;
     carrier.is_dialled = true;
