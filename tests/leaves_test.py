@@ -82,7 +82,7 @@ def a_leaf_that_sleeps_syncs_with_one_command(home):
         assert leaf.say(*wake) == ""
         hub.program.end()
         code, _, err = leaf.run(*wake, "--timeout", "1s", stdin=b"3\n")
-        assert code == 124 and "keepers" in err, err
+        assert code == 124 and "no keeper has confirmed" in err, err
         code, _, err = leaf.run("sync", "--timeout", "1s")
         assert code == 124 and "no keeper has confirmed" in err, err
         hub.start("node")
@@ -118,6 +118,31 @@ def sync_follows_the_grants_that_changed_while_it_slept(home):
             hub.say("pub", f"{tenant}/down", "on")
             assert leaf.say("sync", "--pub", f"{tenant}/up", "--sub", f"{tenant}/down", stdin=b"2\n") == "on"
         assert leaf.run("sync", "--pub", "farm/temp", "--timeout", "1s", stdin=b"3\n")[0] == 5
+        for _ in range(3):
+            hub.say("set", "silo", "--publish", "c/up", "--subscribe", "c/**")
+            assert leaf.say("sync", "--sub", "c/**", "--last") != ""
+            hub.say("set", "silo", "--publish", "c/up", "--subscribe", "c/down")
+            code, out, err = leaf.run("sync", "--sub", "c/**", "--last", "--timeout", "1s")
+            assert code != 0 or out != "", "an empty answer is not a true one"
+
+
+def sync_without_a_hub_takes_all_lines_and_tells_of_those_that_it_drops(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        leaf = join_leaf(hosts, hub)
+        leaf.program.end()
+        leaf.say("sync", "--pub", "farm/temp", stdin=b"x\n")
+        hub.program.end()
+        wake = "sync", "--pub", "farm/temp", "--timeout", f"{2 * cli.SLOW}s"
+        assert leaf.run(*wake, stdin=b"x\n" * 100_000)[0] == 124
+        hub.start("node")
+        leaf.say("sync", "--timeout", "60s")
+        assert len(hub.say("sub", "farm/**", "--from", "start", "--until-caught-up").split()) == 100_001
+        hub.program.end()
+        with (leaf.data_dir / "settings.toml").open("a") as settings:
+            print('retention_size = "1MiB"', file=settings)
+        code, _, err = leaf.run(*wake, stdin=(b"y" * 1000 + b"\n") * 3000)
+        assert code == 1 and "dropped for room" in err, (code, err)
 
 
 def members_come_in_pages(home):
@@ -180,4 +205,5 @@ if __name__ == "__main__":
     sys.exit(cli.main([a_leaf_is_listed_reached_changed_and_removed, what_a_leaf_cannot_be_is_refused_in_words,
                        a_leaf_that_sleeps_syncs_with_one_command, a_leaf_that_only_syncs_is_renewed,
                        sync_says_when_nobody_keeps_a_topic, members_come_in_pages, a_cloned_leaf_is_reported,
-                       sleeping_leaves_outlast_the_hub_that_admitted_them, sync_follows_the_grants_that_changed_while_it_slept]))
+                       sleeping_leaves_outlast_the_hub_that_admitted_them, sync_follows_the_grants_that_changed_while_it_slept,
+                       sync_without_a_hub_takes_all_lines_and_tells_of_those_that_it_drops]))

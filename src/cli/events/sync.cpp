@@ -70,21 +70,34 @@ public:
         });
     }
 
-    // Waits until a keeper has all events, also those of `topics`, and a ticket that is due is renewed. Returns what no
-    // keeper has confirmed, or an empty string. Only the topics that are not confirmed stay in `topics`.
+    // Waits until a keeper has all events, also those of `topics`, and a due ticket is renewed. `timeout` counts
+    // from the last progress. Returns what no keeper has confirmed, or an empty string. Only the unconfirmed topics
+    // stay in `topics`. One that has lost its grant is among them, because a keeper leaves out its events.
     std::string settle(std::vector<std::string>& topics, base::Duration timeout) {
-        std::string uncopied;
+        std::string uncopied = "events that this node cannot read";
+        std::uint64_t before = 0;
+        base::Duration moved_at{};
         await([&](base::Duration waited) {
-            uncopied = "events that this node cannot read";
-            if (!services().topics.engine().store().loaded()) return waited >= timeout;
-            const auto& hand_over = services().topics.engine().hand_over();
-            uncopied = hand_over.uncopied() > 0 ? std::to_string(hand_over.uncopied()) + " events" : "";
-            std::erase_if(topics, [&](const std::string& topic) { return hand_over.is_copied(topic); });
+            services::Topics& service = services().topics;
+            if (!service.engine().store().loaded()) return waited >= timeout;
+            const auto& hand_over = service.engine().hand_over();
+            const std::uint64_t events = hand_over.uncopied();
+            if (events < std::exchange(before, events)) moved_at = waited;
+            std::erase_if(topics, [&](const std::string& topic) {
+                return hand_over.is_copied(topic) && service.is_granted(wire::TopicRight::publish, topic);
+            });
+            uncopied = events > 0 ? std::to_string(events) + " events" : "";
             if (uncopied.empty() && !topics.empty()) uncopied = "the events of " + base::printable(topics.front());
             const bool waits = !uncopied.empty() || (services().renewal.is_due() && waited < kRenewalWaitMax);
-            return !waits || waited >= timeout;
+            return !waits || waited - moved_at >= timeout;
         });
         return uncopied;
+    }
+
+    [[nodiscard]] services::topics::Counters counters() {
+        std::promise<services::topics::Counters> answer;
+        loop_.post([&] { answer.set_value(services().topics.engine().counters()); });
+        return answer.get_future().get();
     }
 
     [[nodiscard]] bool is_shut_out() {
@@ -135,20 +148,39 @@ base::Status save_topics(const std::filesystem::path& data_dir, const std::vecto
     return io::write_file_atomically("state file", data_dir / kTopicsFile, text, 0600, io::Durability::synced);
 }
 
-// Returns the topics that `sync` has published to and no keeper has confirmed, with `topic` if that is valid. They are
-// kept in a file, because a node does not know the topics of the events from before its start.
-base::Result<std::vector<std::string>> note_topic(const std::filesystem::path& data_dir, const std::string& topic) {
+// Returns the topics that `sync` has published to and no keeper has confirmed. They are kept in a file, because a node
+// does not know the topics of the events from before its start.
+base::Result<std::vector<std::string>> load_topics(const std::filesystem::path& data_dir) {
     auto text = io::read_file("state file", data_dir / kTopicsFile, kTopicsFileMax, io::Privacy::anyone);
     if (!text && text.error().code != base::ErrorCode::not_found) return tl::unexpected(text.error());
     std::istringstream lines(text.value_or(""));
     std::vector<std::string> topics;
     for (std::string line; std::getline(lines, line);)
         topics.push_back(line);
+    return topics;
+}
+
+// Adds `topic` if that is valid.
+base::Result<std::vector<std::string>> note_topic(const std::filesystem::path& data_dir,
+                                                  std::vector<std::string> topics, const std::string& topic) {
     if (!wire::check_topic(topic) || std::ranges::count(topics, topic) > 0) return topics;
     if (topics.size() == kTopicsMax) topics.erase(topics.begin());
     topics.push_back(topic);
     const auto written = save_topics(data_dir, topics);
     return written ? base::Result<std::vector<std::string>>(std::move(topics)) : tl::unexpected(written.error());
+}
+
+// Returns the exit code.
+int hand_over(AwakeNode& node, std::vector<std::string>& topics, base::Duration timeout) {
+    int code = 0;
+    if (const std::string uncopied = node.settle(topics, timeout); !uncopied.empty())
+        code = fail_query({base::ErrorCode::busy,
+                           "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});
+    if (const std::uint64_t dropped = node.counters().dropped_uncopied; dropped > 0)
+        code = fail_query({base::ErrorCode::failed,
+                           std::to_string(dropped) +
+                               " events were dropped for room before a keeper had them; raise --retention-size"});
+    return code;
 }
 
 int run_sync(const cli::Parsed& parsed) {
@@ -162,7 +194,8 @@ int run_sync(const cli::Parsed& parsed) {
     io::ignore_write_signals();
     AwakeNode node;
     if (const auto started = node.start(*settings, *options); !started) return cli::fail_with(started.error());
-    const auto topics = note_topic(options->data_dir, parsed.text("--pub"));
+    const auto earlier = load_topics(options->data_dir);
+    const auto topics = earlier ? note_topic(options->data_dir, *earlier, parsed.text("--pub")) : earlier;
     if (!topics) return cli::fail_with(topics.error());
 
     const auto run = [&](const Command& command, const std::string& argument, decltype(cli::Parsed::values) flags) {
@@ -177,25 +210,23 @@ int run_sync(const cli::Parsed& parsed) {
         node.await_grant(wire::TopicRight::publish, topic, *timeout);
     if (const std::string pattern = parsed.text("--sub"); wire::check_pattern(pattern))
         node.await_grant(wire::TopicRight::subscribe, pattern, *timeout);
-    if (parsed.has("--pub"))
-        if (const int code = run(pub_command(), parsed.text("--pub"), {{"--copies", {"1"}}}); code != 0)
-            return unless_shut_out(code);
-    int code = 0;
-    if (const std::string pattern = parsed.text("--sub"); parsed.has("--sub")) {
-        decltype(cli::Parsed::values) flags{{"--from", {parsed.has("--last") ? "last" : "start"}},
-                                            {"--until-caught-up", {}}};
-        if (!parsed.has("--last")) flags["--cursor"] = {cursor_file(options->data_dir, pattern)};
-        if (parsed.has("--json")) flags["--json"];
-        code = run(sub_command(), pattern, std::move(flags));
-        if (code != 0 && parsed.has("--pub"))
-            cli::complain("a keeper has the events of --pub, so do not publish them again");
-    }
-    std::vector<std::string> unconfirmed = *topics;
-    const std::string uncopied = node.settle(unconfirmed, *timeout);
+    // All lines go to the disk first. Waiting for a keeper that is away would leave the rest of them unread.
+    const int stored = parsed.has("--pub") ? run(pub_command(), parsed.text("--pub"), {}) : 0;
+    std::vector<std::string> unconfirmed = node.counters().published > 0 ? *topics : *earlier;
+    int code = stored != 0 ? stored : hand_over(node, unconfirmed, *timeout);
     if (unconfirmed != *topics) (void)save_topics(options->data_dir, unconfirmed);  // Else they are checked again.
-    if (!uncopied.empty())
-        code = fail_query({base::ErrorCode::busy,
-                           "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});
+    const std::string pattern = parsed.text("--sub");
+    if (stored != 0 || !parsed.has("--sub") || std::ranges::count(unconfirmed, parsed.text("--pub")) > 0)
+        return unless_shut_out(code);
+
+    decltype(cli::Parsed::values) flags{{"--from", {parsed.has("--last") ? "last" : "start"}},
+                                        {"--until-caught-up", {}}};
+    if (!parsed.has("--last")) flags["--cursor"] = {cursor_file(options->data_dir, pattern)};
+    if (parsed.has("--json")) flags["--json"];
+    if (const int read = run(sub_command(), pattern, std::move(flags)); read != 0) {
+        if (parsed.has("--pub")) cli::complain("a keeper has the events of --pub, so do not publish them again");
+        if (code != cli::exit_code(cli::Exit::failed)) code = read;  // A gap is told only once, unlike a timeout.
+    }
     return unless_shut_out(code);
 }
 
@@ -210,7 +241,8 @@ Command sync_command() {
                 "that is due, and ends. With --pub, each line of stdin is published first. With --sub, the events "
                 "that have come since the last time with that pattern are printed.",
             .codes =
-                "0 a keeper has everything, 1 failed, 2 usage, 3 --sub may have missed events, 4 there is no node, "
+                "0 a keeper has everything, 1 failed or events were dropped for room, 2 usage, 3 --sub may have missed "
+                "events, 4 there is no node, "
                 "5 not granted or not admitted, 124 no keeper has confirmed all events, which stay on this disk",
             .flags = {{"--pub", cli::Arity::one, "TOPIC", "publish each line of stdin to this topic"},
                       {"--sub", cli::Arity::one, "PATTERN", "print the new events of these topics"},

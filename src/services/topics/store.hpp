@@ -177,7 +177,7 @@ private:
     struct Tenant {
         std::uint64_t bytes = 0;
         std::uint64_t taken = 0;           // Bytes appended since startup.
-        std::uint64_t dropped = 0;         // Events dropped since startup that a keeper still needed.
+        std::uint64_t dropped = 0;         // Events dropped since startup before any keeper had them.
         std::uint64_t retained_bytes = 0;  // Of compacted files. They are not part of `bytes`.
         std::size_t logs = 0;
         std::set<std::pair<std::uint64_t, base::EndpointId>> by_age{};  // Log::oldest_ms, and the publisher.

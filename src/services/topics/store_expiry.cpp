@@ -133,7 +133,7 @@ void Store::make_room(const std::string& name) {
         Log& log = logs_.at({tenant.by_age.begin()->second, name});
         if (!can_expire(log)) return;
         const wire::Span oldest = *log.oldest();
-        const wire::Position awaited = std::max(oldest.from, listener_.awaited_from(log));
+        const wire::Position awaited = std::max({oldest.from, listener_.awaited_from(log), log.inventory.copied});
         if (awaited < oldest.to && !log.extents.empty()) {
             const std::uint64_t events = oldest.to.offset - awaited.offset;
             counters_.dropped_uncopied += events;
