@@ -140,13 +140,24 @@ def nothing_circles_and_refusals_block_nothing(home):
 
 def two_exports_refuse_an_event_once_each(home):
     with Site(home) as site, contextlib.ExitStack() as jobs:
-        for name in "ab":
-            jobs.enter_context(site.connector("export", "shop/**", "--name", name, "--origin", name, *site.own_node(name)))
+        exports = [jobs.enter_context(site.connector("export", "shop/**", "--name", name, "--origin", name, *site.own_node(name))) for name in "ab"]
         site.say("pub", "shop/large", stdin=b"y" * 20 * SIZE_MAX + b"\n")
-        cli.wait_until(lambda: len(site.events("shop/dead-letters/*")) >= 4, SECONDS, "each has refused the other's dead letter", 200)
+        cli.wait_until(lambda: len(site.events("shop/dead-letters/*")) >= 2, SECONDS, "each has refused it", 200)
         site.say("pub", "shop/end", "end")
-        cli.wait_until(lambda: b"end" in [data for _, data, _ in site.engine.taken()], SECONDS, "the last event")
-        assert len(site.events("shop/dead-letters/*")) == 4
+        cli.wait_until(lambda: [data for _, data, _ in site.engine.taken()].count(b"end") == 2, SECONDS, "the last event")
+        assert [export.end() for export in exports] == [0, 0]
+        assert len(site.events("shop/dead-letters/*")) == 2
+
+
+def a_command_reaches_the_topic_of_its_device_until_the_connector_is_removed(home):
+    with Site(home) as site, site.connector("export", "farm/**", "--name", "out", "--strip", "farm", *site.own_node("out")) as out:
+        for topic in "farm", "farm/shop/hall=20lamp/set", "farm/shop/a=2Fb+/=23":
+            site.say("pub", topic, "on")
+        cli.wait_until(lambda: len(site.engine.taken()) >= 2, SECONDS, "both have arrived", 200)
+        assert [topic for topic, _, _ in site.engine.taken()] == ["shop/hall lamp/set", "shop/a=2Fb=2B/=23"]
+        cli.wait_until(lambda: site.events("farm/dead-letters/out"), SECONDS, "the event without a topic is a dead letter", 200)
+        site.say("remove", next(row["id"] for row in json.loads(site.say("members", "--json"))["members"] if row["type"] == "connector"))
+        assert out.proc.wait(SECONDS) == 5 and "was expelled" in out.errors(), out.errors()
 
 
 def two_exports_to_one_stream_both_arrive(home):
@@ -169,6 +180,7 @@ if __name__ == "__main__":
     chosen = sys.argv.index("-k") if "-k" in sys.argv else len(sys.argv)
     KIND, COMMAND = sys.argv[1], sys.argv[2:chosen]
     cases = [nothing_circles_and_refusals_block_nothing, export_survives_kills, import_survives_kills]
-    cases += {"mqtt": [a_former_filter_imports_nothing, a_byte_order_mark_stops_no_import, two_exports_refuse_an_event_once_each],
+    cases += {"mqtt": [a_former_filter_imports_nothing, a_byte_order_mark_stops_no_import, two_exports_refuse_an_event_once_each,
+                       a_command_reaches_the_topic_of_its_device_until_the_connector_is_removed],
               "jetstream": [two_exports_to_one_stream_both_arrive]}.get(KIND, [])
     sys.exit(cli.main([case for case in cases if "".join(sys.argv[chosen + 1:]) in case.__name__]))

@@ -20,6 +20,11 @@ def test_the_header_of_the_topic_only_undoes_escapes():
         assert _records.parts_of(["a", "b=2Ec"], {"grapevine-topic": claimed}, re.compile(r"\.")) == expected.split("/")
 
 
+def test_escapes_are_undone_only_where_that_is_harmless():
+    for part, expected in {"a=20=C3=A4": "a ä", "=": "", "a=b": "a=b", "=24SYS": "=24SYS", "=00": "=00", "=FF": "=FF", "+": "=2B"}.items():
+        assert _records.unescaped(part) == expected
+
+
 def test_only_the_engine_names_an_event():
     headers = _records.headers_of(Record([], b"", {"event-id": "1", "grapevine-via": "mesh:a"}), "mqtt:b")
     assert headers == {"source-event-id": "1", "grapevine-via": "mesh:a,mqtt:b"}

@@ -54,6 +54,8 @@ def _parser(program: str, engine: ModuleType) -> argparse.ArgumentParser:
     export.add_argument("pattern", help="the topics, such as 'acme/**'")
     export.add_argument("--from", dest="start", choices=("start", "now"), default="start", help="for the first run")
     export.add_argument("--prefix", default="", help="text to put before each of the engine's topics")
+    if strip := getattr(engine, "STRIP", None):
+        export.add_argument("--strip", type=_topic, metavar="TOPIC", help=strip)
     import_ = directions.add_parser("import", help="copy records into the mesh")
     import_.add_argument("source", help=engine.SOURCE)
     import_.add_argument("--into", required=True, type=_topic, metavar="TOPIC", help="all topics begin with this")
@@ -96,10 +98,11 @@ async def _run(engine: ModuleType, options: argparse.Namespace) -> None:
         try:
             if options.direction == "export":
                 work = functools.partial(connector.export, pattern=options.pattern, start=options.start)
-                await connector.keep_running(functools.partial(engine.sink, options), work)
+                connect = engine.sink
             else:
                 work = functools.partial(connector.import_, into=options.into)
-                await connector.keep_running(functools.partial(engine.source, options), work)
+                connect = engine.source
+            await node._unless_expelled(connector.keep_running(functools.partial(connect, options), work))
         finally:
             reports.cancel()
             print(json.dumps(connector.counts), flush=True)

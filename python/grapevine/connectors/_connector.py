@@ -31,6 +31,7 @@ _SAVE_PAUSE_MIN, _SAVE_PAUSE_MAX = 0.2, 10.0
 _PAYLOAD_MAX = 16 << 20
 _NOTE_CHARACTERS_MAX = 500  # Of each header of a dead letter, so that all fit into an event.
 _SLOW_AFTER = 10.0
+_REASON = "dead-reason"
 _REFUSALS = InvalidError, DeniedError
 
 _Engine = TypeVar("_Engine")
@@ -104,7 +105,10 @@ class Connector:
         taken = [records.record_of(told, self._mesh) for told in items if isinstance(told, Event)]
         fresh = self._without_returning(taken, sink.origin)
         refusals = await sink.write(fresh) if fresh else []
-        await self._bury(refusals, "", sink.origin)
+        await self._bury([one for one in refusals if _REASON not in one.record.headers], "", sink.origin)
+        for refusal in refusals:
+            if _REASON in refusal.record.headers:  # It is a dead letter already, and stays where it is.
+                self._count_dead_letter(refusal)
         self.counts["copied"] += len(fresh) - len(refusals)
 
     async def import_(self, source: Source, into: str) -> None:
@@ -136,7 +140,7 @@ class Connector:
             topic = self._dead_letters or f"{into or record.parts[0]}/dead-letters/{self._name}"
             fits = len(record.data) <= _PAYLOAD_MAX
             notes = {
-                "dead-reason": reason + ("" if fits else "; its payload is left out"),
+                _REASON: reason + ("" if fits else "; its payload is left out"),
                 "dead-topic": "/".join(record.parts),
                 "dead-source": record.id,
                 "dead-headers": json.dumps(record.headers),
@@ -146,13 +150,16 @@ class Connector:
             if record.id:
                 headers[records.EVENT_ID] = records.digest(self._name, engine, record.id)
             stored.append(await self._publish(topic, record.data if fits else b"", headers))
-        for (record, reason), error in zip(refusals, await self._stored(stored)):
+        for refusal, error in zip(refusals, await self._stored(stored)):
             if error:
-                text = f"a record is refused ({reason}), and so is its dead letter ({error}); see --dead-letters"
-                raise DeniedError(text, code="denied")
-            self.counts["dead_lettered"] += 1
-            if math.log10(count := self.counts["dead_lettered"]).is_integer():
-                log.warning("dead letter %d, from %r: %s", count, "/".join(record.parts), reason)
+                text = f"a record is refused ({refusal.reason}), and so is its dead letter ({error})"
+                raise DeniedError(text + "; see --dead-letters", code="denied")
+            self._count_dead_letter(refusal)
+
+    def _count_dead_letter(self, refusal: Refusal) -> None:
+        self.counts["dead_lettered"] += 1
+        if math.log10(count := self.counts["dead_lettered"]).is_integer():
+            log.warning("dead letter %d, from %r: %s", count, "/".join(refusal.record.parts), refusal.reason)
 
     async def _publish(self, topic: str, data: bytes, headers: dict[str, str]) -> "asyncio.Future[Any]":
         """Some errors are found at once, and others by the node. The result has either kind."""

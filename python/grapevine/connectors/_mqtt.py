@@ -24,11 +24,12 @@ from paho.mqtt.subscribeoptions import SubscribeOptions
 
 from .._errors import InvalidError
 from ._connector import BATCH_MAX, log
-from ._records import Record, Refusal, Unavailable, binary_header, escaped, merged, parts_of
+from ._records import Record, Refusal, Unavailable, binary_header, escaped, merged, parts_of, unescaped
 
 SERVER = "mqtt://HOST[:PORT], or mqtts:// for TLS"
 SOURCE = "a topic filter, such as 'sensors/#'"
 CLIENT = "username, password, cafile, certfile or keyfile"
+STRIP = "takes this from the start of the topics, and undoes the escapes of an import with this --into"
 
 _PATIENCE = 20  # Seconds for any one answer.
 _NOT_IN_TOPIC = re.compile(r"\+")
@@ -181,11 +182,19 @@ class _Sink(_Client):
                 raise Unavailable(self._text(answer))
         return refusals
 
+    def _topic_of(self, parts: list[str]) -> str:
+        strip = self._options.strip.split("/") if self._options.strip else []
+        if strip and parts[: len(strip)] == strip:
+            return "/".join(map(unescaped, parts[len(strip) :]))
+        return "/".join(escaped(part, _NOT_IN_TOPIC) for part in parts)
+
     def _publish(self, record: Record, waiting: dict[int, Record]) -> str | None:
         """Returns why the record cannot be sent."""
         if reason := binary_header(record):
             return reason
-        topic = self._options.prefix + "/".join(escaped(part, _NOT_IN_TOPIC) for part in record.parts)
+        topic = self._options.prefix + self._topic_of(record.parts)
+        if not topic:
+            return "nothing is left of its topic after --strip"
         properties = Properties(PacketTypes.PUBLISH)
         properties.UserProperty = list(record.headers.items())
         fixed_bytes = 9  # The packet's type and length, the topic's length, and the packet's id.

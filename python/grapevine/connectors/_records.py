@@ -75,6 +75,13 @@ def escaped(part: str, forbidden: re.Pattern[str]) -> str:
     return forbidden.sub(lambda found: "".join(f"={byte:02X}" for byte in raw(found[0])), part) or "="
 
 
+def unescaped(part: str) -> str:
+    """Undoes `escaped` for MQTT, unless that would give a wildcard, a separator, a reserved name or a control code."""
+    found = re.sub(rb"=([0-9A-F]{2})", lambda byte: bytes.fromhex(byte[1].decode()), raw(part))
+    text = "" if part == "=" else found.decode(errors="surrogateescape")
+    return part.replace("+", "=2B") if _NOT_TEXT.search(text) or re.search(r"[/+#$]", text) else text
+
+
 def raw(text: str) -> bytes:
     return text.encode(errors="surrogateescape")
 
