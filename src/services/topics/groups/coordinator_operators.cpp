@@ -86,9 +86,10 @@ void Coordinator::manage(LinkId link, Client& client, const wire::ManageGroups& 
     const bool is_deleted = request.action == wire::GroupAction::remove;
     end_session(id, is_deleted ? wire::GroupAnswer{wire::GroupVerdict::invalid, "it was deleted"}
                                : wire::GroupAnswer{wire::GroupVerdict::failed, "it was rewound"});
+    const std::uint64_t generation = wire::generation_of_change(group->record.generation, port_.unix_ms());
     begin_generation(*group, is_deleted ? wire::ReadStart() : request.start);
     group->record.is_deleted = is_deleted;
-    group->record.generation = std::min(std::max(group->record.generation, port_.unix_ms()), wire::kGenerationMax);
+    group->record.generation = generation;
     if (!is_deleted) serve(sessions_.emplace(id, Session{group, port_.now()}).first->second);
     client.awaited_save = table_.save();
     client.close_at = port_.now() + kSilenceMax;

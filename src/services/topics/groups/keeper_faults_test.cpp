@@ -242,6 +242,9 @@ protected:
 TEST_F(TwoKeepersTest, OfChangesThatDidNotKnowOfEachOtherTheLastHolds) {
     publish(a_, numbers(3));
     drain(a_, "g");
+    a_.clock_ms = 86'400'000;  // A change with a wrong clock does not affect the order of later ones.
+    change(a_, wire::GroupAction::rewind, "g");
+    a_.clock_ms = 0;
     for (const auto action : {wire::GroupAction::rewind, wire::GroupAction::remove}) {
         world_.crash(b_);
         change(a_, wire::GroupAction::rewind, "g");

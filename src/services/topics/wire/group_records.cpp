@@ -10,6 +10,8 @@ namespace grapevine::wire {
 namespace {
 
 constexpr std::uint8_t kGroupFileVersion = 1;
+constexpr std::uint64_t kEraMs = std::uint64_t{1} << 44U;  // 557 years.
+constexpr std::uint64_t kAheadMaxMs = 60'000;              // More than clocks differ that are set. Our own choice.
 
 void write_group_record(Writer& out, const GroupRecord& record) {
     out.text(record.name);
@@ -55,6 +57,12 @@ Cursor common_part(const Cursor& one, const Cursor& other) {
 
 }  // namespace
 
+std::uint64_t generation_of_change(std::uint64_t generation, std::uint64_t unix_ms) {
+    std::uint64_t by_time = generation / kEraMs * kEraMs + unix_ms % kEraMs;
+    if (by_time + kAheadMaxMs < generation) by_time += kEraMs;
+    return std::min(std::max(generation + 1, by_time), kGenerationMax);
+}
+
 void unite(LogCursor& log, const LogCursor& other) {
     for (const Run& run : other.done.runs())
         log.done.add(run);
@@ -66,7 +74,7 @@ void unite(LogCursor& log, const LogCursor& other) {
 Merged merge(GroupRecord& record, const GroupRecord& other) {
     if (other.generation < record.generation) return Merged::outdated;
     if (other.generation > record.generation && other.is_deleted && record.exists() &&
-        record.created_ms != other.created_ms && record.created_ms > other.generation) {
+        record.created_ms != other.created_ms && record.created_ms > other.generation % kEraMs) {
         record.generation = std::min(other.generation + 1, kGenerationMax);
         return Merged::resolved;
     }

@@ -14,6 +14,9 @@
 // A rewind or a deletion raises the generation to at least the Unix time in milliseconds, as in a hybrid logical clock
 // (Kulkarni et al. 2014). So of two changes that did not know of each other, the later holds. One that knew of the
 // other holds whatever the clocks say. A deletion does not apply to a group that was created after it.
+//
+// After a change with a clock that was far ahead, the time would order nothing until it has come. So the next change
+// begins a new *era*, which is in the bits above the time.
 
 #include <cstdint>
 #include <string>
@@ -61,6 +64,8 @@ struct GroupUpdate {
     friend bool operator==(const GroupUpdate&, const GroupUpdate&) = default;
 };
 
+// The generation that a rewind or a deletion at this time gives a group that has `generation`.
+[[nodiscard]] std::uint64_t generation_of_change(std::uint64_t generation, std::uint64_t unix_ms);
 // Adds the progress of `other` to `log`.
 void unite(LogCursor& log, const LogCursor& other);
 enum class Merged : std::uint8_t {
