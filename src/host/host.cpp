@@ -9,6 +9,7 @@
 #include "host/forward_port.hpp"
 #include "net/paths/relay_addrs.hpp"
 #include "platform/files/fd.hpp"
+#include "services/admission/health_codes.hpp"
 #include "telemetry/catalogue.hpp"
 #include "telemetry/health_codes.hpp"
 
@@ -303,6 +304,7 @@ bool Host::report_health() {
     while (const auto news = health_.poll_news(now())) {
         any = true;
         log_health(runtime_.log(), *news);
+        if (events_ && news->issue.code == services::kExpelled) events_->wake_readers();
         listener_.on_health(*news);
     }
     return any;

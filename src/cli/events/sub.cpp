@@ -158,13 +158,12 @@ Command sub_command() {
             "line, once, and in its publisher's order. Missing events are reported on stderr. With --cursor the "
             "command resumes where it stopped; only after kill -9 or a power cut may the last events come again. On a "
             "terminal, control codes are escaped. The members of a --group share the events, at least once, and a "
-            "keeper "
-            "remembers how far they are. A command of --exec gets the payload on stdin, and $GRAPEVINE_TOPIC, "
+            "keeper remembers how far they are. A command of --exec gets the payload on stdin, and $GRAPEVINE_TOPIC, "
             "$GRAPEVINE_KEY, $GRAPEVINE_ATTEMPT and $GRAPEVINE_HEADERS; its exit code 0 acknowledges.",
         .codes =
             "0 done or interrupted, 1 failed, 2 usage or bad cursor, 3 --until-caught-up met a gap, was interrupted, "
             "or a keeper is away or a holder does not answer, 4 no such node runs, or no keeper for a group, 5 not "
-            "granted",
+            "granted, or the node was removed",
         .flags = joined_flags(
             {{"--from", cli::Arity::one, "WHEN",
               "start, now, last (the newest event of each topic and publisher, and then as now), how long ago (10m), "

@@ -8,6 +8,7 @@
 #include "base/parsing.hpp"
 #include "host/host.hpp"
 #include "platform/net/stream_io.hpp"
+#include "services/admission/health_codes.hpp"
 #include "services/common/operation.hpp"
 #include "services/topics/event_views.hpp"
 
@@ -183,6 +184,15 @@ void EventClients::settle(Client& client) {
     client.is_over = true;
 }
 
+std::optional<base::Error> EventClients::expulsion(Id id, Client& client) {
+    const telemetry::HealthIssue* issue = host_.health().find(services::kExpelled);
+    if (issue == nullptr || !client.unsettled.empty()) return std::nullopt;
+    if (!client.has_caught_up && !std::get<services::SubRequest>(client.request).membership) return std::nullopt;
+    if (issue->since + kExpelledFor <= host_.now()) return base::Error{base::ErrorCode::denied, issue->text};
+    client.expelled_timer.at(host_.runtime(), issue->since + kExpelledFor, kCursorEvery, with(id, [](Client&) {}));
+    return std::nullopt;
+}
+
 void EventClients::deliver(Id id, Client& client, const services::SubRequest& request) {
     const std::size_t before = client.out.size();
     while (!client.has_ended && client.wants_more && client.out.size() < kBufferBytes) {
@@ -196,6 +206,7 @@ void EventClients::deliver(Id id, Client& client, const services::SubRequest& re
         if (const auto* end = std::get_if<topics::CaughtUp>(&*item); end != nullptr && end->unreachable > 0)
             line["waiting_for"] =
                 services::json_of(host_.view(), host_.events().engine().status(*client.subscription).awaited);
+        client.has_caught_up = client.has_caught_up || std::holds_alternative<topics::CaughtUp>(*item);
         say(client, boost::json::serialize(line));
         const auto* event = std::get_if<topics::Event>(&*item);
         if (event == nullptr) continue;
@@ -204,8 +215,10 @@ void EventClients::deliver(Id id, Client& client, const services::SubRequest& re
         client.wants_more = ++client.delivered != request.count;
     }
     client.is_over = client.has_ended || (!client.wants_more && client.unsettled.empty());
+    const auto error = client.is_over || client.out.size() >= kBufferBytes ? std::nullopt : expulsion(id, client);
+    client.is_over = client.is_over || error;
     if (client.is_over && request.has_cursor) send_cursor(client);
-    if (client.is_over) return say(client, R"({"event":"end"})");
+    if (client.is_over) return say(client, error ? services::encode_control_error(*error) : R"({"event":"end"})");
     if (!request.has_cursor || client.cursor_timer.is_pending() || client.out.size() == before) return;
     client.cursor_timer.at(host_.runtime(), host_.now() + kCursorEvery, kCursorEvery / 2,
                            with(id, [this](Client& same) {

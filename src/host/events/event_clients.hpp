@@ -5,7 +5,7 @@
 // line for an event is followed by the payload and a newline.
 //
 // Nothing is dropped. A publisher's socket is not read while its log is busy, and a subscriber's events are not taken
-// while its socket is full.
+// while its socket is full. On a node that was expelled, a subscription ends when it has all that is left to read.
 
 #include <cstdint>
 #include <map>
@@ -33,6 +33,8 @@ public:
     static constexpr std::size_t kClientsMax = 256;
     static constexpr std::size_t kBufferBytes = 128U << 10U;
     static constexpr base::Duration kCursorEvery = std::chrono::milliseconds(200);
+    // A node whose rights are changed is expelled until it has fetched its new ticket. Our own choice.
+    static constexpr base::Duration kExpelledFor = std::chrono::seconds(10);
 
     // `host` outlives this.
     explicit EventClients(Host& host) : host_(host) {}
@@ -50,7 +52,7 @@ private:
         std::variant<services::PubRequest, services::SubRequest> request;
         io::ConnectionRoom room{2};
         io::FdWatch watch{};
-        io::Task task, cursor_timer;
+        io::Task task, cursor_timer, expelled_timer;
         wire::StreamBuffer in{};
         std::string out{};
         std::size_t written = 0;  // Bytes of `out` already written.
@@ -66,7 +68,7 @@ private:
         std::optional<topics::SubscriptionId> subscription{};
         std::uint64_t delivered = 0;
         std::set<std::uint64_t> unsettled{};  // Receipts, in a group.
-        bool wants_more = true;
+        bool wants_more = true, has_caught_up = false;
         std::string cursor{};  // As last sent.
     };
 
@@ -80,6 +82,7 @@ private:
     void subscribe(Id id, Client& client, const services::SubRequest& request);
     void settle(Client& client);
     void deliver(Id id, Client& client, const services::SubRequest& request);
+    [[nodiscard]] std::optional<base::Error> expulsion(Id id, Client& client);
     void send_cursor(Client& client);
     static void say(Client& client, std::string_view line);
     void write(Id id, Client& client);

@@ -100,6 +100,11 @@ void EventDriver::settle(topics::SubscriptionId id, std::uint64_t receipt, wire:
     host_.touch();
 }
 
+void EventDriver::wake_readers() {
+    for (const auto& [id, readable] : std::map(readable_))
+        if (readable_.contains(id)) readable();
+}
+
 void EventDriver::unsubscribe(topics::SubscriptionId id) {
     readable_.erase(id);
     service().unsubscribe(id, host_.now());

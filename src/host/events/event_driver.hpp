@@ -51,6 +51,8 @@ public:
     base::Result<topics::SubscriptionId> join(topics::Membership membership, std::function<void()> readable);
     void settle(topics::SubscriptionId id, std::uint64_t receipt, wire::GroupOutcome outcome, std::string_view why);
     void unsubscribe(topics::SubscriptionId id);
+    // Calls `readable` of each subscription, so that its owner can look at the state of the node.
+    void wake_readers();
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
     [[nodiscard]] const topics::Engine& engine() const;
 
