@@ -38,7 +38,7 @@ Command purge_command() {
                 "again. Later events are kept as usual. Other holders keep their copies, so run this on each of them.",
             .codes = "0 deleted, 1 failed, 2 usage, 4 no such log or keeper, or no such node runs, 124 timed out",
             .flags = joined_flags({{"--publisher", cli::Arity::one, "NAME",
-                                    "only the events of this node: its name, or the start of its id"},
+                                    "only the events of this node: its name, its host name, or the start of its id"},
                                    {"--keeper", cli::Arity::one, "NAME",
                                     "delete nothing, but stop waiting for this keeper, which is gone for good"},
                                    kJsonFlag},

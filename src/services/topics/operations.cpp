@@ -23,15 +23,19 @@ wire::Patterns listable(const Credentials& admission) {
     return patterns.empty() ? wire::Patterns{"**"} : wire::Patterns(patterns.begin(), patterns.end());
 }
 
-// Matches on the id prefix that ends a name, because an absent node may be known only by id.
-base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, const std::string& role,
-                                      std::string_view name) {
+// Takes a host name, or else the id prefix that ends a name, because an absent node may be known only by id.
+base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, const Credentials& credentials,
+                                      const std::string& role, const std::string& name) {
     constexpr std::size_t kDigitsMin = 6;
-    const std::string_view digits = name.substr(name.rfind('.') + 1);
+    const std::vector<base::EndpointId> hosts = credentials.hosts_called(name);
+    const std::string_view digits = std::string_view(name).substr(name.rfind('.') + 1);
     const std::string subject = role + " '" + base::printable(name) + "': ";
-    if (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string_view::npos)
-        return base::invalid(subject + "must be a full name, or six or more digits of an id");
-    const auto fits = [&](const base::EndpointId& id) { return id.hex().starts_with(digits); };
+    if (hosts.empty() &&
+        (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string::npos))
+        return base::invalid(subject + "must be a host name, a full name, or six or more digits of an id");
+    const auto fits = [&](const base::EndpointId& id) {
+        return hosts.empty() ? id.hex().starts_with(digits) : std::ranges::count(hosts, id) > 0;
+    };
     const auto count = std::ranges::count_if(nodes, fits);
     if (count == 0) return base::fail(base::ErrorCode::not_found, subject + "this node knows no such " + role);
     if (count > 1) return base::invalid(subject + "matches several nodes; give more digits of its id");
@@ -50,7 +54,7 @@ CallResult purge(const Call& call) {
     if (call.has("keeper")) {
         for (const auto& [id, keeper] : service.engine().state().keepers())
             nodes.insert(id);
-        const auto keeper = one_of(nodes, "keeper", call.text("keeper"));
+        const auto keeper = one_of(nodes, call.use<Credentials>(), "keeper", call.text("keeper"));
         if (!keeper) return tl::unexpected(keeper.error());
         if (node.is_member(*keeper)) return base::fail("keeper " + keeper->short_hex() + ": is running");
         service.forget_keeper(*keeper, call.now());
@@ -60,7 +64,7 @@ CallResult purge(const Call& call) {
     if (call.has("publisher")) {
         for (const auto& [id, log] : service.engine().store().logs())
             nodes.insert(id.publisher);
-        const auto publisher = one_of(nodes, "publisher", call.text("publisher"));
+        const auto publisher = one_of(nodes, call.use<Credentials>(), "publisher", call.text("publisher"));
         if (!publisher) return tl::unexpected(publisher.error());
         what.publisher = *publisher;
     }
