@@ -187,6 +187,8 @@ public:
     void begin_reading(std::size_t node, const wire::Cursor& from);
     // workload_groups.cpp. Joins the consumer group of the node's mesh, or leaves it.
     void toggle_consumer(std::size_t node);
+    // Rewinds or deletes the group of the node's mesh. Returns false if the node refuses the request.
+    bool change_group(std::size_t node, wire::GroupAction action);
     void open_pipe(std::size_t node, const stack::ByteStreamRef& stream, std::uint64_t number, bool ours);
     void say(std::size_t node, const stack::ByteStreamRef& stream);
     void say(std::size_t node, quic::ConnectionRef connection, quic::StreamRef stream);
@@ -301,7 +303,7 @@ private:
     std::uint64_t serials_ = 0;
     std::uint64_t contents_ = 0;
     std::map<EventId, PublishedEvent> published_;
-    std::map<std::string, std::set<EventId>> settled_;  // By group.
+    std::map<std::string, std::map<EventId, base::TimePoint>> settled_;  // By group, with the last time.
     std::vector<Decision> decisions_;
     std::set<std::string> peered_;  // Token meshes that have peered with the other one.
     std::chrono::days days_passed_{};

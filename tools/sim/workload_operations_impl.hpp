@@ -22,6 +22,7 @@ std::string call(Workload& w, std::size_t node, base::Rng& rng);
 // workload_events.cpp
 std::string publish(Workload& w, std::size_t node, base::Rng& rng);
 std::string subscribe(Workload& w, std::size_t node, base::Rng& rng);
+std::string change_group(Workload& w, std::size_t node, base::Rng& rng);
 std::string purge(Workload& w, std::size_t node, base::Rng& rng);
 
 // workload_lies.cpp
