@@ -25,6 +25,11 @@ def test_escapes_are_undone_only_where_that_is_harmless():
         assert _records.unescaped(part) == expected
 
 
+@pytest.mark.parametrize("part", ["a b", "a=20b", "=", "", "a=b", "=3D"])
+def test_a_command_returns_to_the_topic_that_was_imported(part):
+    assert _records.unescaped(_records.topic_of(Record([part], b"", {}), ["acme"]).removeprefix("acme/")) == part
+
+
 def test_only_the_engine_names_an_event():
     headers = _records.headers_of(Record([], b"", {"event-id": "1", "grapevine-via": "mesh:a"}), "mqtt:b")
     assert headers == {"source-event-id": "1", "grapevine-via": "mesh:a,mqtt:b"}

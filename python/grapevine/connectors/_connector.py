@@ -99,7 +99,7 @@ class Connector:
             if isinstance(told, Gap):
                 self.counts["gaps"] += 1
                 count = told.end.offset - told.start.offset
-                log.warning("%d events of %s by %s will not come: %s", count, told.tenant, told.publisher, told.reason)
+                log.warning("%d events of %s by %s are missed: %s", count, told.tenant, told.publisher, told.reason)
             elif isinstance(told, Note):
                 log.warning("%s: %s", told.holder[:10], told.text)
         taken = [records.record_of(told, self._mesh) for told in items if isinstance(told, Event)]

@@ -13,6 +13,7 @@ TOPIC = "grapevine-topic"
 EVENT_ID = "event-id"
 
 _NOT_IN_TOPIC = re.compile(r"[^A-Za-z0-9_.:@=+-]")
+_AMBIGUOUS = re.compile(_NOT_IN_TOPIC.pattern + "|=(?=[0-9A-F]{2})|^=$")  # Also what looks like an escape.
 _NOT_TEXT = re.compile("[\x00-\x1f\x7f-\x9f\ud800-\udfff\ufdd0-\ufdef\ufffe\uffff]")
 
 
@@ -114,7 +115,8 @@ def topic_of(record: Record, into: list[str]) -> str:
     """Always begins with `into`, so whoever may write to the engine gets no more than that part of the mesh."""
     parts = record.parts
     rest = parts[len(into) :] if parts[: len(into)] == into else parts
-    return "/".join([*into, *(escaped(part, _NOT_IN_TOPIC) for part in rest)])
+    exported = record.headers.get(TOPIC, "").split("/")
+    return "/".join([*into, *(escaped(part, _NOT_IN_TOPIC if part in exported else _AMBIGUOUS) for part in rest)])
 
 
 def headers_of(record: Record, origin: str) -> dict[str, str]:
