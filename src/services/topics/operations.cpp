@@ -27,14 +27,14 @@ wire::Patterns listable(const Credentials& admission) {
 base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, const Credentials& credentials,
                                       const std::string& role, const std::string& name) {
     constexpr std::size_t kDigitsMin = 6;
-    const std::vector<base::EndpointId> hosts = credentials.hosts_called(name);
+    const auto is_called = [&](const base::EndpointId& id) { return !name.empty() && credentials.host_of(id) == name; };
+    const bool is_host = std::ranges::any_of(nodes, is_called);
     const std::string_view digits = std::string_view(name).substr(name.rfind('.') + 1);
     const std::string subject = role + " '" + base::printable(name) + "': ";
-    if (hosts.empty() &&
-        (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string::npos))
-        return base::invalid(subject + "must be a host name, a full name, or six or more digits of an id");
+    if (!is_host && (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string::npos))
+        return base::invalid(subject + "must be the host name of one, a full name, or six or more digits of an id");
     const auto fits = [&](const base::EndpointId& id) {
-        return hosts.empty() ? id.hex().starts_with(digits) : std::ranges::count(hosts, id) > 0;
+        return is_host ? is_called(id) : id.hex().starts_with(digits);
     };
     const auto count = std::ranges::count_if(nodes, fits);
     if (count == 0) return base::fail(base::ErrorCode::not_found, subject + "this node knows no such " + role);
