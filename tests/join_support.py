@@ -64,6 +64,16 @@ class Hosts(contextlib.ExitStack):
         return host
 
 
+def leaves_of(host):
+    return {row["id"]: row for row in host.ask("ls", "--leaves")["leaves"]}
+
+
+def join_leaf(hosts, hub, *invitation, words=()):
+    leaf = hosts.new().start("join", hub.say("invite", "--type", "sensor", "--leaf", *invitation), *LOOPBACK, *words)
+    cli.wait_until(lambda: leaf.id in leaves_of(hub), 20, "the leaf attaches")
+    return leaf
+
+
 def meet(*hosts, seconds=20):
     everybody = {host.id for host in hosts}
     cli.wait_until(lambda: all(everybody <= host.known() for host in hosts), seconds, "all know each other")

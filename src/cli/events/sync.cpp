@@ -1,14 +1,13 @@
 // `grapevine sync`: one waking of a device that sleeps. The node runs on a second thread, while this one runs `pub` and
 // `sub` through its control socket.
 
+#include <algorithm>
 #include <functional>
 #include <future>
 #include <thread>
 #include <utility>
 
-#include <algorithm>
 #include <grapevine/node.hpp>
-#include <sstream>
 
 #include "api/cpp/node_main.hpp"
 #include "api/cpp/node_main_settings.hpp"
@@ -17,9 +16,9 @@
 #include "base/encoding.hpp"
 #include "base/hashes.hpp"
 #include "cli/command.hpp"
+#include "cli/events/sync_topics.hpp"
 #include "cli/shared/query.hpp"
 #include "host/stack/services.hpp"
-#include "platform/files/files.hpp"
 #include "platform/process/process.hpp"
 
 namespace grapevine::apps {
@@ -30,9 +29,14 @@ using SteadyClock = std::chrono::steady_clock;
 constexpr std::chrono::milliseconds kSettledCheckEvery{5};
 // A ticket is due long before it expires, so an issuer that is away must not keep the device awake.
 constexpr std::chrono::seconds kRenewalWaitMax{5};
-constexpr const char* kTopicsFile = "sync.topics";
-constexpr std::size_t kTopicsMax = 256;  // Then the oldest is forgotten.
-constexpr std::size_t kTopicsFileMax = kTopicsMax * (wire::kTopicBytesMax + 1);
+
+std::string why_unsettled(const services::topics::HandOver& hand_over, const std::string& topic) {
+    const std::uint64_t events = hand_over.never_copied();
+    if (events == 0 && topic.empty())
+        return hand_over.uncopied() > 0 ? "no keeper confirms that it still has the events; none of them is new" : "";
+    const std::string what = events > 0 ? std::to_string(events) + " events" : "the events of " + topic;
+    return "no keeper has confirmed " + what + "; they stay on this disk until the next time";
+}
 
 class AwakeNode {
 public:
@@ -71,43 +75,75 @@ public:
     }
 
     // Waits until a keeper has all events, also those of `topics`, and a due ticket is renewed. `timeout` counts
-    // from the last progress. Returns what no keeper has confirmed, or an empty string. Only the unconfirmed topics
-    // stay in `topics`. One that has lost its grant is among them, because a keeper leaves out its events.
-    std::string settle(std::vector<std::string>& topics, base::Duration timeout) {
-        std::string uncopied = "events that this node cannot read";
+    // from the last progress. Returns why it has given up, or an empty string. A keeper leaves out the events of a
+    // topic that has lost its grant, so that stays unconfirmed.
+    std::string settle(const SyncTopics& topics, base::Duration timeout) {
+        std::string failure = "this node cannot read its events";
         std::uint64_t before = 0;
         base::Duration moved_at{};
         await([&](base::Duration waited) {
             services::Topics& service = services().topics;
+            service.skip_hand_over();
             if (!service.engine().store().loaded()) return waited >= timeout;
             const auto& hand_over = service.engine().hand_over();
             const std::uint64_t events = hand_over.uncopied();
             if (events < std::exchange(before, events)) moved_at = waited;
-            std::erase_if(topics, [&](const std::string& topic) {
-                return hand_over.is_copied(topic) && service.is_granted(wire::TopicRight::publish, topic);
-            });
-            uncopied = events > 0 ? std::to_string(events) + " events" : "";
-            if (uncopied.empty() && !topics.empty()) uncopied = "the events of " + base::printable(topics.front());
-            const bool waits = !uncopied.empty() || (services().renewal.is_due() && waited < kRenewalWaitMax);
+            const auto open = std::ranges::find_if(topics, [&](const auto& one) { return !hand_over.is_copied(one); });
+            failure = why_unsettled(hand_over, open != topics.end() ? open->topic : "");
+            const bool waits = !failure.empty() || (services().renewal.is_due() && waited < kRenewalWaitMax);
+            if (!failure.empty() && view().why_isolated().empty()) failure += "; a keeper's health may say why";
             return !waits || waited - moved_at >= timeout;
         });
-        return uncopied;
+        return failure;
     }
 
+    // Leaves only the unconfirmed events in `topics`. Returns one of which some are lost, or an empty string.
+    std::string review(SyncTopics& topics) {
+        return ask([&] {
+            const auto& engine = services().topics.engine();
+            std::string lost;
+            if (!engine.store().loaded()) return lost;
+            for (auto& one : topics)
+                if (!engine.hand_over().review(one)) lost = one.topic;
+            std::erase_if(topics, [](const auto& one) { return one.span.to <= one.span.from; });
+            return lost;
+        });
+    }
+
+    // Returns why the node has not found its mesh within `timeout`, or an empty string.
+    std::string await_mesh(base::Duration timeout) {
+        std::string why;
+        await([&](base::Duration waited) {
+            why = view().why_isolated();
+            return why.empty() || waited >= timeout;
+        });
+        return why;
+    }
+
+    [[nodiscard]] wire::Position end_of(const std::string& topic) {
+        return ask([&] { return services().topics.engine().hand_over().end_of(topic); });
+    }
     [[nodiscard]] services::topics::Counters counters() {
-        std::promise<services::topics::Counters> answer;
-        loop_.post([&] { answer.set_value(services().topics.engine().counters()); });
-        return answer.get_future().get();
+        return ask([this] { return services().topics.engine().counters(); });
     }
-
+    [[nodiscard]] std::uint64_t expired_unconfirmed() {
+        return ask([this] { return services().topics.engine().hand_over().expired_unconfirmed(); });
+    }
     [[nodiscard]] bool is_shut_out() {
-        std::promise<bool> answer;
-        loop_.post([&] { answer.set_value(!NodeStart::host_of(*node_).view().why_shut_out().empty()); });
-        return answer.get_future().get();
+        return ask([this] { return !view().why_shut_out().empty(); });
     }
 
 private:
+    [[nodiscard]] const services::NodeView& view() { return NodeStart::host_of(*node_).view(); }
     [[nodiscard]] stack::Services& services() { return *NodeStart::host_of(*node_).stack().services(); }
+
+    // Returns the result of `question`, which runs on the node's thread.
+    template <typename Question>
+    std::invoke_result_t<Question> ask(Question question) {
+        std::promise<std::invoke_result_t<Question>> answer;
+        loop_.post([&] { answer.set_value(question()); });
+        return answer.get_future().get();
+    }
 
     // Returns when the condition holds. It is evaluated on the node's thread.
     void await(std::function<bool(base::Duration waited)> condition) {
@@ -143,91 +179,90 @@ std::string cursor_file(const std::filesystem::path& data_dir, const std::string
     return (data_dir / ("sync-" + std::to_string(base::siphash({}, base::as_bytes(pattern))) + ".cursor")).string();
 }
 
-base::Status save_topics(const std::filesystem::path& data_dir, const std::vector<std::string>& topics) {
-    const std::string text = topics.empty() ? "" : base::joined(topics, "\n") + '\n';
-    return io::write_file_atomically("state file", data_dir / kTopicsFile, text, 0600, io::Durability::synced);
+// Returns the exit code.
+int hand_over(AwakeNode& node, SyncTopics& topics, base::Duration timeout) {
+    const std::string failure = node.settle(topics, timeout), lost = node.review(topics);
+    int code = failure.empty() ? 0 : fail_query({base::ErrorCode::busy, failure});
+    const auto fail = [&](const std::string& text) { code = fail_query({base::ErrorCode::failed, text}); };
+    if (const std::uint64_t expired = node.expired_unconfirmed(); expired > 0)
+        fail(std::to_string(expired) +
+             " events had expired on the keeper, or were purged there, before they were known to be safe; see its "
+             "--retention-size");
+    if (const std::uint64_t dropped = node.counters().dropped_uncopied; dropped > 0)
+        fail(std::to_string(dropped) +
+             " events were dropped for room before a keeper had them; raise --retention-size");
+    else if (!lost.empty())
+        fail("events of " + lost +
+             " may be lost: no keeper is known to have had them, and that part of the log has expired, was purged "
+             "or is damaged, here or on the keeper");
+    return code;
 }
 
-// Returns the topics that `sync` has published to and no keeper has confirmed. They are kept in a file, because a node
-// does not know the topics of the events from before its start.
-base::Result<std::vector<std::string>> load_topics(const std::filesystem::path& data_dir) {
-    auto text = io::read_file("state file", data_dir / kTopicsFile, kTopicsFileMax, io::Privacy::anyone);
-    if (!text && text.error().code != base::ErrorCode::not_found) return tl::unexpected(text.error());
-    std::istringstream lines(text.value_or(""));
-    std::vector<std::string> topics;
-    for (std::string line; std::getline(lines, line);)
-        topics.push_back(line);
-    return topics;
+int run_with(const Command& command, const cli::Parsed& parsed, const std::filesystem::path& data_dir,
+             const std::string& argument, decltype(cli::Parsed::values) flags) {
+    flags["--data-dir"] = {data_dir.string()};
+    flags["--timeout"] = {parsed.text("--timeout", "10s")};
+    return command.run({command.name, std::move(flags), {argument}});
 }
 
-// Adds `topic` if that is valid.
-base::Result<std::vector<std::string>> note_topic(const std::filesystem::path& data_dir,
-                                                  std::vector<std::string> topics, const std::string& topic) {
-    if (!wire::check_topic(topic) || std::ranges::count(topics, topic) > 0) return topics;
-    if (topics.size() == kTopicsMax) topics.erase(topics.begin());
-    topics.push_back(topic);
-    const auto written = save_topics(data_dir, topics);
-    return written ? base::Result<std::vector<std::string>>(std::move(topics)) : tl::unexpected(written.error());
+// Returns the exit code. All lines go to the disk first, because waiting for a keeper that is away would leave the rest
+// of them unread.
+int publish(AwakeNode& node, const cli::Parsed& parsed, const std::filesystem::path& data_dir, SyncTopics& topics) {
+    const std::string topic = parsed.text("--pub");
+    const SyncTopics earlier = topics;
+    add_sync_topic(topics, topic, node.end_of(topic));
+    const auto saved = save_sync_topics(data_dir, topics);
+    const int code = saved ? run_with(pub_command(), parsed, data_dir, topic, {}) : cli::fail_with(saved.error());
+    if (node.counters().published == 0) topics = earlier;
+    return code == 0 || code == cli::exit_code(cli::Exit::denied) ? code : cli::exit_code(cli::Exit::failed);
 }
 
 // Returns the exit code.
-int hand_over(AwakeNode& node, std::vector<std::string>& topics, base::Duration timeout) {
-    int code = 0;
-    if (const std::string uncopied = node.settle(topics, timeout); !uncopied.empty())
-        code = fail_query({base::ErrorCode::busy,
-                           "no keeper has confirmed " + uncopied + "; they stay on this disk until the next time"});
-    if (const std::uint64_t dropped = node.counters().dropped_uncopied; dropped > 0)
-        code = fail_query({base::ErrorCode::failed,
-                           std::to_string(dropped) +
-                               " events were dropped for room before a keeper had them; raise --retention-size"});
-    return code;
+int subscribe(AwakeNode& node, const cli::Parsed& parsed, const std::filesystem::path& data_dir,
+              base::Duration timeout) {
+    if (const std::string why = node.await_mesh(timeout); !why.empty())
+        return fail_query({base::ErrorCode::busy, "--sub has read nothing: " + why});
+    const std::string pattern = parsed.text("--sub");
+    decltype(cli::Parsed::values) flags{{"--from", {parsed.has("--last") ? "last" : "start"}},
+                                        {"--until-caught-up", {}}};
+    if (!parsed.has("--last")) flags["--cursor"] = {cursor_file(data_dir, pattern)};
+    if (parsed.has("--json")) flags["--json"];
+    return run_with(sub_command(), parsed, data_dir, pattern, std::move(flags));
 }
 
 int run_sync(const cli::Parsed& parsed) {
     const auto timeout = query_timeout(parsed);
     if (!timeout) return cli::fail_with(timeout.error());
     if (parsed.has("--last") && !parsed.has("--sub")) return cli::fail_usage("sync: --last needs --sub");
+    auto valid = parsed.has("--pub") ? wire::check_topic(parsed.text("--pub")) : base::Status();
+    if (valid && parsed.has("--sub")) valid = wire::check_pattern(parsed.text("--sub"));
+    if (!valid) return cli::fail_with(valid.error());
     const auto settings = kept_settings(parsed);
     const auto options = settings ? settings->node_options() : tl::unexpected(settings.error());
     if (!options) return cli::fail_with(options.error());
-    cli::act_as_service_user(options->data_dir);
+    const std::filesystem::path& data_dir = options->data_dir;
+    cli::act_as_service_user(data_dir);
     io::ignore_write_signals();
     AwakeNode node;
     if (const auto started = node.start(*settings, *options); !started) return cli::fail_with(started.error());
-    const auto earlier = load_topics(options->data_dir);
-    const auto topics = earlier ? note_topic(options->data_dir, *earlier, parsed.text("--pub")) : earlier;
+    auto topics = load_sync_topics(data_dir);
     if (!topics) return cli::fail_with(topics.error());
+    const SyncTopics earlier = *topics;
 
-    const auto run = [&](const Command& command, const std::string& argument, decltype(cli::Parsed::values) flags) {
-        flags["--data-dir"] = {options->data_dir.string()};
-        flags["--timeout"] = {parsed.text("--timeout", "10s")};
-        return command.run({command.name, std::move(flags), {argument}});
-    };
-    const auto unless_shut_out = [&](int code) {
-        return node.is_shut_out() ? cli::exit_code(cli::Exit::denied) : code;
-    };
-    if (const std::string topic = parsed.text("--pub"); wire::check_topic(topic))
-        node.await_grant(wire::TopicRight::publish, topic, *timeout);
-    if (const std::string pattern = parsed.text("--sub"); wire::check_pattern(pattern))
-        node.await_grant(wire::TopicRight::subscribe, pattern, *timeout);
-    // All lines go to the disk first. Waiting for a keeper that is away would leave the rest of them unread.
-    const int stored = parsed.has("--pub") ? run(pub_command(), parsed.text("--pub"), {}) : 0;
-    std::vector<std::string> unconfirmed = node.counters().published > 0 ? *topics : *earlier;
-    int code = stored != 0 ? stored : hand_over(node, unconfirmed, *timeout);
-    if (unconfirmed != *topics) (void)save_topics(options->data_dir, unconfirmed);  // Else they are checked again.
-    const std::string pattern = parsed.text("--sub");
-    if (stored != 0 || !parsed.has("--sub") || std::ranges::count(unconfirmed, parsed.text("--pub")) > 0)
-        return unless_shut_out(code);
-
-    decltype(cli::Parsed::values) flags{{"--from", {parsed.has("--last") ? "last" : "start"}},
-                                        {"--until-caught-up", {}}};
-    if (!parsed.has("--last")) flags["--cursor"] = {cursor_file(options->data_dir, pattern)};
-    if (parsed.has("--json")) flags["--json"];
-    if (const int read = run(sub_command(), pattern, std::move(flags)); read != 0) {
-        if (parsed.has("--pub")) cli::complain("a keeper has the events of --pub, so do not publish them again");
-        if (code != cli::exit_code(cli::Exit::failed)) code = read;  // A gap is told only once, unlike a timeout.
-    }
-    return unless_shut_out(code);
+    if (parsed.has("--pub")) node.await_grant(wire::TopicRight::publish, parsed.text("--pub"), *timeout);
+    if (parsed.has("--sub")) node.await_grant(wire::TopicRight::subscribe, parsed.text("--sub"), *timeout);
+    const int stored = parsed.has("--pub") ? publish(node, parsed, data_dir, *topics) : 0;
+    const int kept = hand_over(node, *topics, *timeout);
+    // If this fails, the next run checks the topics again.
+    if (parsed.has("--pub") || *topics != earlier) (void)save_sync_topics(data_dir, *topics);
+    const bool has_timed_out = kept == cli::exit_code(cli::Exit::timed_out);
+    const int read =
+        parsed.has("--sub") ? subscribe(node, parsed, data_dir, has_timed_out ? base::Duration() : *timeout) : 0;
+    if (read != 0 && parsed.has("--pub") && stored == 0 && kept == 0)
+        cli::complain("a keeper has the events of --pub, so do not publish them again");
+    if (node.is_shut_out()) return cli::exit_code(cli::Exit::denied);
+    if (stored != 0) return stored;
+    return read != 0 && (kept == 0 || has_timed_out) ? read : kept;  // A gap is told only once, unlike a timeout.
 }
 
 }  // namespace
@@ -241,9 +276,9 @@ Command sync_command() {
                 "that is due, and ends. With --pub, each line of stdin is published first. With --sub, the events "
                 "that have come since the last time with that pattern are printed.",
             .codes =
-                "0 a keeper has everything, 1 failed or events were dropped for room, 2 usage, 3 --sub may have missed "
-                "events, 4 there is no node, "
-                "5 not granted or not admitted, 124 no keeper has confirmed all events, which stay on this disk",
+                "0 a keeper has everything, 1 failed or events may be lost, 2 usage, 3 --sub may have missed events, "
+                "4 there is no node, 5 not granted or not admitted, 124 the mesh was not reached, or no keeper has "
+                "confirmed all events; they stay on this disk",
             .flags = {{"--pub", cli::Arity::one, "TOPIC", "publish each line of stdin to this topic"},
                       {"--sub", cli::Arity::one, "PATTERN", "print the new events of these topics"},
                       {"--last", cli::Arity::none, "", "print the newest event of each topic and publisher instead"},

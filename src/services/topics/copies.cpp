@@ -13,7 +13,8 @@ constexpr std::uint64_t kMarksPerAge = 64;
 
 }  // namespace
 
-Copies::Copies(const Log& log, const StateFile& state) : log_(log), state_(state) {
+Copies::Copies(const Log& log, const StateFile& state)
+    : log_(log), state_(state), copied_at_start_(log.inventory.copied) {
     if (log.end != wire::Position()) topics_[log.id.tenant + "/**"] = {{}, log.end};
 }
 
@@ -38,6 +39,31 @@ void Copies::on_kept(const base::EndpointId& keeper, const wire::Patterns& patte
         keepers_.erase(std::ranges::min_element(keepers_, {}, [](const auto& entry) { return entry.second.span.to; }));
     keepers_[keeper] = {
         patterns, {span.from, std::min(std::max(span.from, span.to), log_.end)}, kept.denied, kept.skipped};
+}
+
+void Copies::on_copied(wire::Position copied) {
+    wire::Position floor = copied;
+    for (const auto& [id, copy] : keepers_)
+        floor = std::min(floor, copy.span.from);
+    if (floor > log_.inventory.copied)
+        expired_unconfirmed_ += log_.events_from(log_.inventory.copied) - log_.events_from(floor);
+}
+
+std::uint64_t Copies::confirmed_earlier() const {
+    const auto is_silent = [&](const auto& entry) {
+        return entry.second.keeps.may_contain(log_.id.tenant) && !keepers_.contains(entry.first);
+    };
+    const wire::Position copied = reached_by(1);
+    if (copied >= log_.inventory.copied || std::ranges::none_of(state_.keepers(), is_silent)) return 0;
+    return log_.events_from(copied) - log_.events_from(log_.inventory.copied);
+}
+
+wire::Patterns Copies::denied() const {
+    wire::Patterns topics;
+    for (const auto& [id, copy] : keepers_)
+        for (const std::string& topic : copy.denied.topics)
+            if (std::max(log_.floor, confirmed_by(1, topic)) < copy.denied.until) topics.push_back(topic);
+    return topics;
 }
 
 void Copies::on_appended(const wire::Batch& batch) {
@@ -111,12 +137,14 @@ std::optional<wire::Position> Copies::first_skipped() const {
     return first;
 }
 
-wire::Position Copies::confirmed_by(std::uint32_t keepers, std::string_view topic) const {
+wire::Position Copies::confirmed_by(std::uint32_t keepers, std::string_view topic, wire::Position from) const {
     const auto is_meant = [&](std::string_view denied) { return wire::overlaps(denied, topic); };
+    const auto has_all = [&](const Copy& copy) {
+        return copy.denied.until <= from || std::ranges::none_of(copy.denied.topics, is_meant);
+    };
     std::vector<wire::Position> ends;
     for (const auto& [id, copy] : keepers_)
-        if (topic.empty() || (wire::covers(copy.patterns, topic) && std::ranges::none_of(copy.denied.topics, is_meant)))
-            ends.push_back(end_of(copy));
+        if (topic.empty() || (wire::covers(copy.patterns, topic) && has_all(copy))) ends.push_back(end_of(copy));
     std::ranges::sort(ends, std::greater());
     return keepers <= ends.size() ? ends[keepers - 1] : wire::Position();
 }

@@ -35,6 +35,12 @@ public:
     // Replaces the keeper's previous confirmation.
     void on_kept(const base::EndpointId& keeper, const wire::Patterns& patterns, const wire::LogKept& kept);
     void forget(const base::EndpointId& keeper) { keepers_.erase(keeper); }
+    // Call before the log's inventory records that its events up to `copied` are confirmed.
+    void on_copied(wire::Position copied);
+    // The number of events that had expired on the keepers when they first confirmed them, since startup.
+    [[nodiscard]] std::uint64_t expired_unconfirmed() const { return expired_unconfirmed_; }
+    // How many of the uncopied events were confirmed in an earlier run, if a keeper has not answered in this one.
+    [[nodiscard]] std::uint64_t confirmed_earlier() const;
     // Records that an event requested this many copies.
     void want(std::uint32_t copies) { wanted_ = std::max(wanted_, copies); }
     void on_appended(const wire::Batch& batch);
@@ -43,11 +49,17 @@ public:
     [[nodiscard]] bool is_restored(wire::Position event) const { return restored_.at(event) != nullptr; }
     // The position up to which some keeper has all topics. In contrast, reached_by() ignores topics that nobody keeps.
     [[nodiscard]] wire::Position copied_whole() const { return confirmed_by(1, log_.id.tenant + "/**"); }
-    [[nodiscard]] wire::Position copied_of(std::string_view topic) const { return confirmed_by(1, topic); }
+    // The position up to which some keeper has confirmed the events of `topic` from `from` on.
+    [[nodiscard]] wire::Position copied_of(std::string_view topic, wire::Position from) const {
+        return confirmed_by(1, topic, from);
+    }
+    [[nodiscard]] wire::Position copied_at_start() const { return copied_at_start_; }
     // Advances `from` past any restored events that come next in the log.
     [[nodiscard]] wire::Position after_restored(wire::Position from) const;
 
     [[nodiscard]] std::uint32_t count(wire::Position event, std::string_view topic) const;
+    // The topics that a keeper has left out for lack of a grant, and of which no keeper has all that this log has.
+    [[nodiscard]] wire::Patterns denied() const;
     // Whether some keeper will never confirm this event, because it has expired there or follows a skipped one.
     [[nodiscard]] bool is_refused(wire::Position event) const;
     // The number of known keepers that have confirmed this event, or still can.
@@ -87,16 +99,19 @@ private:
     [[nodiscard]] wire::Position end_of(const Copy& copy) const;
     [[nodiscard]] bool refuses(const Copy& copy, wire::Position event) const;
     // The position confirmed by `keepers` keepers of `topic`. An empty topic matches any keeper.
-    [[nodiscard]] wire::Position confirmed_by(std::uint32_t keepers, std::string_view topic) const;
+    [[nodiscard]] wire::Position confirmed_by(std::uint32_t keepers, std::string_view topic,
+                                              wire::Position from = {}) const;
 
     const Log& log_;
     const StateFile& state_;
+    wire::Position copied_at_start_;
     std::map<base::EndpointId, Copy> keepers_;  // At most wire::kKnownKeepersMax.
     // Each topic's span from first to last event. Events from before startup are under the tenant's pattern.
     std::map<std::string, wire::Span, std::less<>> topics_;
     std::deque<Mark> marks_;  // For events awaiting copies. Older marks are further apart.
     wire::RunSet restored_;   // Events restored since startup.
     std::uint32_t wanted_ = 0;
+    std::uint64_t expired_unconfirmed_ = 0;
 };
 
 }  // namespace grapevine::services::topics

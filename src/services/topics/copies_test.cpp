@@ -62,6 +62,17 @@ TEST_F(SmallKeeper, EventsThatExpireBeforeTheirConfirmationFailAtOnce) {
     EXPECT_EQ(acks_[19], "stored");
 }
 
+TEST_F(SmallKeeper, TheHandOverCountsWhatExpiredBeforeItsConfirmation) {
+    for (int i = 0; i < 6; ++i)
+        publish(publisher_, {std::string(15'000, 'x')}), world_.run_for(1s);
+    EXPECT_EQ(publisher_.engine->hand_over().expired_unconfirmed(), 0U);
+    retire(keeper_);
+    overflow();
+    world_.start(keeper_);
+    world_.run_for(5s);
+    EXPECT_EQ(publisher_.engine->hand_over().expired_unconfirmed(), 3U);
+}
+
 TEST_F(SmallKeeper, ARetryFailsIfItsEventWasPurgedThere) {
     for (const std::uint64_t token : {0U, 1U}) {
         ASSERT_TRUE(publisher_.engine->publish("acme/a", {{"event-id", "x"}}, {}, AckRequest{token, 1}));
@@ -73,6 +84,87 @@ TEST_F(SmallKeeper, ARetryFailsIfItsEventWasPurgedThere) {
     }
     EXPECT_EQ(acks_[0], "stored");
     EXPECT_TRUE(acks_[1].starts_with("the event has already expired")) << acks_[1];
+}
+
+TEST_F(SmallKeeper, EachStartOfAPublisherCostsABlockAndItKeepsOnlySoManyFiles) {
+    for (std::size_t i = 0; i < kOwnSegmentsMax + 10; ++i) {
+        publish(publisher_, {"x"});
+        world_.run_for(500ms);
+        world_.crash(publisher_);
+        world_.start(publisher_);
+        world_.run_for(2s);
+    }
+    const auto files = [](World::Node& node) { return node.engine->store().logs().begin()->second.segments.size(); };
+    EXPECT_EQ(files(publisher_), kOwnSegmentsMax);
+    EXPECT_EQ(files(keeper_), 50'000 / kSegmentBytesMin);
+    keeper_.config.keep = {"acme/a"};
+    restart(keeper_);
+    restart(publisher_);
+    publish(publisher_, {"not kept"}, "acme/b");
+    for (std::size_t i = 0; i < kOwnSegmentsMax + 10; ++i)
+        publish(publisher_, {"x"}), restart(publisher_);
+    EXPECT_GT(files(publisher_), kOwnSegmentsMax + 10);
+}
+
+// The keeper has left out the events of other topics than acme/a.
+class LateGrant : public EngineTest {
+protected:
+    void deny(std::size_t topics) {
+        publish(publisher_, {"first"});
+        retire(keeper_);
+        open_ = {"acme/b/0", {hand_over().end_of("acme/a"), wire::kBeyondAll}};
+        for (std::size_t i = 0; i < topics; ++i)
+            publish(publisher_, {"denied"}, "acme/b/" + std::to_string(i));
+        grant("acme/a");
+        world_.start(keeper_);
+        world_.run_for(20s);
+    }
+    void grant(std::string pattern) {
+        publisher_.ticket = std::move(pattern);
+        restart(publisher_);
+        world_.run_for(10s);
+    }
+    const HandOver& hand_over() { return publisher_.engine->hand_over(); }
+
+    World::Node& keeper_ = start({.has_disk = true, .keep = {"**"}, .retention_age = 10min});
+    World::Node& publisher_ = start();
+    UnconfirmedTopic open_;
+};
+
+TEST_F(LateGrant, ThePublisherSaysSoUntilTheKeeperHasFetchedThem) {
+    deny(1);
+    grant("acme/a");
+    EXPECT_NE(troubles_of(publisher_).find("left out events of acme/b/0"), std::string::npos);
+    EXPECT_TRUE(!hand_over().is_copied(open_) && hand_over().review(open_));
+    grant("**");
+    EXPECT_EQ(troubles_of(publisher_), "");
+    EXPECT_TRUE(hand_over().is_copied(open_) && hand_over().review(open_));
+}
+
+TEST_F(LateGrant, AfterTheKeepersRetentionTheyAreNotCalledCopied) {
+    deny(1);
+    world_.run_for(20min);
+    grant("**");
+    EXPECT_FALSE(hand_over().review(open_));
+    EXPECT_TRUE(hand_over().review(open_)) << "it is told once";
+}
+
+TEST_F(LateGrant, NorAreTheyIfThePublisherLosesTheirFile) {
+    deny(1);
+    publisher_.disk.files.erase(path_with(publisher_, "denied"));
+    grant("**");
+    EXPECT_FALSE(hand_over().review(open_));
+}
+
+TEST_F(LateGrant, ManyTopicsBlockNoOthersAndAreFetchedToo) {
+    deny(wire::kPatternsMax + 1);
+    const UnconfirmedTopic later{"acme/a", {hand_over().end_of("acme/a"), wire::kBeyondAll}};
+    publish(publisher_, {"later"});
+    world_.run_for(2s);
+    EXPECT_TRUE(hand_over().is_copied(later) && !hand_over().is_copied(open_));
+    grant("acme/b/**");
+    retire(publisher_);
+    EXPECT_EQ(std::ranges::count(read_all(), "denied"), wire::kPatternsMax + 1);
 }
 
 class OwnEvents : public EngineTest {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/encoding.hpp"
 #include "base/units.hpp"
 
 namespace grapevine::services::topics {
@@ -55,14 +56,22 @@ bool CopyWatch::add_own_logs(Issues& issues) const {
     publisher_.each_log([&](const Log& log, const Copies& copies) {
         const wire::Shortfall lack = copies.shortfall();
         waits = waits || lack.under_copied > 0;
+        if (const wire::Patterns denied = copies.denied(); !denied.empty())
+            issues["denied in " + log.id.tenant] =
+                "the keepers have left out events of " + base::printable(denied.front()) +
+                ", because this node may not publish them there. Have that granted, or purge them here";
         const std::uint64_t age_ms = copies.age_ms(copies.reached_by(copies.wanted()));
         if (std::cmp_less(age_ms, base::in_ms(kCopyPatience))) return;
         std::string text = "tenant " + log.id.tenant + ": " + std::to_string(lack.under_copied) + " events are on ";
         text += lack.uncopied == lack.under_copied ? "no keeper"
                                                    : "fewer than " + std::to_string(copies.wanted()) + " keepers, " +
                                                          std::to_string(lack.uncopied) + " of them on none";
-        issues["copies of " + log.id.tenant] = text + "; the oldest has waited for " + std::to_string(age_ms / 60'000) +
-                                               " min. See 'grapevine topics' for the keepers";
+        text += "; the oldest has waited for " + std::to_string(age_ms / 60'000) + " min";
+        if (const std::uint64_t earlier = copies.confirmed_earlier(); earlier > 0)
+            text = "tenant " + log.id.tenant + ": a keeper has not answered since this node started. " +
+                   std::to_string(lack.uncopied - std::min(lack.uncopied, earlier)) + " events are on no keeper, and " +
+                   std::to_string(earlier) + " were confirmed before";
+        issues["copies of " + log.id.tenant] = text + ". See 'grapevine topics' for the keepers";
     });
     return waits;
 }

@@ -338,7 +338,7 @@ TEST_F(Liars, WhatAKeeperLeavesOutHasNoCopyUntilItIsGranted) {
     publish(publisher, {"denied"}, "acme/a", 1);
     publish(publisher, {"granted"}, "acme/b", 1);
     world_.run_for(5s);
-    EXPECT_NE(troubles_of(keeper).find("acme/a are not kept"), std::string::npos);
+    EXPECT_NE(troubles_of(keeper).find("acme/a were left out"), std::string::npos);
     (void)world_.leave(keeper);
     world_.start(keeper);
     world_.run_for(10s);

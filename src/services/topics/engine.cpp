@@ -51,7 +51,7 @@ Engine::Engine(Config config, Port& port, const base::SecretKey& key, base::Rng&
       holder_(
           {config_, port, links_, store_, state_, publisher_, peer_gaps_, counters_}, self_,
           [this](DiskOp op) { return submit(std::move(op)); }, *this),
-      keeper_({port, store_, publisher_, holder_, peer_gaps_, counters_}, self_),
+      keeper_({config_, port, store_, publisher_, holder_, peer_gaps_, counters_}, self_),
       watch_({config_, port, store_, state_, publisher_, holdings_}, [this] { return away_keepers(config_.keep); }),
       hand_over_({config_, port, state_, publisher_, holder_, counters_}),
       groups_(std::make_unique<Groups>(
@@ -181,16 +181,17 @@ void Engine::set_publish_grants(wire::Patterns patterns) {
 void Engine::check_publish_grants() {
     const wire::Patterns before = std::exchange(state_.publish_grants(), publish_grants_);
     if (before == publish_grants_) return;
+    publisher_.limit_to(publish_grants_);
     publisher_.each_log([&](const Log& log, const Copies&) {
         state_.save_soon();
         const std::uint64_t events = log.events_from(log.inventory.copied);
         for (const std::string& pattern : wire::within_tenant(before, log.id.tenant))
             if (events > 0 && !wire::covers(publish_grants_, pattern))
-                on_incident({"withdrawn " + log.id.tenant, "tenant " + log.id.tenant +
-                                                               ": this node has lost its --publish for '" + pattern +
-                                                               "' with " + std::to_string(events) +
-                                                               " events uncopied. Readers will not get the events of "
-                                                               "those topics until the grant is restored"});
+                on_incident(
+                    {"withdrawn " + log.id.tenant,
+                     "tenant " + log.id.tenant + ": this node has lost its --publish for '" + pattern + "' with " +
+                         std::to_string(events) +
+                         " events uncopied. Readers get the events of those topics only while it has that grant"});
     });
 }
 
@@ -240,6 +241,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
         holder_.on_changed(log.id, change == failed ? Holder::Urgency::now : Holder::Urgency::lazy);
     if (change == expired || change == forgotten) holder_.on_changed(log.id, Holder::Urgency::idle);
     if (change == revised && is_healed(log.id)) watch_.on_copy_changed(log);
+    if (change == expired && log.id.publisher == self_ && watch_.has_issues()) watch_.look_soon();
     if (change == expired && !holdings_.sole.empty()) is_sole_stale_ = true;
     if (!keeping_) return;
     if (change == revised) keeping_->fetch_retained_again(log.id);

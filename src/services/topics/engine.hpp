@@ -56,6 +56,7 @@ public:
     void drain();
     [[nodiscard]] bool is_busy() const;
     [[nodiscard]] const HandOver& hand_over() const { return hand_over_; }
+    void skip_hand_over() { hand_over_.skip(); }
     // Fails the acknowledgements that are left, and seals the logs.
     void stop();
 
@@ -133,6 +134,7 @@ private:
     void on_wake(const base::EndpointId& holder) override;
     void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) override;
     [[nodiscard]] std::vector<base::EndpointId> away_keepers(const wire::Patterns& patterns) const override;
+    void on_kept() override { watch_.look_soon(); }
     void on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) override;
     void on_group_link(LinkId link, const base::EndpointId& peer, wire::LogFrame first) override;
     [[nodiscard]] base::Status check_start(const std::string& pattern, const wire::ReadStart& start) const;

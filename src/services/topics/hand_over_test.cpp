@@ -50,6 +50,17 @@ TEST_F(Leaving, AKeeperThatIsAwayIsNotWaitedForButNamed) {
         "the node has left: no keeper has confirmed 3 events of tenant acme; without a data directory, they are lost");
 }
 
+TEST_F(Leaving, WhatAnEarlierRunHasHandedOverIsNotCalledUnconfirmed) {
+    World::Node &keeper = start_keeper(), &sensor = start();
+    publish(sensor, {"kept", "kept too"});
+    retire(keeper);
+    restart(sensor);
+    burst(sensor, 1);
+    world_.run_for(2min);
+    EXPECT_NE(troubles_of(sensor).find("1 events are on no keeper, and 2 were confirmed before"), std::string::npos);
+    EXPECT_NE(leave(sensor).find("no keeper has confirmed 1 events"), std::string::npos);
+}
+
 TEST_F(Leaving, AKeeperThatCannotWriteIsGivenUp) {
     World::Node &keeper = start_keeper(), &job = start({});
     keeper.is_disk_full = true;

@@ -142,8 +142,9 @@ base::Status Holder::on_frame(LinkId link, Reader& reader, wire::LogFrame& frame
         reader.survey = survey->survey;
         reader.to_list.merge(std::exchange(reader.changed, {}));
     } else if (const auto* kept = std::get_if<wire::LogKept>(&frame)) {
-        if (reader.open->role == wire::ReaderRole::keeper)
-            publisher_.on_kept(reader.peer, reader.open->patterns, *kept);
+        if (reader.open->role != wire::ReaderRole::keeper) return {};
+        publisher_.on_kept(reader.peer, reader.open->patterns, *kept);
+        listener_.on_kept();
     } else if (std::holds_alternative<wire::Park>(frame)) {
         on_park(link, reader);
     } else if (const auto* answer = std::get_if<wire::HandedOver>(&frame)) {

@@ -14,7 +14,8 @@
 //  6. When the node leaves, each subscriber is asked to say when it has everything (hand_over.hpp).
 //  7. Directories have no leaves, and leaves have no directory. So a parent *refers* its readers to its leaves, and its
 //     leaves to the other holders, unless it keeps all of the reader's topics itself (holder_referrals.cpp). Even
-//     then, keepers are referred to a leaf that waits for more than one copy.
+//     then, keepers are referred to a leaf that waits for more than one copy, or of which the parent does not take all
+//     topics. If it has no room for a leaf's events, all readers are referred.
 
 #include <cstdint>
 #include <deque>
@@ -64,6 +65,8 @@ public:
         virtual void on_wake(const base::EndpointId& holder) = 0;
         // A keeper with the right to keep `patterns` has opened a link.
         virtual void on_keeper_link(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
+        // A keeper has confirmed a log of this node, or has taken that back.
+        virtual void on_kept() = 0;
         // The keeper now has all of this node's copies for `patterns`.
         virtual void on_taken_over(const base::EndpointId& keeper, const wire::Patterns& patterns) = 0;
         // The link has begun with a frame of consumer groups. The listener must take it over or close it.
@@ -86,6 +89,8 @@ public:
     enum class Audience : std::uint8_t { all, own_leaves };
     // A holder without holdings is withdrawn.
     void refer_to(const HolderInfo& holder, Audience audience);
+    // Records how much of a log this keeper takes at present. It matters only if the publisher is a leaf of this node.
+    void set_taken(const wire::LogId& log, Cover taken);
     void on_disk(DiskResult& result);
 
     void announce_leaving();
@@ -172,12 +177,16 @@ private:
     struct Referral {
         wire::HolderListed listed;
         Audience audience = Audience::all;
-        bool is_for_all_keepers = false;
+        bool wants_all_keepers = false;
+        std::map<std::string, Cover> untaken{};  // The tenants of which this keeper takes less than all.
+
+        [[nodiscard]] bool is_for_all_keepers() const { return wants_all_keepers || !untaken.empty(); }
         friend bool operator==(const Referral&, const Referral&) = default;
     };
     [[nodiscard]] bool keeps_all(const wire::Patterns& patterns) const;
     [[nodiscard]] bool is_for(const Reader& reader, const Referral& referral) const;
     void queue_referrals(Reader& reader);
+    void announce(const Referral& before, const Referral& after);
     void send_referral(LinkId link, Reader& reader);
     void list(LinkId link, Reader& reader, const Log& log);
     void describe(LinkId link, const Reader& inspector, const Log& log);

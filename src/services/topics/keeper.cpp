@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hashes.hpp"
+
 namespace grapevine::services::topics {
 
 Keeper::Keeper(const Parts& parts, const base::EndpointId& self)
-    : port_(parts.port),
+    : keep_(parts.config.keep),
+      port_(parts.port),
       store_(parts.store),
       publisher_(parts.publisher),
       holder_(parts.holder),
@@ -44,8 +47,10 @@ bool Keeper::follow(const wire::LogId& id, wire::CopyState state) {
     if (id.publisher == self_) return is_new || review_room(*store_.find(id));
     const auto log = store_.find_or_add(id);
     if (is_new) note(kNewLogs, log ? base::Status() : tl::unexpected(log.error()));
+    const bool room = log && review_room(**log);
+    const bool takes_all = room && (*log)->inventory.denied.topics.empty() && wire::covers(keep_, id.tenant + "/**");
+    holder_.set_taken(id, takes_all ? Cover::all : room ? Cover::part : Cover::none);
     if (!log) return false;
-    const bool room = review_room(**log);
     wire::CopyState& copy = (*log)->copy;
     const wire::CopyState now = !room || state == wire::CopyState::idle ? wire::CopyState::idle : std::max(state, copy);
     if (std::exchange(copy, now) != now) holder_.on_changed(id, Holder::Urgency::now);
@@ -135,13 +140,21 @@ bool Keeper::has_stored(const wire::LogId& id, std::span<const wire::Span> spans
            log->done().count_lacking(spans) == 0;
 }
 
+// Too many topics are recorded as their whole tenant. Any new ticket may grant some of those.
+bool Keeper::may_be_granted(Log& log) {
+    const base::EndpointId& publisher = log.id.publisher;
+    const base::ByteView ticket = port_.ticket_of(publisher);
+    return std::ranges::any_of(log.inventory.denied.topics, [&](std::string_view topic) {
+        if (port_.proves(publisher, ticket, publisher, topic)) return true;
+        const std::uint64_t sum = base::siphash({}, ticket);
+        return topic.ends_with("**") && std::exchange(log.tried_ticket, sum) != sum;
+    });
+}
+
 std::optional<wire::LogKept> Keeper::synced(const wire::LogId& id) {
     Log* log = store_.find(id);
     if (log == nullptr) return wire::LogKept{id.tenant, {}};
-    const auto is_granted = [&](std::string_view topic) {
-        return port_.proves(id.publisher, port_.ticket_of(id.publisher), id.publisher, topic);
-    };
-    if (log->tail.empty() && std::ranges::any_of(log->inventory.denied.topics, is_granted)) store_.reopen_denied(*log);
+    if (log->tail.empty() && may_be_granted(*log)) store_.reopen_denied(*log);
     if (log->suspects > 0) return std::nullopt;
     return wire::LogKept{
         id.tenant, {log->floor, log->first_unwritten()}, log->inventory.denied, log->inventory.skipped};

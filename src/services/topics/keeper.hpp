@@ -8,7 +8,8 @@
 //  2. The keeper confirms a position only when it has synced all earlier events that the publisher lists, and no
 //     segment of that log is suspected of damage.
 //  3. It omits topics that the publisher may not publish here, notifies the publisher, and fetches them once they are
-//     allowed. Once per run it also asks each other keeper, which may have accepted them under an earlier ticket.
+//     allowed. Once per run it also asks each other keeper, which may have accepted them under an earlier ticket. It
+//     does not go back behind its floor: old events would evict newer ones, and would seem new to readers from now.
 //  4. It omits a batch that is larger than its retention size, because that would evict all of the tenant's events.
 
 #include <set>
@@ -23,6 +24,7 @@ inline constexpr std::uint64_t kKeeperUnwrittenMax = 32U << 20U;  // Limit on un
 class Keeper final : public Sink {
 public:
     struct Parts {  // All of these must outlive the keeper.
+        const Config& config;
         Port& port;
         Store& store;
         Publisher& publisher;
@@ -61,12 +63,14 @@ private:
         return publisher_.prepare_restore(batch, listed_end);
     }
     void on_lost_by_publisher(const wire::LogId& log, const wire::Span& span) override { note_gap(log, span); }
+    [[nodiscard]] bool may_be_granted(Log& log);
     void note_gap(const wire::LogId& log, const wire::Span& span);
     void on_listing(const Source& keeper) override;
     [[nodiscard]] wire::Retained retained(const wire::LogId& id) override;
     void retain(const wire::Batch& batch, base::ByteView ticket, const wire::Span& lost) override;
     [[nodiscard]] bool has_stored(const wire::LogId& id, std::span<const wire::Span> spans) override;
 
+    const wire::Patterns& keep_;
     Port& port_;
     Store& store_;
     Publisher& publisher_;

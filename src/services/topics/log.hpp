@@ -98,6 +98,7 @@ struct Log {
     std::size_t suspects = 0;                  // Segments that may be damaged and await a check.
     bool has_overlap = false;                  // A segment may have become redundant.
     std::optional<base::Error> error{};
+    std::uint64_t tried_ticket = 0;  // Hash of the last ticket under which denied events were fetched again.
     wire::CopyState copy = wire::CopyState::idle;
     std::map<std::string, TopicCount, std::less<>> topics{};
     std::map<std::uint64_t, RetainedFile> retained{};  // By serial.

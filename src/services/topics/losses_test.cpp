@@ -139,6 +139,16 @@ TEST_F(Losses, AWithdrawnGrantIsToldToTheReaderAndThePublisher) {
     EXPECT_NE(troubles_of(publisher).find("has lost its --publish"), std::string::npos);
 }
 
+TEST_F(Losses, AnEventStopsWaitingForCopiesWhenItsGrantIsWithdrawn) {
+    World::Node& publisher = start();
+    publish(publisher, {"withdrawn"}, "acme/a", 1);
+    publish(publisher, {"granted"}, "acme/b", 1);
+    publisher.engine->set_publish_grants({"acme/b"});
+    world_.run_for(1s);
+    EXPECT_TRUE(acks_[0].starts_with("this node has lost its --publish"));
+    EXPECT_FALSE(acks_.contains(1));
+}
+
 TEST_F(Losses, ARetryIsStoredIfTheOriginalWasDroppedUncopied) {
     World::Node &keeper = start_keeper(), &publisher = start();
     retire(keeper);

@@ -265,8 +265,10 @@ void Publisher::restore(const wire::Batch& batch, base::Bytes bytes) {
 
 void Publisher::run() {
     for (const std::string& tenant : std::exchange(unsealed_, {})) {
-        seal(logs_.at(tenant));
-        acknowledge(logs_.at(tenant));
+        OwnLog& own = logs_.at(tenant);
+        seal(own);
+        acknowledge(own);
+        if (own.log->segments.size() > kOwnSegmentsMax) store_.limit_files(*own.log, own.copies.copied_whole());
     }
     if (is_ready() && std::exchange(owes_room_, false)) port_.report(PublishRoom{});
 }
@@ -356,6 +358,7 @@ void Publisher::on_changed(const Log& log, Store::Change change) {
 // Persists the confirmed position. Keepers reconfirm after a restart, but may be absent when a publish is retried.
 void Publisher::on_copies_changed(OwnLog& own) {
     if (const wire::Position copied = own.copies.reached_by(1); copied > own.log->inventory.copied) {
+        own.copies.on_copied(copied);
         own.log->inventory.copied = copied;
         store_.journal(*own.log);
     }
@@ -367,6 +370,7 @@ void Publisher::on_kept(const base::EndpointId& keeper, const wire::Patterns& pa
     if (found == logs_.end()) return;
     found->second.copies.on_kept(keeper, patterns, kept);
     on_copies_changed(found->second);
+    if (found->second.log->segments.size() > kOwnSegmentsMax) unsealed_.insert(kept.tenant);  // For run().
     store_.review_expiry();
 }
 
@@ -382,6 +386,15 @@ void Publisher::withdraw(std::uint64_t client) {
     for (auto& [tenant, own] : logs_) {
         fail_if(own.for_copies, [&](const Unacknowledged& event) { return event.ack.client == client; },
                 {base::ErrorCode::failed, "the publishing client disconnected"});
+        acknowledge(own);
+    }
+}
+
+void Publisher::limit_to(const wire::Patterns& granted) {
+    for (auto& [tenant, own] : logs_) {
+        fail_if(
+            own.for_copies, [&](const Unacknowledged& event) { return !wire::covers(granted, event.topic); },
+            {base::ErrorCode::denied, "this node has lost its --publish for the event before enough keepers had it"});
         acknowledge(own);
     }
 }

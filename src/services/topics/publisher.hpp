@@ -76,6 +76,8 @@ public:
     void forget_keeper(const base::EndpointId& keeper);
     // Stops waiting for copies of this client's events, and acknowledges them with an error.
     void withdraw(std::uint64_t client);
+    // Fails the events that wait for copies and are of none of these topics, because no keeper takes them any more.
+    void limit_to(const wire::Patterns& granted);
     // Records a reader's position in one of this node's logs. Returns false if no event can ever have been there.
     [[nodiscard]] bool on_read(const std::string& tenant, wire::Position position);
     // Fails all pending acknowledgements with `error`.

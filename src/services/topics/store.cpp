@@ -158,11 +158,14 @@ void Store::place(Log& log, const wire::Batch& batch, base::Bytes bytes, const E
     if (std::ranges::any_of(batch.sections, [](const auto& section) { return section.body.empty(); }))
         segment.filter = filter_of(log);
     segment.last_batch_at = segment.bytes + tickets;
+    const std::uint64_t counted = segment.bytes == 0 ? 0 : std::max(segment.bytes, kSegmentBytesMin);
     segment.bytes += size;
     index_batch(log, segment, batch);
     Tenant& tenant = tenants_.at(log.id.tenant);
-    for (std::uint64_t* sum : {&log.bytes, &log.unwritten_bytes, &unwritten_bytes_, &tenant.bytes, &tenant.taken})
+    for (std::uint64_t* sum : {&log.unwritten_bytes, &unwritten_bytes_, &tenant.taken})
         *sum += size;
+    for (std::uint64_t* sum : {&log.bytes, &tenant.bytes})
+        *sum += std::max(segment.bytes, kSegmentBytesMin) - counted;
     if (batch.first < log.end) ++log.revision;
     log.end = std::max(log.end, batch.end());
     log.put({batch.run(), segment.serial});

@@ -14,6 +14,7 @@
 //  4. Whole segments expire, from the beginning of each log. When a tenant lacks space, its oldest one goes. Ages are
 //     measured by the running clock (state_file.hpp). A tombstone remembers how far a log has expired.
 //  5. Events of this node's own log that a keeper may still need expire only for lack of space, which is reported.
+//     Unless it keeps the tenant, it retains at most kOwnSegmentsMax segments that a keeper has confirmed.
 //
 // Checking (store_check.cpp)
 //  6. At the start, each segment that was left open is scanned and sealed. The names of the others are trusted, and the
@@ -55,8 +56,9 @@ namespace grapevine::services::topics {
 
 inline constexpr std::size_t kLogsMax = 65536;  // Logs per node: enough for a new publisher each minute for 45 days.
 inline constexpr std::size_t kTenantsMax = 256;
-inline constexpr std::size_t kTopicsCountedMax = 16384;  // Further topics work, but have no statistics.
-inline constexpr std::uint64_t kSegmentBytesMin = 4U << 10U;
+inline constexpr std::size_t kTopicsCountedMax = 16384;        // Further topics work, but have no statistics.
+inline constexpr std::uint64_t kSegmentBytesMin = 4U << 10U;   // A block of most disks. No file counts as less.
+inline constexpr std::size_t kOwnSegmentsMax = 1024;           // They are listed at each start. Our own choice.
 inline constexpr std::uint64_t kSegmentBytesMax = 16U << 20U;  // Scanned in some milliseconds.
 inline constexpr std::uint64_t kFileBytesMax = 2 * (kSegmentBytesMax + wire::kBatchBytesMax);  // No more is read.
 inline constexpr std::size_t kLastTopicsMax = 65536;                            // Of one log: indexed, and retained.
@@ -137,6 +139,8 @@ public:
     void purge(Log& log);
     // Deletes the retained batches, and retains none before `log.purge_until` later. Returns how many topics they had.
     std::uint64_t purge_retained(Log& log);
+    // Applies kOwnSegmentsMax to a log of this node, of which a keeper has all events before `copied`.
+    void limit_files(Log& log, wire::Position copied);
     // Re-evaluates expiry. Call when keepers need fewer events than before.
     void review_expiry();
     // The number of copied logs of which only a tombstone is left.

@@ -83,10 +83,10 @@ void Store::note_denied(Log& log, std::string_view topic, wire::Position end) {
     denied.until = std::max(denied.until, end);
     if (!wire::covers(denied.topics, topic)) denied.topics.emplace_back(topic);
     if (denied.topics.size() > wire::kPatternsMax) denied.topics = {log.id.tenant + "/**"};
-    listener_.on_incident({"denied " + log.id.tenant, "log " + text_of(log.id) + ": the events of " +
-                                                          std::string(topic) +
-                                                          " are not kept, because their publisher's ticket, or the "
-                                                          "peering with its mesh, has no --publish for them"});
+    listener_.on_incident(
+        {"denied " + log.id.tenant, "log " + text_of(log.id) + ": the events of " + std::string(topic) +
+                                        " were left out, because their publisher's ticket, or the peering with its "
+                                        "mesh, had no --publish for them at the time"});
 }
 
 void Store::reopen_denied(Log& log) {

@@ -21,7 +21,7 @@ bool Store::has_only_tombstone(const Log& log) const {
 void Store::account(Log& log) {
     std::uint64_t bytes = 0;
     for (const auto& [serial, segment] : log.segments)
-        bytes += segment.is_unreadable ? 0 : segment.bytes;
+        bytes += segment.is_unreadable ? 0 : std::max(segment.bytes, kSegmentBytesMin);
     tenants_.at(log.id.tenant).bytes += bytes - std::exchange(log.bytes, bytes);
     index(log);
 }
@@ -145,6 +145,13 @@ void Store::make_room(const std::string& name) {
         }
         expire_to(log, oldest.to);
     }
+}
+
+// A node that is mostly off makes a file at each start, and its events hardly age.
+void Store::limit_files(Log& log, wire::Position copied) {
+    if (!wire::within_tenant(config_.keep, log.id.tenant).empty()) return;
+    while (log.segments.size() > kOwnSegmentsMax && can_expire(log) && log.oldest()->to <= copied)
+        expire_to(log, log.oldest()->to);
 }
 
 void Store::review_expiry() {

@@ -44,6 +44,7 @@ public:
     [[nodiscard]] std::optional<topics::Item> next(topics::SubscriptionId id);
     base::Result<std::uint64_t> purge(const topics::Purge& what, base::TimePoint now);
     bool forget_keeper(const base::EndpointId& id, base::TimePoint now);
+    void skip_hand_over() { engine_.skip_hand_over(); }
     void survey(const TopicSurvey::Request& request, base::TimePoint now);
     void on_disk(topics::DiskResult result, base::TimePoint now);
     // Whether a ticket of this node, for any mesh, grants this at present.

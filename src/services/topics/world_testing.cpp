@@ -159,6 +159,7 @@ void World::Node::report(Report report) {
 void World::Node::execute_next() {
     if (is_disk_stuck) return;
     DiskOp op = std::move(ops_.front());
+    if (disk_listener) disk_listener(op);
     ops_.pop_front();
     if (!ops_.empty()) world_.later(*this, world_.rng.between({}, world_.disk_time), [this] { execute_next(); });
     const bool fails = is_disk_full && !op.data.empty();

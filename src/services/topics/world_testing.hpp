@@ -55,6 +55,7 @@ public:
         std::vector<std::string> warnings;
         std::map<std::string, std::string> troubles;
         std::function<void(const Report&)> listener;
+        std::function<void(const DiskOp&)> disk_listener;  // Called before an operation is executed.
         // May change a batch that it sends. False drops it.
         std::function<bool(base::Bytes&)> tamper;
         std::function<void(wire::LogFrame&)> lie;  // May change any frame that it sends.
