@@ -64,7 +64,8 @@ void Issuing::merge_amendments(const wire::SignedTicket& ticket) {
     const auto successor = gatekeeper().successor_of(current.node);
     if (records.voiding(ticket.authority, current) || (successor && !wire::is_behind(successor->value, current)))
         return;
-    if (admission::has_expired(admission::lapses_unix_s(current), wall())) return;
+    if (admission::has_expired(admission::lapses_unix_s(current), wall()) || !self->check_clock(current, wall()))
+        return;
     if (const auto record = self->reissue(current, wall())) (void)exchange_.publish(record->envelope, kernel_.now());
 }
 

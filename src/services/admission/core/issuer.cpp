@@ -17,6 +17,12 @@ wire::TicketAnswer answer_with(const base::Result<wire::SignedTicket>& ticket) {
     return {Verdict::granted, {}, ticket->envelope};
 }
 
+// The earliest time at which the ticket can have been signed.
+std::uint64_t issued_unix_s(const wire::AdmissionTicket& ticket) {
+    if (!ticket.issuance) return ticket.admitted_unix_ms() / 1000;
+    return ticket.expires_unix_s - std::min(ticket.expires_unix_s, ticket.issuance->certificate.value.ticket_life_s);
+}
+
 // Returns id + 1, treating the id as a number.
 base::EndpointId successor(base::EndpointId id) {
     for (auto byte = id.bytes.rbegin(); byte != id.bytes.rend() && ++*byte == 0;)
@@ -164,12 +170,19 @@ base::Result<wire::SignedRecord> Issuer::remove(const base::EndpointId& node, co
     return sign({limits().mesh, expires, {}, wire::Removal{node, until}}, wall);
 }
 
+base::Status Issuer::check_clock(const wire::AdmissionTicket& ticket, base::WallTime wall) const {
+    const std::uint64_t issued = issued_unix_s(ticket), now = wall.unix_ms / 1000;
+    if (now + limits().ticket_life_s >= issued) return {};
+    return base::fail("its ticket is from " + utc_text(issued) + ", but this issuer's clock says " + utc_text(now));
+}
+
 base::Result<wire::SignedRecord> Issuer::amend(wire::AdmissionTicket ticket, const Amendment& amendment,
                                                const Records& records, base::WallTime wall) const {
     const auto refuse = [](const std::string& why) { return base::fail(base::ErrorCode::denied, why); };
     if (ticket.is_issuers_own()) return refuse("it is an issuer, so only a command on its own host can rename it");
     if (!wire::check_within({ticket.types, {}}, limits().rights))
         return refuse("this issuer may not admit nodes of its type");
+    if (const auto clock = check_clock(ticket, wall); !clock) return tl::unexpected(clock.error());
     if (!ticket.issuance) ticket.issuance = {certificate_, ticket.admitted_unix_ms()};
     wire::Issuance& issuance = *ticket.issuance;
     issuance.sponsors = wire::renewed(std::move(issuance.sponsors), *ticket.issuer(), key_.id());

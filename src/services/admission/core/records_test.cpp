@@ -189,6 +189,14 @@ TEST(Issuer, AnAmendmentReplacesTheTicketButUndoesNoRemoval) {
         TestIssuer(102, {"sensor"}).it().amend(before, {.type = "sensor"}, records_with({}), testing::wall(1h)));
 }
 
+TEST(Issuer, WithAClockThatIsFarBehindItAmendsNothing) {
+    const TestIssuer one(100);
+    const base::WallTime year_ago{testing::wall(1h).unix_ms - 365 * 86'400'000ULL};
+    const auto amendment = one.it().amend(one.admit(testing::id(1)), {"attic"}, records_with({}), year_ago);
+    ASSERT_FALSE(amendment);
+    EXPECT_NE(amendment.error().message.find("this issuer's clock says"), std::string::npos);
+}
+
 TEST(Issuer, ConcurrentAmendmentsVoidEachOtherAndMergeByField) {
     const TestIssuer one(100), other(101);
     const wire::AdmissionTicket before = one.admit(testing::id(1), "admin");
