@@ -190,6 +190,8 @@ void Sources::need(Source& source) {
 
 void Sources::ask(Source& source, std::uint64_t survey, Thorough thorough) {
     source.asked = survey;
+    // A holder that has forged a batch would only do so again, and each time begin another survey.
+    if (source.shunned_for == kShunMax && source.retry_at > port_.now()) return void(source.excused = survey);
     if (thorough == Thorough::yes && std::exchange(source.is_given_up, false)) source.retry_at = {};
     if (source.state == Source::State::closed || source.state == Source::State::parking) need(source);
     stir(source);

@@ -44,6 +44,8 @@ inline constexpr base::Duration kTurn = std::chrono::seconds(5);
 inline constexpr base::Duration kKeepersFirst = std::chrono::seconds(2);
 inline constexpr base::Duration kAnswerPatience = std::chrono::seconds(10);  // As long as a handshake may take.
 inline constexpr base::Duration kReturnPatience = std::chrono::minutes(5);   // Enough for a reboot.
+inline constexpr base::Duration kShunFor = std::chrono::seconds(30);
+inline constexpr base::Duration kShunMax = std::chrono::minutes(10);
 
 // One log, as one source has listed it.
 struct Holding {

@@ -45,8 +45,6 @@ namespace grapevine::services::topics {
 
 inline constexpr base::Duration kStall = std::chrono::seconds(3);
 inline constexpr std::size_t kDormantLogsMax = 1024;
-inline constexpr base::Duration kShunFor = std::chrono::seconds(30);
-inline constexpr base::Duration kShunMax = std::chrono::minutes(10);
 
 GRAPEVINE_NAMED_ENUM(GapReason,
                      expired,  // It is older than what any holder has.
