@@ -63,8 +63,8 @@ public:
     // Signs `ticket` as it is, usually the result of wire::merged(), and returns a record that carries it.
     [[nodiscard]] base::Result<wire::SignedRecord> reissue(const wire::AdmissionTicket& ticket,
                                                            base::WallTime wall) const;
-    // Fails if a successor would expire before this ticket was signed. It would void the ticket for good, and might have
-    // lapsed already.
+    // Fails if a successor would expire before this ticket was signed. It would void the ticket for good, and might
+    // have lapsed already.
     [[nodiscard]] base::Status check_clock(const wire::AdmissionTicket& ticket, base::WallTime wall) const;
     // Revokes a ticket that a narrower one has replaced. Returns nullopt if this issuer is not allowed to.
     [[nodiscard]] std::optional<wire::SignedRecord> supersede(const wire::AdmissionTicket& older,
