@@ -77,9 +77,10 @@ void DirectoryExchanges::on_sends_elsewhere(const base::EndpointId& neighbor, ba
 }
 
 // Keep syncing while a node with our key is active, because that is how it learns of this one.
-void DirectoryExchanges::on_sends_here(const base::EndpointId& neighbor, base::TimePoint now) {
+void DirectoryExchanges::on_sends_here(const base::EndpointId& neighbor, base::Now now) {
     const auto& duplicate = directory_.duplicate_key();
-    if (!duplicate || now - duplicate->heard_at > 3 * kAskedElsewhereLater) elsewhere_.erase(neighbor);
+    if (duplicate && now - duplicate->heard_at <= 3 * kAskedElsewhereLater) return;
+    if (elsewhere_.erase(neighbor) > 0) spread({neighbor}, now);
 }
 
 void DirectoryExchanges::on_deadline(base::Now now, Work& work) {

@@ -10,7 +10,8 @@
 //  2. While a node fetches its first directory, it answers other nodes' syncs only afterwards, or after kHoldMax.
 //     Otherwise they would get an incomplete directory.
 //  3. A neighbour that keeps its link with us but sends elsewhere may be talking to another node with our key. We keep
-//     syncing with it until that ends, to get its digest of our key.
+//     syncing with it until that ends, to get its digest of our key, and once more afterwards, because its gossip and
+//     its requests for ours went to the other node.
 
 #include <cstddef>
 #include <cstdint>
@@ -59,7 +60,7 @@ public:
     // Syncs with each neighbour after a pause, during which more updates may arrive.
     void spread(const std::vector<base::EndpointId>& neighbors, base::Now now);
     void on_sends_elsewhere(const base::EndpointId& neighbor, base::TimePoint now);
-    void on_sends_here(const base::EndpointId& neighbor, base::TimePoint now);
+    void on_sends_here(const base::EndpointId& neighbor, base::Now now);
     void on_deadline(base::Now now, Work& work) override;
     [[nodiscard]] std::optional<base::TimePoint> next_deadline() const override;
     // Refuses further syncs from peers.
