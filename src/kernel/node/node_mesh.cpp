@@ -268,7 +268,8 @@ void Node::on_removed(const directory::EntryRemoved& removed) {
     for (const auto& accuser : removed.accusers)
         changed.accusers.push_back(accuser.id);
     work_.tell(std::move(changed));
-    if (removed.cause != directory::RemovalCause::expelled)
+    const Contact* leaf = contact(removed.id);
+    if (removed.cause != directory::RemovalCause::expelled && (leaf == nullptr || !leaf->is_attached()))
         mesh_->remembered.remember({removed.id, removed.addrs}, now_,
                                    left ? paths::Parting::left : paths::Parting::lost);
     if (died) abandon(removed.id);

@@ -379,19 +379,29 @@ void Engine::set_holder(const HolderInfo& holder) {
 void Engine::set_leaf(const HolderInfo& leaf) {
     const bool is_gone = leaf.holdings.publishes.empty();
     if (is_gone ? leaves_.erase(leaf.id) == 0 : std::exchange(leaves_[leaf.id], leaf) == leaf) return;
-    holder_.refer_to(leaf, Holder::Audience::all);
-    if (keeping_) keeping_->sources().set(leaf);
+    introduce_leaf(leaf);
+    // The node may have come back as a member before its attachment ended.
+    if (is_gone && holders_.contains(leaf.id)) set_holder(holders_.extract(leaf.id).mapped());
     holdings_.publishes.add(leaf.holdings.publishes);
     update_holdings();
 }
 
+void Engine::introduce_leaf(const HolderInfo& leaf) {
+    holder_.refer_to(leaf, Holder::Audience::all);
+    if (keeping_) keeping_->sources().set(leaf);
+}
+
 void Engine::remove_holder(const base::EndpointId& id) {
-    if (!leaves_.contains(id)) holder_.refer_to({id, {}}, Holder::Audience::own_leaves);
+    const auto leaf = leaves_.find(id);
+    if (leaf == leaves_.end()) holder_.refer_to({id, {}}, Holder::Audience::own_leaves);
     if (keeping_ && state_.keepers().contains(id)) watch_.look_soon();
     peer_gaps_.on_holdings(id, {});
-    if (holders_.erase(id) == 0) return;
-    each([&](Subscription& subscription) { subscription.sources().remove(id); });
-    groups_->on_holder_changed(id);
+    if (holders_.erase(id) > 0) {
+        each([&](Subscription& subscription) { subscription.sources().remove(id); });
+        groups_->on_holder_changed(id);
+    }
+    // The node may have come back as a leaf before its entry in the directory ended.
+    if (leaf != leaves_.end()) introduce_leaf(leaf->second);
 }
 
 void Engine::set_searching(bool is_searching) {

@@ -149,6 +149,7 @@ private:
     void update_holdings();
     void introduce_holders(Subscription& subscription);
     [[nodiscard]] Subscription::Parts parts() { return {port_, links_, rng_, counters_, self_, state_}; }
+    void introduce_leaf(const HolderInfo& leaf);
     // each_own() calls `visit` with the subscriptions of the keeper and the subscribers, each() also with those of
     // groups.
     void each(const std::function<void(Subscription&)>& visit);
