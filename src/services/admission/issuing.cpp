@@ -17,7 +17,7 @@ namespace {
 constexpr base::Duration kUpkeepEvery = std::chrono::minutes(1);
 // Roster saves are delayed, so that a mass join causes few writes and renewals do not wear out flash storage.
 constexpr base::Duration kRosterChangeWithin = std::chrono::seconds(5);
-// An issuer may have the only copy of an entry. And a node's own entry is what shows that it has joined.
+// An issuer may have the only copy of an entry.
 constexpr base::Duration kUrgentChangeWithin = std::chrono::milliseconds(100);
 constexpr base::Duration kRosterRefreshWithin = std::chrono::hours(6);
 
@@ -50,6 +50,9 @@ void Issuing::on_start() {
     const base::TimePoint now = kernel_.now();
     invitations_ = stored_invitations_.load(admission::decode_invitations, now).value_or(admission::Invitations{});
     roster_ = stored_roster_.load(admission::Roster::decode, now).value_or(admission::Roster{});
+    // Records are saved at once and the roster later, so a crash can leave it with a replaced ticket.
+    for (const auto& [id, member] : roster_.members())
+        note_successor(id);
     load_certificate();
     note(key_.id());
 }
@@ -325,7 +328,7 @@ void Issuing::on_directory_changed(const directory::Effects& changes) {
         if (const auto* updated = std::get_if<directory::EntryUpdated>(&change)) note(updated->id);
         if (const auto* removed = std::get_if<directory::EntryRemoved>(&change)) {
             present_issuers_.erase(removed->id);
-            note(roster_.note_gone(removed->id, wall()));
+            if (kernel_.digest_of(removed->id) == nullptr) note(roster_.note_gone(removed->id, wall()));
         }
     }
 }
@@ -421,8 +424,8 @@ void Issuing::note_gone(const base::EndpointId& node) {
 
 void Issuing::note(admission::Roster::Change change) {
     using enum admission::Roster::Change;
-    const base::Duration soon =
-        certificate_ || roster_.members().size() == 1 ? kUrgentChangeWithin : kRosterChangeWithin;
+    base::Duration soon = certificate_ ? kUrgentChangeWithin : kRosterChangeWithin;
+    if (roster_.members().size() == 1) soon = {};  // A node's own entry is what shows that it has joined.
     if (change != none) stored_roster_.save_by(kernel_.now() + (change == changed ? soon : kRosterRefreshWithin));
 }
 
