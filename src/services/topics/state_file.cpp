@@ -166,7 +166,11 @@ void StateFile::save() {
 }
 
 bool StateFile::on_disk(const DiskResult& result) {
-    if (result.number == journal_write_ && result.error) save_at_ = base::earliest(save_at_, port_.now() + kSaveRetry);
+    if (result.number == journal_write_ && result.error) {
+        // A save replaces the lost record, or else reports the fault.
+        save_at_ = base::earliest(save_at_, port_.now() + kSaveRetry);
+        if (!has_failed_) save_paced();
+    }
     if (write_ != result.number) return result.number == journal_write_;
     write_.reset();
     base::Bytes tail = std::exchange(journal_tail_, {});
