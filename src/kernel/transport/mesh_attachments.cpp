@@ -52,6 +52,7 @@ void MeshSessions::on_quiet(quic::ConnectionRef connection, base::TimePoint now)
     if (found == sessions_.end() || !found->second.attachment || found->second.origin == quic::Origin::incoming) return;
     std::optional<base::TimePoint>& probed_at = found->second.attachment->probed_at;
     if (probed_at && !heard_since(connection, *probed_at)) return;
+    endpoint_.probe(connection, now);  // The unanswered packet may never be sent again, like a probe of the MTU.
     probed_at = now;
     check_at(found->second, now + kAttachmentPatience);
 }
