@@ -41,6 +41,10 @@ void DirectoryExchanges::on_new_neighbor(const base::EndpointId& peer, Company c
                       reach == Reach::unknown_or_nat && !is_newcomer};
 }
 
+void DirectoryExchanges::on_link_changed(const base::EndpointId& peer, base::Now now) {
+    planned_.try_emplace(peer, Planned{now + now.stretch(kExchangePause) * (directory_.self() < peer ? 1 : 4)});
+}
+
 void DirectoryExchanges::spread(const std::vector<base::EndpointId>& neighbors, base::Now now) {
     for (const base::EndpointId& peer : neighbors)
         planned_.try_emplace(peer, Planned{now + now.stretch(kExchangePause)}).first->second.is_certain = true;

@@ -12,6 +12,8 @@
 //  3. A neighbour that keeps its link with us but sends elsewhere may be talking to another node with our key. We keep
 //     syncing with it until that ends, to get its digest of our key, and once more afterwards, because its gossip and
 //     its requests for ours went to the other node.
+//  4. Gossip can be lost when a link moves to another connection. So the neighbours sync, on the terms of rule 1. In a
+//     large mesh, the random probes repair what that leaves out.
 
 #include <cstddef>
 #include <cstdint>
@@ -56,6 +58,7 @@ public:
     enum class Company : std::uint8_t { had_none, had_some };
     enum class Reach : std::uint8_t { is_public, unknown_or_nat };
     void on_new_neighbor(const base::EndpointId& peer, Company company, Reach reach, base::Now now, Work& work);
+    void on_link_changed(const base::EndpointId& peer, base::Now now);
     void begin_once(const base::EndpointId& peer, Work& work) { begin(peer, kSyncAttemptsMax, work); }
     // Syncs with each neighbour after a pause, during which more updates may arrive.
     void spread(const std::vector<base::EndpointId>& neighbors, base::Now now);

@@ -236,6 +236,10 @@ void Node::leave(base::TimePoint now) {
 }
 
 void Node::on_link_up(const base::EndpointId& peer, std::optional<base::SocketAddr> remote, base::TimePoint now) {
+    if (mesh_ && !left_ && !is_leaf() && is_mesh_neighbor(peer)) {
+        const Input input(*this, now);
+        mesh_->exchanges.on_link_changed(peer, now_);
+    }
     if (remote)
         dialled_.insert(peer);
     else
@@ -257,6 +261,7 @@ void Node::on_link_went_back(const base::EndpointId& peer, base::TimePoint now) 
     if (!mesh_ || left_ || !is_neighbor(peer)) return;
     const Input input(*this, now);
     echo_digest(peer);
+    mesh_->exchanges.on_link_changed(peer, now_);
 }
 
 void Node::on_unreachable(const base::EndpointId& peer, base::TimePoint now) {
