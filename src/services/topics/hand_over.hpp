@@ -28,7 +28,7 @@ inline constexpr base::Duration kNoticedAfter =
 
 // The part of this node's log that has the unconfirmed events of a topic.
 struct UnconfirmedTopic {
-    std::string topic;
+    std::string topic;  // Or a pattern within one tenant.
     wire::Span span;
     friend bool operator==(const UnconfirmedTopic&, const UnconfirmedTopic&) = default;
 };
