@@ -70,8 +70,10 @@ void World::Node::dial(LinkId link, const base::EndpointId& peer, const wire::Pa
     if (!world_.by_id_.contains(peer))  // A holder may refer to any id.
         return world_.later(*this, 1s, [this, link] { engine->links().on_closed(link, {"no parent knows it"}); });
     Node& other = world_.node(world_.by_id_.at(peer));
-    ends_[link] = {other.index};
     ++world_.dials;
+    if (other.refused.contains(index))
+        return world_.later(*this, world_.latency, [this, link] { engine->links().on_closed(link, {"refused"}); });
+    ends_[link] = {other.index};
     world_.later(*this, 8s, [this, link] {
         if (const auto end = ends_.find(link); end != ends_.end() && !end->second.other) {
             ends_.erase(end);

@@ -59,6 +59,7 @@ public:
         // May change a batch that it sends. False drops it.
         std::function<bool(base::Bytes&)> tamper;
         std::function<void(wire::LogFrame&)> lie;  // May change any frame that it sends.
+        std::set<std::size_t> refused;             // The nodes whose dials fail at once.
 
     private:
         friend class World;

@@ -136,7 +136,8 @@ void Consumer::end(base::ErrorCode code, const base::EndpointId& keeper, const s
 }
 
 void Consumer::give_up_on_keeper(const std::string& why) {
-    insists_ = insists_ || (link_->was_named && !link_->is_joined);
+    const bool has_waited = seeking_since_ && parts_.port.now() - *seeking_since_ >= kSilenceMax;
+    insists_ = insists_ || (link_->was_named && !link_->is_joined && has_waited);
     rejections_[link_->keeper] = {why, parts_.port.now() + backoff_};
     backoff_ = std::min(2 * backoff_, kRetryMax);
     unlink();
@@ -156,6 +157,7 @@ void Consumer::on_holder_changed(const base::EndpointId& id) {
 void Consumer::dial(const base::EndpointId& keeper) {
     const LinkId id = parts_.links.dial(keeper, {membership_.pattern}, wire::LogFrameReader::Batches::allowed, *this);
     link_ = {id, keeper, parts_.port.now() + 2 * kAnswerPatience};
+    if (!seeking_since_) seeking_since_ = parts_.port.now();
     const wire::ReadStart start =
         was_member() ? wire::ReadStart() : aged(membership_.start, parts_.port.now() - began_);
     parts_.links.send(id, wire::JoinGroup{membership_.group, membership_.pattern, start,
@@ -241,12 +243,14 @@ void Consumer::on_answer(const wire::GroupAnswer& answer) {
             if (!may_believe_keeper()) return;
             link_->is_joined = true;
             insists_ = has_told_of_wait_ = false;
+            seeking_since_.reset();
             backoff_ = kRetryMin;
             if (!text.empty()) warn(text);
             if (!link.is_joined) note_creation(answer.created_ms);
             return;
         case elsewhere:
             if (link.was_named && !link.is_joined) return give_up_on_keeper("it names yet another keeper");
+            rejections_[link.keeper] = {"another keeper serves the group", parts_.port.now() + backoff_};
             unlink();
             if (leave_by_) return;
             dial(answer.keeper);

@@ -6,7 +6,8 @@
 // Rules
 //  1. The keepers of this mesh are asked in the order of their ranks. Those of other meshes are asked only if none of
 //     this mesh keeps the pattern, because each mesh has groups of its own.
-//  2. A keeper may name another. If that one cannot be reached, the consumer insists.
+//  2. A keeper may name another. If that one cannot be reached, the consumer insists, but not within kSilenceMax of
+//     its first attempt. A shorter failure, as when a ticket is replaced, must not split the group.
 //  3. The application has at most `concurrency` events that it has not settled, and one of each lease.
 //  4. After a timeout no slots are offered until the application has asked for an event and got none. Otherwise an
 //     application that hangs would make one event after another fail.
@@ -114,6 +115,7 @@ private:
     std::optional<Link> link_;
     std::map<base::EndpointId, Rejection> rejections_;
     std::optional<base::TimePoint> look_at_, leave_by_;
+    std::optional<base::TimePoint> seeking_since_;  // The first dial since it last joined.
     base::Duration backoff_ = kRetryMin;
     std::map<std::uint64_t, Lease> leases_;
     std::deque<Takeable> takeable_;

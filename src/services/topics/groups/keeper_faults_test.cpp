@@ -82,6 +82,23 @@ TEST_F(GroupsTest, BothSidesOfAPartitionWorkAndAfterwardsOnlyOne) {
     EXPECT_EQ(first.done.size() + second.done.size(), 3U);
 }
 
+TEST_F(GroupsTest, AMemberThatIsRefusedForAMomentDoesNotSplitIt) {
+    start_keeper(), start_keeper();
+    World::Node& publisher = start();
+    Worker &first = worker(), &second = worker();
+    world_.run_for(2s);
+    World::Node& keeper = serving();
+    keeper.refused = {second.node().index};
+    world_.set_cut(keeper.index, second.node().index, true);
+    world_.set_cut(keeper.index, second.node().index, false);
+    world_.run_for(2s);
+    keeper.refused.clear();
+    world_.run_for(10s);
+    publish(publisher, {"once"});
+    world_.run_for(5s);
+    EXPECT_EQ(first.done.size() + second.done.size(), 1U);
+}
+
 TEST_F(GroupsTest, AKeeperThatWasCutOffDoesNotRepeatWhatWasDoneMeanwhile) {
     World::Node& publisher = start();
     start_keeper(), start_keeper();
