@@ -356,6 +356,16 @@ TEST_F(Leaves, AFullParentRefusesInWords) {
     }
 }
 
+TEST_F(Leaves, ARestoredParentSendsThemToAnother) {
+    add_members([](Config& config) { config.mesh->admission.kept.emplace(services::kRestoredStore, base::Bytes{1}); });
+    cluster_.use_relay(1, "http://" + cluster_.member(1).addr.text() + '/');
+    cluster_.use_relay(0, "http://" + cluster_.member(0).addr.text() + '/');
+    cluster_.run_for(3s);
+    const std::size_t leaf = add_leaf(0);
+    ASSERT_TRUE(attaches(leaf));
+    EXPECT_NE(parent_of(leaf), std::vector{id(0)});
+}
+
 TEST_F(Leaves, AFullParentNamesAHub) {
     add_members([](Config& config) { config.mesh->leaves_max = 0; });
     cluster_.use_relay(1, "http://" + cluster_.member(1).addr.text() + '/');

@@ -174,13 +174,13 @@ bool MeshHealth::judge_duplicate_key(const Stack& stack, HealthBoard& board, bas
         return false;
     }
     const auto* direct = duplicate->addrs.empty() ? nullptr : std::get_if<base::SocketAddr>(&duplicate->addrs.front());
-    board.raise(
-        telemetry::kDuplicateKey, {},
-        "another running node" + (direct == nullptr ? std::string() : " at " + direct->text()) +
-            " has this node's key, as after a copied data directory; stop one of them, delete the file 'key' in "
-            "its data directory and start it again" +
-            (duplicate->yields ? "; until then this node, which started later, keeps out of the mesh" : ""),
-        now);
+    board.raise(telemetry::kDuplicateKey, {},
+                "another node" + (direct == nullptr ? std::string() : " at " + direct->text()) +
+                    " has this node's key, as after a copied data directory, and has run in the last " +
+                    base::written(DuplicateKeySilence::kForgottenAfter) +
+                    "; stop the copy, delete its data directory, and let it join as a new node" +
+                    (duplicate->yields ? "; until then this node, which started later, keeps out of the mesh" : ""),
+                now);
     if (!duplicate->yields) return false;
     board.clear(telemetry::kNoNeighbor);
     board.clear(telemetry::kMeshLost);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "services/common/access_rules.hpp"
+
 namespace grapevine::services::leaves {
 
 namespace {
@@ -98,10 +100,12 @@ std::optional<wire::Declined> Parent::elsewhere_for(const Link& link, const wire
     const bool is_full = size() >= limit() || (link.is_visiting_program && 4 * visiting_programs_ >= limit());
     const bool has_better =
         view_->is_outranked_by(parents.front()) || (size() >= kSharedAbove && parents.front() != self);
-    if (!is_full && (attach.insists || !has_better)) return std::nullopt;
+    const bool is_restored = credentials_.is_catching_up();
+    if (!is_full && !is_restored && (attach.insists || !has_better)) return std::nullopt;
 
     ++(is_full ? counters_.declined_full : counters_.redirected);
-    wire::Declined declined{!is_full       ? "another hub is the better parent"
+    wire::Declined declined{is_restored    ? std::string(kCatchingUpRefusal)
+                            : !is_full     ? "another hub is the better parent"
                             : limit() == 0 ? "it takes no leaves"
                                            : "it is full, with " + std::to_string(size()) + " leaves"};
     for (const base::EndpointId& other : parents)

@@ -4,9 +4,9 @@
 // the records of a closed mesh.
 //
 // Rules
-//  1. A leaf is declined if this node is full. Any member can admit programs, so those of other nodes get a quarter of
-//     the places. Unless it insists, it is also declined if a hub is the better parent,
-//     or, beyond kSharedAbove leaves, if it belongs to an equal hub's share. The answer names other parents.
+//  1. A leaf is declined if this node is full, or refuses events after a restore. Any member can admit programs, so
+//     those of other nodes get a quarter of the places. Unless it insists, it is also declined if a hub is the better
+//     parent, or, beyond kSharedAbove leaves, if it belongs to an equal hub's share. The answer names other parents.
 //  2. Each leaf gets the first free *turn*, and waits kReturnPerLeaf for each turn before its own after this node has
 //     stopped. So the leaves return at an even rate.
 //  3. A leaf is detached if it breaks the protocol, sends digests faster than its rate, or leaves more than

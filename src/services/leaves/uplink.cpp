@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/durations.hpp"
 #include "base/encoding.hpp"
 #include "services/admission/wire/admission.hpp"
 
@@ -169,6 +170,12 @@ void Uplink::add_counters(std::vector<node::NamedCounter>& counters) const {
 
 // Being sent to another hub is normal, and is over within the patience.
 void Uplink::check_health(telemetry::HealthBoard& board, base::TimePoint now) const {
+    if (!link_ && return_at_ - now > transport::kAttachmentPatience)
+        return void(board.raise(kLeafDeclined, "",
+                                "this leaf waits " + base::written(return_after_) +
+                                    " before it dials again, as its parent has asked; either that has many leaves, "
+                                    "or another device has this leaf's key",
+                                now));
     if (!declined_since_ || now - *declined_since_ < transport::kAttachmentPatience)
         return void(board.clear(kLeafDeclined));
     board.raise(kLeafDeclined, "", "this leaf has found no parent, and keeps trying: " + refusal_, *declined_since_);
