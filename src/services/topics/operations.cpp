@@ -28,13 +28,14 @@ base::Result<base::EndpointId> one_of(const std::set<base::EndpointId>& nodes, c
                                       const std::string& role, const std::string& name) {
     constexpr std::size_t kDigitsMin = 6;
     const auto is_called = [&](const base::EndpointId& id) { return !name.empty() && credentials.host_of(id) == name; };
-    const bool is_host = std::ranges::any_of(nodes, is_called);
     const std::string_view digits = std::string_view(name).substr(name.rfind('.') + 1);
     const std::string subject = role + " '" + base::printable(name) + "': ";
-    if (!is_host && (digits.size() < kDigitsMin || digits.find_first_not_of("0123456789abcdef") != std::string::npos))
-        return base::invalid(subject + "must be the host name of one, a full name, or six or more digits of an id");
+    const bool is_id = digits.size() >= kDigitsMin && digits.find_first_not_of("0123456789abcdef") == std::string::npos;
+    if (!is_id && std::ranges::none_of(nodes, is_called))
+        return base::invalid(
+            subject + "must be the host name of one that this node knows, a full name, or six or more digits of an id");
     const auto fits = [&](const base::EndpointId& id) {
-        return is_host ? is_called(id) : id.hex().starts_with(digits);
+        return is_called(id) || (is_id && id.hex().starts_with(digits));
     };
     const auto count = std::ranges::count_if(nodes, fits);
     if (count == 0) return base::fail(base::ErrorCode::not_found, subject + "this node knows no such " + role);
