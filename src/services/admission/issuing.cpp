@@ -50,10 +50,10 @@ void Issuing::on_start() {
     const base::TimePoint now = kernel_.now();
     invitations_ = stored_invitations_.load(admission::decode_invitations, now).value_or(admission::Invitations{});
     roster_ = stored_roster_.load(admission::Roster::decode, now).value_or(admission::Roster{});
+    load_certificate();
     // Records are saved at once and the roster later, so a crash can leave it with a replaced ticket.
     for (const auto& [id, member] : roster_.members())
         note_successor(id);
-    load_certificate();
     note(key_.id());
 }
 

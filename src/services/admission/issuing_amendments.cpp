@@ -95,7 +95,10 @@ void Issuing::note_successor(const base::EndpointId& node) {
     const auto ticket = gatekeeper().successor_of(node);
     if (member == nullptr || !ticket) return;
     const std::uint64_t last_seen_unix_s = member->last_seen_unix_s;
-    note(roster_.note(*ticket, ticket->value.types.front(), {}, wall()));
+    const admission::Roster::Change change = roster_.note(*ticket, ticket->value.types.front(), {}, wall());
+    note(change);
+    // A removal would hide the successor, so the roster could not be brought up to date after a crash.
+    if (certificate_ && change == admission::Roster::Change::changed) stored_roster_.save_by(kernel_.now());
     if (directory_.find(node) == nullptr) (void)roster_.note_gone(node, {last_seen_unix_s * 1000});
 }
 
