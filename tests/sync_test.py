@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Devices that sleep: what `grapevine sync` hands over, and what its exit codes mean. Real processes on loopback."""
 
+import subprocess
 import sys
 
 import cli_support as cli
@@ -172,6 +173,15 @@ def sync_tells_once_of_withdrawn_events_that_are_gone(home):
         leaf.say("sync")
 
 
+def a_sync_that_is_killed_before_its_first_line_leaves_nothing_to_wait_for(home):
+    with Hosts(home) as hosts:
+        leaf = sleeper(hosts, hosts.init("farm", "--keep", "farm/temp"))
+        leaf.say("sync", "--pub", "farm/temp", stdin=b"1\n")
+        with cli.Program(leaf.home, "sync", "--pub", "farm/unkept", stdin=subprocess.PIPE):
+            cli.wait_until(lambda: "farm/unkept" in (leaf.data_dir / "sync.topics").read_text(), 20, "the topic is noted")
+        leaf.say("sync", "--pub", "farm/temp", stdin=b"2\n")
+
+
 def sync_works_with_two_hubs_that_keep_a_part_of_the_tenant(home):
     with Hosts(home) as hosts:
         first = hosts.init("farm", "--keep", "farm/temp", "--authority-file", home / "authority")
@@ -187,4 +197,5 @@ if __name__ == "__main__":
                        sync_without_a_hub_takes_all_lines_and_tells_of_those_that_it_drops,
                        sync_tells_of_a_backlog_that_its_hub_cannot_retain, sleeping_leaves_outlast_the_hub_that_admitted_them,
                        a_leaf_that_only_syncs_is_renewed, sync_tells_once_of_withdrawn_events_that_are_gone,
+                       a_sync_that_is_killed_before_its_first_line_leaves_nothing_to_wait_for,
                        sync_works_with_two_hubs_that_keep_a_part_of_the_tenant]))

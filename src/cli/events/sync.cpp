@@ -120,6 +120,17 @@ public:
         return why;
     }
 
+    // Ends the spans that an interrupted run has left open, so that they do not cover later events.
+    void close_spans(SyncTopics& topics) {
+        await([&](base::Duration) {
+            const auto& engine = services().topics.engine();
+            if (engine.store().loaded())
+                for (auto& one : topics)
+                    one.span.to = std::min(one.span.to, engine.hand_over().end_of(one.topic));
+            return true;
+        });
+    }
+
     [[nodiscard]] wire::Position end_of(const std::string& topic) {
         return ask([&] { return services().topics.engine().hand_over().end_of(topic); });
     }
@@ -209,6 +220,7 @@ int run_with(const Command& command, const cli::Parsed& parsed, const std::files
 // of them unread.
 int publish(AwakeNode& node, const cli::Parsed& parsed, const std::filesystem::path& data_dir, SyncTopics& topics) {
     const std::string topic = parsed.text("--pub");
+    node.close_spans(topics);
     const SyncTopics earlier = topics;
     add_sync_topic(topics, topic, node.end_of(topic));
     const auto saved = save_sync_topics(data_dir, topics);
