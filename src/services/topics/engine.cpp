@@ -244,7 +244,7 @@ void Engine::on_changed(Log& log, Store::Change change) {
     if (change == expired && log.id.publisher == self_ && watch_.has_issues()) watch_.look_soon();
     if (change == expired && !holdings_.sole.empty()) is_sole_stale_ = true;
     if (!keeping_) return;
-    if (change == revised) keeping_->fetch_retained_again(log.id);
+    if (change == revised) keeping_->on_copy_revised(log.id);
     if (change == revised || (change == expired && log.floor <= log.purge_until)) keeping_->review_hand_overs();
     if (keeper_.has_stopped() || change == failed) keeping_->on_room();
     if (keeper_.has_stopped()) change == forgotten ? keeper_.on_log_forgotten() : (void)keeper_.review_room(log);

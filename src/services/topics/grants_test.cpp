@@ -1,13 +1,79 @@
-// Random histories of a publisher whose grant changes, and of keepers that crash.
+// A publisher whose grant changes: what readers of last events are told, and random histories with keepers that crash.
 
-#include <gtest/gtest.h>
-
-#include "services/topics/world_testing.hpp"
+#include "services/topics/engine_testing.hpp"
 
 namespace grapevine::services::topics {
 namespace {
 
 using namespace std::chrono_literals;
+
+class WithdrawnGrant : public EngineTest {
+protected:
+    void grant(World::Node& publisher, std::string pattern) {
+        world_.crash(publisher);
+        publisher.ticket = std::move(pattern);
+        world_.start(publisher);
+        world_.run_for(2s);
+    }
+    // The keepers get "old" and "other", and leave out "new". Then the publisher goes for good.
+    void leave_out_an_event(const std::vector<World::Node*>& keepers) {
+        World::Node& publisher = start();
+        publish(publisher, {"old"}, "acme/a");
+        world_.run_for(5s);
+        for (World::Node* keeper : keepers)
+            world_.crash(*keeper);
+        publish(publisher, {"new"}, "acme/a");
+        publish(publisher, {"other"}, "acme/b");
+        grant(publisher, "acme/b");
+        for (World::Node* keeper : keepers)
+            world_.start(*keeper);
+        world_.run_for(20s);
+        retire(publisher);
+    }
+    Lines last_events(std::string pattern) {
+        World::Node& reader = start();
+        return read(reader, resume(reader, wire::Cursor::from_last(std::move(pattern))));
+    }
+};
+
+TEST_F(WithdrawnGrant, IsAGapForReadersOfThatTopicsLastEvent) {
+    leave_out_an_event({&start_keeper()});
+    EXPECT_EQ(last_events("acme/a"), (Lines{"missing 1..2", "old", "caught up"}));
+    EXPECT_EQ(last_events("acme/b"), (Lines{"other", "caught up"}));
+}
+
+TEST_F(WithdrawnGrant, StaysAGapWhenTheKeepersHaveAskedEachOther) {
+    const std::vector keepers{&start_keeper(), &start_keeper()};
+    leave_out_an_event(keepers);
+    for (World::Node* keeper : keepers) {
+        world_.crash(*keeper);
+        world_.start(*keeper);
+        world_.run_for(20s);
+    }
+    EXPECT_EQ(last_events("acme/a"), (Lines{"missing 1..2", "old", "caught up"}));
+}
+
+TEST_F(WithdrawnGrant, StaysAGapBesideARetainedEvent) {
+    leave_out_an_event({&start({.has_disk = true, .keep = {"**"}, .retention_age = 1h, .keep_last = {"acme/a"}})});
+    world_.run_for(2h);
+    EXPECT_EQ(last_events("acme/a"), (Lines{"missing 1..2", "old", "caught up"}));
+}
+
+TEST_F(WithdrawnGrant, OfManyTopicsIsMadeUpForInOneVisit) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    world_.crash(keeper);
+    for (int i = 0; i < 300; ++i) {
+        publish(publisher, {"x"}, "acme/" + std::to_string(i));
+        grant(publisher, i < 299 ? "**" : "acme/0");
+    }
+    world_.start(keeper);
+    world_.run_for(1min);
+    publisher.ticket = "**";
+    publish(publisher, {"y"}, "acme/0");
+    world_.run_for(10s);
+    retire(publisher);
+    EXPECT_EQ(last_events("acme/**").size(), 301U);
+}
 
 class GrantHistory {
 public:

@@ -7,13 +7,17 @@ namespace grapevine::services::topics {
 
 namespace {
 
-// An event that was left out for lack of a grant is newer than the last one of its topic here.
-void add_denied(wire::Retained& listed, const wire::Denied& denied, const wire::Patterns& patterns) {
+// Tells readers of last events that a newer one may have been left out, for lack of a grant or because it was not kept.
+void add_left_out(wire::Retained& listed, const Log& log, const wire::Patterns& patterns) {
     const auto is_wanted = [&](std::string_view topic) {
         return std::ranges::any_of(patterns, [&](std::string_view pattern) { return wire::overlaps(pattern, topic); });
     };
-    if (denied.until.offset == 0 || std::ranges::none_of(denied.topics, is_wanted)) return;
-    const wire::Span last{{denied.until.epoch, denied.until.offset - 1}, denied.until};
+    const wire::Denied& denied = log.inventory.denied;
+    wire::Position until = std::ranges::any_of(denied.topics, is_wanted) ? denied.until : wire::Position();
+    for (const Extent& extent : log.extents)
+        if (!extent.is_complete) until = std::max(until, extent.to);
+    if (until.offset == 0) return;
+    const wire::Span last{{until.epoch, until.offset - 1}, until};
     const wire::Span before = listed.lost == wire::Span() ? last : listed.lost;
     listed.lost = {std::min(before.from, last.from), std::max(before.to, last.to)};
     listed.is_loss_recent = true;
@@ -276,8 +280,7 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     listed.branch_end = log.branch_end(log.floor);
     listed.lost = log.lost().spans(wire::kListedSpansMax);
     listed.retained = store_.list_retained(log);
-    if (reader.open->role == wire::ReaderRole::subscriber)
-        add_denied(listed.retained, log.inventory.denied, reader.open->patterns);
+    if (reader.open->role == wire::ReaderRole::subscriber) add_left_out(listed.retained, log, reader.open->patterns);
     peer_gaps_.add_to(listed, log.floor);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
         listed.end = withheld->run.previous_end();  // Otherwise readers would wait for the failing disk.

@@ -103,23 +103,6 @@ TEST_F(LastEvents, ComeWithAGapIfANewerOneMayBeLost) {
     EXPECT_EQ(last_events(), (Lines{"missing 1..2", "first", "other", "caught up"}));
 }
 
-TEST_F(LastEvents, ComeWithAGapIfTheKeeperHasLeftANewerOneOut) {
-    World::Node &hub = start(keeper()), &publisher = start({true});
-    publish(publisher, {"old"}, "acme/a");
-    world_.run_for(5s);
-    world_.crash(hub);
-    publish(publisher, {"new"}, "acme/a");
-    publish(publisher, {"other"}, "acme/b");
-    world_.crash(publisher);
-    publisher.ticket = "acme/b";
-    world_.start(hub);
-    world_.start(publisher);
-    world_.run_for(20s);
-    retire(publisher);
-    EXPECT_EQ(last_events("acme/a"), (Lines{"missing 1..2", "old", "caught up"}));
-    EXPECT_EQ(last_events("acme/b"), (Lines{"other", "caught up"}));
-}
-
 TEST_F(LastEvents, GoOnAtACursorThatWasTakenAmongThem) {
     World::Node &publisher = start(), &reader = start();
     for (const std::string payload : {"a1", "a2", "b1", "b2"})

@@ -96,6 +96,9 @@ std::uint64_t Store::last_published_ms(const Log& log, wire::Position floor) con
 void Store::expire_to(Log& log, wire::Position floor) {
     if (const wire::Span unseen = log.unseen(floor); unseen.to > log.purged() && retains(log))
         note_retained_loss(log, unseen, 0, "events have expired that this node lacked");
+    if (const wire::Position denied = log.inventory.denied.until;
+        denied > log.purged() && denied <= floor && retains(log))
+        note_retained_loss(log, {log.floor, denied}, 0, "events have expired that were left out for lack of a grant");
     if (log.id.publisher != self_ && log.note_skipped(floor)) journal(log);
     wire::SegmentName tombstone{Segment::Kind::expired, 0, floor, floor.offset, 0, state_.now_ms()};
     tombstone.published_ms = last_published_ms(log, floor);

@@ -347,6 +347,15 @@ void Subscription::set_done(const wire::LogId& log, wire::RunSet done) {
         publisher->logs.at(log).confirmed = {};
 }
 
+// What a source lacks is recorded coarsely, and may cover events that it has sent and that are needed again.
+void Subscription::on_copy_revised(const wire::LogId& log) {
+    for (Source* source : sources_.of(log.publisher))
+        if (const auto holding = source->logs.find(log); holding != source->logs.end()) {
+            holding->second.retained_taken = {};
+            holding->second.lacks = {};
+        }
+}
+
 bool Subscription::make_cursor_room() {
     if (cursor_.logs.size() >= wire::kCursorLogsMax) forget_dormant(0);
     return cursor_.logs.size() < wire::kCursorLogsMax;

@@ -148,7 +148,7 @@ public:
     // has fewer or more events than it was given.
     void tell_kept(const wire::LogId& log);
     void set_done(const wire::LogId& log, wire::RunSet done);
-    void fetch_retained_again(const wire::LogId& log);
+    void on_copy_revised(const wire::LogId& log);
     // Makes a keeper check again whether it has all events of the former keepers.
     void review_hand_overs();
     void on_awaited_changed() { may_have_caught_up_ = true; }

@@ -176,12 +176,6 @@ bool Subscription::lacks_retained(const wire::LogId& log, const Holding& holding
     return holding.retained.end > holding.retained_taken && holding.retained.sum != sink_.retained(log).sum;
 }
 
-void Subscription::fetch_retained_again(const wire::LogId& log) {
-    for (Source* source : sources_.of(log.publisher))
-        if (const auto holding = source->logs.find(log); holding != source->logs.end())
-            holding->second.retained_taken = {};
-}
-
 // This interrupts the copying of the log, so a source that stalls is avoided for a while.
 bool Subscription::fetch_retained(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
     if (track.reading && track.reading->is_for_last) {
