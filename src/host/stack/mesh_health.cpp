@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/durations.hpp"
+#include "host/stack/duplicate_key_silence.hpp"
 #include "net/paths/relay_addrs.hpp"
 #include "services/fabric/health_codes.hpp"
 #include "services/topics/health_codes.hpp"

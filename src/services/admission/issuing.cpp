@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/overloaded.hpp"
+#include "base/units.hpp"
 #include "kernel/wire/names.hpp"
 #include "services/admission/core/calendar.hpp"
 #include "services/admission/health_codes.hpp"

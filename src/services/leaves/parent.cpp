@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/units.hpp"
 #include "services/common/access_rules.hpp"
 
 namespace grapevine::services::leaves {

@@ -4,6 +4,7 @@
 
 #include "base/durations.hpp"
 #include "base/encoding.hpp"
+#include "base/units.hpp"
 #include "services/admission/wire/admission.hpp"
 
 namespace grapevine::services::leaves {

@@ -145,7 +145,7 @@ public:
     void set_searching(std::optional<base::TimePoint> since);
     void on_room();
     // Keepers only. tell_kept() confirms stored events to the publisher. set_done() corrects the cursor when the store
-    // has fewer or more events than it was given.
+    // has fewer or more events than it was given, and on_copy_revised() has the sources asked again.
     void tell_kept(const wire::LogId& log);
     void set_done(const wire::LogId& log, wire::RunSet done);
     void on_copy_revised(const wire::LogId& log);
