@@ -13,7 +13,6 @@ namespace grapevine::services::topics {
 
 namespace {
 
-constexpr std::size_t kUntoldGapsMax = 64;
 constexpr base::Duration kDeadLetterLookEvery = std::chrono::milliseconds(100);
 
 bool names_dead_letters(std::string_view topic) {
@@ -55,7 +54,6 @@ void Dispatcher::take(const Gap& gap, const wire::LogCursor& /*before*/) {
     parts_.port.report(Warning{"group " + name_ + ": events of " + text_of(gap.log) + " from offset " +
                                std::to_string(gap.span.from.offset) + " up to " + std::to_string(gap.span.to.offset) +
                                " are gone: " + std::string(name(gap.reason))});
-    if (gaps_.size() == kUntoldGapsMax) gaps_.pop_front();
     gaps_.push_back({gap.log, gap.span, static_cast<std::uint64_t>(gap.reason)});
 }
 
@@ -348,6 +346,10 @@ void Dispatcher::on_settled_elsewhere() {
 
 // A cursor has room for few holes, so each epoch gets one, from its first unsettled event to its last.
 void Dispatcher::hold_back(wire::Cursor& cursor) const {
+    for (const wire::GroupGap& gap : gaps_)
+        if (const auto log = cursor.logs.find(gap.log); log != cursor.logs.end())
+            for (wire::Position* told : {&log->second.gap_end, &log->second.branch_end})
+                *told = std::min(*told, gap.span.from);
     std::map<wire::LogId, std::map<std::uint64_t, wire::Span>> holes;
     for (const auto& [key, queue] : queues_) {
         auto& of_log = holes[key.first];

@@ -29,7 +29,7 @@ namespace grapevine::services::topics {
 
 // Limits on the unsettled events of a group. They and the times are our own choice.
 inline constexpr std::size_t kUnsettledMax = 16384, kUnsettledBytesMax = 16U << 20U;
-inline constexpr std::size_t kPrefetchMax = 2048;
+inline constexpr std::size_t kPrefetchMax = 2048, kUntoldGapsMax = 64;
 inline constexpr base::Duration kBacklog = std::chrono::milliseconds(500);
 inline constexpr base::Duration kBackoffMin = std::chrono::seconds(1), kBackoffMax = std::chrono::minutes(1);
 
@@ -79,7 +79,7 @@ public:
 
     // Call when Parts::settled has grown. It must not have had the unsettled events before.
     void on_settled_elsewhere();
-    // Removes the unsettled events from a cursor.
+    // Removes the unsettled events from a cursor, and the gaps that no consumer was told of.
     void hold_back(wire::Cursor& cursor) const;
     // Whether a restored publisher has made settled events count as unread since the last call.
     [[nodiscard]] bool take_reopened() { return std::exchange(was_reopened_, false); }
@@ -87,7 +87,9 @@ public:
     [[nodiscard]] std::size_t unsettled() const { return unsettled_; }
     [[nodiscard]] std::size_t unacknowledged() const;
     [[nodiscard]] std::uint64_t dead_letters() const { return dead_letters_; }
-    [[nodiscard]] bool is_full() const override { return unsettled_ >= kUnsettledMax || bytes_ >= kUnsettledBytesMax; }
+    [[nodiscard]] bool is_full() const override {
+        return unsettled_ >= kUnsettledMax || bytes_ >= kUnsettledBytesMax || gaps_.size() >= kUntoldGapsMax;
+    }
 
 private:
     struct Pending {
@@ -166,7 +168,7 @@ private:
     Ready unleased_;
     std::set<std::pair<base::TimePoint, Key>> resting_;
     std::map<LinkId, Consumer> consumers_;
-    std::deque<wire::GroupGap> gaps_;  // The last few that no consumer was told of.
+    std::deque<wire::GroupGap> gaps_;  // Those that no consumer was told of yet.
     std::size_t unsettled_ = 0, bytes_ = 0;
     std::uint64_t last_order_ = 0, last_lease_ = 0, dead_letters_ = 0;
     std::optional<base::TimePoint> deadline_;

@@ -44,6 +44,31 @@ TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapOnce) {
     }
 }
 
+TEST_F(GroupsTest, AGapThatIsFoundWithoutMembersWaitsForOne) {
+    World::Node &keeper = start_keeper(), &publisher = start();
+    for (const Lines& later : {Lines{}, Lines{"later"}}) {
+        Worker& first = worker();
+        publish(publisher, {"done"});
+        world_.run_for(5s);
+        first.leave();
+        world_.set_cut(keeper.index, publisher.index, true);
+        publish(publisher, {"lost"});
+        ASSERT_TRUE(publisher.engine->purge({"acme"}));
+        publish(publisher, later);
+        world_.set_cut(keeper.index, publisher.index, false);
+        world_.run_for(1min);
+        for (const std::size_t gaps : {1U, 0U}) {
+            (void)world_.leave(keeper);
+            world_.start(keeper);
+            world_.run_for(5s);
+            Worker& next = worker();
+            world_.run_for(15s);
+            EXPECT_EQ(next.gaps.size(), gaps);
+            next.leave();
+        }
+    }
+}
+
 TEST_F(GroupsTest, AnUnsettledEventThatExpiresIsAGapAlsoIfNoEventFollows) {
     World::Node& keeper = start({.has_disk = true, .keep = {"**"}, .retention_age = 1h});
     Worker& first = worker({"g", "acme/a", {}, 1, 10min});
