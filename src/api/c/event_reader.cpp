@@ -56,7 +56,12 @@ wire::Cursor rewind(wire::Cursor after, const wire::Cursor& before, const std::v
         if (log == after.logs.end()) continue;
         const auto earlier = before.logs.find(id);
         const wire::LogCursor former = earlier == before.logs.end() ? wire::LogCursor() : earlier->second;
-        if (position) log->second.done.remove({*position, former.done.hole_at(*position).to});
+        const wire::Position first = std::max(former.owed_last.from, position.value_or(wire::Position()));
+        wire::Span& owed = log->second.owed_last;
+        if (!former.is_starting && first < former.owed_last.to)
+            owed = {owed == wire::Span() ? first : std::min(owed.from, first), former.owed_last.to};
+        else if (position)
+            log->second.done.remove({*position, former.done.hole_at(*position).to});
         log->second.gap_end = former.gap_end;
         log->second.is_starting =
             earlier != before.logs.end() ? former.is_starting : before.wants_last && before.is_new;

@@ -63,5 +63,15 @@ TEST(PartialCursor, KeepsOldHolesAndTakesNoMoreThanWasProcessed) {
     EXPECT_TRUE(part.logs.at(unread).done.empty() && part.is_new);
 }
 
+TEST(CursorAfterPartOfABatch, StillOwesTheLateLastEventsThatWereNotTaken) {
+    const wire::LogId log{{}, "acme"};
+    const wire::Cursor after{"acme/**", {}, {{log, {wire::RunSet({{}, {1, 9}})}}}, false, true};
+    wire::Cursor before = after;
+    before.logs.at(log).owed_last = {{}, {1, 6}};
+    const wire::LogCursor part = rewind(after, before, {{log, {{1, 3}}}, {log, {{1, 5}}}}).logs.at(log);
+    EXPECT_TRUE(part.done == after.logs.at(log).done);
+    EXPECT_TRUE(part.owed_last == (wire::Span{{1, 3}, {1, 6}}));
+}
+
 }  // namespace
 }  // namespace grapevine::capi

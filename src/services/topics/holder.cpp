@@ -280,7 +280,12 @@ void Holder::list(LinkId link, Reader& reader, const Log& log) {
     listed.branch_end = log.branch_end(log.floor);
     listed.lost = log.lost().spans(wire::kListedSpansMax);
     listed.retained = store_.list_retained(log);
-    if (reader.open->role == wire::ReaderRole::subscriber) add_left_out(listed.retained, log, reader.open->patterns);
+    if (reader.open->role == wire::ReaderRole::subscriber) {
+        add_left_out(listed.retained, log, reader.open->patterns);
+        // Unlike keepers, they also get what waits to be compacted, which can take long on a full disk.
+        if (listed.retained.end == wire::Position() && !log.retained.empty())
+            listed.retained.end = log.retained.rbegin()->second.first;
+    }
     peer_gaps_.add_to(listed, log.floor);
     if (const UnwrittenBatch* withheld = log.error ? log.first_withheld() : nullptr) {
         listed.end = withheld->run.previous_end();  // Otherwise readers would wait for the failing disk.

@@ -15,15 +15,21 @@ void keep_last_of_each_topic(std::vector<wire::BatchEvent>& events) {
     std::erase_if(events, [&](const wire::BatchEvent& event) { return last.at(event.topic) != event.index; });
 }
 
+bool is_owed(const wire::BatchHead& batch, const wire::LogCursor& before) {
+    return !before.is_starting && batch.end() <= before.owed_last.to && before.done.at(batch.first) != nullptr;
+}
+
 }  // namespace
 
 bool Inbox::take(const wire::Batch& batch, base::Bytes&& bytes, base::ByteView /*ticket*/,
                  const wire::LogCursor& before) {
     auto events = wire::read_events(batch, patterns_);
     if (!events) return false;
-    if (before.is_starting) keep_last_of_each_topic(*events);
+    const bool is_late = is_owed(batch, before);
+    if (before.is_starting || is_late) keep_last_of_each_topic(*events);
     std::erase_if(*events, [&](const wire::BatchEvent& event) {
-        return before.done.at({batch.first.epoch, batch.first.offset + event.index}) != nullptr;
+        const wire::Position position{batch.first.epoch, batch.first.offset + event.index};
+        return is_late ? position < before.owed_last.from : before.done.at(position) != nullptr;
     });
     if (events->empty()) return true;
     events_ += events->size();
@@ -73,9 +79,11 @@ void Inbox::rewind(wire::Cursor& cursor) const {
         log.gap_end = entry.before->gap_end;
         log.branch_end = entry.before->branch_end;
         log.is_starting = entry.before->is_starting;
+        log.owed_last = entry.before->owed_last;
         if (batch == nullptr || batch->taken == 0) continue;
         const wire::Position first = batch->head.first;
         const wire::Position end{first.epoch, first.offset + batch->events[batch->taken - 1].index + 1};
+        if (is_owed(batch->head, *entry.before)) log.owed_last.from = end;
         log.done.add({first, end, batch->head.previous_epoch});
     }
 }

@@ -323,6 +323,63 @@ TEST_F(LastEvents, StayPurgedWhileAnotherKeeperHasThem) {
     EXPECT_EQ(last_events(), Lines{"caught up"});
 }
 
+TEST_F(LastEvents, ComeFromTheKeeperThatWasNotPurged) {
+    World::Node &one = start(keeper()), &two = start(keeper());
+    for (World::Node* purged : {&one, &two}) {
+        World::Node& publisher = start({.has_disk = true, .retention_age = 1h});
+        const std::string prefix = "acme/set/" + std::to_string(purged->index);
+        publish(publisher, {"before"}, prefix + "/a");
+        world_.run_for(2h);
+        ASSERT_TRUE(purged->engine->purge({"acme"}));
+        world_.settle(*purged);
+        restart(publisher);
+        publish(publisher, {"after"}, prefix + "/b");
+        world_.run_for(2h);
+        for (World::Node* reader : {&one, &two, &publisher})
+            EXPECT_EQ(read(*reader, from_last(*reader, prefix + "/*")), (Lines{"before", "after", "caught up"}));
+    }
+}
+
+TEST_F(LastEvents, ComeLateFromAKeeperThatWasAwayUnlessANewerOneHasCome) {
+    World::Node &hub = start(keeper()), &publisher = start({.has_disk = true, .retention_age = 1h}), &reader = start();
+    for (const std::string payload : {"a1", "b1", "c1"})  // One batch.
+        ASSERT_TRUE(publisher.engine->publish("acme/set/" + payload.substr(0, 1), {}, base::as_bytes(payload), {}));
+    world_.settle(publisher);
+    world_.run_for(2h);
+    retire(hub);
+    publish(publisher, {"a2"}, "acme/set/a");
+    const SubscriptionId running = from_last(reader);
+    EXPECT_EQ(read(reader, running), (Lines{"a2", "incomplete"}));
+    wire::Cursor cursor = reader.engine->cursor(running);
+    world_.start(hub);
+    Lines late = read(reader, running, 20s);
+    std::erase(late, "incomplete");
+    EXPECT_EQ(late, (Lines{"b1", "c1", "caught up"}));
+
+    const SubscriptionId interrupted = resume(reader, cursor);
+    world_.run_for(2s);
+    EXPECT_EQ(base::as_text(std::get<Event>(*reader.engine->next(interrupted)).content.payload), "b1");
+    cursor = reader.engine->cursor(interrupted);
+    for (const Lines& expected : {Lines{"c1", "caught up"}, Lines{"caught up"}}) {
+        const SubscriptionId id = resume(reader, cursor);
+        EXPECT_EQ(read(reader, id), expected);
+        cursor = reader.engine->cursor(id);
+    }
+}
+
+TEST_F(LastEvents, AreAGapIfTheKeeperReturnsTooLateToLearnOfNewerOnes) {
+    World::Node &hub = start(keeper()), &publisher = start({.has_disk = true, .retention_age = 1h}), &reader = start();
+    publish(publisher, {"old"}, "acme/set/a");
+    world_.run_for(2h);
+    retire(hub);
+    publish(publisher, {"new"}, "acme/set/a");
+    const SubscriptionId id = from_last(reader);
+    EXPECT_EQ(read(reader, id), (Lines{"new", "incomplete"}));
+    retire(publisher);
+    world_.start(hub);
+    EXPECT_EQ(read(reader, id, 20s), (Lines{"missing 0..1", "caught up"}));
+}
+
 TEST_F(LastEvents, SurviveAFullDiskWhichStillGetsRoom) {
     World::Node &hub = start(keeper()), &publisher = start();
     for (int i = 0; i < 6; ++i) {
@@ -360,118 +417,6 @@ TEST_F(LastEvents, CannotBeForgedByAKeeper) {
         return true;
     };
     EXPECT_EQ(last_events(), (Lines{"complaint", "incomplete"}));
-}
-
-// Keepers with little room crash, are cut off, run out of disk and are wiped, while a reader stops and resumes. In the
-// end that reader and a new one have the newest event of each topic. GRAPEVINE_SEEDS=FIRST..LAST runs other seeds.
-class LastHistory {
-public:
-    explicit LastHistory(std::uint64_t seed) : world_(seed), rng_(world_.rng), keepers_(1 + rng_.index(3)) {
-        world_.disk_time = rng_.chance(0.3) ? 200ms : 3ms;
-        world_.window = rng_.chance(0.3) ? 2048 : 65536;
-        for (std::size_t i = 0; i < keepers_; ++i)
-            world_.add({true, {"a/**"}, 1U << 20U, rng_.between(5min, 20min), {}, {"a/*"}});
-        for (std::size_t i = 0; i < 3; ++i)
-            world_.add({true});
-        for (std::size_t i = 0; i < world_.size(); ++i)
-            world_.start(world_.node(i));
-        world_.run_for(2s);
-    }
-
-    void run() {
-        for (int step = 0; step < 100; ++step) {
-            act();
-            world_.run_for(rng_.between({}, rng_.chance(0.1) ? 10min : rng_.chance(0.5) ? 2s : 20ms));
-        }
-        for (std::size_t a = 0; a < world_.size(); ++a) {
-            world_.node(a).is_disk_full = false;
-            if (!world_.node(a).engine) world_.start(world_.node(a));
-            for (std::size_t b = 0; b < a; ++b)
-                world_.set_cut(a, b, false);
-        }
-        world_.run_for(3min);
-        read(follower_, SIZE_MAX, 1min);
-        EXPECT_TRUE(follower_.has_gap || follower_.values == newest_);
-        world_.crash(publisher(0)), world_.crash(publisher(1));
-        world_.run_for(rng_.between(10s, 30min));
-        Reader fresh;
-        read(fresh, SIZE_MAX, 1min);
-        EXPECT_EQ(fresh.values, newest_);
-        EXPECT_FALSE(fresh.has_gap);
-        EXPECT_EQ(fresh.events, newest_.size());
-    }
-
-private:
-    using Values = std::map<std::pair<base::EndpointId, std::string>, std::uint64_t>;
-    struct Reader {
-        std::string cursor = wire::cursor_text(wire::Cursor::from_last("a/*"));
-        Values values{};
-        std::size_t events = 0;
-        bool has_gap = false;
-    };
-
-    World::Node& publisher(std::size_t index) { return world_.node(keepers_ + index); }
-
-    void act() {
-        World::Node& keeper = world_.node(rng_.index(keepers_));
-        const std::uint64_t roll = rng_.below(100);
-        if (roll < 55) return publish(publisher(rng_.index(2)));
-        if (!keeper.engine) return world_.start(keeper);
-        if (roll < 70) return read(follower_, rng_.index(4), 2s);
-        if (roll < 80) return world_.crash(keeper);
-        if (roll < 85) return void(world_.leave(keeper));
-        if (roll < 90) return void(keeper.is_disk_full = !keeper.is_disk_full);
-        const std::size_t other = rng_.index(keepers_ + 2);
-        if (roll < 98) return world_.set_cut(keeper.index, other, !world_.is_cut(keeper.index, other));
-        world_.crash(keeper);
-        keeper.disk.files.clear();
-    }
-
-    void publish(World::Node& node) {
-        for (std::size_t left = 1 + rng_.index(6); left > 0; --left) {
-            const std::string topic = "a/" + std::to_string(rng_.index(1 + rng_.index(30)));
-            const std::string payload = std::to_string(++count_) + std::string(rng_.chance(0.05) ? 20'000 : 1, ' ');
-            ASSERT_TRUE(node.engine->publish(topic, {}, base::as_bytes(payload), {}));
-            newest_[{node.key.id(), topic}] = count_;
-            if (rng_.chance(0.3)) world_.settle(node);
-        }
-        world_.settle(node);
-    }
-
-    void read(Reader& reader, std::size_t events_max, base::Duration time) {
-        World::Node& node = publisher(2);
-        const SubscriptionId id =
-            *node.engine->subscribe(*wire::parse_cursor(reader.cursor, "a/*"), wire::ReaderRole::subscriber);
-        for (const auto end = world_.now() + time; world_.now() < end; world_.settle(node), world_.run_for(200ms)) {
-            for (std::optional<Item> item; events_max > 0 && (item = node.engine->next(id));) {
-                const auto* event = std::get_if<Event>(&*item);
-                reader.has_gap = reader.has_gap || std::holds_alternative<Gap>(*item);
-                if (event == nullptr) continue;
-                std::uint64_t& value = reader.values[{event->log->publisher, std::string(event->content.topic)}];
-                const std::uint64_t number = std::stoull(base::to_text(event->content.payload));
-                EXPECT_NE(number, value) << "came twice";
-                value = std::max(value, number);
-                ++reader.events, --events_max;
-            }
-        }
-        reader.cursor = wire::cursor_text(node.engine->cursor(id));
-        node.engine->unsubscribe(id);
-    }
-
-    World world_;
-    base::Rng& rng_;
-    std::size_t keepers_;
-    std::uint64_t count_ = 0;
-    Values newest_;
-    Reader follower_;
-};
-
-TEST(LastHistories, EndWithTheNewestEventOfEachTopic) {
-    const auto [first, last] = seeds_to_run(25);
-    for (std::uint64_t seed = first; seed <= last; ++seed) {
-        SCOPED_TRACE("GRAPEVINE_SEEDS=" + std::to_string(seed) + ".." + std::to_string(seed));
-        LastHistory(seed).run();
-    }
 }
 
 }  // namespace

@@ -121,6 +121,7 @@ void Store::note_retained_loss(Log& log, const wire::Span& span, std::uint64_t h
 wire::Retained Store::list_retained(const Log& log) const {
     wire::Retained listed = log.retained_summary();
     const wire::RetainedInventory& retained = log.inventory.retained;
+    if (listed.end != wire::Position()) listed.purged = log.purged();
     listed.is_loss_recent = retained.lost != wire::Span() &&
                             std::chrono::milliseconds(state_.age_ms(retained.lost_ms)) < kRetainedLossRecentFor;
     if (listed.is_loss_recent || listed.end != wire::Position()) listed.lost = retained.lost;

@@ -35,8 +35,12 @@ Subscription::Subscription(const Parts& parts, Sink& sink, wire::ReaderRole role
     ++listings_;
 }
 
+// A log of which nothing has come yet is left out, because it may have begun after the subscription.
 wire::Cursor Subscription::cursor() const {
     wire::Cursor cursor = cursor_;
+    std::erase_if(cursor.logs, [](const auto& entry) {
+        return entry.second.is_starting && entry.second.done.empty() && entry.second.gap_end == wire::Position();
+    });
     for (auto& [id, log] : cursor.logs)
         if (tracks_.contains(id)) log.listed = listings_;
     return cursor;

@@ -27,6 +27,9 @@
 //  8. The last events of a log come from the current copy that reaches furthest back. If another source has older
 //     events, or retains some, it is read first, up to where that copy begins (subscription_last.cpp). Their holes are
 //     reported as gaps. A keeper fetches the retained batches of every source.
+//  9. If no source has retained anything or had the log's beginning, the last events before that stay *owed*, until
+//     the subscription has caught up with all holders. They come late from a keeper that returns, once its copy is
+//     current, so that none follows a newer event of its topic. If its publisher is away, they are a gap instead.
 
 #include <cstdint>
 #include <map>
@@ -258,6 +261,11 @@ private:
     [[nodiscard]] bool is_starting(const wire::LogId& log) const;
     void choose_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
     void read_last(const wire::LogId& log, Track& track, Source& source, wire::Position until);
+    void note_owed_last(const wire::LogId& log, const Holding& oldest);
+    void report_owed_last(const wire::LogId& log);
+    [[nodiscard]] bool may_have_owed_last(const Source& source, const wire::LogId& log) const;
+    // Returns true while the track is busy with that.
+    [[nodiscard]] bool fetch_owed_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources);
     void take_last(Source& source, const wire::Batch& batch, base::Bytes& bytes);
     void end_last(Source& source, const wire::LogId& log, wire::Position proven, wire::Position start);
     void report_holes(const wire::LogId& log, const Holding& holding, wire::Position until);

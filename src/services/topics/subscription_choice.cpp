@@ -214,7 +214,8 @@ void Subscription::choose_source(const wire::LogId& log, Track& track, const std
     if (is_restoring(log)) cursor_.logs[log].done = sink_.stored(log);
     const wire::Position top = cursor_.logs[log].done.end();
     if (role_ == wire::ReaderRole::keeper && !follow(log, track, sources)) return end_read(track);
-    if (role_ == wire::ReaderRole::keeper && fetch_retained(log, track, sources)) return;
+    if (role_ == wire::ReaderRole::keeper ? fetch_retained(log, track, sources) : fetch_owed_last(log, track, sources))
+        return;
     const std::vector<Offer> all = offers(log, track, sources);
     track.target = top;
     std::optional<wire::Position> least;
@@ -393,6 +394,7 @@ std::vector<Awaited> Subscription::awaited() const {
             const std::optional<Reading>& reading = tracks_.at(log).reading;
             return reading && reading->source == id;
         };
+        const auto may_have_last = [&](const auto& entry) { return may_have_owed_last(source, entry.first); };
         if (std::ranges::count(all, std::optional(id), &Awaited::holder) > 0) continue;
         if (source.is_gone ? has_unread(source) || std::ranges::any_of(behind_, is_stuck)
                            : !source.is_listed && (source.is_given_up || sources_.is_awaited(source)))
@@ -402,6 +404,8 @@ std::vector<Awaited> Subscription::awaited() const {
         else if (source.has_partial && std::ranges::any_of(source.logs, is_only_part))
             all.push_back(
                 {id, "it keeps only some of these topics, and their publisher is away; use a narrower pattern"});
+        else if (cursor_.wants_last && std::ranges::any_of(source.logs, may_have_last))
+            all.push_back({id, "it may have last events, but has not caught up with their publisher"});
     }
     return all;
 }
@@ -450,6 +454,9 @@ void Subscription::check_caught_up() {
     if (!std::exchange(owes_caught_up_, false) && (unreachable > 0 || unreachable_ == 0)) return;
     unreachable_ = unreachable;
     cursor_.is_new = false;
+    if (unreachable == 0 && cursor_.wants_last)
+        for (auto& [id, log] : cursor_.logs)
+            log.owed_last = {};
     sink_.take(CaughtUp{unreachable});
 }
 

@@ -1,4 +1,4 @@
-// Reads the last event of each topic, and the batches that other holders retain (subscription.hpp, rule 8).
+// Reads the last event of each topic, and the batches that other holders retain (subscription.hpp, rules 8 and 9).
 
 #include <algorithm>
 #include <tuple>
@@ -70,8 +70,8 @@ Source* older_source(const wire::LogId& log, const std::vector<Source*>& sources
         const Holding& holding = source.logs.at(log);
         const bool is_fit =
             end_of(holding) >= reach && (holding.retained != wire::Retained() || reach_of(holding) < reach);
-        const std::tuple rank(!retains(holding), holding.is_partial, holding.retained.lost != wire::Span(),
-                              &source != &current, reach_of(holding));
+        const std::tuple rank(!retains(holding), holding.is_partial, holding.retained.purged,
+                              holding.retained.lost != wire::Span(), &source != &current, reach_of(holding));
         return is_fit ? std::optional(rank) : std::nullopt;
     });
     return best != &current ? best : nullptr;
@@ -104,8 +104,11 @@ void Subscription::choose_last(const wire::LogId& log, Track& track, const std::
         return sources_.need(first);
     track.is_behind = current != nullptr;
     if (current == nullptr) return;
-    if (Source* older = track.has_older_last ? nullptr : older_source(log, sources, *current))
-        return read_last(log, track, *older, reach_of(*holding));
+    Source* older = older_source(log, sources, *current);
+    if (!cursor_.logs.contains(log) && !make_cursor_room()) return;
+    cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true});
+    if (!track.has_older_last) note_owed_last(log, older != nullptr ? older->logs.at(log) : *holding);
+    if (older != nullptr && !track.has_older_last) return read_last(log, track, *older, reach_of(*holding));
     read_last(log, track, *current, wire::kBeyondAll);
 }
 
@@ -114,10 +117,53 @@ void Subscription::read_last(const wire::LogId& log, Track& track, Source& sourc
     Holding holding = source.logs.at(log);
     if (track.has_older_last) holding.retained = {};
     report_holes(log, holding, until);
-    const auto cursor = cursor_.logs.find(log);
-    const wire::Position after = cursor != cursor_.logs.end() ? cursor->second.done.end() : wire::Position();
+    const wire::Position after = cursor_.logs.at(log).done.end();
     const Reading reading{.span = {{}, until}, .is_seeking = true, .is_for_last = true};
     links_.send(source.link, wire::ReadLast{begin_read(log, track, source, reading), log, after, age_for(source)});
+}
+
+// A cursor has room for one span. It needs a second only if it was taken among the last events.
+void Subscription::note_owed_last(const wire::LogId& log, const Holding& oldest) {
+    wire::LogCursor& cursor = cursor_.logs.at(log);
+    const wire::Span unknown{cursor.done.end(), reach_of(oldest)};
+    if (cursor.owed_last.to > unknown.from) cursor.owed_last = {};
+    if (retains(oldest) || unknown.to.offset == 0 || unknown.to <= unknown.from || unknown.to == wire::kBeyondAll)
+        return;
+    if (cursor.owed_last != wire::Span()) report_owed_last(log);
+    cursor.owed_last = unknown;
+}
+
+void Subscription::report_owed_last(const wire::LogId& log) {
+    const wire::LogCursor& cursor = cursor_.logs.at(log);
+    ++counters_.gaps;
+    sink_.take(Gap{log, cursor.owed_last, GapReason::missing}, cursor);
+}
+
+bool Subscription::may_have_owed_last(const Source& source, const wire::LogId& log) const {
+    const auto cursor = cursor_.logs.find(log);
+    if (cursor == cursor_.logs.end() || cursor->second.owed_last.to <= cursor->second.owed_last.from) return false;
+    const auto holding = source.is_listed && source.keeps() ? source.logs.find(log) : source.logs.end();
+    return holding != source.logs.end() &&
+           (retains(holding->second) || reach_of(holding->second) < cursor->second.owed_last.to);
+}
+
+bool Subscription::fetch_owed_last(const wire::LogId& log, Track& track, const std::vector<Source*>& sources) {
+    if (track.reading && track.reading->is_for_last) return true;
+    wire::LogCursor& cursor = cursor_.logs.at(log);
+    for (Source* source : sources) {
+        if (!may_have_owed_last(*source, log)) continue;
+        const Holding& holding = source->logs.at(log);
+        const bool is_current = holding.state == wire::CopyState::current || end_of(holding) >= cursor.done.end();
+        if (!is_current && !sources_.is_absent(log.publisher)) continue;
+        track.is_behind = true;
+        if (source->state != Source::State::open) return sources_.need(*source), true;
+        if (!is_current || holding.retained.lost != wire::Span() || !holes_of(holding).empty()) report_owed_last(log);
+        if (!is_current) return cursor.owed_last = {}, false;
+        const Reading reading{.span = cursor.owed_last, .is_seeking = true, .is_for_last = true};
+        links_.send(source->link, wire::ReadLast{begin_read(log, track, *source, reading), log, reading.span.from});
+        return true;
+    }
+    return false;
 }
 
 // A batch without bodies only proves the start.
@@ -135,14 +181,15 @@ void Subscription::take_last(Source& source, const wire::Batch& batch, base::Byt
             return sink_.retain(*wire::read_batch(batch.log, wire::filtered(batch, patterns_)), *ticket, retained.lost);
         return sink_.take(Gap{batch.log, {batch.first, batch.end()}, GapReason::denied}, {});
     }
-    if (batch.end() > tracks_.at(batch.log).reading->span.to) return end_last(source, batch.log, {}, {});
-    if (!make_cursor_room()) return;
-    wire::LogCursor& cursor = cursor_.logs.try_emplace(batch.log, wire::LogCursor{.is_starting = true}).first->second;
-    if (batch.end() <= cursor.done.end()) return;
-    if (batch.end() <= retained.end && std::max(batch.end(), cursor.gap_end) < retained.lost.to)
+    if (batch.end() > tracks_.at(batch.log).reading->span.to) return end_last(source, batch.log, {}, batch.end());
+    wire::LogCursor& cursor = cursor_.logs.at(batch.log);
+    if (batch.end() <= (cursor.is_starting ? cursor.done.end() : cursor.owed_last.from)) return;
+    if (cursor.is_starting && batch.end() <= retained.end && std::max(batch.end(), cursor.gap_end) < retained.lost.to)
         report_gap(batch.log, retained.lost, GapReason::missing);
     if (!ticket || !sink_.take(batch, std::move(bytes), *ticket, cursor))
         report_gap(batch.log, {batch.first, batch.end()}, ticket ? GapReason::missing : GapReason::denied);
+    if (!cursor.is_starting) return void(cursor.owed_last.from = batch.end());
+    if (batch.end() <= cursor.owed_last.to) cursor.owed_last = {};  // It has more than it has listed.
     cursor.done = wire::RunSet({{}, batch.end()});
 }
 
@@ -155,18 +202,24 @@ void Subscription::end_last(Source& source, const wire::LogId& log, wire::Positi
         if (source.logs.contains(log)) source.logs.at(log).retained_taken = until;
         return;
     }
+    wire::LogCursor& cursor = cursor_.logs.at(log);
+    // The holder has left out what it stored after the subscription began, and no other source will send that.
+    const auto holding = source.logs.find(log);
+    const wire::Span left{holding != source.logs.end() ? std::max(start, holding->second.retained.end) : start, until};
+    if (until != wire::kBeyondAll && left.from.offset < until.offset) report_gap(log, left, GapReason::missing);
+    if (!cursor.is_starting) return void(cursor.owed_last = {});
     track.has_older_last = until != wire::kBeyondAll;
-    if (track.has_older_last || !make_cursor_room()) return;
-    wire::LogCursor& cursor = cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true}).first->second;
-    cursor = {wire::RunSet({{}, std::max(proven, cursor.done.end())}), start, cursor.listed};
+    if (track.has_older_last) return;
+    const wire::Position end = std::max(proven, cursor.done.end());
+    const wire::Span owed{cursor.owed_last.from, std::min(cursor.owed_last.to, end)};
+    cursor = {wire::RunSet({{}, end}), start, cursor.listed, {}, false, owed};
 }
 
 // A topic may have had a newer event in a hole. That is told first, so that no cursor passes a hole in silence.
 void Subscription::report_holes(const wire::LogId& log, const Holding& holding, wire::Position until) {
     for (const wire::RunSet holes = holes_of(holding); const wire::Run& hole : holes.runs()) {
-        if (hole.from >= until || !make_cursor_room()) return;
-        const wire::LogCursor& cursor =
-            cursor_.logs.try_emplace(log, wire::LogCursor{.is_starting = true}).first->second;
+        if (hole.from >= until) return;
+        const wire::LogCursor& cursor = cursor_.logs.at(log);
         if (hole.to > std::max(cursor.done.end(), cursor.gap_end))
             report_gap(log, {hole.from, hole.to}, GapReason::missing);
     }

@@ -74,9 +74,25 @@ LogCursor read_log_cursor(Reader& in) {
     return log;
 }
 
+void write_last(Writer& out, const LogCursor& log) {
+    PositionWriter positions{out};
+    out.boolean(log.is_starting);
+    positions.position(log.owed_last.from);
+    positions.position(log.owed_last.to);
+}
+
+void read_last(Reader& in, LogCursor& log) {
+    PositionReader positions{in};
+    log.is_starting = in.boolean("is starting");
+    const Span owed{positions.position(), positions.position()};
+    if (owed.from < owed.to) log.owed_last = owed;
+}
+
 bool has_use_for_last(const Cursor& cursor) {
-    return (cursor.wants_last && cursor.is_new) ||
-           std::ranges::any_of(cursor.logs, [](const auto& entry) { return entry.second.is_starting; });
+    const auto is_open = [](const auto& entry) {
+        return entry.second.is_starting || entry.second.owed_last.from < entry.second.owed_last.to;
+    };
+    return (cursor.wants_last && cursor.is_new) || std::ranges::any_of(cursor.logs, is_open);
 }
 
 }  // namespace
@@ -94,7 +110,7 @@ base::Bytes encode_cursor(const Cursor& cursor) {
         body.raw(id.publisher.view());
         body.text(std::exchange(tenant, id.tenant) == id.tenant ? std::string_view() : tenant);
         write_log_cursor(body, log);
-        if (wants_last) body.boolean(log.is_starting);
+        if (wants_last) write_last(body, log);
     }
     return body.take();
 }
@@ -122,7 +138,7 @@ base::Result<Cursor> decode_cursor(base::ByteView bytes) {
             id.tenant = base::to_text(tenant);
         if (!parse_name("tenant", id.tenant)) in.fail("tenant", "is not a name");
         cursor.logs[id] = read_log_cursor(in);
-        cursor.logs[id].is_starting = cursor.wants_last && in.boolean("is starting");
+        if (cursor.wants_last) read_last(in, cursor.logs[id]);
     }
     cursor.wants_last = has_use_for_last(cursor);
     return in.finish(std::move(cursor));

@@ -4,7 +4,7 @@
 //
 //   checksum of the rest (8 bytes) · version u8 · pattern · flags u8 · start time u64 · list of logs
 //   log  publisher (32 bytes) · tenant, or nothing for that of the log before · list of runs · gap end · listed u32 ·
-//        branch end · is starting (only with flag 2)
+//        branch end · and only with flag 2: is starting · owed from · owed to
 //   run  previous epoch · from · to
 //
 // Flag 1 means that the cursor is new, and 2 that it still wants the last events of some logs.
@@ -34,6 +34,7 @@ struct LogCursor {
     std::uint32_t listed = 0;  // Orders the logs of one cursor by when a holder last listed them.
     Position branch_end{};     // The last LogListed::branch_end, or hole of a group, that needs no report any more.
     bool is_starting = false;  // It has had only last events so far, and wants the others that follow done.end().
+    Span owed_last{};          // A part of `done` whose last events may be on a keeper that it has not reached yet.
     friend bool operator==(const LogCursor&, const LogCursor&) = default;
 };
 
@@ -45,7 +46,7 @@ struct Cursor {
     std::map<LogId, LogCursor> logs{};
     bool is_new = true;  // Never caught up yet. Events that expired before the start are then not a gap.
     // With a start by age: each log begins with the last event of each topic before that start. The text form keeps
-    // this only while the cursor is new, or some log is starting.
+    // this only while the cursor is new, or some log is starting or is owed last events.
     bool wants_last = false;
 
     [[nodiscard]] static Cursor from_last(std::string pattern) {

@@ -109,6 +109,7 @@ struct Retained {
     Span lost{};            // These events expired unseen, or what was retained of them is gone.
     // If false, the loss matters only to readers of a retained batch that does not end after it.
     bool is_loss_recent = false;
+    Position purged{};  // It retains nothing up to here, whatever the other keepers do.
     friend bool operator==(const Retained&, const Retained&) = default;
 };
 struct LogListed {

@@ -168,10 +168,13 @@ TEST(LogFrames, EachHasItsBytes) {
 }
 
 TEST(LogFrames, AListingEndsWithWhatIsRetained) {
-    const LogListed listed{.log = {{}, "a"}, .spans = {}, .end = {}, .retained = {{1, 3}, 9, {{}, {1, 2}}, true}};
+    const LogListed listed{
+        .log = {{}, "a"}, .spans = {}, .end = {}, .retained = {{1, 3}, 9, {{}, {1, 2}}, true, {1, 1}}};
     base::Bytes bytes;
     append_frame(bytes, listed);
-    EXPECT_TRUE(base::hex_encode(bytes).ends_with("0000000000000001030900000000000000000000000000000000010201"));
+    EXPECT_TRUE(
+        base::hex_encode(bytes).ends_with("0000000000000001030900000000000000000000000000000000010201"
+                                          "000000000000000101"));
     EXPECT_TRUE(*decode_log_frame(bytes[0], base::ByteView(bytes).subspan(2)) == LogFrame(listed));
 }
 
