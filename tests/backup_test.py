@@ -39,7 +39,7 @@ def a_restored_hub_learns_what_it_has_missed(home):
         cli.wait_until(lambda: spare.members()[stolen.id]["state"] == "removed", 20, "it has learned of the removal")
         assert "catching_up" in spare.issues()
         spare.say("call", "finish_restore")
-        cli.wait_until(lambda: "catching_up" not in spare.issues(), 20, "it has caught up")
+        assert "catching_up" not in spare.issues()
         assert {spare.members()[host.id]["state"] for host in (nas, desk, late)} == {"present"}
         assert nas.run("why", "home.hub/pg")[0] == 0
         assert hosts.new().run("join", used, "--bind", "127.0.0.1:0")[0] == 5, "a token is not used twice"

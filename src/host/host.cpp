@@ -299,6 +299,10 @@ bool Host::report_events() {
     return report_health() || reported > 0;
 }
 
+void Host::review_health() {
+    if (load_) mesh_health_.check_now(*stack_, health_, now());
+}
+
 bool Host::report_health() {
     bool any = false;
     while (const auto news = health_.poll_news(now())) {

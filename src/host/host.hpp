@@ -135,6 +135,8 @@ public:
     // changes and notifies its listener.
     [[nodiscard]] telemetry::HealthBoard& health() { return health_; }
     [[nodiscard]] const telemetry::HealthBoard& health() const { return health_; }
+    // Brings the issues up to date. Turns do that too, but a node without neighbours has few of them.
+    void review_health();
     // Mesh nodes only.
     [[nodiscard]] services::forward::Forwarder& forwarder() const;
     [[nodiscard]] services::management::ControlTunnels& control_tunnels() const;

@@ -145,7 +145,8 @@ void NodeControl::run(services::Arguments arguments, ClientId client, services::
     const services::Asker asker{client.value, server_.node_of(client)};
     reply = audited(arguments, asker, std::move(reply));
     const services::Call call(std::move(arguments), components_, host_.now(), asker);
-    if (call.operation().access != services::Operation::Access::reads || waits(call.operation())) host_.touch();
+    const bool only_shows = call.operation().access == services::Operation::Access::reads && !waits(call.operation());
+    only_shows ? host_.review_health() : host_.touch();
     call.run([self = std::weak_ptr(self_), reply = std::move(reply)](services::CallResult result) {
         if (const auto control = self.lock())
             (*control)->defer([reply, result = std::move(result)]() mutable { reply(std::move(result)); });

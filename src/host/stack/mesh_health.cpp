@@ -7,6 +7,7 @@
 
 #include "base/durations.hpp"
 #include "host/stack/duplicate_key_silence.hpp"
+#include "host/stack/services.hpp"
 #include "net/paths/relay_addrs.hpp"
 #include "services/fabric/health_codes.hpp"
 #include "services/topics/health_codes.hpp"
@@ -97,7 +98,10 @@ void note_trouble(const services::topics::LogTrouble& trouble, HealthBoard& boar
 }
 
 void MeshHealth::check(const Stack& stack, HealthBoard& board, base::TimePoint now) {
-    if (looked_at_ && now - *looked_at_ < kLookEvery) return;
+    if (!looked_at_ || now - *looked_at_ >= kLookEvery) check_now(stack, board, now);
+}
+
+void MeshHealth::check_now(const Stack& stack, HealthBoard& board, base::TimePoint now) {
     looked_at_ = now;
     if (judge_duplicate_key(stack, board, now)) return;
     judge_relay(stack, board, now);
@@ -230,8 +234,9 @@ void MeshHealth::judge_alone(const std::vector<SeedRow>& seeds, const Stack& sta
         text += is_cut_off ? ": if they still run, this host is cut off from them, or they need a relay that is down; "
                              "it keeps trying: "
                            : ", and it keeps trying: ";
-        text += troubles_of(seeds);
-        if (!is_cut_off && std::ranges::any_of(seeds, is_unexplained))
+        const std::string& declined = stack.services()->uplink.refusal();
+        text += declined.empty() ? troubles_of(seeds) : declined;
+        if (!is_cut_off && declined.empty() && std::ranges::any_of(seeds, is_unexplained))
             text += relay.empty() ? kNewTicket : "; if it runs, a firewall may drop UDP on the way";
         if (std::ranges::any_of(seeds, is_silent)) text += relay;
         board.raise(telemetry::kNoNeighbor, {}, std::move(text), *alone_since_);

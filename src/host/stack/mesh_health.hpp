@@ -1,7 +1,7 @@
 #pragma once
 
 // Raises the health issues about a node's membership: no_neighbor, mesh_*, seed_*, no_relay, duplicate_key and
-// strangers. It only reads the stack, and has no timer; it is called in turns that happen anyway.
+// strangers. It only reads the stack, and has no timer; it is called in turns that happen anyway, and before a query.
 //
 // Rules
 //  1. A node with seeds and without a neighbour is `joining` for kAloneGrace, and only then has an issue. The same
@@ -56,6 +56,7 @@ public:
 
     // Runs the checks at most once per kLookEvery. Other calls return immediately.
     void check(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
+    void check_now(const Stack& stack, telemetry::HealthBoard& board, base::TimePoint now);
     // The state at the last check.
     [[nodiscard]] JoinState join_state() const { return join_state_; }
     // Like join_state(), but takes into account whether the node has a neighbour now.

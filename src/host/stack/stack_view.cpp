@@ -52,7 +52,8 @@ std::string StackView::why_isolated() const {
     if (has_neighbor() || mesh_health_.join_state(stack_) == JoinState::first) return {};
     for (const telemetry::HealthIssue& issue : health_.issues())
         if (issue.code.severity == telemetry::Severity::critical) return issue.text;
-    return "this node has no neighbour; see grapevine health";
+    const std::string& refusal = stack_.services()->uplink.refusal();
+    return "this node has no neighbour" + (refusal.empty() ? "" : ": " + refusal);
 }
 
 std::string StackView::suggestion_for(const std::string& name) const {

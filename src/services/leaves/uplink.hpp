@@ -39,6 +39,9 @@ public:
     Uplink(const node::Context& context, transport::StreamTable& table, node::Attachments& attachments)
         : context_(context), attachments_(attachments), streams_(table, *this) {}
 
+    // Which parent has declined since the last attachment, and why. Empty if none has.
+    [[nodiscard]] const std::string& refusal() const { return refusal_; }
+
 private:
     using StreamId = transport::StreamId;
     struct Link {
@@ -83,7 +86,7 @@ private:
     base::TimePoint return_at_{};
     std::map<base::EndpointId, base::TimePoint> again_at_;  // For each failed dial since the last attachment.
     std::optional<Link> link_;
-    std::string refusal_;  // Why a parent has declined since the last attachment.
+    std::string refusal_;
     std::optional<base::TimePoint> declined_since_;
     UplinkCounters counters_;
 };
