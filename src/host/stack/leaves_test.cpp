@@ -8,7 +8,9 @@
 
 #include "host/stack/admission_testing.hpp"
 #include "host/stack/cluster_testing.hpp"
+#include "host/stack/mesh_health.hpp"
 #include "host/stack/services.hpp"
+#include "telemetry/health_codes.hpp"
 
 namespace grapevine::stack {
 namespace {
@@ -284,6 +286,19 @@ TEST_F(Leaves, ACallerDoesNotWaitForOneThatHasLeft) {
     }
 }
 
+TEST_F(Leaves, OneThatWasJustFoundOutlastsTheEndOfAnOldSession) {
+    add_members();
+    const std::size_t leaf = add_leaf(0);
+    ASSERT_TRUE(attaches(leaf) && attaches(add_leaf(1)));
+    cluster_.silence(1);  // So the search goes on after its find.
+    ASSERT_TRUE(
+        services(2).delivery.submit({{name(leaf)}, delivery::MessageKind::request, {}, {}, {}}, cluster_.now()));
+    cluster_.settle(2);
+    ASSERT_TRUE(cluster_.run_until([&] { return cluster_.stack(2).node().contact(id(leaf)) != nullptr; }, 1s));
+    services(2).search.forget(id(leaf));
+    EXPECT_EQ(ask(2, name(leaf)), "3");
+}
+
 TEST_F(Leaves, OneThatFloodsSlowsOnlyItself) {
     add_members([](Config& config) { config.topics.keep = {"**"}; });
     const std::size_t flooder = add_leaf(0), honest = add_leaf(0, "valve");
@@ -354,6 +369,18 @@ TEST_F(Leaves, AFullParentRefusesInWords) {
         ASSERT_NE(board.find(code), nullptr);
         EXPECT_NE(board.find(code)->text.find(index == 0 ? "limit of 1" : "it is full"), std::string::npos);
     }
+}
+
+TEST_F(Leaves, OneThatIsDeclinedDoesNotBlameThePath) {
+    add_members([](Config& config) { config.mesh->leaves_max = 0; });
+    cluster_.silence(1), cluster_.silence(2);
+    const std::size_t leaf = add_leaf(0);
+    MeshHealth health;
+    telemetry::HealthBoard board;
+    for (int round = 0; round < 2; ++round, cluster_.run_for(MeshHealth::kAloneGrace))
+        health.check_now(cluster_.stack(leaf), board, cluster_.now());
+    ASSERT_NE(board.find(telemetry::kNoNeighbor), nullptr);
+    EXPECT_TRUE(board.find(telemetry::kNoNeighbor)->text.ends_with("declines: it takes no leaves"));
 }
 
 TEST_F(Leaves, ARestoredParentSendsThemToAnother) {

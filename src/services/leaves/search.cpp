@@ -86,6 +86,11 @@ bool Search::needs_search(std::string_view with_service, Reuse reuse) const {
 void Search::forget(const base::EndpointId& peer) {
     const node::Contact* contact = context_.contacts.find(peer);
     if (contact == nullptr || contact->is_attached()) return;
+    // A search that has found it would end as if nobody had it.
+    const auto may_have_found = [&](const auto& one) {
+        return one.second.has_found && !one.second.waiting.empty() && one.second.began <= contact->known_at;
+    };
+    if (std::ranges::any_of(flights_, may_have_found)) return;
     attachments_.remove_contact(peer, node::ContactSource::found);
     searched_.clear();
 }
