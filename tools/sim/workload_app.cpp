@@ -39,39 +39,42 @@ void Workload::hear(std::size_t node, const stack::Event& event) {
             return;
         }
     const NodeRun self = life(node);
-    std::visit(Overloaded{
-                   [&](const stack::Left&) {
-                       judge_.on_left(self, now());
-                       check_handed_over(node);
-                   },
-                   [&](const node::DirectoryChanged& e) {
-                       const bool is_lost = e.change == node::EntryChange::died || e.change == node::EntryChange::stale;
-                       if (is_siege_watched_ && is_lost && is_member(node) && !world_.is_hostile(e.id))
-                           judge_.find(to_text(self) + " lost " + e.name + ", although it was only under attack");
-                   },
-                   [&](const stack::TicketReplaced&) {  // `join` has succeeded, and its token is not kept.
-                       if (!owner_.saved_ticket(node).empty()) world_.installed(node).application.clear();
-                   },
-                   [&](const stack::PingDone& e) { judge_.end(Promise::ping, self, e.request.value, now()); },
-                   [&](const stack::FabricReport& e) {
-                       if (const auto* done = std::get_if<fabric::Done>(&e))
-                           judge_.end(Promise::query, self, done->query.value, now());
-                       if (const auto* lied = std::get_if<fabric::Lied>(&e); lied && !world_.is_hostile(lied->gateway))
-                           judge_.find("an honest gateway is called a liar: " + std::string(fabric::name(lied->lie)));
-                   },
-                   [&](const stack::WatchReport& e) {
-                       if (const auto* lied = std::get_if<services::WatchLied>(&e);
-                           lied && !world_.is_hostile(lied->gateway))
-                           judge_.find(to_text(self) + " calls an honest gateway a liar: " + lied->rule);
-                   },
-                   [&](const stack::DeliveryReport& e) { hear(node, e); },
-                   [&](const stack::ByteStreamEvent& e) { hear(node, e); },
-                   [&](const stack::EventReport& e) { hear(node, e); },
-                   [&](const node::SwarmReceived& e) { hear(node, e); },
-                   [&](const stack::AppEvent& e) { hear(node, e); },
-                   [](const auto&) {},
-               },
-               event);
+    std::visit(
+        Overloaded{
+            [&](const stack::Left&) {
+                judge_.on_left(self, now());
+                check_handed_over(node);
+            },
+            [&](const node::DirectoryChanged& e) {
+                // A leaf knows only the few members that its parent chooses, and attackers may be among them.
+                const bool is_unlisted = members_[node].is_leaf && stack(node).has_neighbor();
+                const bool is_lost =
+                    e.change == node::EntryChange::died || (e.change == node::EntryChange::stale && !is_unlisted);
+                if (is_siege_watched_ && is_lost && is_member(node) && !world_.is_hostile(e.id))
+                    judge_.find(to_text(self) + " lost " + e.name + ", although it was only under attack");
+            },
+            [&](const stack::TicketReplaced&) {  // `join` has succeeded, and its token is not kept.
+                if (!owner_.saved_ticket(node).empty()) world_.installed(node).application.clear();
+            },
+            [&](const stack::PingDone& e) { judge_.end(Promise::ping, self, e.request.value, now()); },
+            [&](const stack::FabricReport& e) {
+                if (const auto* done = std::get_if<fabric::Done>(&e))
+                    judge_.end(Promise::query, self, done->query.value, now());
+                if (const auto* lied = std::get_if<fabric::Lied>(&e); lied && !world_.is_hostile(lied->gateway))
+                    judge_.find("an honest gateway is called a liar: " + std::string(fabric::name(lied->lie)));
+            },
+            [&](const stack::WatchReport& e) {
+                if (const auto* lied = std::get_if<services::WatchLied>(&e); lied && !world_.is_hostile(lied->gateway))
+                    judge_.find(to_text(self) + " calls an honest gateway a liar: " + lied->rule);
+            },
+            [&](const stack::DeliveryReport& e) { hear(node, e); },
+            [&](const stack::ByteStreamEvent& e) { hear(node, e); },
+            [&](const stack::EventReport& e) { hear(node, e); },
+            [&](const node::SwarmReceived& e) { hear(node, e); },
+            [&](const stack::AppEvent& e) { hear(node, e); },
+            [](const auto&) {},
+        },
+        event);
 }
 
 // --- Messages.
