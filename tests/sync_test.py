@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """Devices that sleep: what `grapevine sync` hands over, and what its exit codes mean. Real processes on loopback."""
 
+import shutil
 import subprocess
 import sys
+import time
 
 import cli_support as cli
 from join_support import Hosts, join_leaf
@@ -135,6 +137,24 @@ def sleeping_leaves_outlast_the_hub_that_admitted_them(home):
         assert changed.run("sync", "--pub", "farm/temp", "--timeout", "5s", stdin=b"2\n")[0] == 5
 
 
+def a_leaf_that_slept_while_its_hub_was_replaced_is_named_and_needs_a_seed(home):
+    with Hosts(home) as hosts:
+        authority = "--authority", home / "authority"
+        first = hosts.init("farm", "--name", "first", "--authority-file", home / "authority")
+        leaf = sleeper(hosts, first)
+        asleep_at = int(time.time())
+        cli.wait_until(lambda: int(time.time()) > asleep_at, 5, "the next second begins")
+        second = hosts.join(first, "hub", grants=("--hub", *authority))
+        cli.wait_until(lambda: leaf.id in second.members(), 30, "the second hub knows the leaf")
+        first.program.end()
+        code, _, err = second.run("remove", "first", *authority, "--since", "now")
+        assert code == 0 and "1 members" in err and "(silo)" in err and "--seed" in err, (code, err)
+        leaf.start("node", "--seed", second.ask("status")["ticket"])
+        cli.wait_until(lambda: second.id in leaf.known(), 30, "the leaf knows the second hub")
+        leaf.program.end()
+        leaf.say("sync", "--pub", "farm/temp", "--timeout", "30s", stdin=b"1\n")
+
+
 def a_leaf_that_only_syncs_is_renewed(home):
     with Hosts(home) as hosts:
         hub = hosts.init("farm", "--ticket-life", f"{8 * cli.SLOW}s")
@@ -173,6 +193,20 @@ def sync_tells_once_of_withdrawn_events_that_are_gone(home):
         leaf.say("sync")
 
 
+def sync_tells_once_of_events_whose_files_are_gone(home):
+    with Hosts(home) as hosts:
+        hub = hosts.init("farm")
+        leaf = sleeper(hosts, hub)
+        hub.program.end()
+        code, _, err = leaf.run("sync", "--timeout", f"{cli.SLOW}s", "--pub", "farm/a", stdin=b"1\n")
+        assert code == 124 and "no neighbour" in err, (code, err)
+        shutil.rmtree(leaf.data_dir / "events")
+        hub.start("node")
+        code, _, err = leaf.run("sync")
+        assert code == 1 and "events of farm/a may be lost" in err, (code, err)
+        leaf.say("sync")
+
+
 def a_sync_that_is_killed_before_its_first_line_leaves_nothing_to_wait_for(home):
     with Hosts(home) as hosts:
         leaf = sleeper(hosts, hosts.init("farm", "--keep", "farm/temp"))
@@ -196,6 +230,8 @@ if __name__ == "__main__":
                        sync_follows_the_grants_that_changed_while_it_slept,
                        sync_without_a_hub_takes_all_lines_and_tells_of_those_that_it_drops,
                        sync_tells_of_a_backlog_that_its_hub_cannot_retain, sleeping_leaves_outlast_the_hub_that_admitted_them,
+                       a_leaf_that_slept_while_its_hub_was_replaced_is_named_and_needs_a_seed,
                        a_leaf_that_only_syncs_is_renewed, sync_tells_once_of_withdrawn_events_that_are_gone,
+                       sync_tells_once_of_events_whose_files_are_gone,
                        a_sync_that_is_killed_before_its_first_line_leaves_nothing_to_wait_for,
                        sync_works_with_two_hubs_that_keep_a_part_of_the_tenant]))

@@ -91,7 +91,8 @@ public:
             const auto open = std::ranges::find_if(topics, [&](const auto& one) { return !hand_over.is_copied(one); });
             failure = why_unsettled(hand_over, open != topics.end() ? open->topic : "");
             const bool waits = !failure.empty() || (services().renewal.is_due() && waited < kRenewalWaitMax);
-            if (!failure.empty() && view().why_isolated().empty()) failure += "; a keeper's health may say why";
+            if (const std::string why = view().why_isolated(); !failure.empty())
+                failure += "; " + (why.empty() ? "a keeper's health may say why" : why);
             return !waits || waited - moved_at >= timeout;
         });
         return failure;

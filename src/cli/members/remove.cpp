@@ -24,6 +24,7 @@ struct KnownMember {
     wire::AdmissionTicket ticket;
     std::uint64_t first_seen_unix_s = 0;
     bool is_removed = false;
+    std::uint64_t last_seen_unix_s = 0;
     [[nodiscard]] std::string both_names() const {
         return ticket.host().empty() ? name : name + " (" + ticket.host() + ")";
     }
@@ -41,7 +42,7 @@ std::vector<KnownMember> members_in(const boost::json::object& answer) {
     for (const boost::json::object* row : objects_in(answer, "members"))
         if (auto ticket = wire::parse_admission_text(text_in(*row, "ticket")))
             members.push_back({text_in(*row, "name"), std::move(ticket->value), number_in(*row, "first_seen_unix_s"),
-                               text_in(*row, "state") == "removed"});
+                               text_in(*row, "state") == "removed", number_in(*row, "last_seen_unix_s")});
     return members;
 }
 
@@ -137,6 +138,21 @@ wire::IssuerCertificate limits_of(const KnownMember& issuer, const std::vector<K
     return limits;
 }
 
+// Nobody can tell a member that is switched off of a new hub.
+void note_strays(const std::vector<KnownMember>& members, const std::string& self, RemovalPlan& plan) {
+    const auto own = std::ranges::find(members, self, [](const auto& member) { return member.ticket.node.hex(); });
+    if (own == members.end()) return;
+    const auto is_stray = [&](const KnownMember& member) {
+        return !member.is_removed && member.last_seen_unix_s < own->first_seen_unix_s &&
+               std::ranges::count(plan.names, member.name) == 0;
+    };
+    if (const auto first = std::ranges::find_if(members, is_stray); first != members.end())
+        plan.notes.push_back(std::to_string(std::ranges::count_if(members, is_stray)) + " members, such as " +
+                             first->both_names() +
+                             ", were not seen since this node has joined. One that knows no other hub needs "
+                             "'grapevine node --seed' once, with the ticket that 'grapevine status' prints here");
+}
+
 base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent& node, const host::Authority& authority,
                                           const KnownMember& issuer) {
     const auto since = since_of(parsed);
@@ -180,6 +196,7 @@ base::Result<RemovalPlan> plan_revocation(const cli::Parsed& parsed, Respondent&
     for (const std::string& mesh : sorted.void_peerings)
         plan.notes.push_back("the peering with mesh " + mesh +
                              " ends, because the thief has changed it; 'grapevine peer' makes it again");
+    note_strays(members, text_in(known->value, "id"), plan);
     plan.notes.push_back("the removal of " + issuer.both_names() + " is permanent: no token admits its key again");
     auto records = admission::revoke_issuer(authority.key, limits_of(issuer, members, authority.mesh), kept,
                                             std::move(sorted.trusted), wall_now());

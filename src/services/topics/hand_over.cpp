@@ -115,6 +115,8 @@ bool HandOver::review(UnconfirmedTopic& one) const {
         span.from = std::max(span.from, copied);
         is_lost = is_lost || span.from < std::min(log.floor, span.to);
         span.from = std::max(span.from, log.floor);
+        if (const Extent* left = log.extent_after(span.from); is_lost)
+            span.from = left != nullptr ? std::max(span.from, left->from) : span.to;
     });
     return !is_lost;
 }
